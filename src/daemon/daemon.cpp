@@ -140,7 +140,11 @@ class Daemon {
     counter_timer_.expires_after(CounterWatch::interval);
     counter_timer_.async_wait([this](error_code error) {
       if (error || stopping_) return;
-      HealthQueries::observe(node_, clients::listener_counters(hub_));
+      std::vector<Counter> counters = clients::listener_counters(hub_);
+      // The node's thread is woken only for news.
+      if (!std::ranges::equal(counters, observed_counters_, {}, &Counter::value, &Counter::value) &&
+          HealthQueries::observe(node_, counters))
+        observed_counters_ = std::move(counters);
       watch_counters();
     });
   }
@@ -230,6 +234,7 @@ class Daemon {
   boost::asio::steady_timer announcement_timer_{io_};
   boost::asio::steady_timer recall_timer_{io_};
   boost::asio::steady_timer counter_timer_{io_};
+  std::vector<Counter> observed_counters_;
   ServiceNotifier notifier_{io_};
   Reloader reloader_{io_, settings_, modules_};
   Node node_;

@@ -12,7 +12,9 @@ namespace {
 constexpr rlim_t enough = 1024;
 
 // 256 for the store's tables, 256 for peers, 72 for control clients, and 56 for everything else.
-constexpr rlim_t reserved_files = 640;
+constexpr rlim_t usual_reserved_files = 640;
+constexpr rlim_t usual_links_max = 512;
+constexpr rlim_t large_ring_links_max = 8192;
 constexpr rlim_t files_per_event_loop = 3;
 
 }  // namespace
@@ -31,10 +33,18 @@ void raise_file_limit() {
         files.rlim_cur, enough);
 }
 
+std::size_t peer_links_max() {
+  rlimit files{};
+  if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return usual_links_max;
+  return std::clamp(files.rlim_cur / 16, usual_links_max, large_ring_links_max);
+}
+
+std::size_t reserved_files() { return usual_reserved_files + peer_links_max() - usual_links_max; }
+
 std::size_t fit_connection_limit(std::size_t wanted, unsigned gateway_threads) {
   rlimit files{};
   if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return wanted;
-  const rlim_t reserve = reserved_files + files_per_event_loop * gateway_threads;
+  const rlim_t reserve = reserved_files() + files_per_event_loop * gateway_threads;
   // Under a very low limit the gateway still gets a quarter.
   const rlim_t available = files.rlim_cur - std::min(reserve, files.rlim_cur / 4 * 3);
   if (available >= wanted) return wanted;

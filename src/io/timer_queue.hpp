@@ -29,15 +29,22 @@ class TimerQueue {
 
   Entry at(MonoTime deadline, Call call);
   Entry after(Duration span, Call call) { return at(net::mono_now() + span, std::move(call)); }
+  // For a chore that may be a second late. It runs along with another call, if one is due by then.
+  Entry around(Duration span, Call call);
 
   // Nothing happens if it has run, or is none.
   void cancel(const Entry& entry);
+  // Keeps the system timer from expiring for calls that were cancelled. It costs a system call.
+  void skip_cancelled();
 
  private:
+  MonoTime next_deadline() const;
+  void run_due(std::map<Entry, Call>& calls, MonoTime now, std::uint64_t last);
   void expire();
   void arm();
 
   std::map<Entry, Call> calls_;
+  std::map<Entry, Call> chores_;
   std::uint64_t last_ = 0;
   MonoTime armed_ = never;
   BootTimer timer_;

@@ -10,6 +10,7 @@ namespace {
 constexpr auto join_retry_interval = std::chrono::milliseconds(20);
 // A leaf that starts later greets this daemon itself, so repeating only repairs losses.
 constexpr auto greeting_interval = std::chrono::seconds(10);
+constexpr auto review_interval = std::chrono::milliseconds(900);  // every other tick
 constexpr std::size_t discovery_events_max = 64;
 
 GroupName mailbox_of(const Key& peer) {
@@ -67,7 +68,8 @@ void Discovery::heard(const Message& message) {
 }
 
 void Discovery::tick(MonoTime now) {
-  if (!is_ready()) return;
+  if (!is_ready() || now < next_review_) return;
+  next_review_ = now + review_interval;
   node_.async_status([this, now](boost::system::error_code error, const NodeStatus& status) {
     if (!error) review(status.leaves, now);
   });

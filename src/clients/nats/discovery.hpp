@@ -49,6 +49,7 @@ class Discovery {
   boost::asio::steady_timer retry_;
   Subscription subscription_;
   std::map<Key, Leaf> leaves_;
+  MonoTime next_review_{};
 };
 
 }  // namespace canopy::clients::nats

@@ -7,6 +7,7 @@
 #include <boost/asio/post.hpp>
 
 #include "io/clock.hpp"
+#include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
 
@@ -17,6 +18,7 @@ using boost::asio::ip::tcp;
 namespace {
 
 constexpr auto listener_tick_interval = std::chrono::milliseconds(500);
+constexpr auto unused_listener_tick_interval = std::chrono::seconds(5);
 
 // A connection may close, and so leave the list, while it is used.
 template <class Use>
@@ -33,10 +35,9 @@ std::unique_ptr<gateway::TlsContext> load_tls(const std::string& certificate_fil
 }
 
 std::size_t client_descriptors_max() {
-  constexpr rlim_t files_kept_free = 640;
   rlimit files{RLIM_INFINITY, RLIM_INFINITY};
   ::getrlimit(RLIMIT_NOFILE, &files);
-  return files.rlim_cur - std::min(files_kept_free, files.rlim_cur / 2);
+  return files.rlim_cur - std::min<rlim_t>(node::reserved_files(), files.rlim_cur / 2);
 }
 
 void reload_file(const std::string& path, std::string_view option,
@@ -90,6 +91,7 @@ void Listener::accept(tcp::socket socket) {
 
 void Listener::serve(std::size_t index, tcp::socket socket) {
   Loop& loop = *loops_[index];
+  if (std::exchange(loop.is_unused, false)) wait_for_tick(loop, {});
   const auto place = loop.connections.emplace(loop.connections.end());
   const auto closed = [this, &loop, place] {
     loop.connections.erase(place);
@@ -109,7 +111,13 @@ void Listener::tick(Loop& loop) {
   for_each_connection(loop.connections, [now](Connection& connection) { connection.tick(now); });
   if (handlers_.tick && &loop == loops_.front().get()) handlers_.tick(now);
   if (loop.stopping && loop.connections.empty()) return;
-  loop.timer.expires_after(listener_tick_interval);
+  loop.is_unused = loop.connections.empty();
+  wait_for_tick(loop,
+                loop.is_unused ? Duration(unused_listener_tick_interval) : listener_tick_interval);
+}
+
+void Listener::wait_for_tick(Loop& loop, Duration pause) {
+  loop.timer.expires_after(pause);
   loop.timer.async_wait([this, &loop](boost::system::error_code error) {
     if (!error) tick(loop);
   });

@@ -31,7 +31,7 @@ class Listener {
         serve;
     // Called on the first loop's thread.
     std::function<void(const Endpoint& client)> refused;
-    std::function<void(MonoTime now)> tick = {};
+    std::function<void(MonoTime now)> tick = {};  // twice a second; less often without clients
   };
 
   // Throws ListenError, and std::runtime_error for a file that cannot be used.
@@ -58,6 +58,7 @@ class Listener {
   struct Loop {
     boost::asio::io_context& io;
     boost::asio::steady_timer timer{io};
+    bool is_unused = false;  // so its timer is slow
     std::list<std::shared_ptr<Connection>> connections = {};
     bool stopping = false;
   };
@@ -65,6 +66,7 @@ class Listener {
   void accept(boost::asio::ip::tcp::socket socket);
   void serve(std::size_t index, boost::asio::ip::tcp::socket socket);
   void tick(Loop& loop);
+  void wait_for_tick(Loop& loop, Duration pause);
   void stop(void (Connection::*end)());
 
   const Options options_;

@@ -1,5 +1,6 @@
 #include "overlay/calls/census.hpp"
 
+#include "base/fifo.hpp"
 #include "base/text.hpp"
 
 namespace canopy::calls {
@@ -7,6 +8,8 @@ namespace canopy::calls {
 namespace {
 
 constexpr Duration census_answer_timeout = std::chrono::seconds(4);
+// Most calls need a new link, and waiting for a dial would use up their time.
+constexpr std::size_t unanswered_calls_max = 128;
 
 std::optional<PeerDescriptor> descriptor_of(const durable::Listing::Leaf& leaf) {
   const std::optional<Id> id = durable::id_in(leaf.id());
@@ -30,22 +33,32 @@ struct CensusRun : std::enable_shared_from_this<CensusRun> {
       return;
     }
     census.entries[peer.id].peer = peer;
-    ++unanswered;
-    transport.call(peer, call, census_answer_timeout,
-                   std::bind_front(&CensusRun::answered, shared_from_this(), peer.id));
+    unasked.push(peer.id);
+    ask_next();
+  }
+
+  void ask_next() {
+    for (; !unasked.empty() && unanswered < unanswered_calls_max; ++unanswered) {
+      const PeerDescriptor& peer = census.entries.at(unasked.pop()).peer;
+      transport.call(peer, call, census_answer_timeout,
+                     std::bind_front(&CensusRun::answered, shared_from_this(), peer.id));
+    }
   }
 
   void answered(const Id& peer, Answer&& answer) {
     for (const durable::Listing::Leaf& leaf : answer.listing().leaves())
       if (const auto next = descriptor_of(leaf)) ask(*next);
     census.entries.at(peer).answer = std::move(answer);
-    if (--unanswered == 0) done(std::move(census));
+    --unanswered;
+    ask_next();
+    if (unanswered == 0) done(std::move(census));
   }
 
   Transport& transport;
   const Call call;
   const std::function<void(Census&&)> done;
   Census census;
+  Fifo<Id> unasked;
   std::size_t unanswered = 0;
 };
 

@@ -8,7 +8,7 @@
 
 namespace canopy::calls {
 
-inline constexpr std::size_t census_peers_max = 1024;
+inline constexpr std::size_t census_peers_max = 8192;
 
 struct Census {
   struct Entry {

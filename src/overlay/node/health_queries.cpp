@@ -15,13 +15,12 @@ void HealthQueries::assess(Node& node, Effort effort, DaemonFacts daemon,
                    });
 }
 
-void HealthQueries::observe(Node& node, std::vector<Counter> counters) {
-  // If the mailbox is full, the next call reports the same rises.
-  (void)node.core_->mailbox().post(
-      [core = node.core_.get(), counters = std::move(counters)] {
-        core->overlay().observe(counters);
-      },
-      0);
+bool HealthQueries::observe(Node& node, std::vector<Counter> counters) {
+  return node.core_->mailbox().post(
+             [core = node.core_.get(), counters = std::move(counters)] {
+               core->overlay().observe(counters);
+             },
+             0) == Mailbox::Posted::taken;
 }
 
 void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {

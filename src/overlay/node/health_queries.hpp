@@ -29,7 +29,8 @@ class HealthQueries {
   static void assess(Node& node, Effort effort, DaemonFacts daemon,
                      detail::Completion<Health> done);
   // Passes on counters that only the daemon knows, so that their rises are logged.
-  static void observe(Node& node, std::vector<Counter> counters);
+  // Returns false if the mailbox is full.
+  static bool observe(Node& node, std::vector<Counter> counters);
   // Declares a failed neighbour dead for good. Other peers learn it from their next check of this
   // one. The result is false if this node does not know of such a failure.
   static void forget(Node& node, std::string name, detail::Completion<bool> done);

@@ -7,6 +7,7 @@
 
 #include "base/options/option_value.hpp"
 #include "io/entropy.hpp"
+#include "io/file_limit.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/node/overlay_counters.hpp"
@@ -15,8 +16,12 @@
 namespace canopy::node {
 namespace {
 
+// A peer with a deadline sooner than this is busy.
+constexpr Duration skipped_wait_min = std::chrono::milliseconds(10);
+
 net::LinkOptions link_options(const NodeOptions& options) {
   net::LinkOptions links;
+  links.links_max = peer_links_max();
   links.outbox.bulk.bytes_max =
       std::max(links.outbox.bulk.bytes_max, 4 * options.flow.budget_bytes);
   if (options.profile == Profile::wan) {
@@ -256,7 +261,21 @@ void Overlay::received(PeerRef from, wire::Message message) {
     return;
   }
   if (name_guard_.hold(from, message)) return;
+  const bool is_heartbeat = std::holds_alternative<wire::Heartbeat>(message) ||
+                            std::holds_alternative<wire::TreeHeartbeat>(message);
   at_one_time([&] { peer_.receive(from, std::move(message)); });
+  if (is_heartbeat) skip_timeouts();
+}
+
+// A heartbeat postpones the timeouts that were waiting for it. Waking up for them all the same
+// would double an idle peer's work, so the layers are asked for their deadlines again.
+void Overlay::skip_timeouts() {
+  if (state_ != NodeState::active || wake_timer_.first <= net::mono_now() + skipped_wait_min)
+    return;
+  timers_.cancel(std::exchange(wake_timer_, TimerQueue::none));
+  peer_.scribe().refresh_deadlines();
+  peer_.tick();
+  timers_.skip_cancelled();
 }
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {

@@ -169,6 +169,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
 
   PeerRef advertise();
   void tick();
+  void skip_timeouts();
   void sweep_peers();
 
   void departure_over(boost::system::error_code error);

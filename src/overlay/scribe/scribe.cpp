@@ -320,6 +320,8 @@ void Scribe::tick() {
   parts.core.wake_at(next);
 }
 
+void Scribe::refresh_deadlines() { parts_->table.neighbors.refresh_deadline(); }
+
 void Scribe::unreachable(PeerRef peer) {
   parts_->publisher.avoid(peer);
   parts_->asker.unreachable(peer);

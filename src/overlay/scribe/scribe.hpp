@@ -169,6 +169,8 @@ class Scribe final : public pastry::Application {
 
   void receive(PeerRef from, wire::Message message) override;
   void tick();
+  // Lets the next tick() leave out the timeouts that heartbeats have postponed.
+  void refresh_deadlines();
   // The transport cannot reach the peer.
   void unreachable(PeerRef peer);
   // Runs completions and events that have come due. receive and tick do so at

@@ -12,26 +12,6 @@ using namespace std::chrono_literals;
 
 const wire::GroupName shared_jobs{"jobs", "ann"};
 
-struct WorkPeer final : scribe::test::UpperLayer {
-  explicit WorkPeer(scribe::test::Box& own) : box(own) {
-    box.upper = this;
-    peer.start();
-  }
-
-  void tick() override { peer.tick(); }
-  void multicast(const wire::Multicast& message) override { peer.on_multicast(message); }
-  bool anycast(const wire::Anycast&) override { return false; }
-  void detached(const Id&, boost::system::error_code) override {}
-  void interest_data(PeerRef from, const wire::InterestData& data) override {
-    peer.on_data(from, data);
-  }
-
-  scribe::test::Box& box;
-  Parts peer{{box.net.config.scribe, box.peer->pastry(), box.scribe(), box},
-             std::make_shared<interest::Index>(),
-             {[](std::uint64_t) {}, [](const Id&) {}}};
-};
-
 struct CountingWorker final : channel::Receiver::Member {
   channel::Receiver::Room room() override { return {.messages = free, .gone = gone}; }
   void add(const channel::Receiver::Share& share) override {
@@ -88,13 +68,13 @@ class SharedWork : public testing::Test {
 
   std::uint64_t discarded() const {
     std::uint64_t sum = 0;
-    for (const WorkPeer& each : peers) sum += each.peer.counters().discarded;
+    for (const TablePeer& each : peers) sum += each.peer.counters().discarded;
     return sum;
   }
 
   scribe::test::MiniNet net{1};
   std::deque<CountingWorker> workers;
-  std::deque<WorkPeer> peers;
+  std::deque<TablePeer> peers;
   Handbacks::Outcome outcome;
 };
 

@@ -1,48 +1,22 @@
 // A publisher that gets a subscriber's entry late, on a ring in virtual time.
 #include <gtest/gtest.h>
 
-#include "overlay/delivery/parts.hpp"
-#include "overlay/scribe/mini_net.hpp"
+#include "overlay/delivery/table_peer.hpp"
 
 namespace canopy::delivery {
 namespace {
 
 using namespace std::chrono_literals;
 
-struct TablePeer final : scribe::test::UpperLayer {
-  explicit TablePeer(scribe::test::Box& host) : box(host) {
-    box.upper = this;
-    peer.start();
-  }
-
-  void tick() override { peer.tick(); }
-  void multicast(const wire::Multicast& message) override { peer.on_multicast(message); }
-  void lost(const Id& group, std::uint64_t, LossCause cause) override {
-    peer.on_lost(group, cause);
-  }
-  bool defers_ack(const wire::Multicast& message) override { return peer.defers_ack(message); }
-  bool anycast(const wire::Anycast&) override { return false; }
-  void detached(const Id&, boost::system::error_code) override {}
-  void interest_data(PeerRef from, const wire::InterestData& data) override {
-    peer.on_data(from, data);
-  }
-
-  scribe::test::Box& box;
-  int missed = 0;
-  Parts peer{{box.net.config.scribe, box.peer->pastry(), box.scribe(), box},
-             std::make_shared<interest::Index>(),
-             {[this](std::uint64_t) { ++missed; }, [this](const Id&) { ++missed; }}};
-};
-
-class LateEntry : public testing::Test {
+// The parameter is the size of the ring. In the larger one, publishers begin with suspicions.
+class LateEntry : public testing::TestWithParam<std::size_t> {
  protected:
   LateEntry() {
-    net.build(4);
-    for (scribe::test::Box* box : net.live()) {
-      TablePeer& peer = peers.emplace_back(*box);
-      if (box->ref != net.closest_live(table)) leaves.push_back(&peer);
-    }
+    net.build(GetParam());
+    for (scribe::test::Box* box : net.live()) peers.emplace_back(*box);
     net.run_for(5s);
+    for (TablePeer& peer : peers)
+      if (peer.box.scribe().view(table).value().children.empty()) leaves.push_back(&peer);
   }
 
   TablePeer& writer() { return *leaves.at(0); }
@@ -74,12 +48,12 @@ class LateEntry : public testing::Test {
   std::vector<TablePeer*> leaves;
 };
 
-TEST_F(LateEntry, IsReportedIfTheSubscriberHadStoppedWaiting) {
+TEST_P(LateEntry, IsReportedIfTheSubscriberHadStoppedWaiting) {
   subscribe_during_a_stall(writer(), "_INBOX.a.x");
   EXPECT_EQ(reader().missed, 1);
 }
 
-TEST_F(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
+TEST_P(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
   constexpr int filters = 3000;
   net.lag = [peer = writer().box.ref](PeerRef, PeerRef to, const wire::Message& message) {
     return to == peer && std::holds_alternative<wire::Multicast>(message) ? 1800ms : 0ms;
@@ -101,15 +75,17 @@ TEST_F(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
   EXPECT_EQ(reader().peer.counters().missed, std::uint64_t{filters});
 }
 
-TEST_F(LateEntry, IsNoLossIfThePublisherUsedOtherNames) {
+TEST_P(LateEntry, IsNoLossIfThePublisherUsedOtherNames) {
   subscribe_during_a_stall(writer(), "orders");
   EXPECT_EQ(reader().missed, 0);
 }
 
-TEST_F(LateEntry, IsNoLossIfOnlyAnotherPeerWasLate) {
+TEST_P(LateEntry, IsNoLossIfOnlyAnotherPeerWasLate) {
   subscribe_during_a_stall(bystander(), "_INBOX.a.x");
   EXPECT_EQ(reader().missed, 0);
 }
+
+INSTANTIATE_TEST_SUITE_P(Peers, LateEntry, testing::Values(4, 20));
 
 TEST(RoomForFilters, AFullTableHasAReserveForInboxesAndModestPeers) {
   EXPECT_TRUE(interest::has_room_for_filter(199'999, 199'999, false));

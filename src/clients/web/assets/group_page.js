@@ -13,7 +13,8 @@ import { dataTable, textColumn } from './table.js';
 import { tailCard } from './tail.js';
 import { treeCard } from './tree_card.js';
 import {
-  badge, card, code, empty, facts, heading, isAdmin, loading, needsRight, poll, refreshNow, stats,
+  badge, card, code, empty, facts, heading, isAdmin, loading, needsRight, paced, poll, refreshNow,
+  stats,
 } from './widgets.js';
 
 function publishForm(group) {
@@ -127,8 +128,10 @@ export function groupPage({ name, status, signal }) {
       : empty('This group has no tree', 'Nobody subscribes to it. Start the tail to join it.'));
   }
 
-  const treeErrors = poll(signal, 1000, async () => {
+  let treePeers = 0;
+  const treeErrors = poll(signal, paced(1000, () => treePeers), async () => {
     const tree = await readIfAllowed(group, 'tree');
+    treePeers = tree.nodes?.length ?? 0;
     if (tree.refusal) showNoTree(tree.refusal);
     else showTree(tree);
   });

@@ -7,8 +7,8 @@ import { button, form } from './forms.js';
 import { createGroup } from './group_actions.js';
 import { dataTable, filterInput, numberColumn, optionalColumn, textColumn } from './table.js';
 import {
-  absent, badge, card, empty, heading, isAdmin, link, muted, notice, pageUrl, poll, refreshNow,
-  stats,
+  absent, badge, card, empty, heading, isAdmin, link, muted, notice, paced, pageUrl, poll,
+  refreshNow, stats,
 } from './widgets.js';
 
 function trouble({ local, expired, behind, problem }) {
@@ -70,7 +70,7 @@ export function groupsPage({ status, signal }) {
     id: 'groups', columns: COLUMNS, trouble, filter,
     nothing: () => empty('No groups here', 'A group exists once it is created or joined.'),
   });
-  const errors = poll(signal, 4000, async () => {
+  const errors = poll(signal, paced(4000), async () => {
     const list = await listGroups(filter.value.trim());
     const { groups } = list;
     const troubled = groups.filter(trouble).length;

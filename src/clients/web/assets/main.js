@@ -15,7 +15,7 @@ import { ringPage } from './ring_page.js';
 import { storagePage } from './storage_page.js';
 import { topicPage } from './topic_page.js';
 import { topicsPage } from './topics_page.js';
-import { badge, card, empty, heading, muted, notice } from './widgets.js';
+import { badge, card, empty, heading, muted, noteLinks, notice } from './widgets.js';
 
 const SECTIONS = new Map([
   ['overview', { list: overviewPage }],
@@ -102,6 +102,7 @@ async function watchDaemon() {
     try {
       const first = !status;
       status = await call('status', { lasting: true });
+      noteLinks(status.links);
       if (first) navigate();
       const health = await readHealth(status);
       showDaemon(healthBadge(health), healthBanner(health));

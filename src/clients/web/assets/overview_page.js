@@ -8,7 +8,7 @@ import { needsAttention } from './groups_page.js';
 import { findingView, problemsOf, readHealth } from './health.js';
 import { DEPTHS } from './queue_page.js';
 import { QUEUE_RATES, TOPIC_RATES, rateReader } from './rates.js';
-import { card, heading, loading, muted, notice, poll, stats } from './widgets.js';
+import { card, heading, loading, muted, notice, paced, poll, stats } from './widgets.js';
 
 const GROUP_PAGES_MAX = 20;
 
@@ -90,9 +90,9 @@ export function overviewPage({ status, signal }) {
     seen.health = await readHealth(await call('status'));
     doctor.showPassed(seen.health.findings.filter(({ severity }) => severity === 'ok'));
   });
-  watch(5000, async () => { seen.ring = await readList('ring'); });
+  watch(paced(5000), async () => { seen.ring = await readList('ring'); });
   watch(5000, async () => { seen.clients = (await readList('clients'))?.clients; });
-  watch(10000, async () => { seen.groups = (await readList('groups', readAllGroups))?.groups; });
+  watch(paced(10000), async () => { seen.groups = (await readList('groups', readAllGroups))?.groups; });
   if (status.gateway) {
     watch(5000, async () => { seen.bridges = (await optional('bridges'))?.bridges; });
     watch(2000, async () => {

@@ -6,8 +6,8 @@ import { bytes, count, duration, latency, shortName } from './format.js';
 import { openDialog, rowButton } from './forms.js';
 import { actionColumn, dataTable, filterInput, numberColumn, textColumn } from './table.js';
 import {
-  absent, badge, card, code, facts, heading, isAdmin, legend, loading, muted, notice, poll, stats,
-  toned,
+  absent, badge, card, code, facts, heading, isAdmin, legend, loading, muted, notice, paced, poll,
+  stats, toned,
 } from './widgets.js';
 
 const RADIUS = 170;
@@ -127,13 +127,13 @@ export function ringPage({ status, signal }) {
   const showTable = () => peers
     && table.show(peers.map((peer) => ({ ...resources.get(peer.id), ...peer })));
 
-  const resourceErrors = poll(signal, 5000, async () => {
+  const resourceErrors = poll(signal, paced(5000), async () => {
     const answer = await call('peers').finally(() => { resources = new Map(); });
     const loadOf = meter(answer.peers.map((peer) => [peer.id, peer.cpu_seconds]));
     resources = new Map(answer.peers.map((peer) => [peer.id, { ...peer, load: loadOf(peer.id) }]));
     showTable();
   });
-  const errors = poll(signal, 3000, async () => {
+  const errors = poll(signal, paced(3000), async () => {
     const [ring, self] = await Promise.all([call('ring?probe=true'), call('status')]);
     const present = new Set(ring.peers.map((peer) => peer.id));
     const gone = (ring.gone ?? []).filter((peer) => !present.has(peer.id));

@@ -76,7 +76,16 @@ const refreshes = new EventTarget();
 export const refreshNow = () => refreshes.dispatchEvent(new Event('refresh'));
 document.addEventListener('visibilitychange', refreshNow);
 
-// Refreshes until the signal aborts. Returns the element that shows the current error. The style
+let links = 0;
+export const noteLinks = (count) => { links = count; };
+
+// The interval of a refresh that asks many peers. It grows so that it causes about 50 calls a
+// second at most. After asking all peers, the daemon has a link to each.
+export function paced(intervalMs, peers = () => links) {
+  return () => Math.max(intervalMs, 20 * peers());
+}
+
+// Refreshes until the signal aborts. The interval may be a function. Returns the element that shows the current error. The style
 // sheet dims whatever follows that element, because it is then out of date.
 export function poll(signal, intervalMs, refresh) {
   const output = div('refresh-error');
@@ -93,7 +102,7 @@ export function poll(signal, intervalMs, refresh) {
           (error) => update(output, notice(error.message)));
         clearTimeout(slow);
       }
-      setTimeout(wake, intervalMs);
+      setTimeout(wake, typeof intervalMs === 'function' ? intervalMs() : intervalMs);
       await woken;
       refreshes.removeEventListener('refresh', wake);
     }

@@ -241,6 +241,8 @@ constexpr MetricRow metric_rows[] = {
     {"pattern.table_names", "Entries for groups in the interest table.", "pattern_table_names"},
     {"pattern.table_bypassed", "1 while patterns need a group for each name.",
      "pattern_table_bypassed"},
+    {"pattern.rounds", "Rounds of the interest table that this peer has started."},
+    {"pattern.rounds_incomplete", "Those of them that not every peer confirmed in time."},
     {"pattern.messages_reassigned", "Messages that a queue member did not take at first."},
     {"route.messages_direct", "Messages sent straight to their subscribers' peers."},
     {"route.messages_numbered", "Messages sent straight to the members by a sole publisher."},

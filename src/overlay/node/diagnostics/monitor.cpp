@@ -8,10 +8,18 @@
 
 #include "base/options/option_value.hpp"
 #include "io/clock.hpp"
+#include "io/entropy.hpp"
 #include "io/log.hpp"
 
 namespace canopy::node {
 namespace {
+
+constexpr unsigned seed_check_rounds = 30;  // while a problem lasts
+
+// Daemons that have started together must not all open their connections in the same second.
+Duration spread(Duration pause) {
+  return pause - pause / 4 * static_cast<Duration::rep>(system_entropy() % 1024) / 1024;
+}
 
 bool is_same_subject(const PeerFacts& one, const PeerFacts& other) {
   return one.role == other.role && one.peer.id == other.peer.id &&
@@ -33,7 +41,7 @@ bool is_connection_problem(const PeerFacts& peer) {
 void HealthMonitor::start() {
   peers_.clear();
   examined_ = never;
-  if (timer_ == TimerQueue::none) schedule(idle_pause);
+  if (timer_ == TimerQueue::none) schedule(spread(idle_pause));
   tick();
   watch();
 }
@@ -67,7 +75,7 @@ void HealthMonitor::tick() {
 
 void HealthMonitor::watch() {
   parts_.timers.cancel(watch_timer_);
-  watch_timer_ = parts_.timers.after(CounterWatch::interval, [this] {
+  watch_timer_ = parts_.timers.around(CounterWatch::interval, [this] {
     watch();
     observe(parts_.counters());
     if (gateway_) observe(gateway_->counters());
@@ -208,8 +216,13 @@ void HealthMonitor::examine() {
   run->waiting = std::exchange(waiting_, {});
   subjects_ = subjects(false);
   // In a large ring, routine checks from every peer would swamp the few seeds.
-  const bool with_seeds =
-      !run->waiting.empty() || found_problem_ || !parts_.pastry.leaf_set().full();
+  // So would those after a failure that many peers have seen, unless it concerns a seed.
+  const bool suspects_seed = std::ranges::any_of(peers_, [](const PeerFacts& peer) {
+    return peer.role == PeerFacts::Role::seed && is_connection_problem(peer);
+  });
+  const bool with_seeds = !run->waiting.empty() || !parts_.pastry.leaf_set().full() ||
+                          suspects_seed ||
+                          (found_problem_ && ++rounds_with_problem_ % seed_check_rounds == 1);
   check_peers(run, with_seeds);
   if (parts_.state == NodeState::active) {
     ++run->pending;
@@ -299,7 +312,8 @@ void HealthMonitor::step_done(const ExaminationPtr& run) {
   found_problem_ = std::ranges::any_of(peers_, is_connection_problem) || !logs_.empty() ||
                    !gateway.bridges.empty() || !gateway.subscriptions.empty() ||
                    !gateway.dead_letter_queues.empty();
-  schedule(found_problem_ ? recent : idle_pause);
+  if (!found_problem_) rounds_with_problem_ = 0;
+  schedule(found_problem_ ? recent : spread(idle_pause));
   for (const Task& ready : std::exchange(run->waiting, {})) ready();
   if (!waiting_.empty()) schedule(Duration::zero());
 }

@@ -17,7 +17,7 @@ void PeerRecord::restore(KnownPeers peers) {
 
 void PeerRecord::start() {
   look_now();
-  next_look_ = timers_.after(pause, [this] { start(); });
+  next_look_ = timers_.around(pause, [this] { start(); });
 }
 
 void PeerRecord::look_now() {

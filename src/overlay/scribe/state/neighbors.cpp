@@ -174,6 +174,12 @@ Neighbors::Due Neighbors::take_due(MonoTime now) {
   return due;
 }
 
+void Neighbors::refresh_deadline() noexcept {
+  next_deadline_ = never;
+  for (const Neighbor& neighbor : table_)
+    next_deadline_ = std::min(next_deadline_, deadline_of(neighbor));
+}
+
 void Neighbors::watch_traffic(Neighbor& neighbor, MonoTime now, Due& due) const {
   if (parent_quiet_at(neighbor) <= now) {
     due.quiet_parents.push_back(neighbor.peer);

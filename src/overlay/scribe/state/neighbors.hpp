@@ -69,6 +69,7 @@ class Neighbors {
   };
   // A process that was stopped finds everybody silent: it listens anew first.
   Due take_due(MonoTime now);
+  void refresh_deadline() noexcept;
   MonoTime next_deadline() const noexcept { return next_deadline_; }
 
   std::size_t size() const noexcept { return table_.size(); }

@@ -1,0 +1,139 @@
+// Tables that differ without any report of a loss, and peers that ignore shared rounds.
+#include <gtest/gtest.h>
+
+#include "overlay/delivery/table_peer.hpp"
+
+namespace canopy::delivery {
+namespace {
+
+using namespace std::chrono_literals;
+
+class TableUpkeep : public testing::Test {
+ protected:
+  TableUpkeep() {
+    net.build(20);
+    const std::vector<scribe::test::Box*> boxes = net.live();
+    for (scribe::test::Box* box : boxes) peers.emplace_back(*box);
+    net.run_for(5s);
+    for (TablePeer& peer : peers)
+      if (peer.box.scribe().view(interest::table_group_id()).value().children.empty())
+        leaves.push_back(&peer);
+  }
+
+  std::uint64_t add(TablePeer& owner, const std::string& pattern) {
+    bool active = false;
+    const auto id = owner.peer.add_filter({{pattern, "ann"}}, nullptr, [&] { active = true; });
+    EXPECT_TRUE(net.run_until([&] { return active; }, 10s));
+    return id;
+  }
+
+  static bool has(const TablePeer& peer, const std::string& pattern) {
+    const interest::Targets* targets = peer.peer.index().find({pattern, "ann"}, false);
+    return targets != nullptr && targets->active();
+  }
+
+  std::uint64_t rounds() const {
+    std::uint64_t sum = 0;
+    for (const TablePeer& peer : peers) sum += peer.peer.counters().rounds;
+    return sum;
+  }
+
+  // Its neighbours learn its features before it joins the table's group.
+  TablePeer& add_older_peer() {
+    scribe::test::Box& box = net.add("older");
+    for (TablePeer& peer : peers)
+      peer.peer.on_link(box.ref, wire::feature::interest_table | wire::feature::routes);
+    TablePeer& older = peers.emplace_back(box);
+    older.ignores_rounds = true;
+    return older;
+  }
+
+  scribe::test::MiniNet net{1};
+  std::deque<TablePeer> peers;
+  std::vector<TablePeer*> leaves;
+};
+
+TEST_F(TableUpkeep, TheDigestShowsAPeerThatItLacksAnEntry) {
+  TablePeer& deaf = *leaves.at(0);
+  deaf.ignores_rounds = true;
+  add(*leaves.at(1), "a.>");
+  deaf.ignores_rounds = false;
+  ASSERT_FALSE(has(deaf, "a.>"));
+  net.run_for(11s);
+  EXPECT_TRUE(has(deaf, "a.>"));
+}
+
+TEST_F(TableUpkeep, AnOwnerThatOnlyOnePeerRemembersExpires) {
+  TablePeer& deaf = *leaves.at(0);
+  add(*leaves.at(1), "a.>");
+  const std::uint64_t ended = add(*leaves.at(2), "b.>");
+  deaf.ignores_rounds = true;
+  leaves.at(2)->peer.remove_filter(ended);
+  net.run_for(1s);
+  deaf.ignores_rounds = false;
+  net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
+    const auto* data = std::get_if<wire::InterestData>(&message);
+    interest::pb::Frame frame;
+    return data && to == deaf.box.ref && frame.ParseFromString(std::string(data->header.view())) &&
+           frame.has_page();
+  };
+  ASSERT_TRUE(has(deaf, "b.>"));
+  net.run_for(50s);
+  EXPECT_FALSE(has(deaf, "b.>"));
+  EXPECT_TRUE(has(deaf, "a.>"));
+}
+
+TEST_F(TableUpkeep, AnEmptyTableNeedsNoRounds) {
+  leaves.at(0)->peer.remove_filter(add(*leaves.at(0), "a.>"));
+  net.run_for(30s);
+  const std::uint64_t before = rounds();
+  net.run_for(60s);
+  EXPECT_EQ(rounds(), before);
+}
+
+TEST_F(TableUpkeep, AnOlderPeerThatArrivesAmidSharedRoundsMissesNothing) {
+  const TablePeer* older = nullptr;
+  std::vector<std::string> active;
+  // The owners' branch is slow, so that their changes are on their way for a while.
+  net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
+    return from == leaves.at(0)->box.ref && std::holds_alternative<wire::InterestData>(message)
+               ? 100ms
+               : 0ms;
+  };
+  for (int step = 0; step < 200; ++step, net.run_for(5ms)) {
+    const std::string pattern = "a." + std::to_string(step) + ".>";
+    leaves.at(static_cast<std::size_t>(step % 3))
+        ->peer.add_filter({{pattern, "ann"}}, nullptr, [&, pattern] { active.push_back(pattern); });
+    if (step == 50) older = &add_older_peer();
+    if (!older || older->peer.index().state() != interest::Index::State::current) continue;
+    for (const std::string& each : active) ASSERT_TRUE(has(*older, each)) << each;
+  }
+  net.run_for(60s);
+  ASSERT_EQ(active.size(), 200U);
+  for (const std::string& each : active) EXPECT_TRUE(has(*older, each)) << each;
+}
+
+TEST_F(TableUpkeep, OnePeerAnnouncesAnOlderOneUntilThatHasGone) {
+  const TablePeer& older = add_older_peer();
+  net.run_for(45s);
+  std::set<Id> senders;
+  net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
+    if (const auto* multicast = std::get_if<wire::Multicast>(&message))
+      senders.insert(multicast->id.publisher);
+    return false;
+  };
+  net.run_for(25s);
+  EXPECT_EQ(senders.size(), 1U);
+  add(*leaves.at(0), "a.>");
+
+  net.kill(older.box.ref);
+  for (TablePeer& peer : peers)
+    if (&peer != &older) peer.peer.on_link(older.box.ref, std::nullopt);
+  const std::uint64_t before = rounds();
+  for (int second = 0; second < 90; ++second, net.run_for(1s))
+    ASSERT_TRUE(has(*leaves.at(1), "a.>"));
+  EXPECT_GT(rounds(), before);
+}
+
+}  // namespace
+}  // namespace canopy::delivery

@@ -1,0 +1,214 @@
+// The interest table in a ring that is larger than the leaf set, where changes share rounds.
+#include "overlay/interest/host.hpp"
+#include "sim/cluster/cluster_fixture.hpp"
+
+namespace canopy::sim {
+namespace {
+
+class LargeRing : public ClusterFixture {
+ protected:
+  static constexpr NodeIndex peers = 30;
+
+  LargeRing() {
+    config.overlay.pastry.b = 1;  // deep trees
+    config.overlay.pastry.leaf_set_size = 8;
+    start(peers);
+  }
+
+  std::vector<NodeIndex> ancestors(NodeIndex node) {
+    Simulation& simulation = cluster->simulation();
+    std::vector<NodeIndex> path;
+    for (const PeerRef peer : simulation.peer(node).scribe().root_path(interest::table_group_id()))
+      path.push_back(simulation.node_of(peer));
+    return path;
+  }
+
+  NodeIndex deepest() {
+    NodeIndex best = 0;
+    for (NodeIndex node = 1; node < peers; ++node)
+      if (ancestors(node).size() > ancestors(best).size()) best = node;
+    EXPECT_GE(ancestors(best).size(), 3U);
+    return best;
+  }
+
+  // A leaf of the table's tree other than this one.
+  NodeIndex other_leaf(NodeIndex taken) {
+    for (NodeIndex node = 0;; ++node) {
+      const auto tree = cluster->simulation().peer(node).scribe().view(interest::table_group_id());
+      if (node != taken && tree && tree->children.empty()) return node;
+    }
+  }
+
+  static std::string host(NodeIndex node, const std::string& last) {
+    return "host." + std::to_string(node) + "." + last;
+  }
+
+  void subscribe_everywhere() {
+    for (NodeIndex node = 0; node < peers; ++node)
+      hosts.push_back(&cluster->subscribe(node, host(node, ">")));
+    run_until([&] { return std::ranges::all_of(hosts, &VirtualSubscriber::is_reading); });
+  }
+
+  bool all_have(std::uint64_t filters) {
+    for (NodeIndex node = 0; node < peers; ++node)
+      if (cluster->serves(node) && cluster->interest_counters(node).filters != filters)
+        return false;
+    return true;
+  }
+
+  void expect_all_to_keep(std::uint64_t filters, Duration span) {
+    for (const MonoTime end = cluster->now() + span; cluster->now() < end; cluster->run_for(250ms))
+      ASSERT_TRUE(all_have(filters));
+  }
+
+  Duration time_to_join(NodeIndex node, const std::string& name,
+                        const SubscriberSetup& setup = {}) {
+    const SubscriberRecord& record = join(node, name, setup).record();
+    return record.joined_at - record.asked_at;
+  }
+
+  std::vector<const VirtualSubscriber*> hosts;
+};
+
+TEST_F(LargeRing, OwnersShareRoundsThatOnlyTheRootStarts) {
+  const NodeIndex root = ancestors(deepest()).front();
+  std::vector<std::uint64_t> before;
+  for (NodeIndex node = 0; node < peers; ++node)
+    before.push_back(cluster->interest_counters(node).rounds);
+  subscribe_everywhere();
+  EXPECT_TRUE(all_have(peers));
+  for (NodeIndex node = 0; node < peers; ++node)
+    EXPECT_LE(cluster->interest_counters(node).rounds - before[node], node == root ? peers / 2 : 0);
+}
+
+TEST_F(LargeRing, APatternWaitsForTheGroupsThatItMatches) {
+  const NodeIndex member = deepest();
+  const auto& plain = join(member, "a.x");
+  const auto& pattern = join(other_leaf(member), "a.*");
+  for (NodeIndex node = 0; node < peers; ++node) cluster->send(node, {"a.x"});
+  cluster->run_for(1s);
+  EXPECT_EQ(plain.record().received.size(), peers);
+  EXPECT_EQ(pattern.record().received.size(), peers);
+}
+
+TEST_F(LargeRing, OnlyTheEntriesOfACrashedOwnerExpire) {
+  subscribe_everywhere();
+  expect_all_to_keep(peers, 70s);
+  cluster->kill(ancestors(deepest()).back());
+  expect_all_to_keep(peers, 19s);
+  cluster->run_for(21s);
+  expect_all_to_keep(peers - 1, 70s);
+}
+
+TEST_F(LargeRing, EntriesOutlastRootsThatKeepChanging) {
+  subscribe_everywhere();
+  for (int change = 0; change < 8; ++change) {
+    const NodeIndex root = add_root(interest::table_group_id());
+    expect_all_to_keep(peers, 4s);
+    change % 2 == 0 ? cluster->stop(root) : cluster->kill(root);
+    expect_all_to_keep(peers, 5s);
+  }
+}
+
+TEST_F(LargeRing, AChangeBypassesAnAncestorThatHangs) {
+  const NodeIndex owner = deepest();
+  cluster->pause(ancestors(owner).back(), 10s);
+  EXPECT_LT(time_to_join(owner, "_INBOX.a", {.direct = true}), 1400ms);
+  cluster->run_for(20s);
+  EXPECT_TRUE(all_have(1));
+}
+
+TEST_F(LargeRing, AHungPeerDelaysLaterChangesOnlyOnce) {
+  const NodeIndex owner = deepest();
+  cluster->pause(other_leaf(owner), 10s);
+  cluster->subscribe(owner, "_INBOX.first", {.direct = true});
+  cluster->run_for(100ms);
+  EXPECT_LT(time_to_join(owner, "jobs", {.queue_group = "w"}), 3100ms);
+}
+
+TEST_F(LargeRing, ChangesSurviveAnAncestorThatEndsWhileItHoldsThem) {
+  for (const bool crashes : {true, false}) {
+    const NodeIndex owner = deepest();
+    const NodeIndex ancestor = ancestors(owner).back();
+    const std::string name = crashes ? "a.>" : "b.>";
+    const auto& subscriber = cluster->subscribe(owner, name, {.direct = true});
+    cluster->run_for(3ms);
+    crashes ? cluster->kill(ancestor) : cluster->stop(ancestor);
+    run_until([&] { return subscriber.is_reading(); }, 4s);
+    cluster->run_for(10s);
+    cluster->restart(ancestor);
+    cluster->run_for(10s);
+  }
+  EXPECT_TRUE(all_have(2));
+}
+
+TEST_F(LargeRing, TheSidesOfAPartitionGetEachOthersEntriesBack) {
+  subscribe_everywhere();
+  std::vector<NodeIndex> side;
+  for (NodeIndex node = 0; node < peers; node += 2) side.push_back(node);
+  cluster->cut(side, 50s);
+  cluster->run_for(49s);
+  EXPECT_TRUE(all_have(peers / 2));
+  run_until([&] { return all_have(peers); });
+  expect_all_to_keep(peers, 60s);
+}
+
+TEST_F(LargeRing, APublisherThatGetsEverythingLateReportsWhatItHasSkipped) {
+  const NodeIndex owner = deepest();
+  const NodeIndex publisher = other_leaf(owner);
+  join(publisher, "_INBOX.>", {.direct = true});
+  const auto& subscriber = cluster->subscribe(owner, "_INBOX.a", {.direct = true});
+  cluster->stall_links_to(publisher, 1400ms);
+  publish_for(2s, publisher, "_INBOX.a");
+  cluster->run_for(10s);
+  EXPECT_FALSE(subscriber.record().losses.empty());
+}
+
+class FramesTo final : public Observer {
+ public:
+  explicit FramesTo(NodeIndex node) : node_(node) {}
+  void sent(NodeIndex from, NodeIndex to, const wire::Message& message) override {
+    if (to == node_ && std::holds_alternative<wire::InterestData>(message)) senders.insert(from);
+  }
+  std::set<NodeIndex> senders;
+
+ private:
+  NodeIndex node_;
+};
+
+TEST_F(LargeRing, PublishersThatHadAnUnconfirmedChangeInTimeDoNotCallItsOwner) {
+  const NodeIndex owner = deepest();
+  join(ancestors(owner).front(), "a.other");
+  cluster->kill(other_leaf(owner));
+  cluster->run_for(10s);
+  for (NodeIndex node = 0; node < peers; ++node)
+    if (cluster->serves(node)) cluster->send(node, {"a.other"});
+  FramesTo frames(owner);
+  cluster->simulation().observe(frames);
+  const auto& subscriber = join(owner, "a.x.>");
+  cluster->run_for(10s);
+  cluster->simulation().stop_observing(frames);
+  EXPECT_GT(cluster->interest_counters(ancestors(owner).front()).rounds_incomplete, 0U);
+  EXPECT_EQ(frames.senders, std::set{ancestors(owner).back()});
+  EXPECT_TRUE(subscriber.record().losses.empty());
+}
+
+TEST_F(ClusterFixture, APeerWithVeryManyRoutesJoinsNoMoreTrees) {
+  start(3);
+  for (int count = 0; count < 1024; ++count)
+    cluster->subscribe(1, "w." + std::to_string(count) + ".>", {.positions = false});
+  const auto& treeless = join(1, "w.last.>", {.positions = false});
+  const Id tree =
+      scribe::group_id(scribe::filter_group(PeerCluster::full_name("w.last.>")), Id::bits);
+  EXPECT_FALSE(cluster->simulation().peer(1).scribe().view(tree));
+  publish_for(300ms, 2, "w.last.x", 1, {.ack = Ack::members});
+  const auto& counted = join(0, "w.last.>");
+  publish_for(300ms, 2, "w.last.x");
+  publish_for(300ms, 2, "w.last.x", 1, {.ack = Ack::members});
+  expect_all_in_order(treeless);
+  EXPECT_EQ(counted.record().received.size(), 6U);
+  EXPECT_TRUE(all_acknowledged());
+}
+
+}  // namespace
+}  // namespace canopy::sim
