@@ -91,12 +91,12 @@ class Targets {
     std::vector<const Entry*> members;
   };
 
-  Entries subscribers;         // of the tree, unless they are treeless
-  Entries routes;              // those of a pattern are among its subscribers
-  std::uint64_t hash = 0;      // of the text
-  std::uint32_t treeless = 0;  // routes
-  bool literal = false;
-  bool starts_with_wildcard = false;
+  Entries subscribers;              // of the tree, unless they are treeless
+  Entries routes;                   // those of a pattern are among its subscribers
+  std::uint64_t hash = 0;           // of the text
+  std::uint32_t treeless : 30 = 0;  // routes
+  bool literal : 1 = false;
+  bool starts_with_wildcard : 1 = false;
 
   wire::GroupName name() const;
   // The group that carries a pattern's messages. Only the overlay's thread may call this.

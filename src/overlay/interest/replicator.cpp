@@ -207,23 +207,40 @@ void Replicator::fetch_table() {
   for (const PeerRef leaf : host_.pastry.closest(group_, fetch_attempts))
     if (leaf != host_.self()) candidates.push_back(leaf);
   if (candidates.empty()) return set_loaded();
+  // When many peers start together, most of a root's neighbours are waiting for it.
+  if (is_awaited_root()) {
+    const wire::Peers children = host_.scribe.view(group_).value_or(scribe::GroupView{}).children;
+    candidates.insert(candidates.end(), children.begin(), children.end());
+    std::ranges::stable_partition(candidates, [this](PeerRef peer) {
+      return !askers_.contains(peer) && !sources_.contains(peer);
+    });
+  }
   std::erase_if(candidates, [this](PeerRef peer) { return without_table_.linked.contains(peer); });
 
   if (candidates.empty()) fetches_ = std::max(fetches_, fetch_attempts);
   if (fetches_ >= 2 * fetch_attempts && table_.behind().empty()) return set_loaded();
   if (fetches_ == fetch_attempts) changes_.ask_owners();
   if (fetches_ < fetch_attempts) {
-    const PeerRef source = candidates[fetches_ % candidates.size()];
+    const PeerRef source = candidates[is_awaited_root() ? 0 : fetches_ % candidates.size()];
     pb::Frame frame;
     *frame.mutable_fetch() = table_.versions();
     sources_.try_emplace(source, 0);
     host_.send(source, frame);
   }
-  // In a large ring, a late answer more likely means load, to which each request adds a whole
-  // table.
-  const int quarters = host_.is_small_ring() ? 1 : 1 << std::min(fetches_, 3U);
+  fetch_at_ = host_.env.wake_after(fetch_pause());
   ++fetches_;
-  fetch_at_ = host_.env.wake_after(quarters * host_.heartbeat() / 4);
+}
+
+// In a large ring, a late answer more likely means load, to which each request adds a whole table.
+Duration Replicator::fetch_pause() const {
+  const Duration usual = host_.heartbeat() / 4;
+  if (host_.is_small_ring() || fetches_ >= fetch_attempts) return usual;
+  if (is_awaited_root()) return usual / 4 + host_.pastry.round_trips().for_answer();
+  return usual * (1 << std::min(fetches_, 3U));
+}
+
+bool Replicator::is_awaited_root() const {
+  return !loaded_ && !host_.is_small_ring() && host_.scribe.is_root(group_);
 }
 
 PeerRef Replicator::parent() const { return host_.scribe.parent(group_); }
@@ -279,6 +296,10 @@ void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
     const pb::Fetch& fetch = frame.fetch();
     if (may_answer(from) || fetch.own_only() || fetch.known_only()) return answer(from, fetch);
     if (askers_.size() < askers_max) askers_[from] = fetch;
+    // It may have become the root during a long pause, and not because pages are arriving.
+    if (is_awaited_root() && fetch_at_ != never &&
+        std::ranges::all_of(sources_, [](const auto& one) { return one.second == 0; }))
+      fetch_at_ = std::min(fetch_at_, host_.env.wake_after(fetch_pause()));
   }
   update_state();
 }

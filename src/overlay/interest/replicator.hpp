@@ -60,6 +60,8 @@ class Replicator {
   void apply_serialized(std::string_view bytes);
   void on_round(const wire::MessageId& id, const pb::Round& round);
   void fetch_table();
+  Duration fetch_pause() const;
+  bool is_awaited_root() const;
   void repair();
   PeerRef parent() const;
   void answer_askers();

@@ -400,6 +400,9 @@ void Table::set_unlisted(const pb::Unlisted& unlisted) {
 // --- Copies ---
 
 void Table::add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const {
+  // They must fit in one frame. Further owners cost a copy of their entries.
+  constexpr int versions_max = 6000;
+  if (fetch.known_size() == versions_max) return;
   pb::Version& known = *fetch.add_known();
   known.set_id(id_text(peers_[ref].id));
   known.set_incarnation(peers_[ref].incarnation);

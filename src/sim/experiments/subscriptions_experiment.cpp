@@ -69,12 +69,7 @@ class SubscriptionsRun {
 
   SubscriptionsResult run() {
     const std::uint64_t heap_before = options_.heap_bytes();
-    form_ring();
-    if (options_.workload == Workload::matched) cluster_.subscribe(any_peer(), "orders.eu");
-    pass(30s, "settling");
-    const double idle_before = measure_idle().first;
-    for (std::uint32_t left = options_.killed; left > 0; --left) cluster_.kill(any_peer());
-    measure_workload(idle_before);
+    measure_workload(prepare());
     check_delivery();
     pass(options_.killed == 0 ? 15s : 75s, "settling");
     std::tie(result_.idle_messages, result_.idle_bytes) = measure_idle();
@@ -83,7 +78,25 @@ class SubscriptionsRun {
     return result_;
   }
 
+  // Instead of run(): the messages of each peer in the same period, without the workload.
+  double run_control(double seconds) {
+    prepare();
+    const TrafficMeter meter(cluster_.simulation());
+    pass(span_of(seconds), "comparing");
+    return meter.messages();
+  }
+
  private:
+  // Returns the messages that an idle peer sends in a second.
+  double prepare() {
+    form_ring();
+    if (options_.workload == Workload::matched) cluster_.subscribe(any_peer(), "orders.eu");
+    pass(30s, "settling");
+    const double idle_messages = measure_idle().first;
+    for (std::uint32_t left = options_.killed; left > 0; --left) cluster_.kill(any_peer());
+    return idle_messages;
+  }
+
   static SimulationConfig config_of(const SubscriptionsOptions& options) {
     SimulationConfig config;
     config.seed = options.seed;
@@ -265,7 +278,13 @@ class SubscriptionsRun {
 
 SubscriptionsResult run_subscriptions(const SubscriptionsOptions& options,
                                       const Progress& progress) {
-  return SubscriptionsRun(options, progress).run();
+  SubscriptionsResult result = SubscriptionsRun(options, progress).run();
+  // One subscription adds less than idle traffic varies from one second to the next.
+  if (result.subscriptions == 1) {
+    const double idle = SubscriptionsRun(options, progress).run_control(result.seconds);
+    result.messages_added = (result.messages_per_peer - idle) * options.peers;
+  }
+  return result;
 }
 
 }  // namespace canopy::sim

@@ -1,9 +1,8 @@
 // Work that is handed back, and the keys of members with identities, on a ring in virtual time.
 #include <gtest/gtest.h>
 
-#include "overlay/delivery/parts.hpp"
+#include "overlay/delivery/table_peer.hpp"
 #include "overlay/interest/member_rank.hpp"
-#include "overlay/scribe/mini_net.hpp"
 
 namespace canopy::delivery {
 namespace {

@@ -60,7 +60,9 @@ TEST_P(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
   };
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
     const auto* data = std::get_if<wire::InterestData>(&message);
-    return data && data->header.size() > interest::update_bytes_max;
+    interest::pb::Frame frame;
+    return data && data->header.size() > interest::update_bytes_max &&
+           frame.ParseFromString(std::string(data->header.view())) && frame.has_missed();
   };
   int active = 0;
   for (int n = 0; n < filters; ++n)
