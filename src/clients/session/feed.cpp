@@ -35,8 +35,10 @@ Feed::Feed(Session& session, std::string id, GroupName group, JoinOptions option
 void Feed::start() {
   review_rights();
   if (closed_) return;
+  joining_ = false;
   // The node checks the token for each matching group.
   if (options_.pattern || options_.direct) return join();
+  if (checks_after_join()) return join();
   // The check needs the group's root, which may be silent. A group that nobody has created has no
   // list, and other peers can vouch for that.
   std::shared_ptr<boost::asio::steady_timer> timer;
@@ -57,10 +59,22 @@ void Feed::start() {
                  }));
 }
 
+// The join tells whether the group has a list at all, which saves most subjects a search for their
+// root and a link to it. A queue member could take work meanwhile.
+bool Feed::checks_after_join() const {
+  return node::HeadStarts::applies_to(options_) && options_.queue_group.empty() &&
+         !options_.pattern && !options_.direct;
+}
+
 void Feed::join() {
   if (std::exchange(joining_, true)) return;
   const auto done = while_open([this, signal = cancel_](error_code error, Subscription made) {
-    joined(error, std::move(made));
+    if (error || !checks_after_join() || State::of(made).access_version() == 0)
+      return joined(error, std::move(made));
+    const auto held = std::make_shared<Subscription>(std::move(made));
+    session_.check(
+        group_, GroupRight::join, options_.token, Freshness::current,
+        while_open([this, held](error_code verdict) { joined(verdict, std::move(*held)); }));
   });
   session_.hub().node.async_join(group_, options_,
                                  boost::asio::bind_cancellation_slot(cancel_->slot(), done));

@@ -40,6 +40,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   using State = detail::SubscriptionState;
 
   void join();
+  bool checks_after_join() const;
   void joined(error_code error, Subscription subscription);
   void pump();
   bool pass_taken(State& state);
