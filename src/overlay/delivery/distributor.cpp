@@ -47,7 +47,7 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
     if (std::ranges::none_of(matches_, has_queues_or_logs) && scribe::valid_name(name) &&
         (std::ranges::none_of(matches_, &interest::Targets::active) ||
          index_.state() != interest::Index::State::current)) {
-      missed_.note_publish(name.name, host_.env.now(), false);
+      missed_.published().note(name.creator, name.name, host_.env.now(), false);
       host_.scribe.publish(name, ack, std::move(body), std::move(done), terms);
       return;
     }
@@ -133,7 +133,7 @@ void Distributor::route(channel::PendingBatch& pending) {
     };
     index_.match(pending.creator, name, matches_);
     const Way way = way_of(pending, name);
-    missed_.note_publish(name, pending.started, way.path == Path::filters);
+    missed_.published().note(pending.creator, name, pending.started, way.path == Path::filters);
     const bool to_filters = way.path == Path::filters || way.path == Path::both;
     const bool gated = !to_filters && std::ranges::any_of(matches_, has_queues_or_logs);
     for (std::uint32_t index = first; index < end; ++index) {

@@ -205,7 +205,7 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
     rooted_.erase(hash);
   }
   if (!group.member) group.marks &= ~name_flag::resumed;
-  if (flags != 0) flags |= group.marks;
+  if (flags != 0) flags |= group.marks | (is_any_inbox(group.name.name) ? 0 : name_flag::no_inbox);
   if (std::exchange(group.announced, flags) != flags || repeat) changes_.set_name(hash, flags);
   if (flags == 0) groups_.erase(found);
   return flags != 0;

@@ -48,6 +48,7 @@ inline constexpr std::uint32_t overtaken = 32;  // a matching filter was active 
 inline constexpr std::uint32_t uncounted = 64;  // the member's subscriptions need no positions
 inline constexpr std::uint32_t waived = 128;    // the root has retired all positions
 inline constexpr std::uint32_t counting = 256;  // the root counts for a subscriber that has left
+inline constexpr std::uint32_t no_inbox = 512;  // owners up to 0.3.0 never say so
 
 constexpr bool needs_positions(std::uint32_t flags) noexcept {
   return (flags & (member | uncounted)) == member;
@@ -64,6 +65,7 @@ struct NameCounts {
   std::uint32_t roots = 0;
   std::uint32_t waived = 0;
   bool was_waived = false;
+  bool may_be_inbox = true;
   PeerRef root = {};  // the latest
   MonoTime counted_until = {};
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "overlay/interest/directory/directory.hpp"
-
 namespace canopy::interest {
 namespace {
 
@@ -17,28 +15,11 @@ constexpr unsigned sends_max = 3;
 
 }  // namespace
 
-std::size_t MissedEntries::bucket_of(std::string_view name) noexcept {
-  std::size_t bucket = 0;
-  for (const char byte : name.substr(0, 2)) bucket = bucket * 31 + static_cast<std::uint8_t>(byte);
-  return bucket % buckets;
-}
-
-void MissedEntries::note_publish(std::string_view name, MonoTime now, bool skips_group) {
-  published_at_[bucket_of(name)] = now;
-  if (skips_group) skipped_group_at_ = std::max(skipped_group_at_, std::optional(now));
-}
-
 void MissedEntries::skipped_members(std::uint64_t name_hash, MonoTime published_at) {
   // The entries of members that joined beyond a partition are still to come.
-  skipped_group_at_ = std::max(skipped_group_at_, std::optional(published_at));
+  published_.note_skipped(name_hash, published_at);
   for (const PeerRef member : table_.members_of(name_hash, published_at))
     reports_[member].names[name_hash] = published_at;
-}
-
-std::optional<MonoTime> MissedEntries::published_at(const Filter& filter) const {
-  const std::string& text = filter.name.name;
-  const bool matches_any = !filter.literal && scope_of(text) == Scope::all_names;
-  return matches_any ? std::ranges::max(published_at_) : published_at_[bucket_of(text)];
 }
 
 void MissedEntries::remember(const Table::News& news) {
@@ -62,14 +43,14 @@ void MissedEntries::remember(const Table::News& news) {
       return;
     recent_[news.owner].push_back({news.version, is_filter, id, *published, now});
   };
-  for (const Filter& filter : news.new_filters) add(true, filter.id, published_at(filter));
-  for (const std::uint64_t hash : news.new_members) add(false, hash, skipped_group_at_);
+  for (const Filter& filter : news.new_filters) add(true, filter.id, published_.matching(filter));
+  for (const std::uint64_t hash : news.new_members) add(false, hash, skipped_at(hash));
 }
 
 // Its subscribers may have moved to another peer before a report could reach them, or be about to.
 void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
   const MonoTime now = host_.env.now();
-  if (skipped_group_at_ < now - skipped_lifetime) return;
+  if (skipped_at(name_hash) < now - skipped_lifetime) return;
   // An older entry has kept publishes on the group's path, unless it came late too.
   if (since != MonoTime::min() && !may_have_skipped(name_hash) &&
       !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
@@ -146,9 +127,10 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
   remember(news);
   if (news.unconfirmed && recent_.contains(news.owner)) question(news);
   for (const Filter& filter : news.late_filters)
-    if (published_at(filter) >= filter.since) reports_[filter.owner].filters.insert(filter.id);
+    if (published_.matching(filter) >= filter.since)
+      reports_[filter.owner].filters.insert(filter.id);
   for (const auto& [hash, since] : news.late_members)
-    if (skipped_group_at_ >= since) reports_[news.owner].names[hash] = never;
+    if (skipped_at(hash) >= since) reports_[news.owner].names[hash] = never;
   for (const auto& [hash, since] : news.late_groups) note_late_group(hash, since);
   for (const std::uint64_t hash : news.resumed)
     if (may_have_skipped(hash)) reports_[news.owner].names[hash] = never;

@@ -2,10 +2,10 @@
 // owner is heard from, because it was usually out of reach. Without a receipt it is repeated twice.
 #pragma once
 
-#include <array>
 #include <deque>
 #include <set>
 
+#include "overlay/interest/published_names.hpp"
 #include "overlay/interest/rounds.hpp"
 #include "overlay/interest/table.hpp"
 
@@ -17,7 +17,7 @@ class MissedEntries {
   MissedEntries(const Host& host, const Table& table, Rounds& rounds, SendFrame send)
       : host_(host), table_(table), rounds_(rounds), send_(std::move(send)) {}
 
-  void note_publish(std::string_view name, MonoTime now, bool skips_group);
+  PublishedNames& published() noexcept { return published_; }
   // A message has not reached this filter's subscriber, or the members that a group had then.
   void skipped(const Entry& entry) { reports_[entry.owner].filters.insert(entry.id); }
   void skipped_members(std::uint64_t name_hash, MonoTime published_at);
@@ -37,9 +37,6 @@ class MissedEntries {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  static constexpr std::size_t buckets = 64;
-  static std::size_t bucket_of(std::string_view name) noexcept;
-
   struct PendingFrame {
     pb::Frame frame;
     unsigned sends = 0;
@@ -64,7 +61,9 @@ class MissedEntries {
     bool suspected = false;  // it has been sent a suspicion
   };
 
-  std::optional<MonoTime> published_at(const Filter& filter) const;
+  PublishedNames::Time skipped_at(std::uint64_t name_hash) const {
+    return published_.skipped(name_hash, table_.may_be_inbox(name_hash));
+  }
   void remember(const Table::News& news);
   void note_late_group(std::uint64_t name_hash, MonoTime since);
   pb::Missed& next_entry(PeerRef owner);
@@ -87,9 +86,7 @@ class MissedEntries {
   std::size_t recent_count_ = 0;  // since the last sweep
   MonoTime swept_at_ = {};
   MonoTime pruned_at_ = {};
-  // When this peer last published, by the first two bytes of the name; and past a name's group.
-  std::array<std::optional<MonoTime>, buckets> published_at_{};
-  std::optional<MonoTime> skipped_group_at_;
+  PublishedNames published_;
 };
 
 }  // namespace canopy::interest

@@ -9,7 +9,9 @@ constexpr std::size_t askers_max = 1024;
 constexpr std::size_t repairs_max = 64;  // owners asked at once
 // Neighbours are asked in turn. Then all owners are asked for their versions, and have as long.
 constexpr unsigned fetch_attempts = 8;
-constexpr int older_peer_memory = 10;  // in heartbeats
+// In heartbeats.
+constexpr int older_peer_memory = 10;
+constexpr int overtaken_patience = 2;
 
 template <class Message>
 bool parse(std::string_view bytes, Message& message) {
@@ -248,14 +250,18 @@ PeerRef Replicator::parent() const { return host_.scribe.parent(group_); }
 // In a large ring, only the root needs links to the owners. The others ask their parents, which
 // are catching up at the same time.
 void Replicator::repair() {
-  const std::set<PeerRef>& behind = table_.behind();
-  const bool asks_owners = std::exchange(repairs_from_owners_, false) || host_.is_small_ring() ||
-                           singles_.is_in_use() || host_.scribe.is_root(group_);
-  repair_at_ = never;
+  const bool is_urgent =
+      std::exchange(repairs_from_owners_, false) || host_.is_small_ring() || singles_.is_in_use();
+  const bool asks_owners = is_urgent || host_.scribe.is_root(group_);
+  // Under load, an overtaken change takes long. Fetching it would cost every peer a copy of all
+  // entries of its owner.
+  const std::set<PeerRef> behind = table_.behind_since(
+      is_urgent ? never : host_.env.now() - overtaken_patience * host_.heartbeat());
+  repair_at_ = table_.behind().empty() ? never : host_.env.now() + host_.heartbeat() / 2;
   if (behind.empty()) return;
   pb::Frame frame;
   if (!asks_owners) {
-    *frame.mutable_fetch() = table_.missing_versions();
+    *frame.mutable_fetch() = table_.versions(behind);
     if (parent()) host_.send(parent(), frame);
     const Duration pause = host_.heartbeat() / 8 * (1 << std::min(repairs_++, 4U));
     repair_at_ = host_.env.now() + host_.env.random().jittered(pause, 0.25);

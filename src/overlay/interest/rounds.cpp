@@ -12,9 +12,13 @@ constexpr std::size_t waiting_bytes_max = std::size_t{8} << 20;
 constexpr std::size_t item_bytes = 32;  // of a sign, a suspicion or a waiter
 constexpr std::uint32_t hops_max = 64;  // stale paths may form a loop
 constexpr int hops_per_round = 4;       // submissions go this much faster than rounds
+// A round that misses so many subtrees has met overload rather than a hung peer.
+constexpr std::size_t overload_misses = 4;
 // In heartbeats.
 constexpr int avoid_time = 3;
-constexpr int taken_memory = 8;
+constexpr int taken_memory = 16;
+constexpr int outcome_patience = 12;
+constexpr int slow_time = 8;
 
 pb::Frame outcome_frame(std::uint64_t number, Rounds::Result result, bool is_answer = false) {
   pb::Frame frame;
@@ -128,7 +132,8 @@ void Rounds::flush() {
       const int heartbeats = batch.answered.empty() ? 2 : 3;
       const MonoTime deadline = host_.env.now() + heartbeats * host_.heartbeat() +
                                 3 * host_.pastry.round_trips().for_answer();
-      submitted_[++last_number_] = {std::move(batch), ancestor, deadline};
+      submitted_[++last_number_] = {std::move(batch), ancestor, deadline,
+                                    host_.env.now() + outcome_patience * host_.heartbeat()};
       send_up(last_number_);
     }
   }
@@ -160,7 +165,8 @@ void Rounds::send_up(std::uint64_t number) {
   submission.set_wants_answers(!sent.batch.answered.empty());
   submission.set_hops(sent.batch.hops);
   host_.send(sent.to, frame);
-  const Duration patience = host_.heartbeat() / 4 + host_.pastry.round_trips().for_answer(sent.to);
+  const Duration patience =
+      slowness() * host_.heartbeat() / 4 + host_.pastry.round_trips().for_answer(sent.to);
   sent.retry_at = host_.env.wake_after(
       host_.env.random().jittered(patience * (1 << std::min(sent.sends++, 3U)), 0.1));
 }
@@ -188,32 +194,45 @@ void Rounds::publish(Batch batch) {
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
   send_signs(batch, path.empty() ? PeerRef{} : path.front());
   if (batch.has_only_signs()) return;
+  // A request may take long, and a round without waiters has no result.
+  const auto fate =
+      batch.confirmed.empty() ? nullptr : std::make_shared<Result>(pb::Outcome::TAKEN);
+  SentUpdates::Fates earlier;
+  if (!host_.is_small_ring() && host_.scribe.is_root(table_group_id()))
+    earlier = sent_.remove_repeats(batch.updates, fate, host_.env.now());
   pb::Round round;
   write(batch, round);
   if (!batch.confirmed.empty() || batch.answered.empty()) {
-    start_round(round, std::move(batch.confirmed));
+    start_round(round, std::move(batch.confirmed), fate, earlier);
     round.Clear();
   }
   if (batch.answered.empty()) return;
   round.set_is_request(true);
-  start_round(round, std::move(batch.answered));
+  start_round(round, std::move(batch.answered), {}, std::move(earlier));
 }
 
-void Rounds::start_round(const pb::Round& round, Waiters waiters) {
+void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::Fate fate,
+                         SentUpdates::Fates earlier) {
   ++started_;
   pace_.note_sent(host_.env.now(), host_.round_interval());
   const bool is_request = round.is_request();
   const wire::AckMode ack = waiters.empty() ? wire::AckMode::root : wire::AckMode::members;
+  const MonoTime started_at = host_.env.now();
   const std::uint64_t number = ++last_number_;
   running_[number] = std::move(waiters);
-  const Duration within =
-      (is_request ? 2 : 1) * (host_.heartbeat() + host_.pastry.round_trips().for_answer());
-  const auto finished = [=, this](const scribe::PublishOutcome& outcome) {
+  const Duration within = (is_request ? 2 : 1) * slowness() *
+                          (host_.heartbeat() + host_.pastry.round_trips().for_answer());
+  const auto finished = [=, this, fate = std::move(fate),
+                         earlier = std::move(earlier)](const scribe::PublishOutcome& outcome) {
     const Waiters all = std::move(running_.extract(number).mapped());
+    if (!is_request && host_.env.now() > started_at + host_.heartbeat() && outcome.reach.complete)
+      note_slow();
     Result result = outcome.reach.complete ? pb::Outcome::COMPLETE : pb::Outcome::INCOMPLETE;
     if (outcome.error) result = pb::Outcome::FAILED;
     if (result != pb::Outcome::COMPLETE && !all.empty()) ++incomplete_;
-    tell(all, is_request, result);
+    if (outcome.reach.unreachable.size() + outcome.reach.more >= overload_misses) note_slow();
+    if (fate) *fate = result;
+    tell(all, is_request, SentUpdates::combine(result, earlier));
     flush();
   };
   host_.scribe.publish(table_group(), ack, Buffer::copy_of(round.SerializeAsString()), finished,
@@ -246,7 +265,8 @@ void Rounds::fail(Batch& batch) {
 
 void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
   const Result result = outcome.result();
-  if (result == pb::Outcome::TAKEN) avoided_.erase(from);
+  // An ancestor that answers after it was bypassed is only slow, and others probably are too.
+  if (result == pb::Outcome::TAKEN && avoided_.erase(from) != 0) note_slow();
   if (result == pb::Outcome::REFUSED) return unreachable(from);
   const auto found = submitted_.find(outcome.number());
   if (found == submitted_.end()) return;
@@ -267,6 +287,12 @@ void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
 
 // --- Failures and time ---
 
+void Rounds::note_slow() {
+  if (!host_.is_small_ring()) slow_until_ = host_.env.now() + slow_time * host_.heartbeat();
+}
+
+int Rounds::slowness() const { return host_.env.now() < slow_until_ ? 4 : 1; }
+
 void Rounds::avoid(PeerRef peer) {
   std::erase_if(avoided_, [this](const auto& one) { return one.second <= host_.env.now(); });
   avoided_[peer] = host_.env.now() + avoid_time * host_.heartbeat();
@@ -276,6 +302,7 @@ void Rounds::unreachable(PeerRef peer) {
   for (auto& [number, sent] : submitted_) {
     if (sent.to != peer) continue;
     avoid(peer);
+    sent.patient_until = {};  // its outcome may have been lost
     sent.retry_at = host_.env.wake_after({});
   }
 }
@@ -284,7 +311,7 @@ void Rounds::retry(std::uint64_t number) {
   Submitted& sent = submitted_.at(number);
   // Publishing would only add rounds to the load of a slow root. Its failure changes the path.
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
-  if (path.empty() || sent.to != path.front() || host_.pastry.suspected(sent.to)) avoid(sent.to);
+  if (path.empty() || sent.to != path.front()) avoid(sent.to);
   sent.to = choose_ancestor(sent.batch);
   if (sent.to) return send_up(number);
   Batch batch = std::move(submitted_.extract(number).mapped().batch);
@@ -314,6 +341,11 @@ void Rounds::tick() {
   const MonoTime now = host_.env.now();
   for (auto next = submitted_.begin(); next != submitted_.end();) {
     const auto entry = next++;
+    // The tree replaces an ancestor that has failed, so this one is only slow.
+    if (Submitted& sent = entry->second;
+        sent.deadline <= now && now < sent.patient_until &&
+        std::ranges::count(host_.scribe.root_path(table_group_id()), sent.to) != 0)
+      sent.deadline = now + host_.heartbeat() / 4;
     if (entry->second.deadline <= now) {
       fail(entry->second.batch);
       submitted_.erase(entry);

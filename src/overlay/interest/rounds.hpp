@@ -15,6 +15,7 @@
 
 #include "overlay/interest/host.hpp"
 #include "overlay/interest/pace.hpp"
+#include "overlay/interest/sent_updates.hpp"
 
 namespace canopy::interest {
 
@@ -77,6 +78,7 @@ class Rounds {
     Batch batch;
     PeerRef to;
     MonoTime deadline;          // for its outcomes
+    MonoTime patient_until;     // the deadline is extended while `to` remains an ancestor
     MonoTime retry_at = never;  // until it has been taken
     unsigned sends = 0;
   };
@@ -90,12 +92,15 @@ class Rounds {
   // Without a peer, they are for this one.
   void send_signs(Batch& batch, PeerRef to);
   void publish(Batch batch);
-  void start_round(const pb::Round& round, Waiters waiters);
+  void start_round(const pb::Round& round, Waiters waiters, SentUpdates::Fate fate = {},
+                   SentUpdates::Fates earlier = {});
   void tell(const Waiters& waiters, bool is_answer, Result result);
   void fail(Batch& batch);
   void avoid(PeerRef peer);
   void retry(std::uint64_t number);
   std::size_t untaken() const;
+  void note_slow();
+  int slowness() const;
 
   const Host& host_;
   const OnSign on_sign_;
@@ -111,6 +116,9 @@ class Rounds {
   std::deque<std::pair<MonoTime, std::pair<PeerRef, std::uint64_t>>> taken_until_;
   std::vector<Batch> failed_;
   Pace pace_;
+  SentUpdates sent_{20 * host_.heartbeat()};
+  // Late answers have shown that the ring is overloaded, so waits are longer.
+  MonoTime slow_until_ = {};
   bool suspended_ = false;
   bool departed_ = false;
   std::uint64_t started_ = 0;

@@ -154,7 +154,7 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
       if (early.previous() == owner.version) owner.version = version;
     }
   }
-  behind_.erase(ref);
+  if (behind_.erase(ref) == 0 || owner.version != before) owner.behind_since = now;
   if (owner.version < owner.latest) behind_.insert(ref);
   return news;
 }
@@ -415,10 +415,16 @@ pb::Fetch Table::versions() const {
   return fetch;
 }
 
-pb::Fetch Table::missing_versions() const {
+std::set<PeerRef> Table::behind_since(MonoTime time) const {
+  std::set<PeerRef> owners = behind_;
+  std::erase_if(owners, [&](PeerRef ref) { return owners_.at(ref).behind_since > time; });
+  return owners;
+}
+
+pb::Fetch Table::versions(const std::set<PeerRef>& owners) const {
   pb::Fetch fetch;
   fetch.set_known_only(true);
-  for (const PeerRef ref : behind_) add_version(ref, owners_.at(ref), fetch);
+  for (const PeerRef ref : owners) add_version(ref, owners_.at(ref), fetch);
   return fetch;
 }
 

@@ -100,12 +100,13 @@ class Table {
   void set_unlisted(const pb::Unlisted& unlisted);
 
   pb::Fetch versions() const;
-  // Those of the owners that this table is behind with.
-  pb::Fetch missing_versions() const;
+  pb::Fetch versions(const std::set<PeerRef>& owners) const;
   // The pages that a peer with these versions lacks.
   std::vector<pb::Update> pages_for(const pb::Fetch& fetch, MonoTime now) const;
 
   const std::set<PeerRef>& behind() const noexcept { return behind_; }
+  // Those of which it has lacked the same change since that time.
+  std::set<PeerRef> behind_since(MonoTime time) const;
   // False while an older peer is in the ring, or entries were dropped for lack of room.
   bool is_usable() const noexcept { return unusable_ == 0; }
   bool allows_routes() const noexcept { return forbidding_ == 0; }
@@ -123,6 +124,10 @@ class Table {
   // The peers that have had an entry with one of these flags since that time or longer.
   std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never,
                                   std::uint32_t flags = name_flag::member) const;
+  bool may_be_inbox(std::uint64_t name_hash) const {
+    const NameCounts* counts = index_.find_name(name_hash);
+    return !counts || counts->may_be_inbox;
+  }
   std::size_t names() const noexcept { return names_; }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -136,6 +141,7 @@ class Table {
     std::uint64_t latest = 0;   // the highest that was heard of
     std::uint64_t gossiped = 0;
     std::uint64_t mark = 0;
+    MonoTime behind_since = {};
     std::map<std::uint64_t, Entry> filters;
     boost::unordered_flat_map<std::uint64_t, Name> names;
     bool sees_older_peer = false;
