@@ -35,7 +35,10 @@ interest::Replicator::Hooks Parts::replicator_hooks() {
             missed_.on_news(news, heard);
             if (news.skipped_routes) receiver_.report_missed_to_routes();
           },
-          [this] { missed_.on_digest(); },
+          [this] {
+            missed_.on_digest();
+            on_missed_.trees();
+          },
           [this] {
             if (!allows_treeless_routes()) on_missed_.trees();
           }};

@@ -20,7 +20,7 @@ class Parts {
   struct OnMissed {
     std::function<void(std::uint64_t filter)> filter;
     std::function<void(const Id& group)> group;
-    // Treeless routes are no longer allowed, so their owners must join the trees.
+    // Treeless routes may need their trees: they are no longer allowed, or may have become popular.
     std::function<void()> trees = [] {};
   };
 

@@ -10,6 +10,7 @@ constexpr std::size_t unconfirmed_max = 64;
 constexpr std::size_t hastened_unconfirmed_max = 4096;
 constexpr std::size_t ended_filters_max = 64;
 constexpr unsigned reminders_after_doubt = 4;
+constexpr int ended_pause = 20;  // in heartbeats
 constexpr std::size_t name_entry_bytes = 16;
 
 }  // namespace
@@ -310,9 +311,10 @@ void Changes::send_reminder() {
   const bool is_frugal = !host_.is_small_ring() && !singles_.is_in_use();
   pb::Update reminder = heading();
   // An overloaded ring confirms nothing, and the ended filters of all owners would add to its load.
-  const bool is_last = quick_reminders_ == 1 ||
-                       now >= told_ended_at_ + 2 * reminders_after_doubt * host_.heartbeat();
-  if (std::exchange(tells_ended_, false) || (quick_reminders_ != 0 && (!is_frugal || is_last))) {
+  tells_ended_ |= quick_reminders_ != 0;
+  const MonoTime ended_due =
+      is_frugal && !ended_.empty() ? told_ended_at_ + ended_pause * host_.heartbeat() : now;
+  if (now >= ended_due && std::exchange(tells_ended_, false)) {
     told_ended_at_ = now;
     for (const auto& [name, at] : ended_) {
       pb::Filter& entry = *reminder.add_ended();
@@ -330,6 +332,7 @@ void Changes::send_reminder() {
   reminded_at_ = now;
   const bool repeats = singles_.is_in_use() && table_.has_entries(host_.self());
   remind_at_ = repeats ? now + sign_interval * host_.heartbeat() : never;
+  if (tells_ended_) remind_at_ = std::min(remind_at_, ended_due);
   if (quick_reminders_ != 0 && --quick_reminders_ != 0) return remind();
   asks_doubts_ = false;
 }

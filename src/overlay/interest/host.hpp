@@ -7,6 +7,7 @@
 #include "base/boot_mark.hpp"
 #include "base/codec/big_endian.hpp"
 #include "overlay/pastry/self_tuning.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/overlay_peer.hpp"
 #include "overlay/wire/interest_messages.hpp"
 
@@ -61,12 +62,8 @@ struct Host {
   }
 };
 
-// Every peer is a member of this group, which carries the changes to the table.
-inline wire::GroupName table_group() { return scribe::internal_group("interest-table"); }
-inline const Id& table_group_id() {
-  static const Id id = scribe::group_id(table_group(), Id::bits);
-  return id;
-}
+using scribe::table_group;
+using scribe::table_group_id;
 
 inline constexpr int sign_interval = 10;  // in heartbeats: how often an owner shows it is alive
 

@@ -9,6 +9,7 @@ constexpr std::size_t askers_max = 1024;
 constexpr std::size_t repairs_max = 64;  // owners asked at once
 // Neighbours are asked in turn. Then all owners are asked for their versions, and have as long.
 constexpr unsigned fetch_attempts = 8;
+constexpr unsigned skipped_digests_max = 3;
 // In heartbeats.
 constexpr int older_peer_memory = 10;
 constexpr int overtaken_patience = 2;
@@ -153,7 +154,9 @@ void Replicator::on_round(const wire::MessageId& id, const pb::Round& round) {
     if (suspicion.owner() == own_mark) changes_.on_suspicion(suspicion);
   if (round.is_request()) changes_.when_confirmed([this, id] { host_.scribe.acknowledge(id); });
   if (round.has_digest()) {
-    if (liveness_.on_digest(round.digest()) && parent() && loaded_ && !departed_) {
+    // In an overloaded ring, most of the difference is still on its way.
+    if (liveness_.on_digest(round.digest()) && parent() && loaded_ && !departed_ &&
+        (rounds_.slowness() == 1 || ++skipped_digests_ % skipped_digests_max == 0)) {
       pb::Frame frame;
       (*frame.mutable_fetch() = table_.versions()).set_wants_unlisted(true);
       host_.send(parent(), frame);
@@ -256,7 +259,8 @@ void Replicator::repair() {
   // Under load, an overtaken change takes long. Fetching it would cost every peer a copy of all
   // entries of its owner.
   const std::set<PeerRef> behind = table_.behind_since(
-      is_urgent ? never : host_.env.now() - overtaken_patience * host_.heartbeat());
+      is_urgent ? never
+                : host_.env.now() - overtaken_patience * rounds_.slowness() * host_.heartbeat());
   repair_at_ = table_.behind().empty() ? never : host_.env.now() + host_.heartbeat() / 2;
   if (behind.empty()) return;
   pb::Frame frame;

@@ -112,6 +112,7 @@ class Replicator {
   MonoTime join_at_ = never;
   MonoTime fetch_at_ = never;
   MonoTime repair_at_ = never;
+  unsigned skipped_digests_ = 0;
   unsigned repairs_ = 0;  // in a row
   bool repairs_from_owners_ = false;
   PeerRef last_repaired_;  // only compared

@@ -9,6 +9,9 @@ namespace {
 
 constexpr std::size_t batch_bytes_max = std::size_t{128} << 10;
 constexpr std::size_t waiting_bytes_max = std::size_t{8} << 20;
+// The root sends no faster than the peers apply updates, or flow control would skip the slow ones.
+constexpr std::size_t running_bytes_max = std::size_t{256} << 10;
+constexpr std::size_t request_bytes_max = std::size_t{16} << 10;
 constexpr std::size_t item_bytes = 32;  // of a sign, a suspicion or a waiter
 constexpr std::uint32_t hops_max = 64;  // stale paths may form a loop
 constexpr int hops_per_round = 4;       // submissions go this much faster than rounds
@@ -16,8 +19,8 @@ constexpr int hops_per_round = 4;       // submissions go this much faster than 
 constexpr std::size_t overload_misses = 4;
 // In heartbeats.
 constexpr int avoid_time = 3;
-constexpr int taken_memory = 16;
-constexpr int outcome_patience = 12;
+constexpr int taken_memory = 40;
+constexpr int outcome_patience = 30;
 constexpr int slow_time = 8;
 
 pb::Frame outcome_frame(std::uint64_t number, Rounds::Result result, bool is_answer = false) {
@@ -120,6 +123,9 @@ void Rounds::flush() {
     const bool stays_here = !ancestor && waiting_.front().has_only_signs();
     if (next > host_.env.now() && !departed_ && !suspended_ && !stays_here)
       return host_.env.wake_at(next);
+    if (!ancestor && !host_.is_small_ring() && running_bytes_ >= running_bytes_max && !departed_ &&
+        !suspended_)
+      return;
     Batch batch = std::move(waiting_.front());
     waiting_.pop_front();
     waiting_bytes_ -= batch.bytes;
@@ -194,6 +200,9 @@ void Rounds::publish(Batch batch) {
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
   send_signs(batch, path.empty() ? PeerRef{} : path.front());
   if (batch.has_only_signs()) return;
+  // Requests do not count towards running_bytes_max, because they wait for other rounds.
+  if (batch.confirmed.empty() && batch.bytes > request_bytes_max && !host_.is_small_ring())
+    batch.confirmed.emplace_back();
   // A request may take long, and a round without waiters has no result.
   const auto fate =
       batch.confirmed.empty() ? nullptr : std::make_shared<Result>(pb::Outcome::TAKEN);
@@ -217,6 +226,9 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::F
   pace_.note_sent(host_.env.now(), host_.round_interval());
   const bool is_request = round.is_request();
   const wire::AckMode ack = waiters.empty() ? wire::AckMode::root : wire::AckMode::members;
+  Buffer body = Buffer::copy_of(round.SerializeAsString());
+  const std::size_t bytes = is_request ? 0 : body.size();
+  running_bytes_ += bytes;
   const MonoTime started_at = host_.env.now();
   const std::uint64_t number = ++last_number_;
   running_[number] = std::move(waiters);
@@ -224,6 +236,7 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::F
                           (host_.heartbeat() + host_.pastry.round_trips().for_answer());
   const auto finished = [=, this, fate = std::move(fate),
                          earlier = std::move(earlier)](const scribe::PublishOutcome& outcome) {
+    running_bytes_ -= bytes;
     const Waiters all = std::move(running_.extract(number).mapped());
     if (!is_request && host_.env.now() > started_at + host_.heartbeat() && outcome.reach.complete)
       note_slow();
@@ -235,8 +248,7 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::F
     tell(all, is_request, SentUpdates::combine(result, earlier));
     flush();
   };
-  host_.scribe.publish(table_group(), ack, Buffer::copy_of(round.SerializeAsString()), finished,
-                       {.within = within});
+  host_.scribe.publish(table_group(), ack, std::move(body), finished, {.within = within});
 }
 
 void Rounds::publish_digest(pb::Digest digest) {
@@ -275,6 +287,11 @@ void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
   if (result == pb::Outcome::FAILED && from != sent.to) return;
   if (result == pb::Outcome::FAILED) fail(sent.batch);
   if (result == pb::Outcome::TAKEN) sent.to = from;
+  // A round that waits for a hung peer is not complete.
+  const MonoTime sent_at = sent.patient_until - outcome_patience * host_.heartbeat();
+  if (result == pb::Outcome::COMPLETE && sent.patient_until != MonoTime{} &&
+      host_.env.now() > sent_at + 2 * host_.heartbeat())
+    note_slow();
   Waiters finished;
   if (result == pb::Outcome::COMPLETE || result == pb::Outcome::INCOMPLETE)
     finished.swap(outcome.is_answer() ? sent.batch.answered : sent.batch.confirmed);
@@ -291,7 +308,9 @@ void Rounds::note_slow() {
   if (!host_.is_small_ring()) slow_until_ = host_.env.now() + slow_time * host_.heartbeat();
 }
 
-int Rounds::slowness() const { return host_.env.now() < slow_until_ ? 4 : 1; }
+int Rounds::slowness() const {
+  return host_.env.now() < slow_until_ || host_.pastry.is_overloaded() ? 4 : 1;
+}
 
 void Rounds::avoid(PeerRef peer) {
   std::erase_if(avoided_, [this](const auto& one) { return one.second <= host_.env.now(); });
@@ -309,6 +328,12 @@ void Rounds::unreachable(PeerRef peer) {
 
 void Rounds::retry(std::uint64_t number) {
   Submitted& sent = submitted_.at(number);
+  // The overload may have become clear only after the batch was sent.
+  if (slowness() > 1 && !departed_ && !avoided_.contains(sent.to) &&
+      !std::exchange(sent.is_prolonged, true)) {
+    sent.retry_at = host_.env.wake_after(host_.heartbeat());
+    return;
+  }
   // Publishing would only add rounds to the load of a slow root. Its failure changes the path.
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
   if (path.empty() || sent.to != path.front()) avoid(sent.to);

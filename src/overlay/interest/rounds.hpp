@@ -49,6 +49,9 @@ class Rounds {
   void tick();
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
+  // The factor by which waits are longer, because late answers have shown the ring to be
+  // overloaded.
+  int slowness() const;
   std::uint64_t started() const noexcept { return started_; }
   std::uint64_t incomplete() const noexcept { return incomplete_; }
 
@@ -81,6 +84,7 @@ class Rounds {
     MonoTime patient_until;     // the deadline is extended while `to` remains an ancestor
     MonoTime retry_at = never;  // until it has been taken
     unsigned sends = 0;
+    bool is_prolonged = false;
   };
 
   Batch& open_batch(std::size_t bytes);
@@ -100,7 +104,6 @@ class Rounds {
   void retry(std::uint64_t number);
   std::size_t untaken() const;
   void note_slow();
-  int slowness() const;
 
   const Host& host_;
   const OnSign on_sign_;
@@ -110,14 +113,14 @@ class Rounds {
   std::map<std::uint64_t, Submitted> submitted_;
   std::uint64_t last_number_ = 0;
   std::map<std::uint64_t, Waiters> running_;  // the rounds that this peer has started
+  std::size_t running_bytes_ = 0;
   std::map<PeerRef, MonoTime> avoided_;
   // Recent submissions of children, which repeat one if it is not taken in time.
   std::set<std::pair<PeerRef, std::uint64_t>> taken_;
   std::deque<std::pair<MonoTime, std::pair<PeerRef, std::uint64_t>>> taken_until_;
   std::vector<Batch> failed_;
   Pace pace_;
-  SentUpdates sent_{20 * host_.heartbeat()};
-  // Late answers have shown that the ring is overloaded, so waits are longer.
+  SentUpdates sent_{60 * host_.heartbeat()};
   MonoTime slow_until_ = {};
   bool suspended_ = false;
   bool departed_ = false;

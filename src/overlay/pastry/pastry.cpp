@@ -164,6 +164,8 @@ void Pastry::met(PeerRef peer) {
   if (state_.departed.renew(peer, state_.env.peers())) parts_.prober.probe(peer, goal::leaves);
 }
 
+bool Pastry::is_overloaded() const { return parts_.acks.is_overloaded(); }
+
 bool Pastry::suspected(PeerRef peer) const { return parts_.prober.suspected(peer); }
 
 std::optional<Duration> Pastry::round_trip(PeerRef peer) const {

@@ -80,6 +80,8 @@ class Pastry {
   // Starts a probe of a peer that owes an answer; ends in peer_failed or not.
   void suspect(PeerRef peer);
   bool suspected(PeerRef peer) const;
+  // Several peers have answered late just now, so repeating a request would probably only add load.
+  bool is_overloaded() const;
   // Whether what is for the peer goes by way of another, as this node does not reach it.
   bool relayed(PeerRef peer) const { return state_.relays.contains(peer); }
   // Round trip measured or learned; nothing if not known.

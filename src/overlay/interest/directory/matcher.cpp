@@ -15,10 +15,19 @@ constexpr std::size_t matches_max = 200'000;  // of all patterns together
 constexpr unsigned activation_attempts = 4;   // enough to outlast the failure of a directory's root
 constexpr std::size_t activations_max =
     512;  // at once; a publisher's and a root's queues take more
+// Further patterns of a directory wait, and then share one message to its root.
+constexpr unsigned directory_activations_max = 32;
 
 std::string literal_prefix(const std::string& pattern) {
   const std::size_t dot = pattern.rfind('.', pattern.find_first_of("*>"));
   return dot == std::string::npos ? "" : pattern.substr(0, dot + 1);
+}
+
+// A pattern that stands for all in the same directory.
+wire::GroupName widened(wire::GroupName pattern) {
+  const bool matches_any = scope_of(pattern.name) == Scope::all_names;
+  pattern.name = matches_any ? ">" : pattern.name.substr(0, pattern.name.find('.')) + ".>";
+  return pattern;
 }
 
 }  // namespace
@@ -32,8 +41,11 @@ Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscri
   scribe_.join(directory, [this, handle](boost::system::error_code error) {
     if (!patterns_.contains(handle)) return;
     if (error) return patterns_.at(handle).subscriber->failed(error);
-    inactive_.insert(handle);
-    activate_next();
+    const Id& joined = patterns_.at(handle).directory;
+    if (activations_ < activations_max && !activating_.contains(joined))
+      return activate(joined, {handle}, activation_attempts);
+    inactive_[joined].push_back(handle);
+    env_.wake_after({});
   });
   sweep_at_ = std::min(sweep_at_, env_.now() + timing_.refresh_interval);
   env_.wake_at(sweep_at_);
@@ -45,31 +57,41 @@ void Matcher::invalidate(const wire::GroupName& name, Scope scope, scribe::Publi
                   std::move(done), {.within = timing_.answer_timeout});
 }
 
-void Matcher::activate_next() {
-  while (activations_ < activations_max && !inactive_.empty())
-    activate(inactive_.extract(inactive_.begin()).value(), activation_attempts);
+void Matcher::activate_waiting() {
+  for (auto next = inactive_.begin(); next != inactive_.end() && activations_ < activations_max;) {
+    const auto entry = next++;
+    const unsigned* running = find_mapped(activating_, entry->first);
+    if (running && *running >= directory_activations_max) continue;
+    auto waiting = inactive_.extract(entry);
+    activate(waiting.key(), std::move(waiting.mapped()), activation_attempts);
+  }
 }
 
-void Matcher::activate(Handle handle, unsigned attempts) {
-  const wire::GroupName& name = patterns_.at(handle).name;
+void Matcher::activate(Id directory, std::vector<Handle> handles, unsigned attempts) {
+  std::erase_if(handles, [this](Handle handle) { return !patterns_.contains(handle); });
+  if (handles.empty()) return;
+  const wire::GroupName& first = patterns_.at(handles.front()).name;
+  const wire::GroupName name = handles.size() == 1 ? first : widened(first);
   ++activations_;
-  invalidate(name, scope_of(name.name),
-             [this, handle, attempts](const scribe::PublishOutcome& outcome) {
-               --activations_;
-               activate_next();
-               if (!patterns_.contains(handle)) return;
-               Pattern& pattern = patterns_.at(handle);
-               const bool no_publishers = outcome.error == errc::no_such_group;
-               if (outcome.error && !no_publishers)
-                 return attempts > 1 ? activate(handle, attempts - 1)
-                                     : pattern.subscriber->failed(outcome.error);
-               // Announced times appear later by their time in transit. If every publisher has
-               // confirmed, a message that seems to follow the activation closely was in fact sent
-               // before it.
-               pattern.expects_from =
-                   env_.now() + (outcome.reach.complete ? timing_.heartbeat : Duration::zero());
-               pattern.subscriber->activated();
-             });
+  ++activating_[directory];
+  const auto done = [=, this](const scribe::PublishOutcome& outcome) {
+    --activations_;
+    if (--activating_.at(directory) == 0) activating_.erase(directory);
+    if (!inactive_.empty()) env_.wake_after({});
+    const bool has_failed = outcome.error && outcome.error != errc::no_such_group;
+    if (has_failed && attempts > 1) return activate(directory, handles, attempts - 1);
+    for (const Handle handle : handles) {
+      Pattern* pattern = find_mapped(patterns_, handle);
+      if (pattern && has_failed) pattern->subscriber->failed(outcome.error);
+      if (!pattern || has_failed) continue;
+      // Announced times appear later by their time in transit. If every publisher has confirmed, a
+      // message that seems to follow the activation closely was in fact sent before it.
+      pattern->expects_from =
+          env_.now() + (outcome.reach.complete ? timing_.heartbeat : Duration::zero());
+      pattern->subscriber->activated();
+    }
+  };
+  invalidate(name, scope_of(name.name), done);
 }
 
 void Matcher::group_changed(const wire::GroupName& name, std::function<void()> done) {
@@ -86,7 +108,6 @@ void Matcher::remove(Handle handle) {
   for (const auto& [group, match] : pattern.matches) drop(pattern, group, match);
   auto& others = directories_.at(pattern.directory);
   others.erase({literal_prefix(pattern.name.name), handle});
-  inactive_.erase(handle);
   if (others.empty()) {
     directories_.erase(pattern.directory);
     scribe_.leave(pattern.directory);
@@ -217,11 +238,9 @@ void Matcher::on_lost(const Id& group, LossCause cause) {
   for (const auto& [prefix, handle] : directory->second)
     patterns_.at(handle).subscriber->missed(cause);
   // One wide pattern stands for several, because their messages could overflow the publish queue.
-  wire::GroupName name = patterns_.at(directory->second.begin()->second).name;
-  const Scope scope = scope_of(name.name);
-  if (directory->second.size() > 1)
-    name.name = scope == Scope::all_names ? ">" : name.name.substr(0, name.name.find('.')) + ".>";
-  invalidate(name, scope, [](const scribe::PublishOutcome&) {});
+  const wire::GroupName& name = patterns_.at(directory->second.begin()->second).name;
+  invalidate(directory->second.size() > 1 ? widened(name) : name, scope_of(name.name),
+             [](const scribe::PublishOutcome&) {});
 }
 
 void Matcher::on_detached(const Id& group, boost::system::error_code reason) {
@@ -233,6 +252,7 @@ void Matcher::on_detached(const Id& group, boost::system::error_code reason) {
 
 void Matcher::tick() {
   join_again();
+  activate_waiting();
   if (sweep_at_ == never) return;
   if (const MonoTime now = env_.now(); now >= sweep_at_) {
     for (auto& entry : patterns_) {

@@ -87,8 +87,8 @@ class Matcher {
   };
 
   void invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done);
-  void activate_next();
-  void activate(Handle handle, unsigned attempts);
+  void activate_waiting();
+  void activate(Id directory, std::vector<Handle> handles, unsigned attempts);
   bool follow(Pattern& pattern, const Announcement& announcement,
               const std::shared_ptr<Answer>& answer);
   void join_again();
@@ -102,7 +102,9 @@ class Matcher {
   std::map<Handle, Pattern> patterns_;
   // By the id of their subscribers' group, and then by the text before the first wildcard.
   std::map<Id, std::set<std::pair<std::string, Handle>>> directories_;
-  std::set<Handle> inactive_;                   // wait for their turn to be activated
+  // By directory: the patterns that wait for their turn, and the messages that are on their way.
+  std::map<Id, std::vector<Handle>> inactive_;
+  std::map<Id, unsigned> activating_;
   std::vector<std::pair<Handle, Id>> refused_;  // joins to repeat
   std::size_t activations_ = 0;
   std::uint64_t missed_reports_ = 0;

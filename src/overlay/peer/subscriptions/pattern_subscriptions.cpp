@@ -11,6 +11,9 @@ namespace {
 // A tree costs its root and each replica several times as much as an entry in the table. So a peer
 // with this many filters joins no trees for further routes, and publishers always send to those.
 constexpr std::size_t patterns_with_trees_max = 1024;
+// In a large ring, where all peers may subscribe at once, it joins the trees beyond these only
+// when many peers have the same pattern.
+constexpr std::size_t eager_trees_max = 16;
 
 }  // namespace
 
@@ -28,9 +31,17 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         handle_(owner.interest_.matcher().add(name_, *this)) {}
 
   void start() {
-    const bool saves_tree = !positions_ && owner_.entries_.size() > patterns_with_trees_max &&
-                            owner_.interest_.allows_treeless_routes();
+    const std::size_t count = owner_.entries_.size();
+    is_beyond_trees_ = count > patterns_with_trees_max;
+    const bool saves_tree =
+        !positions_ && owner_.interest_.allows_treeless_routes() &&
+        (is_beyond_trees_ ||
+         (count > eager_trees_max && !owner_.interest_.is_small_ring() && !is_popular()));
     saves_tree ? add_route(true) : join_tree();
+  }
+
+  void review_tree() {
+    if (!observes_tree_ && !is_beyond_trees_ && is_popular()) join_tree();
   }
 
   void join_tree() {
@@ -109,6 +120,11 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
  private:
+  bool is_popular() const {
+    const interest::Targets* same = owner_.interest_.index().find(name_, false);
+    return same && same->size() > delivery::route_peers_max / 4;
+  }
+
   void admit_waiting() {
     const bool is_early = steps_left_ != 0;
     for (auto& [options, join] : std::exchange(waiting_, {})) {
@@ -200,6 +216,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   const scribe::TokenKey key_;
   const interest::Matcher::Handle handle_;
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
+  bool is_beyond_trees_ = false;
   bool observes_tree_ = false;
   std::uint64_t filter_ = 0;
   std::uint64_t head_start_ = 0;
@@ -237,7 +254,8 @@ void PatternSubscriptions::missed(std::uint64_t filter) {
 
 void PatternSubscriptions::join_trees() {
   if (stopped_) return;
-  for (const auto& [key, entry] : entries_) entry->join_tree();
+  const bool needs_all = !interest_.allows_treeless_routes();
+  for (const auto& [key, entry] : entries_) needs_all ? entry->join_tree() : entry->review_tree();
 }
 
 void PatternSubscriptions::end(boost::system::error_code reason) {

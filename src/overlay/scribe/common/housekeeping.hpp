@@ -10,4 +10,11 @@ inline bool is_housekeeping(const wire::GroupName& name) noexcept {
   return name.creator.starts_with("$canopy-") && !is_filter_group(name);
 }
 
+// Every peer is a member of this group, which carries the changes to the interest table.
+inline wire::GroupName table_group() { return internal_group("interest-table"); }
+inline const Id& table_group_id() {
+  static const Id id = group_id(table_group(), Id::bits);
+  return id;
+}
+
 }  // namespace canopy::scribe

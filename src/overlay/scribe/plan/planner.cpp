@@ -4,6 +4,7 @@
 
 #include "base/boot_mark.hpp"
 #include "base/rare.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/plan/sites.hpp"
 
 namespace canopy::scribe {
@@ -95,6 +96,8 @@ Planner::Plan* Planner::current_plan(const Id& id) {
 bool Planner::admits(const Group& group, const wire::Publish& publish) {
   const Config& config = core_.config;
   if (group.children.empty() || !config.uses_windows || !config.maintenance) return true;
+  // The table's rounds are heavy when the ring is overloaded, and a plan would add links and delay.
+  if (publish.group == table_group_id()) return true;
   const MonoTime now = core_.now();
   GroupLoad& load = load_of(publish.group);
   if (load.wants_audience(publish.body.size(), now))
