@@ -105,6 +105,17 @@ class Tokens(NatsCase):
         until(lambda: member.flush(pub("closing")), "a message for the member")
         self.assertEqual(client.next(), violation("Subscription", "closing"))
 
+    def test_a_subscription_outlasts_the_token_that_its_daemon_has_joined_with(self):
+        (self.folder / "all").touch(0o600)
+        (self.folder / "all").write_text(token("all"))
+        first, second = (f"token:{self.folder / name}" for name in ("all", "member"))
+        self.canopy(0, "create", "shared", "--allow-join", first, "--allow-join", second)
+        leaver = self.holder("all", 1, "SUB shared 1")
+        member = self.holder("member", 1, "SUB shared 1")
+        self.canopy(0, "access", "shared", "--deny-join", first)
+        self.assertEqual(leaver.next(), violation("Subscription", "shared"))
+        until(lambda: member.flush(pub("shared")), "a message for the member")
+
 
 class Listener(NatsCase):
     def alone(self, *arguments):

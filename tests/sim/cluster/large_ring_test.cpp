@@ -118,6 +118,14 @@ TEST_F(LargeRing, AChangeBypassesAnAncestorThatHangs) {
   EXPECT_TRUE(all_have(1));
 }
 
+TEST_F(LargeRing, AChangeOutlastsARootThatHangs) {
+  const NodeIndex owner = deepest();
+  cluster->pause(ancestors(owner).front(), 20s);
+  EXPECT_LT(time_to_join(owner, "_INBOX.a", {.direct = true}), 7s);
+  cluster->run_for(40s);
+  EXPECT_TRUE(all_have(1));
+}
+
 TEST_F(LargeRing, AHungPeerDelaysLaterChangesOnlyOnce) {
   const NodeIndex owner = deepest();
   cluster->pause(other_leaf(owner), 10s);
@@ -191,6 +199,76 @@ TEST_F(LargeRing, PublishersThatHadAnUnconfirmedChangeInTimeDoNotCallItsOwner) {
   EXPECT_GT(cluster->interest_counters(ancestors(owner).front()).rounds_incomplete, 0U);
   EXPECT_EQ(frames.senders, std::set{ancestors(owner).back()});
   EXPECT_TRUE(subscriber.record().losses.empty());
+}
+
+TEST_F(LargeRing, APublisherThatGetsEverythingLateReportsNothingForOtherNames) {
+  const NodeIndex owner = deepest();
+  const NodeIndex publisher = other_leaf(owner);
+  join(publisher, "svc.>", {.direct = true});
+  join(publisher, "_INBOX.>", {.direct = true});
+  const auto& routed = cluster->subscribe(owner, "svc.a", {.positions = false});
+  const auto& counted = cluster->subscribe(owner, "svc.b");
+  cluster->stall_links_to(publisher, 2400ms);
+  for (int step = 0; step < 30; ++step) {
+    cluster->send(publisher, {"svc.other"});
+    cluster->send(publisher, {"_INBOX.x." + std::to_string(step)});
+    cluster->run_for(100ms);
+  }
+  cluster->run_for(10s);
+  EXPECT_TRUE(routed.record().losses.empty());
+  EXPECT_TRUE(counted.record().losses.empty());
+}
+
+class TableBytes final : public Observer {
+ public:
+  void sent(NodeIndex, NodeIndex, const wire::Message& message) override {
+    if (std::holds_alternative<wire::InterestData>(message) ||
+        std::holds_alternative<wire::Multicast>(message))
+      bytes += wire::size_estimate(message);
+  }
+  std::size_t bytes = 0;
+};
+
+TEST_F(LargeRing, SlowPeersDoNotMultiplyTheTrafficOfABurst) {
+  const auto burst = [&](const std::string& name, Duration pause) {
+    TableBytes meter;
+    cluster->simulation().observe(meter);
+    hosts.clear();
+    for (NodeIndex node = 0; node < peers; ++node)
+      for (int count = 0; count < 10; ++count)
+        hosts.push_back(&cluster->subscribe(node, host(node, name + std::to_string(count) + ".>")));
+    for (int turn = 0; !std::ranges::all_of(hosts, &VirtualSubscriber::is_reading); ++turn) {
+      if (turn == 6000) break;
+      if (pause != 0ms) cluster->pause(static_cast<NodeIndex>(turn * 7) % peers, pause);
+      cluster->run_for(10ms);
+    }
+    EXPECT_TRUE(std::ranges::all_of(hosts, &VirtualSubscriber::is_reading));
+    cluster->run_for(10s);
+    cluster->simulation().stop_observing(meter);
+    return meter.bytes;
+  };
+  const std::size_t usual = burst("a", 0ms);
+  EXPECT_LT(burst("b", 290ms), 4 * usual);
+  EXPECT_TRUE(all_have(std::uint64_t{20} * peers));
+}
+
+TEST_F(LargeRing, FurtherRoutesJoinTheirTreesOnlyIfManyPeersHaveThem) {
+  const auto in_tree = [&](NodeIndex node, const std::string& pattern) {
+    const Id id = scribe::group_id(scribe::filter_group(PeerCluster::full_name(pattern)), Id::bits);
+    const auto tree = cluster->simulation().peer(node).scribe().view(id);
+    return tree && tree->member;
+  };
+  for (NodeIndex node = 0; node < peers; ++node) {
+    for (int count = 0; count < 20; ++count)
+      cluster->subscribe(node, host(node, std::to_string(count) + ".>"), {.positions = false});
+    hosts.push_back(&cluster->subscribe(node, "all.>", {.positions = false}));
+  }
+  run_until([&] { return std::ranges::all_of(hosts, &VirtualSubscriber::is_reading); });
+  EXPECT_FALSE(in_tree(1, "all.>"));
+  publish_for(12s, 2, "all.x");
+  EXPECT_TRUE(in_tree(1, "all.>"));
+  EXPECT_FALSE(in_tree(1, host(1, "19.>")));
+  for (const VirtualSubscriber* subscriber : hosts) expect_all_in_order(*subscriber);
 }
 
 TEST_F(ClusterFixture, APeerWithVeryManyRoutesJoinsNoMoreTrees) {
