@@ -17,8 +17,8 @@ wire::GroupName named(const std::string& name) { return {name, "ann"}; }
 Id id_of(const wire::GroupName& name) { return scribe::group_id(name, Id::bits); }
 
 // A peer with at most one pattern.
-struct Host final : scribe::test::UpperLayer, Matcher::Subscriber {
-  explicit Host(scribe::test::Box& peer) : box(peer) { box.upper = this; }
+struct PatternHost final : scribe::test::UpperLayer, Matcher::Subscriber {
+  explicit PatternHost(scribe::test::Box& peer) : box(peer) { box.upper = this; }
 
   void tick() override { directories.tick(); }
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
@@ -62,9 +62,9 @@ class PatternRing : public testing::TestWithParam<int> {
  protected:
   void build() {
     net.build(16);
-    std::vector<Host*> spare;
+    std::vector<PatternHost*> spare;
     for (scribe::test::Box* box : net.live()) {
-      Host& host = hosts.emplace_back(*box);
+      PatternHost& host = hosts.emplace_back(*box);
       const auto is_root = [&](const auto& name) {
         return net.closest_live(id_of(name)) == box->ref;
       };
@@ -76,7 +76,7 @@ class PatternRing : public testing::TestWithParam<int> {
     other = spare[first + 2];
   }
 
-  void subscribe(Host* host, const std::string& pattern) {
+  void subscribe(PatternHost* host, const std::string& pattern) {
     host->handle = host->matcher.add(named(pattern), *host);
     ASSERT_TRUE(net.run_until([&] { return host->active; }, 60s));
   }
@@ -97,10 +97,10 @@ class PatternRing : public testing::TestWithParam<int> {
   const wire::GroupName eu = named("orders.eu");
   const std::vector<wire::GroupName> groups{eu, subscribers_group(eu), publishers_group(eu)};
   scribe::test::MiniNet net{static_cast<std::uint64_t>(GetParam())};
-  std::deque<Host> hosts;
-  Host* writer = nullptr;
-  Host* reader = nullptr;
-  Host* other = nullptr;
+  std::deque<PatternHost> hosts;
+  PatternHost* writer = nullptr;
+  PatternHost* reader = nullptr;
+  PatternHost* other = nullptr;
 };
 
 TEST_P(PatternRing, NewGroupsMatchFromTheirFirstMessage) {
@@ -120,11 +120,11 @@ TEST_P(PatternRing, NewGroupsMatchFromTheirFirstMessage) {
 
 TEST_P(PatternRing, EverythingAfterActivationArrivesOnceWhileGroupsAreBusy) {
   build();
-  std::map<Host*, Texts> expected;
+  std::map<PatternHost*, Texts> expected;
   for (std::size_t step = 0; step < 240; ++step) {
-    if (Host& next = hosts[step / 30]; step % 30 == 20)
+    if (PatternHost& next = hosts[step / 30]; step % 30 == 20)
       next.handle = next.matcher.add(named("orders.>"), next);
-    for (Host& host : hosts) {
+    for (PatternHost& host : hosts) {
       if (host.active) expected[&host].push_back(std::to_string(step));
     }
     net.shout(hosts[4 * net.random().below(4)].box.ref,
