@@ -118,8 +118,11 @@ class FourthReleasedProgram : public ::testing::Test {
 TEST_F(FourthReleasedProgram, PublishesOnARoute) {
   EXPECT_EQ(node.payload_bytes_max(), 100'000U);
   Subscription routed = result_of(node.async_join(group, {.positions = false}, use_future));
-  EXPECT_TRUE(
-      result_of(node.async_publish(group, Payload("x"), {.sender = 1}, use_future)).bypassed_root);
+  // The root gives up its copies a moment after the join.
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  while (
+      !result_of(node.async_publish(group, Payload("x"), {.sender = 1}, use_future)).bypassed_root)
+    ASSERT_LT(std::chrono::steady_clock::now(), deadline);
   const auto events = result_of(routed.async_receive(1, use_future));
   EXPECT_EQ(std::get<Message>(events.at(0)).payload.view(), "x");
   EXPECT_EQ(

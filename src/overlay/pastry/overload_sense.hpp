@@ -3,7 +3,8 @@
 #pragma once
 
 #include <chrono>
-#include <map>
+#include <forward_list>
+#include <iterator>
 
 #include "base/peer.hpp"
 #include "base/time.hpp"
@@ -13,20 +14,21 @@ namespace canopy::pastry {
 class OverloadSense {
  public:
   void note_late_answer(PeerRef from, MonoTime now) {
-    std::erase_if(late_, [now](const auto& one) { return one.second + window < now; });
-    late_[from] = now;
-    if (late_.size() < late_peers_min) return;
+    late_.remove_if(
+        [=](const auto& one) { return one.first == from || one.second + window < now; });
+    late_.emplace_front(from, now);
+    if (std::ranges::distance(late_) < late_peers_min) return;
     late_.clear();
     until_ = now + duration;
   }
   bool is_overloaded(MonoTime now) const noexcept { return now < until_; }
 
  private:
-  static constexpr std::size_t late_peers_min = 3;
+  static constexpr int late_peers_min = 3;
   static constexpr Duration window = std::chrono::seconds(2);
   static constexpr Duration duration = std::chrono::seconds(8);
 
-  std::map<PeerRef, MonoTime> late_;  // the peers are only compared
+  std::forward_list<std::pair<PeerRef, MonoTime>> late_;  // the peers are only compared
   MonoTime until_ = MonoTime::min();
 };
 

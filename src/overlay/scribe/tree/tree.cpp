@@ -318,8 +318,8 @@ void Tree::send_join(const Id& id) {
     join_timers_.cancel(id);
     return core_.wake_at(join_window_.next_deadline());
   }
-  const unsigned doublings = std::min<unsigned>(
-      group->join_attempts() + (core_.pastry.is_overloaded() ? 2 : 0), backoff_doublings_max);
+  const unsigned doublings = std::clamp<unsigned>(
+      group->join_attempts(), core_.pastry.is_overloaded() ? 2 : 0, backoff_doublings_max);
   const Duration wait =
       std::min(core_.config.join_retry_interval * (1 << doublings), core_.config.join_retry_max);
   const Duration patience = patience_per_join * join_timers_.size();
