@@ -18,7 +18,7 @@ constexpr std::string_view waiting_remedy =
 constexpr WatchedCounter watched_counter_rows[] = {
     {"tree.multicasts_missed", "loss", "best-effort messages were lost on the way to this peer",
      path_remedy},
-    {"tree.order_gaps", "loss", "ordered groups had gaps that no peer could fill",
+    {"tree.order_gaps", "loss", "ordered groups or patterns had gaps that no peer could fill",
      "Look for failed peers in the log. Raise --limit-history, or use a durable group."},
     {"tree.root_states_lost", "loss", "a merge after a split discarded the state of groups",
      "The log names the groups. Check their modes and access lists."},
