@@ -62,6 +62,8 @@ class MissedEntries {
   };
 
   PublishedNames::Time skipped_at(std::uint64_t name_hash) const {
+    // A small ring can afford reports from all publishers, which errs on the safe side.
+    if (host_.is_small_ring()) return published_.skipped_any();
     return published_.skipped(name_hash, table_.may_be_inbox(name_hash));
   }
   void remember(const Table::News& news);

@@ -216,7 +216,7 @@ void Replicator::fetch_table() {
   if (is_awaited_root()) {
     const wire::Peers children = host_.scribe.view(group_).value_or(scribe::GroupView{}).children;
     candidates.insert(candidates.end(), children.begin(), children.end());
-    std::ranges::stable_partition(candidates, [this](PeerRef peer) {
+    std::stable_partition(candidates.begin(), candidates.end(), [this](PeerRef peer) {
       return !askers_.contains(peer) && !sources_.contains(peer);
     });
   }
