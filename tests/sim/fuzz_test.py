@@ -65,6 +65,7 @@ class Fuzz(unittest.TestCase):
                             (730653, "a loss report was itself lost"),
                             (750832, "a root without the definition sent a subject as its own"),
                             (760796, "a publisher missed the end of a pattern"),
+                            (740533, "a subscriber that moved was not told of a partition's loss"),
                             (910020, "one unconfirmed change cast doubt on confirmed ones")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
@@ -75,7 +76,6 @@ class Fuzz(unittest.TestCase):
                             (352, "chunks that were only late were reported as lost"),
                             (431, "a new relay lacked the earlier chunks that its sinks needed"),
                             (600, "one fast worker with room for one job hid the idle ones"),
-                            (740533, "a subscriber that moved was not told of a partition's loss"),
                             (654, "a slow reader needed over 20 s for its backlog"),
                             (941, "retries postponed each other, to one a second"),
                             (6253, "two members took an anycast whose search was rerouted"),
