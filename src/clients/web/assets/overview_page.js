@@ -92,7 +92,9 @@ export function overviewPage({ status, signal }) {
   });
   watch(paced(5000), async () => { seen.ring = await readList('ring'); });
   watch(5000, async () => { seen.clients = (await readList('clients'))?.clients; });
-  watch(paced(10000), async () => { seen.groups = (await readList('groups', readAllGroups))?.groups; });
+  watch(paced(10000), async () => {
+    seen.groups = (await readList('groups', readAllGroups))?.groups;
+  });
   if (status.gateway) {
     watch(5000, async () => { seen.bridges = (await optional('bridges'))?.bridges; });
     watch(2000, async () => {

@@ -85,8 +85,9 @@ export function paced(intervalMs, peers = () => links) {
   return () => Math.max(intervalMs, 20 * peers());
 }
 
-// Refreshes until the signal aborts. The interval may be a function. Returns the element that shows the current error. The style
-// sheet dims whatever follows that element, because it is then out of date.
+// Refreshes until the signal aborts. The interval may be a function. Returns the element that shows
+// the current error. The style sheet dims whatever follows that element, because it is then out of
+// date.
 export function poll(signal, intervalMs, refresh) {
   const output = div('refresh-error');
   (async () => {
