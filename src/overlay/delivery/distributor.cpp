@@ -383,6 +383,8 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
                         outcome);
   if (error == errc::no_such_group || outcome.no_members || outcome.only_stored || in_doubt)
     note_absent_subscribers(pending, part, outcome.only_stored || in_doubt, in_doubt);
+  if (error == errc::no_such_group && !says_something && part.path == Path::both)
+    missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));
   if (passes_gate) pass_gate(pending, items, part.path);
   after_completion_();
 }

@@ -21,6 +21,8 @@ class MissedEntries {
   // A message has not reached this filter's subscriber, or the members that a group had then.
   void skipped(const Entry& entry) { reports_[entry.owner].filters.insert(entry.id); }
   void skipped_members(std::uint64_t name_hash, MonoTime published_at);
+  // No root has numbered that message either, so subscribers that resume must be told as well.
+  void skipped_root(std::uint64_t name_hash) { note_late_group(name_hash, MonoTime::min()); }
   // Checks the entries that came late, and reports to their owner if it was `heard` itself.
   void on_news(const Table::News& news, bool heard);
   // Reports to the owners that a digest has just called alive.
@@ -62,8 +64,6 @@ class MissedEntries {
   };
 
   PublishedNames::Time skipped_at(std::uint64_t name_hash) const {
-    // A small ring can afford reports from all publishers, which errs on the safe side.
-    if (host_.is_small_ring()) return published_.skipped_any();
     return published_.skipped(name_hash, table_.may_be_inbox(name_hash));
   }
   void remember(const Table::News& news);

@@ -39,13 +39,10 @@ void PublishedNames::note(std::string_view creator, std::string_view name, MonoT
                  : keeps_names(now) ? by_name_[hash_name(creator, name)]
                                     : others_;
   raise_to(times.published, now);
-  if (!skips_group) return;
-  raise_to(times.skipped, now);
-  raise_to(skipped_any_, now);
+  if (skips_group) raise_to(times.skipped, now);
 }
 
 void PublishedNames::note_skipped(std::uint64_t name_hash, MonoTime now) {
-  raise_to(skipped_any_, now);
   raise_to((keeps_names(now) ? by_name_[name_hash] : others_).skipped, now);
 }
 

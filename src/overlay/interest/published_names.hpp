@@ -20,7 +20,6 @@ class PublishedNames {
 
   Time matching(const Filter& filter) const;
   Time skipped(std::uint64_t name_hash, bool may_be_inbox) const;
-  Time skipped_any() const noexcept { return skipped_any_; }
 
  private:
   static constexpr std::size_t prefixes = 64;
@@ -37,7 +36,6 @@ class PublishedNames {
   boost::unordered_flat_map<std::uint64_t, Times> by_name_;
   Times inboxes_;  // each is used once, so they would crowd out all other names
   Times others_;   // the latest of the names that are not kept
-  Time skipped_any_;
   MonoTime paused_until_ = MonoTime::min();
 };
 

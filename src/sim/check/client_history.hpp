@@ -33,6 +33,7 @@ struct SentRecord {
   std::string name;
   MonoTime sent_at = {};
   bool waits = true;  // for a member that has room
+  std::uint64_t sender = 0;
   MonoTime completed_at = never;
   unsigned completions = 0;
   boost::system::error_code error = {};
@@ -68,6 +69,7 @@ struct SubscriberRecord {
   bool is_slow = false;       // it may read a message seconds after its peer has got it
   bool is_live_only = false;  // its subscription has had another mode than durable
   bool has_resumed = false;
+  bool has_positions = true;
   MonoTime asked_at = {};
   MonoTime joined_at = never;
   MonoTime ended_at = never;

@@ -382,15 +382,17 @@ class GuaranteeChecker {
            !has_fault(sent.sent_at - failure_aftermath, due(sent), [](auto&) { return true; });
   }
 
-  // A created group has an order of its own. All other names share the pattern's.
+  // A created group has an order of its own. All other names share the pattern's. On routes, each
+  // sender of a peer is a publisher.
   void check_order(const SubscriberRecord& one) {
-    std::map<std::pair<NodeIndex, const GroupRecord*>, std::size_t> latest;
+    std::map<std::tuple<NodeIndex, std::uint64_t, const GroupRecord*>, std::size_t> latest;
     std::pair<std::uint64_t, std::uint64_t> reached;
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent[received.number];
       if (!keeps_order(one, sent)) continue;
+      const std::uint64_t sender = one.has_positions ? 0 : sent.sender;
       const std::size_t before =
-          std::exchange(latest[{sent.node, &group(sent.name)}], received.number);
+          std::exchange(latest[{sent.node, sender, &group(sent.name)}], received.number);
       // A publish that failed with its process may still wait at the root after a restart.
       if (before > received.number &&
           !(sent.error && goes_down(sent.node, sent.sent_at, history_.sent[before].sent_at)))

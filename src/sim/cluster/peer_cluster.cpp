@@ -254,7 +254,7 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
   wire::BatchWriter writer;
   for (const std::string& name : names) {
     const std::size_t number = history_.sent.size();
-    history_.sent.push_back({setup.kind, node, name, now(), setup.waits});
+    history_.sent.push_back({setup.kind, node, name, now(), setup.waits, setup.sender});
     trace(node, "client:sends:" + name, number);
     if (setup.kind >= SendKind::request) {
       request(number, setup);

@@ -29,6 +29,7 @@ VirtualSubscriber::VirtualSubscriber(PeerCluster& cluster, SubscriberSetup setup
       label_("subscriber" + std::to_string(cluster.history_.subscribers.size() - 1) + ":") {
   record_.queue_group = setup_.queue_group;
   record_.replays = setup_.replays;
+  record_.has_positions = setup_.positions;
   record_.responds = setup_.requests != 0;
   record_.takes_to_one = !setup_.resumes;
   record_.is_slow = setup_.pause != Duration::zero();
