@@ -14,7 +14,7 @@ using namespace std::chrono_literals;
 constexpr std::size_t reports_in_flight_max = 3;
 constexpr std::uint64_t report_blocks_max = 16'384;
 // Without a reply for these times, a receiver fetches by itself, and then stops reporting. The
-// sender's next announcement makes it report again.
+// sender's next announcement makes it report again. After a timeout, both take the longer time.
 constexpr Duration sender_patience = 3s;
 constexpr Duration reporting_time_max = 10s;
 constexpr Duration write_back_interval = 2s;
@@ -69,6 +69,7 @@ void Download::on_offer(const Offer& offer, bool from_sender) {
   sealed_ |= is_sealed(offer_);
   if (offer_.stage() == Offer::ABORTED) abandon("the sender has stopped: " + offer.problem());
   reporting_ |= from_sender && sender_lost_;
+  if (from_sender) sign_of_life_at_ = env_.now();
   wake();
 }
 
@@ -127,7 +128,7 @@ void Download::follow_stream() {
   const auto on_parcel = [this](std::string_view payload) {
     if (const auto parcel = decrypt_as<Parcel>(offer_, payload)) {
       sequence_ = std::max(sequence_, parcel->sequence());
-      streamed_at_ = env_.now();
+      streamed_at_ = sign_of_life_at_ = env_.now();
       take(*parcel);
       const bool has_gap = assembly_.manifest()->pages() < parcel->pages_streamed();
       pages_overdue_at_ = has_gap ? env_.now() : never;
@@ -234,8 +235,11 @@ void Download::on_guidance(const Report& report, const Guidance& guidance) {
 
 void Download::on_report_failed(const Problem& problem) {
   if (problem.is_final()) fail(Phase::refused, problem.text);
-  const Duration silence = answered_ == 0 ? Duration::max() : env_.now() - answered_at_;
-  sender_lost_ = silence > sender_patience;
+  // In an overloaded ring, reports time out although the sender is there.
+  const MonoTime heard_at =
+      problem.code == errc::timed_out ? std::max(answered_at_, sign_of_life_at_) : answered_at_;
+  const Duration silence = heard_at == MonoTime{} ? Duration::max() : env_.now() - heard_at;
+  sender_lost_ = silence > (problem.code == errc::timed_out ? reporting_time_max : sender_patience);
   if (silence > reporting_time_max) reporting_ = false;
 }
 

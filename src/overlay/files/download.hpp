@@ -93,6 +93,7 @@ class Download {
   Duration round_trip_{};
   MonoTime reported_at_{};
   MonoTime answered_at_{};
+  MonoTime sign_of_life_at_{};  // the sender's latest announcement or parcel
   Lifetime lifetime_;
 };
 

@@ -9,21 +9,27 @@ namespace {
 
 constexpr std::size_t probes_max = 3 * fetches_per_holder;
 constexpr Duration probing_time = std::chrono::seconds(4);
+constexpr Duration late_answer = std::chrono::seconds(1);
+constexpr Duration overload_pause = std::chrono::seconds(10);
 
 }  // namespace
 
 // Requests go to the nearest holder that has room, even if it hangs. Empty fetches fill such a
 // holder's places, so that the real ones pass it by. A working holder answers them at once.
+// A late answer shows an overloaded ring instead, which more requests would make worse.
 void Fetcher::occupy_hung_holders() {
   Fetch empty;
   empty.set_first_page(UINT64_MAX);
-  for (; env_.now() < probe_until_ && probes_ < probes_max; ++probes_)
+  const MonoTime sent_at = env_.now();
+  const auto done = [this, sent_at](const Problem& problem, const std::vector<std::string>&) {
+    --probes_;
+    const MonoTime now = env_.now();
+    if (problem.code == errc::timed_out) probe_until_ = now + probing_time;
+    if (!problem && now > sent_at + late_answer) probe_from_ = now + overload_pause;
+  };
+  for (; sent_at >= probe_from_ && sent_at < probe_until_ && probes_ < probes_max; ++probes_)
     env_.request(repair_group(env_.here, offer_), encrypt(env_, offer_, empty.SerializeAsString()),
-                 false,
-                 lifetime_.guard([this](const Problem& problem, const std::vector<std::string>&) {
-                   --probes_;
-                   if (problem.code == errc::timed_out) probe_until_ = env_.now() + probing_time;
-                 }));
+                 false, lifetime_.guard(done));
 }
 
 void Fetcher::request_pages() {

@@ -37,6 +37,7 @@ class Fetcher {
   TransferWindow window_{2, 32};
   store::Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(3)};
   MonoTime paused_until_{};
+  MonoTime probe_from_{};
   MonoTime probe_until_{};
   std::size_t probes_ = 0;
   MonoTime failing_since_ = never;

@@ -13,18 +13,26 @@ constexpr std::uint64_t round_blocks_min = 32;  // fewer are fetched
 constexpr Duration round_patience = 4s;
 // After this time, a receiver that is silent or cannot fetch counts as failed.
 constexpr Duration follower_patience = 20s;
+// If reports usually take longer than the first, the ring is overloaded.
+constexpr Duration quick_round_trip = 1s;
+constexpr Duration round_trip_max = 10s;
 
 }  // namespace
 
 Schedule::Schedule(const Manifest& manifest)
     : manifest_(manifest), listing_(manifest.listing()), needs_(listing_.blocks) {}
 
+// Giving up on receivers in an overloaded ring would make them all fetch, which costs even more.
+Duration Schedule::overload_delay() const {
+  return 3 * std::max(usual_round_trip_ - quick_round_trip, Duration::zero());
+}
+
 Duration Schedule::report_interval() const {
-  return std::max<Duration>(200ms, 3ms * followers_.size());
+  return std::max<Duration>(200ms, 3ms * followers_.size()) + overload_delay() / 3;
 }
 
 bool Schedule::is_heard(const Follower& follower, MonoTime now) const {
-  return now < follower.heard_at + report_interval() + round_patience;
+  return now < follower.heard_at + report_interval() + round_patience + overload_delay();
 }
 
 bool Schedule::lacks_data(const Follower& follower) const {
@@ -38,7 +46,8 @@ bool Schedule::is_drained(const Follower& follower, MonoTime now) const {
       publishing_ != 0 || follower.covered < listing_.blocks)
     return false;
   return follower.sequence >= sequence_ ||
-         now > std::max(follower.advanced_at, published_at_.rbegin()->second) + round_patience;
+         now > std::max(follower.advanced_at, published_at_.rbegin()->second) + round_patience +
+                   overload_delay();
 }
 
 void Schedule::enter_round(Follower& follower, MonoTime now) const {
@@ -74,6 +83,9 @@ std::optional<Guidance> Schedule::on_report(const Report& report, MonoTime now) 
   if (is_new) enter_round(follower, now);
   if (is_new || report.number() > follower.report.number()) follower.report = report;
   follower.heard_at = now;
+  const Duration round_trip(std::min<std::uint64_t>(report.round_trip_us(), INT32_MAX));
+  usual_round_trip_ += (std::min(round_trip, round_trip_max) - usual_round_trip_) /
+                       std::max<Duration::rep>(std::ssize(followers_) / 2, 16);
   if (report.problem().empty()) follower.untroubled_at = now;
   if (report.sequence() > follower.sequence || !report.in_stream()) {
     follower.sequence = report.in_stream() ? report.sequence() : sequence_;
@@ -83,13 +95,13 @@ std::optional<Guidance> Schedule::on_report(const Report& report, MonoTime now) 
   if (follower.in_round && !suspended && report.in_stream()) {
     take_needs(follower);
     const auto unseen = published_at_.upper_bound(follower.sequence);
-    pace_.observe(id, Duration(std::min<std::uint64_t>(report.round_trip_us(), INT32_MAX)),
-                  unseen == published_at_.end() ? Duration() : now - unseen->second, now);
+    pace_.observe(id, round_trip, unseen == published_at_.end() ? Duration() : now - unseen->second,
+                  now);
     follower.in_round = !is_drained(follower, now);
     // One that lacks much waits briefly for the others, who may share another round with it.
     if (!follower.in_round &&
         report.bytes() + round_blocks_min * listing_.block_bytes <= listing_.bytes)
-      follower.fetches_from = now + round_patience;
+      follower.fetches_from = now + round_patience + overload_delay();
   }
   follower.in_round &= lacks_data(follower);
 
@@ -201,7 +213,7 @@ std::vector<ReceiverStatus> Schedule::receivers(MonoTime now) const {
     ReceiverStatus status{report.host(), state_from(report.state()),
                           std::min(report.bytes(), listing_.bytes), report.problem()};
     if (status.state <= TransferState::running &&
-        now > follower.untroubled_at + report_interval() + follower_patience) {
+        now > follower.untroubled_at + report_interval() + follower_patience + overload_delay()) {
       status.state = TransferState::failed;
       if (!is_heard(follower, now))
         status.problem = "it has stopped answering, and will resume when it is back";

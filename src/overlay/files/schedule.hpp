@@ -53,6 +53,7 @@ class Schedule {
   bool lacks_data(const Follower& follower) const;
   bool is_drained(const Follower& follower, MonoTime now) const;
   void start_next_round(MonoTime now);
+  Duration overload_delay() const;
   Duration report_interval() const;
   bool is_heard(const Follower& follower, MonoTime now) const;
 
@@ -60,6 +61,7 @@ class Schedule {
   const Listing& listing_;
   std::map<std::string, Follower> followers_;
   PaceWatch pace_;
+  Duration usual_round_trip_{};  // of all receivers' reports
   std::uint32_t round_ = 0;
   bool in_round_ = true;
   std::vector<Need> needs_;

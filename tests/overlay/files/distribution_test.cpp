@@ -75,6 +75,19 @@ TEST(Distribution, AllReceiversShareOneCopy) {
   EXPECT_EQ(fleet.finish(fleet.send(set)).moved_bytes, 0U);
 }
 
+TEST(Distribution, ReceiversInAnOverloadedRingStayWithTheStream) {
+  Fleet fleet(100);
+  const auto& sender = fleet.send(fleet.large);
+  ASSERT_TRUE(fleet.reach(1));
+  fleet.one_way = 2s;
+  fleet.request_time_max = 5s;
+  fleet.backlog = 7s;
+  const FileTransfer sent = fleet.finish(sender);
+  EXPECT_EQ(sent.state, TransferState::complete);
+  EXPECT_EQ(sent.moved_bytes, 400'000U);
+  EXPECT_TRUE(fleet.converge(fleet.large));
+}
+
 TEST(Distribution, FailedTransfersDoNotDisplaceADeliveredOne) {
   Fleet fleet(1);
   const FileSet good{{"good", "x"}};

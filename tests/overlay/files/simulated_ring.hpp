@@ -36,6 +36,8 @@ struct SimulatedRing {
   Random random;
   double loss = 0;
   Duration one_way = std::chrono::milliseconds(5);
+  Duration backlog{};  // of an overloaded ring: from a publish's acknowledgement to its delivery
+  Duration request_time_max = Duration::max();
   MonoTime now{std::chrono::hours(1)};
   std::multimap<MonoTime, Env::Task> tasks;
   std::map<std::uint64_t, Interest> members;
@@ -89,17 +91,20 @@ class SimulatedProcess final : public Env {
     later(free_at - now() + ring_.one_way, [=, this] {
       if (ring_.random.chance(ring_.loss)) return done({errc::lost_root, "lost"}, 0);
       ring_.last[group] = payload;
-      const std::vector<Interest> members = ring_.members_of(group);
-      for (const Interest& member : members)
-        if (member.last || !ring_.random.chance(ring_.loss)) member.on_message(payload);
-      done({}, members.size());
+      const auto deliver = [&ring = ring_, group, payload] {
+        for (const Interest& member : ring.members_of(group))
+          if (member.last || !ring.random.chance(ring.loss)) member.on_message(payload);
+      };
+      const std::size_t members = ring_.members_of(group).size();
+      ring_.backlog == Duration::zero() ? deliver() : ring_.after(ring_.backlog, deliver);
+      done({}, members);
     });
   }
 
   void request(const std::string& group, std::string payload, bool to_all,
                OnReplies done) override {
     CANOPY_ASSERT(payload.size() <= here.payload_bytes_max);
-    later(ring_.latency(), [=, this] {
+    later(ring_.latency(), [=, this, sent_at = now()] {
       std::vector<std::string> replies;
       for (const Interest& member : ring_.members_of(group)) {
         if (!to_all && !replies.empty()) break;
@@ -107,7 +112,10 @@ class SimulatedProcess final : public Env {
         CANOPY_ASSERT(!reply || reply->size() <= here.payload_bytes_max);
         if (reply && !ring_.random.chance(ring_.loss)) replies.push_back(*reply);
       }
-      later(ring_.latency(), [=] { done({replies.empty() ? errc::no_member : errc{}}, replies); });
+      later(ring_.latency(), [=, this] {
+        if (now() - sent_at > ring_.request_time_max) return done({errc::timed_out}, {});
+        done({replies.empty() ? errc::no_member : errc{}}, replies);
+      });
     });
   }
 

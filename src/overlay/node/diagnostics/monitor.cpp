@@ -238,12 +238,18 @@ void HealthMonitor::examine() {
 
 // Peers whose turn has not come keep their earlier results.
 void HealthMonitor::check_peers(const ExaminationPtr& run, bool with_seeds) {
+  // The neighbours of a failed peer are many in a large ring, and need not all check each other.
+  const bool only_problems = found_problem_ && run->waiting.empty() &&
+                             parts_.pastry.leaf_set().full() &&
+                             net::mono_now() < all_checked_ + idle_pause;
+  if (!only_problems) all_checked_ = net::mono_now();
   std::map<std::string, const PeerFacts*> kept;
   for (const PeerFacts& subject : subjects(with_seeds)) {
     if (!is_current(subject)) continue;
     const auto earlier = std::ranges::find(peers_, subject.label, &PeerFacts::label);
     const bool is_known = earlier != peers_.end() && is_same_subject(*earlier, subject);
     if (is_known) kept[subject.label] = &*earlier;
+    if (is_known && only_problems && !is_connection_problem(*earlier)) continue;
     peer_turns_.offer(Id::hash_of(subject.label), subject,
                       !is_known && subject.role == PeerFacts::Role::failed);
   }

@@ -105,6 +105,7 @@ class HealthMonitor {
   std::vector<LogFacts> logs_;
   std::vector<PeerFacts> subjects_;  // the neighbours and failed peers that it knew of
   MonoTime examined_ = never;
+  MonoTime all_checked_ = {};  // also the peers without a problem
   unsigned rounds_with_problem_ = 0;
   bool found_problem_ = false;
   std::map<std::string, std::string> seed_names_;  // by address, as they last answered
