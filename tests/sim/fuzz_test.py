@@ -66,6 +66,8 @@ class Fuzz(unittest.TestCase):
                             (750832, "a root without the definition sent a subject as its own"),
                             (760796, "a publisher missed the end of a pattern"),
                             (740533, "a subscriber that moved was not told of a partition's loss"),
+                            (800363, "an owner that only the root had forgotten stayed alive"),
+                            (800642, "a long partition hid an ordered group from a publisher"),
                             (910020, "one unconfirmed change cast doubt on confirmed ones")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")

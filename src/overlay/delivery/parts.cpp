@@ -348,6 +348,11 @@ void Parts::report_missed(const Id& group) {
   on_missed_.group(group);
 }
 
+// A created group's root has put it in the table in time, so only a publisher can know of a loss.
+void Parts::report_overtaken(const Id& group) {
+  if (!host_.scribe.history(group)) report_missed(group);
+}
+
 void Parts::tick() {
   replicator_.tick();
   advertiser_.tick();

@@ -140,6 +140,7 @@ class Parts {
   void flush();
   void on_missed(PeerRef from, const interest::pb::Missed& missed);
   void report_missed(const Id& group);
+  void report_overtaken(const Id& group);
   void leave_last_to_root(const wire::GroupName& name);
   void keep_last(std::string_view group, const Buffer& record);
 
@@ -152,8 +153,8 @@ class Parts {
   interest::Rounds rounds_{host_,
                            [this](const interest::pb::Sign& sign) { replicator_.on_sign(sign); }};
   interest::SingleUpdates singles_{host_, table_};
-  interest::Advertiser advertiser_{host_,   table_,   *index_,
-                                   rounds_, singles_, [this](const Id& id) { report_missed(id); }};
+  interest::Advertiser advertiser_{
+      host_, table_, *index_, rounds_, singles_, [this](const Id& id) { report_overtaken(id); }};
   interest::Changes& changes_ = advertiser_.changes();
   interest::MissedEntries missed_{host_, table_, rounds_, sender()};
   Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};

@@ -126,7 +126,10 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
     if (owner.needs_single_updates) announcers_.insert(ref);
   }
   owner.latest = std::max(owner.latest, update.version());
-  if (is_new) owner.mark = boot_mark(peers_[ref].id, peers_[ref].incarnation);
+  if (is_new) {
+    owner.mark = boot_mark(peers_[ref].id, peers_[ref].incarnation);
+    expired_.erase(owner.mark);
+  }
   if (update.pages() == 0 || is_new) {
     owner.silent_rounds = update.silent_rounds();
     owner.unlisted = false;
@@ -335,16 +338,19 @@ void Table::mark(bool& flag, bool value) noexcept {
 // --- Signs of life ---
 
 bool Table::age(unsigned rounds) {
+  for (auto next = expired_.begin(); next != expired_.end();)
+    next = ++next->second > rounds ? expired_.erase(next) : std::next(next);
   for (auto next = owners_.begin(); next != owners_.end();) {
     const auto owner = next++;
     if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
+    if (owner->second.has_entries()) expired_[owner->second.mark] = 0;
     keep_only(owner->second, {});
     forbid_routes(owner->second, false);
     behind_.erase(owner->first);
     announcers_.erase(owner->first);
     owners_.erase(owner);
   }
-  return owners_.size() > owners_.count(self_);
+  return owners_.size() > owners_.count(self_) || !expired_.empty();
 }
 
 std::set<std::uint64_t> Table::silent_owners(std::map<std::uint64_t, std::uint64_t> signs) const {
@@ -356,6 +362,8 @@ std::set<std::uint64_t> Table::silent_owners(std::map<std::uint64_t, std::uint64
       silent.insert(owner.mark);
   }
   for (const auto& [unknown, version] : signs) silent.insert(unknown);
+  // Other peers may have heard of these later, and would keep them if the digest left them out.
+  for (const auto& [expired, rounds] : expired_) silent.insert(expired);
   return silent;
 }
 

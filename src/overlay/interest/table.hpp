@@ -177,6 +177,7 @@ class Table {
   Index& index_;
   const std::function<void(const Entry&)> subject_ends_;
   std::map<PeerRef, Owner> owners_;
+  std::map<std::uint64_t, unsigned> expired_;  // owners that age() has removed, and the calls since
   std::set<PeerRef> behind_;
   std::set<PeerRef> announcers_;
   // When filters have ended, by a hash of a literal name or of a pattern's first segment.

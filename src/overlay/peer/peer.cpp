@@ -107,10 +107,7 @@ void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
 
 delivery::Parts::OnMissed Peer::on_missed() {
   return {[this](std::uint64_t filter) { patterns_.missed(filter); },
-          [this](const Id& group) {
-            // Messages of a created group never take another path.
-            if (!scribe().history(group)) memberships_.lost(group, 0, LossCause::not_subscribed);
-          },
+          [this](const Id& group) { memberships_.lost(group, 0, LossCause::not_subscribed); },
           [this] { host_.after({}, [this] { patterns_.join_trees(); }); }};
 }
 
