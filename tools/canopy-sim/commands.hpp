@@ -61,6 +61,14 @@ struct SubscriptionsCommand {
   bool json = false;
 };
 
+struct FailuresCommand {
+  std::string only;
+  std::uint32_t sample = 0;
+  std::uint64_t seed = 1;
+  std::string trace;
+  bool json = false;
+};
+
 struct FuzzCommand {
   bool overload = false;
   bool patterns = false;
@@ -86,6 +94,7 @@ int run(const ChurnCommand& command);
 int run(const DisasterCommand& command);
 int run(const LinksCommand& command);
 int run(const SubscriptionsCommand& command);
+int run(const FailuresCommand& command);
 int run(const FuzzCommand& command);
 int run(const TraceHashCommand& command);
 

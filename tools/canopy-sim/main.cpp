@@ -361,6 +361,26 @@ void add_subscriptions_command(cli::Command program, int& status) {
   parser.action([command, &status] { status = run(*command); });
 }
 
+void add_failures_command(cli::Command program, int& status) {
+  const auto command = std::make_shared<FailuresCommand>();
+  cli::Command parser = program.command(
+      "failures", "Try every single failure on every kind of subscriber, and say what it notices");
+  parser.option("--only", command->only,
+                "Run the combinations whose names have all of these parts, separated by commas");
+  add_setting(parser, "--sample", command->sample, {0, 100'000},
+              "Run only so many of them, chosen by the seed; 0 runs all");
+  add_setting(parser, "--seed", command->seed, {0, UINT64_MAX}, "The same seed gives the same run");
+  parser.option("--trace", command->trace,
+                "Write every message to this file (needs a single combination)");
+  parser.flag("--json", command->json, "Print one JSON object for each combination");
+  parser.footer(
+      "A name is SUBSCRIBER/PUBLISHERS/STREAM/EVENT/PEER/LAYOUT, as in\n"
+      "plain/2/busy/pause-5/root/a. An event without a number of seconds does not end.\n\n"
+      "Exit status: 0 if no guarantee was broken, 1 if one was, 2 for wrong usage.\n\n"
+      "Example: canopy-sim failures --only ordered,kill,root");
+  parser.action([command, &status] { status = run(*command); });
+}
+
 void add_fuzz_command(cli::Command program, int& status) {
   const auto command = std::make_shared<FuzzCommand>();
   cli::Command parser =
@@ -416,6 +436,7 @@ int main(int argc, char** argv) {
   canopy::tools::add_disaster_command(program, status);
   canopy::tools::add_links_command(program, status);
   canopy::tools::add_subscriptions_command(program, status);
+  canopy::tools::add_failures_command(program, status);
   canopy::tools::add_fuzz_command(program, status);
   canopy::tools::add_trace_hash_command(program, status);
   if (const auto stop = program.parse_or_complain(argc, argv)) status = *stop;

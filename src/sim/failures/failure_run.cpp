@@ -1,0 +1,284 @@
+#include "sim/failures/failure_run.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "overlay/scribe/common/housekeeping.hpp"
+#include "sim/cluster/peer_cluster.hpp"
+#include "sim/cluster/virtual_subscriber.hpp"
+
+namespace canopy::sim::failures {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char* stream_name = "news.today";
+constexpr const char* stream_pattern = "news.>";
+constexpr Duration stream_lead = 4s;  // long enough for a loan or a route
+constexpr Duration stream_tail = 6s;
+constexpr Duration absence_for_good = 12s;  // how long the stream goes on after such an event
+constexpr Duration settling_time = 35s;
+
+// A peer whose id differs from the key in a later digit is closer to it.
+Id near(const Id& key, unsigned digit) { return key.with_digit(digit, 8, key.digit(digit, 8) ^ 1); }
+
+class FailureRun {
+ public:
+  FailureRun(const Combination& combination, std::uint64_t seed, std::ostream* trace)
+      : case_(combination), random_(seed), cluster_(config_of(seed)) {
+    if (trace) cluster_.simulation().trace().write_to(*trace);
+  }
+
+  Outcome run() {
+    form_ring();
+    for (const NodeIndex publisher : publishers_) publish(publisher);
+    cluster_.run_for(stream_lead + random_.jittered(500ms, 0.9));
+    event_at_ = cluster_.now();
+    // The newest message must be one that the event concerns.
+    if (is(Subscriber::last)) stream_ends_at_ = event_at_ + 1500ms;
+    act();
+    cluster_.run_for(stream_tail);
+    stream_ends_at_ = std::min(stream_ends_at_, cluster_.now());
+    cluster_.run_for(settling_time);
+    is(Subscriber::last) ? judge_last() : judge_stream();
+    judge_publishers();
+    return outcome_;
+  }
+
+ private:
+  static SimulationConfig config_of(std::uint64_t seed) {
+    SimulationConfig config;
+    config.seed = seed;
+    return config;
+  }
+
+  bool is(Subscriber kind) const { return case_.subscriber == kind; }
+  bool shares_work() const { return is(Subscriber::queue) || is(Subscriber::responder); }
+  bool has_variant(Target target) const { return case_.variant && case_.target == target; }
+
+  // --- The ring and its clients ---
+
+  NodeIndex add_peer(std::optional<Id> id = {}, bool gateway = false) {
+    const NodeIndex node = cluster_.add_peer(
+        {.place = {random_.unit() * 5, random_.unit() * 5}, .gateway = gateway, .id = id});
+    await([&] { return cluster_.serves(node); });
+    cluster_.run_for(100ms);
+    return node;
+  }
+
+  void await(const std::function<bool()>& holds) {
+    for (const MonoTime end = cluster_.now() + 1min; !holds(); cluster_.run_for(10ms)) {
+      if (cluster_.now() > end) return outcome_.findings.push_back("a step did not complete");
+    }
+  }
+
+  Id tree_id() const {
+    if (!is(Subscriber::pattern)) return PeerCluster::id_of(stream_name);
+    return scribe::group_id(scribe::filter_group(PeerCluster::full_name(stream_pattern)), Id::bits);
+  }
+
+  // A new root takes the previous one as its child, which then forwards to the subscribers.
+  void form_ring() {
+    const auto root_if = [this](Target target) {
+      const bool is_root = has_variant(target) && case_.event != Event::rolling_restart;
+      return is_root ? std::optional(near(tree_id(), 12)) : std::nullopt;
+    };
+    spare_ = add_peer({}, true);
+    // It keeps the other peers from being the table's root by chance.
+    const NodeIndex table_root = add_peer(near(scribe::table_group_id(), 10));
+    bystander_ = has_variant(Target::bystander) ? table_root : add_peer();
+    publishers_ = {add_peer(root_if(Target::publisher))};
+    if (case_.publishers == 2) publishers_.push_back(add_peer());
+    home_ = add_peer(root_if(Target::subscriber));
+    other_ = add_peer();
+    root_ = forwarder_ = add_peer(near(tree_id(), 10));
+    cluster_.run_for(1s);
+    if (is(Subscriber::ordered) || is(Subscriber::durable)) {
+      cluster_.create(spare_, stream_name,
+                      {is(Subscriber::ordered) ? GroupMode::ordered : GroupMode::durable});
+    }
+    subscribe();
+    if (case_.target == Target::forwarder) root_ = add_peer(near(tree_id(), 12));
+    cluster_.run_for(2s);
+  }
+
+  void subscribe() {
+    const SubscriberSetup setup{
+        .queue_group = is(Subscriber::queue) ? "workers" : "",
+        .requests = is(Subscriber::responder) ? 1024U : 0U,
+        .resumes = !shares_work() && !is(Subscriber::pattern) && !is(Subscriber::no_positions) &&
+                   !is(Subscriber::last),
+        .positions = !is(Subscriber::no_positions) && !is(Subscriber::last)};
+    const auto join = [this](NodeIndex node, const SubscriberSetup& options) {
+      const char* name = is(Subscriber::pattern) ? stream_pattern : stream_name;
+      VirtualSubscriber* subscriber = &cluster_.subscribe(node, name, options);
+      await([=] { return subscriber->is_reading(); });
+      return subscriber;
+    };
+    if (!has_variant(Target::root) || case_.event == Event::rolling_restart) {
+      SubscriberSetup other = setup;
+      other.positions ^= case_.variant && (case_.target == Target::other_subscriber ||
+                                           case_.target == Target::forwarder ||
+                                           case_.event == Event::rolling_restart);
+      other_subscriber_ = join(other_, other);
+    }
+    subscriber_ = join(home_, setup);
+    keep_subscribed();
+  }
+
+  void keep_subscribed() {
+    const NodeIndex node = is(Subscriber::bridge) ? spare_ : home_;
+    if (subscriber_->can_resume() && cluster_.serves(node)) subscriber_->resume(node);
+    cluster_.after(250ms, [this] { keep_subscribed(); });
+  }
+
+  void publish(NodeIndex node) {
+    if (cluster_.now() >= stream_ends_at_) return;
+    if (cluster_.serves(node)) {
+      cluster_.send(node, {stream_name},
+                    {.kind = is(Subscriber::responder) ? SendKind::request : SendKind::publish});
+    }
+    cluster_.after(random_.jittered(case_.busy ? 25ms : 700ms, 0.2),
+                   [this, node] { publish(node); });
+  }
+
+  // --- The event ---
+
+  NodeIndex target() const {
+    return std::array{publishers_[0], home_, root_, forwarder_, other_, bystander_}.at(
+        static_cast<std::size_t>(case_.target));
+  }
+
+  void act() {
+    if (case_.event == Event::new_root) return static_cast<void>(add_peer(near(tree_id(), 14)));
+    if (case_.event != Event::rolling_restart) return hit(target());
+    for (NodeIndex node = 0; node < cluster_.size(); ++node) {
+      const bool has_client = node == home_ || std::ranges::count(publishers_, node) != 0;
+      if (node == spare_ || (has_client && case_.target == Target::root)) continue;
+      hit(node);
+      cluster_.run_for(1s);
+    }
+  }
+
+  void hit(NodeIndex node) {
+    hit_.insert(node);
+    const bool returns = case_.length != Duration::zero();
+    const Duration length = returns ? case_.length : 1h;
+    if (case_.event == Event::pause) {
+      cluster_.pause(node, length);
+    } else if (case_.event == Event::cut) {
+      cluster_.cut({node}, length);
+    } else {
+      case_.event == Event::kill ? cluster_.kill(node) : cluster_.stop(node);
+      await([&] { return cluster_.simulation().stopped(node); });
+    }
+    cluster_.run_for(returns ? length : absence_for_good);
+    if (!returns || !cluster_.simulation().stopped(node)) return;
+    cluster_.restart(node);
+    await([&] { return cluster_.serves(node); });
+  }
+
+  // --- The outcome ---
+
+  bool is_out_of_reach(NodeIndex node) const {
+    return case_.length == Duration::zero() && hit_.contains(node) &&
+           (case_.event == Event::pause || case_.event == Event::cut);
+  }
+
+  // A client whose peer has gone knows that from its connection, and is owed nothing more.
+  bool is_listening(const VirtualSubscriber* one) const {
+    return one && one->is_reading() && !is_out_of_reach(one->record().node);
+  }
+
+  // docs/groups.md: nobody can report what a side acknowledged that never returns.
+  bool is_owed(const SentRecord& sent) const {
+    return sent.acknowledged() && !(is_out_of_reach(sent.node) && sent.completed_at >= event_at_);
+  }
+
+  void judge_stream() {
+    const std::vector<SentRecord>& sent = cluster_.history().sent;
+    std::vector<const VirtualSubscriber*> readers{subscriber_};
+    if (shares_work() && other_subscriber_) readers.push_back(other_subscriber_);
+    if (std::ranges::none_of(readers, [this](auto* one) { return is_listening(one); })) return;
+    std::vector<unsigned> copies(sent.size());
+    for (const VirtualSubscriber* reader : readers) {
+      if (is_listening(reader)) outcome_.reports += reader->record().losses.size();
+      std::map<NodeIndex, std::size_t> latest;
+      for (const ReceivedRecord& got : reader->record().received) {
+        const SentRecord& message = sent[got.number];
+        if (copies[got.number]++ != 0) continue;
+        outcome_.longest_delay = std::max(outcome_.longest_delay, got.at - message.sent_at);
+        std::size_t& newest = latest[message.node];
+        outcome_.reordered += got.number < newest && !shares_work() ? 1 : 0;
+        newest = std::max(newest, got.number);
+      }
+    }
+    for (std::size_t number = 0; number < sent.size(); ++number) {
+      outcome_.repeated += copies[number] > 1 ? 1 : 0;
+      if (!is_owed(sent[number])) continue;
+      ++outcome_.acknowledged;
+      outcome_.lost += copies[number] == 0 ? 1 : 0;
+    }
+    if (outcome_.lost != 0 && outcome_.reports == 0)
+      outcome_.findings.push_back(fmt::format("{} losses were not reported", outcome_.lost));
+    // The general checker does not know that some peers stay out of reach.
+    if (is_out_of_reach(target())) return;
+    DeliveryTally tally;
+    for (const std::string& finding : check_guarantees(cluster_.history(), tally))
+      outcome_.findings.push_back(finding);
+  }
+
+  // Of two publishers, either one's newest message may be the last.
+  void judge_last() {
+    const std::vector<SentRecord>& sent = cluster_.history().sent;
+    std::map<NodeIndex, std::size_t> newest;
+    for (const VirtualSubscriber* one : {subscriber_, other_subscriber_}) {
+      if (!is_listening(one)) continue;
+      for (const ReceivedRecord& got : one->record().received)
+        newest[sent[got.number].node] = std::max(newest[sent[got.number].node], got.number);
+    }
+    if (newest.empty()) return;
+    const MonoTime asked_at = cluster_.now();
+    const SubscriberRecord& record =
+        cluster_.subscribe(spare_, stream_name, {.last = true}).record();
+    cluster_.run_for(10s);
+    outcome_.acknowledged = 1;
+    outcome_.lost = 1;
+    if (record.received.empty()) return;
+    const ReceivedRecord& last = record.received.front();
+    outcome_.lost = last.number < newest[sent[last.number].node] ? 1 : 0;
+    outcome_.longest_delay = last.at - asked_at;
+  }
+
+  void judge_publishers() {
+    if (!is_listening(subscriber_) || hit_.contains(home_)) return;
+    for (const SentRecord& sent : cluster_.history().sent)
+      outcome_.failed += !hit_.contains(sent.node) && !sent.acknowledged() ? 1 : 0;
+  }
+
+  const Combination case_;
+  Random random_;
+  PeerCluster cluster_;
+  NodeIndex spare_ = 0;  // the seed and the gateway, which no event hits
+  NodeIndex home_ = 0;   // the subscriber's
+  NodeIndex other_ = 0;
+  NodeIndex root_ = 0;
+  NodeIndex forwarder_ = 0;
+  NodeIndex bystander_ = 0;
+  std::vector<NodeIndex> publishers_;
+  std::set<NodeIndex> hit_;
+  VirtualSubscriber* subscriber_ = nullptr;
+  VirtualSubscriber* other_subscriber_ = nullptr;
+  MonoTime event_at_ = never;
+  MonoTime stream_ends_at_ = never;
+  Outcome outcome_;
+};
+
+}  // namespace
+
+Outcome run(const Combination& combination, std::uint64_t seed, std::ostream* trace) {
+  return FailureRun(combination, seed, trace).run();
+}
+
+}  // namespace canopy::sim::failures
