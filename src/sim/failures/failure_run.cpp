@@ -20,7 +20,8 @@ constexpr Duration stream_tail = 6s;
 constexpr Duration absence_for_good = 12s;  // how long the stream goes on after such an event
 constexpr Duration settling_time = 35s;
 
-// A peer whose id differs from the key in a later digit is closer to it.
+// A peer whose id differs from the key in a later byte is closer to it. Traces and boot marks tell
+// peers apart by the first eight.
 Id near(const Id& key, unsigned digit) { return key.with_digit(digit, 8, key.digit(digit, 8) ^ 1); }
 
 class FailureRun {
@@ -82,24 +83,24 @@ class FailureRun {
   void form_ring() {
     const auto root_if = [this](Target target) {
       const bool is_root = has_variant(target) && case_.event != Event::rolling_restart;
-      return is_root ? std::optional(near(tree_id(), 12)) : std::nullopt;
+      return is_root ? std::optional(near(tree_id(), 5)) : std::nullopt;
     };
     spare_ = add_peer({}, true);
     // It keeps the other peers from being the table's root by chance.
-    const NodeIndex table_root = add_peer(near(scribe::table_group_id(), 10));
+    const NodeIndex table_root = add_peer(near(scribe::table_group_id(), 4));
     bystander_ = has_variant(Target::bystander) ? table_root : add_peer();
     publishers_ = {add_peer(root_if(Target::publisher))};
     if (case_.publishers == 2) publishers_.push_back(add_peer());
     home_ = add_peer(root_if(Target::subscriber));
     other_ = add_peer();
-    root_ = forwarder_ = add_peer(near(tree_id(), 10));
+    root_ = forwarder_ = add_peer(near(tree_id(), 4));
     cluster_.run_for(1s);
     if (is(Subscriber::ordered) || is(Subscriber::durable)) {
       cluster_.create(spare_, stream_name,
                       {is(Subscriber::ordered) ? GroupMode::ordered : GroupMode::durable});
     }
     subscribe();
-    if (case_.target == Target::forwarder) root_ = add_peer(near(tree_id(), 12));
+    if (case_.target == Target::forwarder) root_ = add_peer(near(tree_id(), 5));
     cluster_.run_for(2s);
   }
 
@@ -151,7 +152,7 @@ class FailureRun {
   }
 
   void act() {
-    if (case_.event == Event::new_root) return static_cast<void>(add_peer(near(tree_id(), 14)));
+    if (case_.event == Event::new_root) return static_cast<void>(add_peer(near(tree_id(), 6)));
     if (case_.event != Event::rolling_restart) return hit(target());
     for (NodeIndex node = 0; node < cluster_.size(); ++node) {
       const bool has_client = node == home_ || std::ranges::count(publishers_, node) != 0;
