@@ -108,6 +108,9 @@ struct JoinOptions {
   // best-effort group, position() is then empty, and losses on the way are not counted. It has no
   // effect together with `requests`, `last` or a position in `resume_after`.
   bool positions = true;
+  // For a member of a queue group: a message that its node may have received is not given to
+  // another member when the node stops answering. It then arrives late, or not at all.
+  bool at_most_once = false;
 };
 
 class Subscription {

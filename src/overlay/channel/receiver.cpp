@@ -69,15 +69,21 @@ void Receiver::room_changed(std::uint64_t id) {
   }
 }
 
-void Receiver::report_missed(std::uint64_t id) {
-  if (const auto found = members_.find(id); found != members_.end()) found->second.member->missed();
+void Receiver::report_missed(std::uint64_t id, std::uint64_t count) {
+  if (const auto found = members_.find(id); found != members_.end())
+    found->second.member->missed(count);
 }
 
-void Receiver::report_missed_to_routes() {
-  std::set<std::uint64_t> routes;  // in the same order on every machine
+void Receiver::report_missed_to_all(bool routes, bool direct) {
+  std::set<std::uint64_t> ids;  // in the same order on every machine
   for (const auto& [id, inlet] : members_)
-    if (inlet.is_route) routes.insert(id);
-  for (const std::uint64_t id : routes) report_missed(id);
+    if (inlet.is_route ? routes : direct) ids.insert(id);
+  for (const std::uint64_t id : ids) report_missed(id);
+}
+
+void Receiver::report_diverted(std::uint64_t id) {
+  if (const auto found = members_.find(id); found != members_.end())
+    found->second.member->diverted();
 }
 
 // --- Deliveries ---

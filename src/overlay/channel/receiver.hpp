@@ -38,8 +38,10 @@ class Receiver {
     virtual void add(const Share& share) = 0;
     // Follows a delivery's shares. It may return false for a refusable one, if it has just left.
     virtual bool commit() = 0;
-    // A publisher may have passed it over.
-    virtual void missed() {}
+    // A publisher has dropped so many messages for it. With 0, it may have.
+    virtual void missed(std::uint64_t /*count*/) {}
+    // A publisher sends the messages of its route through the tree.
+    virtual void diverted() {}
 
    protected:
     ~Member() = default;
@@ -58,8 +60,9 @@ class Receiver {
   MonoTime reusable_at(std::uint64_t id) const;
   // Tells the publishers that are waiting for this member.
   void room_changed(std::uint64_t id);
-  void report_missed(std::uint64_t id);
-  void report_missed_to_routes();
+  void report_missed(std::uint64_t id, std::uint64_t count = 0);
+  void report_missed_to_all(bool routes, bool direct);
+  void report_diverted(std::uint64_t id);
 
   void on_delivery(PeerRef from, const interest::pb::Delivery& delivery, const Buffer& body);
   void tick();

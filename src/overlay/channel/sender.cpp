@@ -38,6 +38,7 @@ Sender::Destination& Sender::destination_of(const interest::Entry& filter) {
                                             : wire::batch_count_max;
   destination->queue = filter.queue();
   destination->worker = !filter.queue().empty();
+  destination->repeats = destination->worker && !filter.at_most_once;
   start_ticks();
   return *destination;
 }
@@ -58,6 +59,8 @@ void Sender::add(Destination& destination, Copy copy) {
   destination.bytes += size;
   destination.receiver.bytes += size;
   bytes_ += size;
+  if (copy.kept) ++destination.receiver.kept;
+  if (destination.receiver.overdue) keep(copy);
   Channel& channel =
       channel_of(destination.receiver, destination.shared,
                  destination.shared ? copy.pending->terms.sender : destination.member);
@@ -80,6 +83,49 @@ void Sender::release(const Copy& copy) noexcept {
   copy.destination->bytes -= size;
   copy.destination->receiver.bytes -= size;
   bytes_ -= size;
+  if (copy.kept) --copy.destination->receiver.kept;
+}
+
+// A publish that counts the members waits for as long as a peer may only be slow.
+void Sender::keep(Copy& copy) {
+  Remote& receiver = copy.destination->receiver;
+  if (!copy.pending || copy.kept || copy.destination->repeats || !owner_.may_keep() ||
+      (!copy.pending->tallies.empty() && !receiver.silent))
+    return;
+  copy.kept = receiver.unsettled = true;
+  ++receiver.kept;
+  owner_.on_kept(copy);
+}
+
+bool Sender::has_kept_copies() const {
+  return std::ranges::any_of(receivers_, [](const auto& one) { return one.second.kept != 0; });
+}
+
+void Sender::note_loss(Destination& destination, bool is_certain) {
+  destination.missed = destination.receiver.has_losses = destination.receiver.unsettled = true;
+  destination.dropped += is_certain ? 1 : 0;
+}
+
+// Releases up to 0.3.0 know only Missed::filters.
+void Sender::settle(Remote& receiver) {
+  interest::pb::Frame frame;
+  if (std::exchange(receiver.has_losses, false)) {
+    for (auto& [id, destination] : receiver.destinations) {
+      const std::uint64_t count = std::exchange(destination.dropped, 0);
+      if (!std::exchange(destination.missed, false) || destination.gone) continue;
+      frame.mutable_missed()->add_filters(id);
+      if (count == 0) continue;
+      interest::pb::Dropped& dropped = *frame.mutable_missed()->add_dropped();
+      dropped.set_filter(id);
+      dropped.set_count(count);
+    }
+  }
+  if (receiver.kept == 0) {
+    receiver.unsettled = false;
+    if (const std::uint64_t number = owner_.on_settled(receiver.peer))
+      frame.mutable_missed()->set_settled(number);
+  }
+  if (frame.has_missed()) send_(receiver.peer, frame, {});
 }
 
 bool Sender::has_copies(PeerRef peer, std::uint64_t member) const {
@@ -206,6 +252,8 @@ void Sender::send_frame(Channel& channel) {
   delivery.set_count(count);
   send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
   channel.frames.push({channel.oldest + channel.sent, {host_.env.now(), channel.sent_bytes}});
+  if (check_at_ == never && channel.receiver.peer != host_.self())
+    check_at_ = host_.env.wake_after(check_interval);
 }
 
 // --- Receipts ---
@@ -232,8 +280,8 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
   };
 
   if (!std::exchange(receiver.has_answered, true)) measure(receiver);  // the link may be new
-  receiver.silent_ticks = receiver.link_failures = 0;
-  receiver.suspected = receiver.down = false;
+  receiver.silent_ticks = receiver.link_failures = receiver.late_checks = 0;
+  receiver.overdue = receiver.suspected = receiver.silent = receiver.down = false;
   for_each_state(
       [this](Destination& destination, const auto& state) { update(destination, state); });
   if (is_current) confirm(*channel, receipt);
@@ -246,6 +294,7 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
     owner_.on_returned(std::move(returned));
   });
   unblock(receiver);
+  if (receiver.unsettled) settle(receiver);
 }
 
 void Sender::unblock(Remote& receiver) {
@@ -263,10 +312,6 @@ void Sender::update(Destination& destination, const interest::pb::Receipt& state
   destination.room = destination.gone && destination.shared && destination.queue.empty()
                          ? UINT32_MAX
                          : state.room();
-  if (!std::exchange(destination.missed, false) || destination.gone) return;
-  interest::pb::Frame frame;
-  frame.mutable_missed()->add_filters(destination.member);
-  send_(destination.peer(), frame, {});
 }
 
 void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {

@@ -4,6 +4,10 @@
 // A message stays here until its peer has confirmed it. That peer takes a prefix of the stream: it
 // refuses a message that has no room, and everything after it or after a lost frame. The channel
 // then starts a new attempt, so nothing arrives twice unless a peer stops answering.
+//
+// A peer that does not answer is first *overdue*: publishes stop waiting for it, and its copies are
+// kept. Once it is *silent*, work that may run twice goes to other members. When it is *down*, the
+// kept copies are dropped.
 #pragma once
 
 #include <deque>
@@ -21,6 +25,7 @@ class Sender {
   struct Remote;
   static constexpr std::size_t window_min = std::size_t{1} << 20;
   static constexpr std::size_t window_max = std::size_t{16} << 20;
+  static constexpr Duration check_interval = std::chrono::milliseconds(25);
 
  public:
   struct Destination;
@@ -31,6 +36,7 @@ class Sender {
     std::uint32_t item = 0;
     bool in_doubt = false;  // it was sent to a peer that has stopped answering
     bool owed = false;      // its queue group had a member for it
+    bool kept = false;      // its publish has stopped waiting for it
     Destination* destination = nullptr;
     Carriers::Place place = {};
     std::size_t size = 0;
@@ -47,22 +53,25 @@ class Sender {
     std::size_t room = 0;
     bool shared = false;  // otherwise it has a channel of its own
     bool route = false;
-    bool worker = false;  // it has a queue
+    bool worker = false;   // it has a queue
+    bool repeats = false;  // a worker whose messages may go to a second member
     bool lagging = false;
     bool gone = false;      // it has left
-    bool missed = false;    // it is to be told of a loss when its peer answers
+    bool missed = false;    // it is to be told of a possible loss when its peer answers
     bool discards = false;  // what the current receipt confirms came after it had left
     bool has_turn = false;  // it is in Channel::turns
     unsigned idle_ticks = 0;
     std::size_t unconfirmed = 0;  // copies
     std::size_t bytes = 0;        // of those
     std::size_t charged = 0;      // those that count against `room`
+    std::uint64_t dropped = 0;    // like `missed`, for a certain loss
     std::string queue = {};
     Fifo<Copy> waiting = {};  // for its turn in the common channel
 
     PeerRef peer() const noexcept { return receiver.peer; }
     bool is_suspected() const noexcept { return receiver.suspected; }
-    bool is_down() const noexcept { return receiver.down; }
+    bool is_overdue() const noexcept { return receiver.overdue; }
+    bool is_down() const noexcept { return receiver.down || (repeats && receiver.silent); }
     bool is_remote() const noexcept { return receiver.remote; }
     bool is_distant() const noexcept { return receiver.distant; }
     bool has_room() const noexcept { return unconfirmed < room && !receiver.suspected; }
@@ -75,6 +84,12 @@ class Sender {
     // These will not reach their destinations, or might find room sooner elsewhere. They are in
     // order.
     virtual void on_returned(std::vector<Copy> copies) = 0;
+    // Whether there is room to keep copies for overdue peers.
+    virtual bool may_keep() const = 0;
+    // The publish is to stop waiting for the copy. It must not call add().
+    virtual void on_kept(const Copy& copy) = 0;
+    // The peer has no kept copies left. Returns Missed::settled.
+    virtual std::uint64_t on_settled(PeerRef peer) = 0;
 
    protected:
     ~Owner() = default;
@@ -102,6 +117,11 @@ class Sender {
   std::size_t backlog() const noexcept { return bytes_; }
   bool is_machine_local() const noexcept { return !has_used_network_ && !receivers_.empty(); }
   std::size_t destinations() const noexcept { return destinations_.size(); }
+
+  // The destination is told when its peer answers.
+  static void note_loss(Destination& destination, bool is_certain);
+  bool has_kept_copies() const;
+  void tell(PeerRef peer, const interest::pb::Frame& frame) { send_(peer, frame, {}); }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
   void unreachable(PeerRef peer);
@@ -146,8 +166,14 @@ class Sender {
     unsigned congested_ticks = 0;
     unsigned silent_ticks = 0;
     unsigned link_failures = 0;  // since its last receipt
+    unsigned late_checks = 0;    // since then, with copies in flight
+    std::size_t kept = 0;        // copies
     bool has_answered = false;
+    bool overdue = false;
+    bool unsettled = false;  // copies have been kept or dropped since it was last told
+    bool has_losses = false;
     bool suspected = false;
+    bool silent = false;
     bool down = false;
     bool distant = false;
     bool remote = false;  // on another machine
@@ -172,6 +198,8 @@ class Sender {
   void confirm(Channel& channel, const interest::pb::Receipt& receipt);
   void update(Destination& destination, const interest::pb::Receipt& state);
   void take_back(Channel& channel);
+  void keep(Copy& copy);
+  void settle(Remote& receiver);
 
   // In sender_upkeep.cpp:
   bool review(Remote& receiver);
@@ -179,6 +207,10 @@ class Sender {
   void note_silence(Remote& receiver);
   void review_congestion(Remote& receiver, bool congested);
   void shed(Remote& receiver);
+  void check_receipts();
+  void pass_over(Remote& receiver);
+  template <class Predicate>
+  void give_up(Remote& receiver, const Predicate& selects);
   void start_ticks();
 
   const interest::Host& host_;
@@ -196,6 +228,7 @@ class Sender {
   bool has_used_network_ = false;
   unsigned ticks_ = 0;
   MonoTime tick_at_ = never;
+  MonoTime check_at_ = never;
 };
 
 }  // namespace canopy::channel

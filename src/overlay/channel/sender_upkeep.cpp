@@ -10,9 +10,13 @@ namespace {
 constexpr int ticks_per_heartbeat = 4;
 // How long a peer may leave its channels unanswered; longer while anything else arrives from it.
 constexpr unsigned silent_ticks_max = 3 * ticks_per_heartbeat;
+constexpr unsigned kept_ticks_max = 12 * ticks_per_heartbeat;  // and for how long copies are kept
 constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
 constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 constexpr int asked_members_max = 1024;  // in one probe
+// A peer is overdue after these, and two round trips. Loans use the same.
+constexpr Duration receipt_time = std::chrono::milliseconds(50);
+constexpr Duration receipt_time_per_byte = std::chrono::microseconds(8);
 
 }  // namespace
 
@@ -40,8 +44,85 @@ void Sender::measure(Remote& receiver) {
 void Sender::unreachable(PeerRef peer) {
   const auto found = receivers_.find(peer);
   if (found == receivers_.end()) return;
-  found->second.suspected = true;
-  ++found->second.link_failures;
+  Remote& receiver = found->second;
+  receiver.suspected = true;
+  // Attempts that time out show an outage, and not that the process has ended.
+  if (receiver.silent_ticks <= 2 * ticks_per_heartbeat) ++receiver.link_failures;
+}
+
+// Takes the selected copies away from their channels without starting a new attempt, so that the
+// others cannot arrive twice. The predicate is told whether the copy has been sent.
+template <class Predicate>
+void Sender::give_up(Remote& receiver, const Predicate& selects) {
+  std::vector<Copy> returned;
+  const auto takes = [&](const Copy& copy, bool is_sent) {
+    if (!copy.pending || !selects(copy, is_sent)) return false;
+    returned.emplace_back(copy).in_doubt |= is_sent;
+    return true;
+  };
+  for (auto& entry : receiver.channels) {
+    Channel& channel = entry.second;
+    const auto unsent = channel.copies.begin() + static_cast<std::ptrdiff_t>(channel.sent);
+    for (auto sent = channel.copies.begin(); sent != unsent; ++sent) {
+      if (!takes(*sent, true)) continue;
+      sent->pending = nullptr;
+      if (std::exchange(sent->kept, false)) --receiver.kept;
+    }
+    const auto drop = [&](const Copy& copy) {
+      if (!takes(copy, false)) return false;
+      release(copy);
+      channel.bytes -= copy.cost();
+      if (channel.is_common()) --copy.destination->charged;
+      return true;
+    };
+    channel.copies.erase(std::remove_if(unsent, channel.copies.end(), drop), channel.copies.end());
+  }
+  for (auto& [id, destination] : receiver.destinations)
+    while (!destination.waiting.empty() && takes(destination.waiting.front(), false))
+      release(destination.waiting.pop());
+  owner_.on_returned(std::move(returned));
+}
+
+// Work that has not left may find another member. The rest is kept.
+void Sender::pass_over(Remote& receiver) {
+  if (!std::exchange(receiver.overdue, true)) {
+    give_up(receiver, [](const Copy& copy, bool is_sent) {
+      const Destination& to = *copy.destination;
+      return !is_sent && to.worker && !to.repeats && copy.entry().number == 0;
+    });
+  }
+  if (!owner_.may_keep()) return;
+  for (auto& [key, channel] : receiver.channels)
+    for (Copy& copy : channel.copies) keep(copy);
+  for (auto& [id, destination] : receiver.destinations) {
+    for (std::size_t left = destination.waiting.size(); left > 0; --left) {
+      Copy copy = destination.waiting.pop();
+      keep(copy);
+      destination.waiting.push(copy);
+    }
+  }
+}
+
+// A frame that refers to a carrier is confirmed only when the relays have brought its body.
+void Sender::check_receipts() {
+  check_at_ = never;
+  for (auto& [peer, receiver] : receivers_) {
+    if (receiver.overdue || receiver.bytes == 0 || peer == host_.self()) continue;
+    std::size_t bytes = 0;
+    bool is_carried = false;
+    for (const auto& [key, channel] : receiver.channels) {
+      bytes += channel.sent_bytes;
+      is_carried |= channel.sent != 0 && channel.copies.front().place.load != 0;
+    }
+    if (bytes == 0 || is_carried) continue;
+    const Duration allowed = receipt_time + 2 * host_.pastry.link_status(peer).round_trip +
+                             receipt_time_per_byte * static_cast<Duration::rep>(bytes);
+    if (check_interval * receiver.late_checks++ > allowed) {
+      pass_over(receiver);
+    } else {
+      check_at_ = host_.env.now() + check_interval;
+    }
+  }
 }
 
 // Asks for the state of the destinations that are not ready. Returns whether an answer is needed.
@@ -111,15 +192,24 @@ void Sender::note_silence(Remote& receiver) {
   if (transferring && receiver.silent_ticks % ticks_per_heartbeat == 0) host_.pastry.suspect(peer);
   const Duration silence_max =
       5 * host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer(peer);
-  const unsigned limit =
-      link.received_at > host_.env.now() - silence_max ? slow_link_ticks_max : silent_ticks_max;
+  const bool is_heard = link.received_at > host_.env.now() - silence_max;
   if (receiver.silent_ticks > ticks_per_heartbeat) receiver.suspected = true;
-  // Routes need not wait for a peer that refuses connections. Work does, because it might run
-  // twice.
-  const auto has_work = [](const auto& one) { return !one.second.queue.empty(); };
-  const bool has_ended =
-      receiver.link_failures > 2 && std::ranges::none_of(receiver.destinations, has_work);
-  if ((receiver.silent_ticks <= limit && !has_ended) || std::exchange(receiver.down, true)) return;
+  // A peer that refuses connections need not be waited for, unless its work might run twice.
+  const bool has_ended = receiver.link_failures > 2 &&
+                         std::ranges::none_of(receiver.destinations,
+                                              [](const auto& one) { return one.second.repeats; });
+  const bool is_silent =
+      receiver.silent_ticks > (is_heard ? slow_link_ticks_max : silent_ticks_max);
+  const bool falls_silent = is_silent && !std::exchange(receiver.silent, true);
+  if (receiver.down) return;
+  if (!has_ended &&
+      !(is_silent && (receiver.silent_ticks > kept_ticks_max || !owner_.may_keep()))) {
+    if (falls_silent)
+      give_up(receiver, [](const Copy& copy, bool) { return copy.destination->repeats; });
+    if (falls_silent || (!receiver.overdue && receiver.suspected && !is_heard)) pass_over(receiver);
+    return;
+  }
+  receiver.down = true;
   channel_of(receiver, true, 0);  // destinations may be waiting for it
   for (auto& [key, channel] : receiver.channels) {
     for (std::size_t index = 0; index < channel.sent; ++index)
@@ -135,7 +225,8 @@ void Sender::review_congestion(Remote& receiver, bool congested) {
   const Duration elapsed = ++receiver.congested_ticks * host_.heartbeat() / ticks_per_heartbeat;
   const auto periods =
       static_cast<std::size_t>(elapsed / std::max<Duration>(flow.period, Duration(1)));
-  if (!congested ||
+  const bool has_stopped = receiver.confirmed_bytes == 0 && owner_.may_keep();
+  if (!congested || has_stopped ||
       receiver.confirmed_bytes >= std::max<std::size_t>(periods, 1) * flow.min_bytes) {
     receiver.congested_ticks = 0;
     receiver.confirmed_bytes = 0;
@@ -156,31 +247,9 @@ void Sender::shed(Remote& receiver) {
     return entry.second.congested_ticks > ticks_per_heartbeat;
   };
   if (2 * std::ranges::count_if(receivers_, is_slow) > std::ssize(receivers_)) return;
-  std::vector<Copy> dropped;
-  const auto give_up = [&](const Copy& copy) {
-    if (!copy.pending || !copy.destination->route || !copy.pending->items[copy.item].wanted)
-      return false;
-    dropped.push_back(copy);
-    return true;
-  };
-  for (auto& entry : receiver.channels) {
-    Channel& channel = entry.second;
-    const auto unsent = channel.copies.begin() + static_cast<std::ptrdiff_t>(channel.sent);
-    for (auto sent = channel.copies.begin(); sent != unsent; ++sent)
-      if (give_up(*sent)) sent->pending = nullptr;
-    const auto drop = [&](const Copy& copy) {
-      if (!give_up(copy)) return false;
-      release(copy);
-      channel.bytes -= copy.cost();
-      if (channel.is_common()) --copy.destination->charged;
-      return true;
-    };
-    channel.copies.erase(std::remove_if(unsent, channel.copies.end(), drop), channel.copies.end());
-  }
-  for (auto& [id, destination] : receiver.destinations)
-    while (!destination.waiting.empty() && give_up(destination.waiting.front()))
-      release(destination.waiting.pop());
-  owner_.on_returned(std::move(dropped));
+  give_up(receiver, [](const Copy& copy, bool) {
+    return copy.destination->route && copy.pending->items[copy.item].wanted;
+  });
 }
 
 bool Sender::tick() {
@@ -192,7 +261,8 @@ bool Sender::tick() {
     tick_at_ = never;
     if (!receivers_.empty()) start_ticks();
   }
-  host_.env.wake_at(tick_at_);
+  if (host_.env.now() >= check_at_) check_receipts();
+  host_.env.wake_at(std::min(tick_at_, check_at_));
   return is_due;
 }
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/boot_mark.hpp"
 #include "overlay/interest/member_rank.hpp"
 #include "overlay/scribe/common/access.hpp"
 
@@ -90,11 +89,14 @@ void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
 }
 
 void Dispatcher::skip(const Copy& copy, Destination& destination) {
-  destination.missed = true;
+  note_loss(copy, destination);
   if (!destination.route) return copy.pending->mark_unassigned(copy.item);
   if (!copy.pending->tallies.empty()) copy.pending->tallies[copy.item].complete = false;
-  const PeerDescriptor& peer = host_.env.peers()[destination.peer()];
-  skipped_.insert(boot_mark(peer.id, peer.incarnation));
+}
+
+void Dispatcher::note_loss(const Copy& copy, Destination& destination) {
+  channel::Sender::note_loss(destination, !copy.in_doubt);
+  notices_.note(destination.peer(), destination.route, true);
 }
 
 // --- Choosing a member ---
@@ -127,7 +129,10 @@ std::uint64_t Dispatcher::turn_score(const channel::PendingBatch& pending,
                                      const interest::Entry& member,
                                      const Destination& destination) const {
   if (destination.lagging) return score::lagging;
-  if (!destination.has_room()) return score::full;
+  // What it is sent stays with it, so it gets work only if nobody else can.
+  if (!destination.repeats && (destination.is_overdue() || destination.is_suspected()))
+    return score::lagging;
+  if (!destination.has_room() || destination.is_overdue()) return score::full;
   // A sender's later messages would overtake one that waits outside its channel.
   if (!channels_.is_window_open(destination))
     return pending.terms.sender != 0 && destination.shared ? score::behind : score::full;
@@ -163,7 +168,9 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
     for (const interest::Entry* member : members_) {
       if (!admits(copy, *member)) continue;
       Destination& destination = channels_.destination_of(*member);
-      if (destination.is_down() && !destination.gone) copy.owed = destination.missed = true;
+      if (!destination.is_down() || destination.gone) continue;
+      copy.owed = true;
+      note_loss(copy, destination);
     }
     if (copy.owed) copy.pending->mark_unassigned(copy.item);
     finish(copy, copy.in_doubt ? errc::timed_out : errc::no_such_group);
@@ -178,8 +185,21 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
 // --- Outcomes ---
 
 void Dispatcher::finish(const Copy& copy, errc error) {
-  copy.pending->finish(copy.item, error, error == errc{});
+  if (copy.kept) {
+    --copy.pending->kept;
+  } else {
+    copy.pending->finish(copy.item, error, error == errc{});
+  }
   copy.pending->touch(touched_);
+}
+
+void Dispatcher::on_kept(const Copy& copy) {
+  channel::PendingBatch& pending = *copy.pending;
+  if (!pending.tallies.empty()) pending.tallies[copy.item].complete = false;
+  ++pending.kept;
+  pending.finish(copy.item, {}, true);
+  pending.touch(touched_);
+  notices_.note(copy.destination->peer(), copy.destination->route, false);
 }
 
 void Dispatcher::on_confirmed(const Copy& copy) {
@@ -197,6 +217,11 @@ void Dispatcher::on_returned(std::vector<Copy> copies) {
     if (destination.queue.empty()) {
       if (!destination.gone) skip(copy, destination);
       finish(copy, errc::no_such_group);
+      continue;
+    }
+    if (copy.in_doubt && !destination.repeats) {
+      skip(copy, destination);
+      finish(copy, errc::timed_out);
       continue;
     }
     ++reassigned_;

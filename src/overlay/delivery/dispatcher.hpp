@@ -6,6 +6,7 @@
 #include <span>
 
 #include "overlay/channel/sender.hpp"
+#include "overlay/delivery/overdue_notices.hpp"
 
 namespace canopy::delivery {
 
@@ -15,10 +16,12 @@ class Dispatcher final : private channel::Sender::Owner {
 
   // Batches with newly completed items are added to `touched`. `send` must not call back.
   Dispatcher(const interest::Host& host, const interest::Table& table, const interest::Index& index,
-             std::vector<channel::PendingBatch*>& touched, interest::SendFrame send)
+             std::vector<channel::PendingBatch*>& touched, OverdueNotices& notices,
+             interest::SendFrame send)
       : host_(host),
         index_(index),
         touched_(touched),
+        notices_(notices),
         channels_(host, table, *this, std::move(send)) {}
 
   // Adds a copy of the item for each queue and direct filter among the matches, as far as
@@ -35,8 +38,8 @@ class Dispatcher final : private channel::Sender::Owner {
 
   // Notes JoinOptions::origin for a member of this peer. 0 removes it.
   void set_origin(std::uint64_t member, std::uint64_t origin);
-  // The boot marks of the peers whose routes have missed messages since the last call.
-  std::set<std::uint64_t> take_skipped() { return std::exchange(skipped_, {}); }
+  // Whether copies for overdue peers may be kept. Otherwise publishes wait for them.
+  void set_may_keep(bool may_keep) noexcept { may_keep_ = may_keep; }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
   void shut_down();
@@ -59,6 +62,9 @@ class Dispatcher final : private channel::Sender::Owner {
 
   void on_confirmed(const Copy& copy) override;
   void on_returned(std::vector<Copy> copies) override;
+  bool may_keep() const override { return may_keep_; }
+  void on_kept(const Copy& copy) override;
+  std::uint64_t on_settled(PeerRef peer) override { return notices_.settle(peer); }
 
   bool admits(const Copy& copy, const interest::Entry& member) const;
   // Both set `members_`.
@@ -70,11 +76,13 @@ class Dispatcher final : private channel::Sender::Owner {
   bool assign(Copy& copy, QueueGroup& queue_group);
   void send_copy(Destination& destination, const Copy& copy);
   void skip(const Copy& copy, Destination& destination);
+  void note_loss(const Copy& copy, Destination& destination);
   void finish(const Copy& copy, errc error);
 
   const interest::Host& host_;
   const interest::Index& index_;
   std::vector<channel::PendingBatch*>& touched_;
+  OverdueNotices& notices_;
   channel::Sender channels_;
 
   std::map<std::uint64_t, QueueGroup>
@@ -82,7 +90,7 @@ class Dispatcher final : private channel::Sender::Owner {
   std::set<std::uint64_t> waiting_queue_groups_;
   std::uint64_t queue_group_key_ = 0;  // of the latest queue_group_of()
   std::map<std::uint64_t, std::uint64_t> origins_;
-  std::set<std::uint64_t> skipped_;
+  bool may_keep_ = false;
   bool room_changed_ = false;
   std::uint64_t reassigned_ = 0;
   interest::Matches matches_;

@@ -484,6 +484,7 @@ void Distributor::open_gate(const wire::GroupName& name) {
 // --- Outcomes ---
 
 void Distributor::flush() {
+  dispatcher_.set_may_keep(!has_older_peers_ && bytes_ < host_.config.pending_bytes_max / 2);
   dispatcher_.flush();
   routes_.release();
   logs_.flush();
@@ -491,8 +492,10 @@ void Distributor::flush() {
     pending->touched = false;
     if (pending->terms.chain != 0 && pending->has_failed())
       host_.scribe.break_chain(pending->terms.chain);
-    if (pending->incomplete == 0) {
+    if (pending->incomplete == 0 && pending->kept == 0) {
       retire(*pending);
+    } else if (pending->incomplete == 0) {
+      pending->report(host_.self(), host_.scribe.reserve_ids(0));
     } else if (!std::exchange(pending->partial, true)) {
       // A sender's busy channels drift apart, and reporting each message singly would be costly.
       const int patience = pending->terms.sender != 0 && !pending->terms.expects_reply ? 20 : 1;
@@ -520,7 +523,7 @@ void Distributor::tick() {
   if (now >= notify_at_) {
     notify_at_ = never;
     for (const auto& [number, pending] : batches_) {
-      if (!pending.has_direct_copies || !pending.terms.on_wait) continue;
+      if (!pending.has_direct_copies || !pending.terms.on_wait || pending.incomplete == 0) continue;
       pending.terms.on_wait();
       notify_at_ = now + host_.heartbeat() / 2;
     }

@@ -13,12 +13,13 @@ class Distributor {
  public:
   Distributor(const interest::Host& host, const interest::Table& table,
               const interest::Index& index, interest::MissedEntries& missed,
-              interest::SendFrame send, std::function<void()> after_completion)
+              OverdueNotices& notices, interest::SendFrame send,
+              std::function<void()> after_completion)
       : host_(host),
         table_(table),
         index_(index),
         missed_(missed),
-        dispatcher_(host, table, index, touched_, std::move(send)),
+        dispatcher_(host, table, index, touched_, notices, std::move(send)),
         after_completion_(std::move(after_completion)),
         logs_(host, touched_, after_completion_) {}
 
@@ -31,6 +32,8 @@ class Distributor {
 
   Dispatcher& dispatcher() noexcept { return dispatcher_; }
   const Dispatcher& dispatcher() const noexcept { return dispatcher_; }
+  // Older peers would not report the loss of kept copies if this peer failed.
+  void set_has_older_peers(bool has) noexcept { has_older_peers_ = has; }
   void tick();
   // Messages that succeeded for their publisher, although a queue group has missed them.
   std::uint64_t unassigned() const noexcept { return unassigned_; }
@@ -109,6 +112,7 @@ class Distributor {
   std::uint64_t unassigned_ = 0;
   std::uint64_t routed_ = 0;
   std::size_t bytes_ = 0;
+  bool has_older_peers_ = false;
   std::multimap<MonoTime, std::uint64_t> partial_;
   std::map<std::pair<std::string, std::string>, Gate> gates_;
   boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;  // hashes of recent positions

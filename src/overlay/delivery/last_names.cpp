@@ -9,8 +9,8 @@ constexpr std::size_t slot_overhead = 64;
 
 }  // namespace
 
-void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id,
-                       std::string_view content) {
+void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id, std::string_view content,
+                       MonoTime now) {
   const auto size = static_cast<std::uint32_t>(id_size + content.size());
   Slot* slot = &newer_.slots[name_hash];
   if (slot->capacity < size) {
@@ -33,6 +33,7 @@ void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id,
     newer_.bytes.resize(newer_.bytes.size() + capacity);
   }
   slot->size = size;
+  slot->arrived_at = now;
   char* to = std::ranges::copy(id.publisher.to_bytes(), newer_.bytes.data() + slot->offset).out;
   wire::store_big_endian(to, id.incarnation);
   wire::store_big_endian(to + sizeof(id.incarnation), id.sequence);
@@ -46,6 +47,10 @@ std::string_view LastNames::find(std::uint64_t name_hash) const {
       return {generation->bytes.data() + slot->second.offset, slot->second.size};
   }
   return {};
+}
+
+MonoTime LastNames::arrived_at(std::uint64_t name_hash) const {
+  return (newer_.slots.contains(name_hash) ? newer_ : older_).slots.at(name_hash).arrived_at;
 }
 
 std::optional<wire::Multicast> LastNames::decode(const Buffer& record) {

@@ -13,6 +13,9 @@ Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index,
 
 void Parts::depart() {
   missed_.depart();
+  notices_.flush(true);
+  for (const wire::GroupName& name : advertiser_.routed_names()) last_.leave_to_root(name);
+  flush();
   replicator_.depart();
   rounds_.depart();
   advertiser_.depart();
@@ -33,7 +36,10 @@ interest::SendFrame Parts::sender() {
 interest::Replicator::Hooks Parts::replicator_hooks() {
   return {[this](const interest::Table::News& news, bool heard) {
             missed_.on_news(news, heard);
-            if (news.skipped_routes) receiver_.report_missed_to_routes();
+            if (news.skipped_routes && news.overdue.empty())
+              receiver_.report_missed_to_all(true, false);
+            for (const interest::pb::Overdue& notice : news.overdue) notices_.on_notice(notice);
+            if (heard) notices_.on_heard(news.owner);
           },
           [this] {
             missed_.on_digest();
@@ -58,12 +64,13 @@ Handbacks::Hooks Parts::handback_hooks() {
 void Parts::flush() {
   flush_again_ = true;
   if (std::exchange(flushing_, true)) return;
+  distributor_.set_has_older_peers(singles_.is_in_use());
   while (std::exchange(flush_again_, false) || !to_self_.empty()) {
     for (; !to_self_.empty(); to_self_.pop_front())
       handle(host_.self(), to_self_.front().first, to_self_.front().second);
     distributor_.flush();
   }
-  changes_.report_skipped(distributor_.dispatcher().take_skipped());
+  notices_.flush();
   flushing_ = false;
 }
 
@@ -121,7 +128,7 @@ std::uint64_t Parts::add_filter(interest::Filter filter, channel::Receiver::Memb
 
 void Parts::remove_filter(std::uint64_t id) {
   if (const interest::Filter* own = advertiser_.find_filter(id); own && own->route && own->literal)
-    leave_last_to_root(own->name);
+    last_.leave_to_root(own->name);
   advertiser_.remove_filter(id);
   receiver_.remove(id);
   set_origin(id, 0);
@@ -163,6 +170,7 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
     return counts && counts->restricted != 0 &&
            counts->restricted_since <= host_.env.now() - host_.heartbeat();
   };
+  const MonoTime now = host_.env.now();
   wire::MessageId id = publisher;
   bool whole = true;
   const auto note = [&](const wire::NamedEntry& entry) {
@@ -171,7 +179,7 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
     if (is_restricted(hash)) {
       whole = false;
     } else {
-      last_names_.record(hash, id, entry.content);
+      last_.names().record(hash, id, entry.content, now);
     }
   };
   wire::NamedEntry latest;
@@ -193,56 +201,19 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
   return allowed.count() == 0 ? wire::Batch{} : allowed.finish();
 }
 
-void Parts::leave_last_to_root(const wire::GroupName& name) {
-  const std::uint64_t hash = interest::hash_name(name.creator, name.name);
-  const interest::NameCounts* counts = index_->find_name(hash);
-  const std::string_view record = last_names_.find(hash);
-  if (!record.empty() && counts && counts->root) {
-    interest::pb::Frame frame;
-    frame.set_last_of_route(scribe::group_id(name, Id::bits).to_bytes().data(), Id::byte_count);
-    sender()(counts->root, frame, Buffer::copy_of(record));
-  }
-  last_names_.forget(hash);
-}
-
-// A root that counts the messages again may have a later one.
-void Parts::keep_last(std::string_view group, const Buffer& record) {
-  std::optional<wire::Multicast> message = LastNames::decode(record);
-  Id::Bytes bytes{};
-  if (!message || group.size() != bytes.size()) return;
-  std::ranges::copy(group, bytes.begin());
-  message->group = Id::from_bytes(bytes);
-  const wire::GroupState* state = host_.scribe.root_state(message->group);
-  if (!state || state->created) return;
+// Other peers' tables may differ by a few routes, and losses are reported some seconds late.
+bool Parts::is_route_in_use(std::uint64_t id, MonoTime diverted_at) const {
+  constexpr int diversion_heartbeats = 30;
+  const interest::Filter* own = advertiser_.find_filter(id);
+  if (!own || !index_->uses_routes() || singles_.is_in_use() ||
+      diverted_at > host_.env.now() - diversion_heartbeats * host_.heartbeat())
+    return false;
+  const interest::Targets* targets = index_->find(own->name, own->literal);
   const interest::NameCounts* counts =
-      index_->find_name(interest::hash_name(state->name.creator, state->name.name));
-  if ((counts && counts->waived != 0) ||
-      !host_.scribe.view(message->group).value_or(scribe::GroupView{}).last)
-    host_.scribe.keep_last(std::move(*message));
-}
-
-void Parts::last(const wire::GroupName& name, bool from_routes,
-                 std::function<void(const std::optional<wire::Multicast>&)> done) {
-  const interest::NameCounts* counts =
-      index_->find_name(interest::hash_name(name.creator, name.name));
-  index_->match(name.creator, name.name, matches_);
-  const interest::Entry* oldest = nullptr;
-  for (const interest::Targets* targets : matches_) {
-    if (from_routes && !targets->literal) continue;
-    for (const interest::Entry* filter : from_routes ? targets->routes : targets->subscribers)
-      if (!oldest || filter->since < oldest->since) oldest = filter;
-  }
-  if (!oldest || (counts && counts->created != 0)) return done(std::nullopt);
-  interest::pb::Frame frame;
-  interest::pb::LastRequest& request = *frame.mutable_last_request();
-  request.set_number(++last_call_);
-  request.set_creator(name.creator);
-  request.set_name(name.name);
-  last_calls_[last_call_] = {
-      host_.env.wake_after(host_.heartbeat() + host_.pastry.round_trips().for_answer()),
-      std::move(done)};
-  sender()(oldest->owner, frame, {});
-  flush();
+      own->literal ? index_->find_name(interest::hash_name(own->name.creator, own->name.name))
+                   : nullptr;
+  return targets && targets->routes.size() <= route_peers_max * 3 / 4 &&
+         (!counts || counts->created == 0);
 }
 
 // --- Events ---
@@ -276,9 +247,12 @@ void Parts::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
   if (group == replicator_.group()) {
     missed_.on_table_lost();
-    receiver_.report_missed_to_routes();  // see Changes::report_skipped()
+    // Older peers have no witnesses for their notices.
+    if (singles_.is_in_use()) receiver_.report_missed_to_all(true, false);
   }
-  directories_.on_lost(group, cause);
+  // Directories announce only the groups that patterns must join.
+  directories_.on_lost(
+      group, cause, index_->has_created_names() || !index_->uses_routes() || singles_.is_in_use());
 }
 
 void Parts::on_detached(const Id& group, boost::system::error_code reason) {
@@ -294,7 +268,10 @@ void Parts::on_data(PeerRef from, const wire::InterestData& data) {
 }
 
 void Parts::handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body) {
-  if (frame.has_delivery()) return carried_.on_delivery(from, frame.delivery(), body);
+  if (frame.has_delivery()) {
+    notices_.on_delivery(from);
+    return carried_.on_delivery(from, frame.delivery(), body);
+  }
   if (frame.has_receipt()) return distributor_.dispatcher().on_receipt(from, frame.receipt());
   if (frame.has_submission()) return rounds_.on_submission(from, frame.submission());
   if (frame.has_outcome()) return rounds_.on_outcome(from, frame.outcome());
@@ -307,20 +284,7 @@ void Parts::handle(PeerRef from, const interest::pb::Frame& frame, const Buffer&
   if (frame.has_missed_receipt()) return missed_.on_receipt(from, frame.missed_receipt());
   if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
   if (frame.has_transfer_answer()) return handbacks_.on_answer(from, frame.transfer_answer());
-  if (frame.has_last_of_route()) return keep_last(frame.last_of_route(), body);
-  if (frame.has_last_request()) {
-    const interest::pb::LastRequest& request = frame.last_request();
-    interest::pb::Frame reply;
-    reply.set_last_reply(request.number());
-    sender()(
-        from, reply,
-        Buffer::copy_of(last_names_.find(interest::hash_name(request.creator(), request.name()))));
-  } else if (frame.has_last_reply()) {
-    if (const auto call = last_calls_.extract(frame.last_reply()))
-      call.mapped().done(LastNames::decode(body));
-  } else {
-    replicator_.on_frame(from, frame);
-  }
+  if (!last_.on_frame(from, frame, body)) replicator_.on_frame(from, frame);
 }
 
 void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
@@ -338,6 +302,11 @@ void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
     on_missed_.filter(filter);
     receiver_.report_missed(filter);
   }
+  for (const interest::pb::Dropped& dropped : missed.dropped())
+    receiver_.report_missed(dropped.filter(), dropped.count());
+  for (const std::uint64_t route : missed.diverted()) receiver_.report_diverted(route);
+  for (const interest::pb::Overdue& notice : missed.overdue()) notices_.on_notice(notice);
+  if (missed.settled() != 0) notices_.on_settled(from, missed.settled());
   for (const Id& group : advertiser_.groups_named(names, true)) report_missed(group);
   names = {missed.bypassed_roots().begin(), missed.bypassed_roots().end()};
   for (const Id& id : advertiser_.groups_named(names, false)) host_.scribe.expire_positions(id);
@@ -362,9 +331,8 @@ void Parts::tick() {
   receiver_.tick();
   carried_.tick();
   distributor_.tick();
-  while (!last_calls_.empty() && last_calls_.begin()->second.deadline <= host_.env.now())
-    last_calls_.extract(last_calls_.begin()).mapped().done(std::nullopt);
-  if (!last_calls_.empty()) host_.env.wake_at(last_calls_.begin()->second.deadline);
+  notices_.tick();
+  last_.tick();
   flush();
   handbacks_.tick();
 }

@@ -7,7 +7,7 @@
 #include "overlay/delivery/counters.hpp"
 #include "overlay/delivery/distributor.hpp"
 #include "overlay/delivery/handbacks.hpp"
-#include "overlay/delivery/last_names.hpp"
+#include "overlay/delivery/last_search.hpp"
 #include "overlay/interest/directory/directories.hpp"
 #include "overlay/interest/known_logs.hpp"
 #include "overlay/interest/replicator.hpp"
@@ -89,14 +89,22 @@ class Parts {
   // Checks and notes a named batch of a pattern's tree or a route. Returns the messages to deliver.
   wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
                       std::uint64_t creator_hash);
-  // The latest message of a name that its root has not seen, from the group's routes or else from
-  // patterns. `done` may be called within the call.
-  void last(const wire::GroupName& name, bool from_routes,
-            std::function<void(const std::optional<wire::Multicast>&)> done);
+  // Whether all publishers have been sending along this peer's route, and not through its tree.
+  bool is_route_in_use(std::uint64_t id, MonoTime diverted_at) const;
+  // These two are as in LastSearch.
+  void last(const wire::GroupName& name, bool from_routes, LastSearch::Done done) {
+    last_.find(name, from_routes, std::move(done));
+    flush();
+  }
+  bool is_tree_later(const wire::GroupName& name, const wire::Multicast& in_tree,
+                     const wire::Multicast& routed) const {
+    return last_.is_tree_later(name, in_tree, routed);
+  }
   // A later message has come through the group's tree.
   void forget_last(const wire::GroupName& name) {
-    last_names_.forget(interest::hash_name(name.creator, name.name));
+    last_.names().forget(interest::hash_name(name.creator, name.name));
   }
+  bool has_kept_copies() const { return distributor_.dispatcher().channels().has_kept_copies(); }
   const interest::Index& index() const noexcept { return *index_; }
   interest::Matcher& matcher() noexcept { return directories_.matcher(); }
   Handbacks& handbacks() noexcept { return handbacks_; }
@@ -128,11 +136,6 @@ class Parts {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  struct LastCall {
-    MonoTime deadline;
-    std::function<void(const std::optional<wire::Multicast>&)> done;
-  };
-
   interest::SendFrame sender();
   Handbacks::Hooks handback_hooks();
   interest::Replicator::Hooks replicator_hooks();
@@ -141,8 +144,6 @@ class Parts {
   void on_missed(PeerRef from, const interest::pb::Missed& missed);
   void report_missed(const Id& group);
   void report_overtaken(const Id& group);
-  void leave_last_to_root(const wire::GroupName& name);
-  void keep_last(std::string_view group, const Buffer& record);
 
   const interest::Host host_;
   const std::shared_ptr<interest::Index> index_;
@@ -157,18 +158,21 @@ class Parts {
       host_, table_, *index_, rounds_, singles_, [this](const Id& id) { report_overtaken(id); }};
   interest::Changes& changes_ = advertiser_.changes();
   interest::MissedEntries missed_{host_, table_, rounds_, sender()};
-  Distributor distributor_{host_, table_, *index_, missed_, sender(), [this] { flush(); }};
+  OverdueNotices notices_{host_, changes_, sender(), [this](bool routes, bool direct) {
+                            ++missed_reports_;
+                            receiver_.report_missed_to_all(routes, direct);
+                          }};
+  Distributor distributor_{
+      host_, table_, *index_, missed_, notices_, sender(), [this] { flush(); }};
   interest::Replicator replicator_{host_,   table_,   *index_,           advertiser_,
                                    rounds_, singles_, replicator_hooks()};
   channel::Receiver receiver_{host_, sender()};
   channel::CarriedFrames carried_{host_, receiver_};
   Handbacks handbacks_{host_, handback_hooks()};
-  LastNames last_names_{host_.config.last_bytes_max / 2};
+  LastSearch last_{host_, *index_, notices_, sender()};
   interest::Directories directories_{host_.config, host_.scribe, host_.env};
 
   std::deque<std::pair<interest::pb::Frame, Buffer>> to_self_;
-  std::map<std::uint64_t, LastCall> last_calls_;
-  std::uint64_t last_call_ = 0;
   std::uint64_t namesakes_ = 0;
   std::size_t held_bytes_ = 0;  // of publishes that wait for the table
   std::uint64_t filters_refused_ = 0;

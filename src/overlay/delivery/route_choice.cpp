@@ -88,7 +88,7 @@ void RouteChoice::divert(const interest::Targets& targets, const wire::GroupName
                          std::size_t bytes, scribe::PublishTerms& terms) {
   if (targets.routes.empty()) return;
   diverted_ += terms.count;
-  note_use(targets, bytes);
+  if (Crowding* crowding = note_use(targets, bytes)) tell_diverted(targets, *crowding);
   if (channels_.backlog() == 0 || scribe::planted_bug == scribe::PlantedBug::route_not_drained)
     return;
   for (const interest::Entry* route : targets.routes) {
@@ -98,6 +98,17 @@ void RouteChoice::divert(const interest::Targets& targets, const wire::GroupName
     if (std::ranges::count(routes, std::pair(route->owner, route->id)) == 0)
       routes.emplace_back(route->owner, route->id);
     terms.may_leave = [this, id] { return !draining_.contains(id); };
+  }
+}
+
+// Their owners can see every other reason for the tree in their own tables.
+void RouteChoice::tell_diverted(const interest::Targets& targets, Crowding& crowding) {
+  if (host_.env.now() < crowding.told_until) return;
+  crowding.told_until = host_.env.now() + calm_heartbeats * host_.heartbeat();
+  for (const interest::Entry* route : targets.routes) {
+    interest::pb::Frame frame;
+    frame.mutable_missed()->add_diverted(route->id);
+    channels_.tell(route->owner, frame);
   }
 }
 

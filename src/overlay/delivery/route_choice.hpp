@@ -35,11 +35,13 @@ class RouteChoice {
     MonoTime busy_at = {};
     MonoTime used_at = {};
     MonoTime counted_from = {};
+    MonoTime told_until = {};
     std::size_t bytes = 0;
     bool in_tree = false;
   };
 
   Crowding* note_use(const interest::Targets& targets, std::size_t bytes);
+  void tell_diverted(const interest::Targets& targets, Crowding& crowding);
   channel::Carriers::Carrier* find_carrier(const interest::Targets& targets);
   // Of the copies beyond the first.
   std::size_t backlog_max() const noexcept { return host_.config.plan_burst_bytes; }

@@ -87,6 +87,13 @@ void Advertiser::remove_filter(std::uint64_t id) {
   changes_.remove_filter(filter);
 }
 
+std::vector<wire::GroupName> Advertiser::routed_names() const {
+  std::vector<wire::GroupName> names;
+  for (const auto& [id, own] : filters_)
+    if (own.first.route && own.first.literal) names.push_back(own.first.name);
+  return names;
+}
+
 // --- Logs ---
 
 std::vector<std::uint64_t> Advertiser::add_subjects(const wire::GroupName& log,

@@ -41,6 +41,7 @@ class Advertiser final : public Changes::Owner {
   // The owner of a treeless route has joined the tree.
   void set_in_tree(std::uint64_t id);
   void remove_filter(std::uint64_t id);
+  std::vector<wire::GroupName> routed_names() const;
   std::size_t filters() const noexcept { return filters_.size() - literal_routes_; }
   std::size_t literal_routes() const noexcept { return literal_routes_; }
   const Filter* find_filter(std::uint64_t id) const {

@@ -282,14 +282,11 @@ void Changes::on_suspicion(const pb::Suspicion& suspicion) {
 }
 
 // A peer that misses this report learns that from the group, even if this peer has died by then.
-void Changes::report_skipped(const std::set<std::uint64_t>& peers) {
-  skipped_.insert(peers.begin(), peers.end());
-  if (skipped_.empty()) return;
-  if (host_.env.now() < skips_told_at_ + host_.heartbeat())
-    return host_.env.wake_at(skips_told_at_ + host_.heartbeat());
-  skips_told_at_ = host_.env.now();
+void Changes::report_overdue(const std::vector<pb::Overdue>& notices,
+                             const std::set<std::uint64_t>& skipped) {
   pb::Update update = heading();
-  for (const std::uint64_t peer : std::exchange(skipped_, {})) update.add_skipped(peer);
+  update.mutable_overdue()->Add(notices.begin(), notices.end());
+  if (singles_.is_in_use()) update.mutable_skipped()->Add(skipped.begin(), skipped.end());
   broadcast(update);
 }
 
@@ -345,8 +342,6 @@ void Changes::start() {
 }
 
 void Changes::depart() {
-  skips_told_at_ = {};
-  report_skipped({});
   pace_ = {};
   flush();
   started_ = false;

@@ -57,8 +57,9 @@ class Changes {
   // Whether this peer had stopped waiting for the change while a publisher was still without it.
   bool is_loss(std::uint64_t version, std::uint32_t publish_age_ms) const;
   void on_suspicion(const pb::Suspicion& suspicion);
-  // Tells these peers through the table's group that their routes have missed messages.
-  void report_skipped(const std::set<std::uint64_t>& peers);
+  // Tells all peers at once. Releases up to 0.3.0 understand only the marks in `skipped`.
+  void report_overdue(const std::vector<pb::Overdue>& notices,
+                      const std::set<std::uint64_t>& skipped);
   // Sends this peer's version soon, if it has had entries. After a loss, it adds its ended filters.
   void remind(bool after_loss = false);
   // Asks every owner to remind().
@@ -137,8 +138,6 @@ class Changes {
   std::deque<std::pair<wire::GroupName, MonoTime>> ended_;
   bool tells_ended_ = false;
   MonoTime told_ended_at_ = {};
-  std::set<std::uint64_t> skipped_;
-  MonoTime skips_told_at_ = {};
   MonoTime remind_at_ = never;
   MonoTime reminded_at_ = {};
   unsigned quick_reminders_ = 0;

@@ -39,6 +39,7 @@ void Entry::assign(const Filter& filter) {
   shares_channel = filter.shares_channel;
   provisional = filter.provisional && !filter.active;
   treeless = filter.treeless && filter.route && !filter.literal;
+  at_most_once = filter.at_most_once;
   details_.reset();
   if (!filter.queue.empty() || !filter.token_key.empty() || !filter.log.empty())
     get_or_make(details_) = {filter.queue, filter.token_key, filter.log, filter.identity};
@@ -60,7 +61,8 @@ Filter Entry::describe() const {
           .route = route,
           .shares_channel = shares_channel,
           .provisional = provisional,
-          .treeless = treeless};
+          .treeless = treeless,
+          .at_most_once = at_most_once};
 }
 
 const wire::GroupName& Targets::tree() const {

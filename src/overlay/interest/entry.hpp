@@ -33,6 +33,7 @@ struct Filter {
   bool shares_channel = false;
   bool provisional = false;
   bool treeless = false;
+  bool at_most_once = false;
 };
 
 class Targets;
@@ -63,6 +64,7 @@ class Entry {
   bool shares_channel : 1 = false;
   bool provisional : 1 = false;
   bool treeless : 1 = false;
+  bool at_most_once : 1 = false;
 
  private:
   friend class Index;

@@ -129,10 +129,12 @@ void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32
   NameCounts& counts = names_[hash];
   if (counts.restricted == 0) counts.restricted_since = now;
   restricted_ -= counts.restricted;
+  created_ -= counts.created;
   counts.all += change(UINT32_MAX);
   counts.created += change(name_flag::created);
   counts.restricted += change(name_flag::restricted);
   restricted_ += counts.restricted;
+  created_ += counts.created;
   counts.roots += change(name_flag::known);
   counts.waived += change(name_flag::waived);
   counts.was_waived |= counts.waived != 0;

@@ -123,6 +123,7 @@ class Index {
   const Targets* find(const wire::GroupName& text, bool literal) const;
   const NameCounts* find_name(std::uint64_t hash) const;
   bool has_names() const noexcept { return !names_.empty(); }
+  bool has_created_names() const noexcept { return created_ != 0; }
   bool has_restricted_names() const noexcept { return restricted_ != 0; }
   std::size_t filters() const noexcept { return filters_; }
   std::size_t literal_routes() const noexcept { return literal_routes_; }
@@ -177,6 +178,7 @@ class Index {
   boost::unordered_flat_set<std::unique_ptr<TrieNode>, EdgeTraits, EdgeTraits> nodes_;
   boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
   wire::GroupName hidden_;
+  std::size_t created_ = 0;
   std::size_t restricted_ = 0;
   std::size_t literal_routes_ = 0;
   std::atomic<bool> uses_routes_ = false;

@@ -81,6 +81,7 @@ void write_filter(const Filter& filter, pb::Filter& to) {
   to.set_identity(filter.identity);
   to.set_provisional(filter.provisional);
   to.set_treeless(filter.treeless);
+  to.set_at_most_once(filter.at_most_once);
 }
 
 Table::~Table() {
@@ -109,6 +110,7 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
   applied_at_ = now;
   for (const std::uint64_t peer : update.skipped())
     news.skipped_routes |= peer == boot_mark(peers_[self_].id, peers_[self_].incarnation);
+  news.overdue.assign(update.overdue().begin(), update.overdue().end());
   if (update.unconfirmed() != 0) {
     news.unconfirmed.emplace(update.unconfirmed(),
                              now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
@@ -246,7 +248,8 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
       .route = entry.route(),
       .shares_channel = entry.shares_channel(),
       .provisional = entry.provisional(),
-      .treeless = entry.treeless() && (!old || old->treeless)};
+      .treeless = entry.treeless() && (!old || old->treeless),
+      .at_most_once = entry.at_most_once()};
   Entry& stored = owner.filters[filter.id];
   if (!is_new) {
     index_.replace(filter, stored);

@@ -64,6 +64,7 @@ class Table {
     std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
     std::vector<std::uint64_t> resumed = {};  // name hashes
     std::vector<std::uint64_t> changed_names = {};
+    std::vector<pb::Overdue> overdue = {};
     bool skipped_routes = false;  // the owner has passed over routes of this peer
   };
 

@@ -22,12 +22,25 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
 
 void Peer::depart(const std::function<void()>& leaving) {
   if (std::exchange(state_, NodeState::departing) != NodeState::active) return;
-  memberships_.work().depart(context_.options.departure_time_max * 3 / 5, [this, leaving] {
+  const Duration time_max = context_.options.departure_time_max * 3 / 5;
+  memberships_.work().depart(time_max, [this, leaving, deadline = host_.now() + time_max] {
+    scribe().drain_roots();
+    leave_when_drained(leaving, deadline);
+  });
+}
+
+// A new root's messages would overtake those that are still on their way from this peer.
+void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime deadline) {
+  if (state_ != NodeState::departing) return;
+  if (host_.now() < deadline && (!scribe().are_roots_drained() || interest_.has_kept_copies())) {
+    host_.after(std::chrono::milliseconds(5),
+                [this, leaving, deadline] { leave_when_drained(leaving, deadline); });
+  } else {
     leaving();
     interest_.depart();
     overlay_.depart();
-    after_input();
-  });
+  }
+  after_input();
 }
 
 void Peer::stop() {

@@ -111,6 +111,7 @@ class Peer final : private scribe::Events {
   void superseded(PeerRef by) override { host_.superseded(by); }
 
   delivery::Parts::OnMissed on_missed();
+  void leave_when_drained(const std::function<void()>& leaving, MonoTime deadline);
 
   Host& host_;
   NodeState state_ = NodeState::created;

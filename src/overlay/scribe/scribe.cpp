@@ -260,6 +260,36 @@ void Scribe::depart() {
   parts_->tell_later();
 }
 
+void Scribe::drain_roots() {
+  for (const Id& id : parts_->flow.busy_groups()) {
+    Group* group = parts_->table.find(id);
+    if (group && group->standing() == Standing::root && !group->lent && !group->children.empty())
+      parts_->flow.drain(*group, id);
+  }
+}
+
+bool Scribe::are_roots_drained() const {
+  return std::ranges::all_of(parts_->flow.busy_groups(), [this](const Id& id) {
+    const Group* group = parts_->table.find(id);
+    return !group || group->standing() != Standing::root || !group->draining ||
+           parts_->flow.is_drained(id);
+  });
+}
+
+PeerRef Scribe::root_of(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  if (group && group->serves_as_root()) return parts_->core.self;
+  return group && !group->root_path().empty() ? group->root_path().front() : PeerRef{};
+}
+
+std::optional<wire::Multicast> Scribe::kept_last(const Id& group) const {
+  const auto kept = parts_->table.last.find(group);
+  if (!kept) return std::nullopt;
+  wire::Multicast message;
+  message.id = kept->id;
+  return message;
+}
+
 bool Scribe::abandon_loans() {
   if (!parts_->loans || parts_->loans->borrower().size() == 0) return false;
   parts_->loans->borrower().abandon_all();
@@ -324,6 +354,7 @@ void Scribe::refresh_deadlines() { parts_->table.neighbors.refresh_deadline(); }
 
 void Scribe::unreachable(PeerRef peer) {
   parts_->publisher.avoid(peer);
+  parts_->roots.unreachable(peer);
   parts_->asker.unreachable(peer);
   parts_->anycasts.unreachable(peer);
   parts_->taker.peer_failed(peer);

@@ -154,6 +154,12 @@ class Scribe final : public pastry::Application {
   bool departed() const;
   // For a node that ends without departing. Returns whether it had any loans to give back.
   bool abandon_loans();
+  // Before depart(): the busy groups of this root take no more publishes.
+  void drain_roots();
+  bool are_roots_drained() const;
+  // As far as this node's place in the tree tells; empty if it has none.
+  PeerRef root_of(const Id& group) const;
+  std::optional<wire::Multicast> kept_last(const Id& group) const;
   // The groups whose next root has not confirmed the handover of this departing node.
   std::size_t groups_left_behind() const;
 

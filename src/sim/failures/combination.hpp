@@ -41,8 +41,9 @@ struct Combination {
   Duration length = {};  // until the peer returns; zero if it does not
   Target target = Target::root;
   // The second layout of each target. The publisher's or the subscriber's peer is also the root,
-  // the bystander is the root of the interest table, and the root has only one subscriber. For the
-  // other targets, the other subscriber makes the opposite choice about positions.
+  // and the bystander is the root of the interest table. A root that is hit has only one
+  // subscriber, unless it is the publisher's peer. For the other targets, the other subscriber
+  // makes the opposite choice about positions.
   bool variant = false;
 
   // Such as "plain/2/busy/pause-5/root/a".

@@ -117,7 +117,9 @@ class FailureRun {
       await([=] { return subscriber->is_reading(); });
       return subscriber;
     };
-    if (!has_variant(Target::root) || case_.event == Event::rolling_restart) {
+    const bool is_alone =
+        has_variant(Target::root) || (has_variant(Target::subscriber) && !shares_work());
+    if (!is_alone || case_.event == Event::rolling_restart) {
       SubscriberSetup other = setup;
       other.positions ^= case_.variant && (case_.target == Target::other_subscriber ||
                                            case_.target == Target::forwarder ||

@@ -31,9 +31,10 @@ class Directories {
     return narrow_.on_multicast(message) || wide_.on_multicast(message) ||
            matcher_.on_multicast(message);
   }
-  void on_lost(const Id& group, LossCause cause) {
+  // `reports` says whether the patterns of a directory may have missed a group.
+  void on_lost(const Id& group, LossCause cause, bool reports) {
     for (Announcer* announcer : {&narrow_, &wide_}) announcer->on_lost(group);
-    matcher_.on_lost(group, cause);
+    matcher_.on_lost(group, cause, reports);
   }
   void on_detached(const Id& group, boost::system::error_code reason) {
     for (Announcer* announcer : {&narrow_, &wide_}) announcer->on_detached(group);

@@ -232,11 +232,11 @@ void Matcher::on_left(Handle handle, const Id& group) {
 // --- Failures and time ---
 
 // Announcements were lost, or a partition has healed whose other side never heard of the patterns.
-void Matcher::on_lost(const Id& group, LossCause cause) {
+void Matcher::on_lost(const Id& group, LossCause cause, bool reports) {
   const auto directory = directories_.find(group);
   if (directory == directories_.end()) return;
   for (const auto& [prefix, handle] : directory->second)
-    patterns_.at(handle).subscriber->missed(cause);
+    if (reports) patterns_.at(handle).subscriber->missed(cause);
   // One wide pattern stands for several, because their messages could overflow the publish queue.
   const wire::GroupName& name = patterns_.at(directory->second.begin()->second).name;
   invalidate(directory->second.size() > 1 ? widened(name) : name, scope_of(name.name),

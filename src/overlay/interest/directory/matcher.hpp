@@ -53,7 +53,7 @@ class Matcher {
 
   // See Directories.
   bool on_multicast(const wire::Multicast& message);
-  void on_lost(const Id& group, LossCause cause);
+  void on_lost(const Id& group, LossCause cause, bool reports);
   void on_detached(const Id& group, boost::system::error_code reason);
   void tick();
   // How often a pattern was not in a group that had messages for it.

@@ -20,7 +20,7 @@ class GroupObserver {
   virtual void received(const Id& group, const Message& message, std::uint32_t count) = 0;
   // The same from a pattern's own tree, whose batches are named.
   virtual void received_named(const wire::Multicast& message) = 0;
-  virtual void lost(const Lost& lost) = 0;
+  virtual void lost(const Id& group, const Lost& lost) = 0;
   virtual void detached(const Id& group) = 0;
 
  protected:

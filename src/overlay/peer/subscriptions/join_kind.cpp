@@ -38,7 +38,8 @@ DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options) 
   interest::Filter filter{.name = name,
                           .literal = !options.pattern || !looks_like_pattern(name.name),
                           .queue = options.queue_group,
-                          .token_only = options.token_only};
+                          .token_only = options.token_only,
+                          .at_most_once = options.at_most_once};
   if (const scribe::TokenKey key = node::token_key(options.token))
     filter.token_key.assign(key->public_key().begin(), key->public_key().end());
   if (!options.queue_group.empty() && !options.identity.empty())

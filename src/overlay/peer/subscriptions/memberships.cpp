@@ -456,20 +456,27 @@ void Memberships::begin_presence(const Id& id, State& subscription) {
 
 void Memberships::begin_last(const Id& id, Follower& follower) {
   follower.await_last();
-  interest_.last(groups_.at(id).name, true,
-                 [this, id, weak = std::weak_ptr(follower.handle())](const auto& routed) {
-                   routed ? last(id, weak.lock(), {}, routed) : ask_tree_for_last(id, weak);
-                 });
+  const auto found = [this, id, weak = std::weak_ptr(follower.handle())](const auto& routed) {
+    if (routed && !routed->may_be_late) return last(id, weak.lock(), {}, routed->message);
+    ask_tree_for_last(id, weak, routed ? std::optional(routed->message) : std::nullopt);
+  };
+  interest_.last(groups_.at(id).name, true, found);
 }
 
-void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription) {
-  scribe_.last(id, [this, id, weak = subscription](boost::system::error_code error,
-                                                   const std::optional<wire::Multicast>& found) {
-    const auto group = groups_.find(id);
-    if (error || found || group == groups_.end()) return last(id, weak.lock(), error, found);
-    interest_.last(group->second.name, false,
-                   [this, id, weak](const auto& earlier) { last(id, weak.lock(), {}, earlier); });
-  });
+void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
+                                    const std::optional<wire::Multicast>& routed) {
+  scribe_.last(
+      id, [this, id, routed, weak = subscription](boost::system::error_code error,
+                                                  const std::optional<wire::Multicast>& found) {
+        const auto group = groups_.find(id);
+        if (group == groups_.end()) return;
+        if (routed && !(found && interest_.is_tree_later(group->second.name, *found, *routed)))
+          return last(id, weak.lock(), {}, routed);
+        if (error || found) return last(id, weak.lock(), error, found);
+        interest_.last(group->second.name, false, [this, id, weak](const auto& earlier) {
+          last(id, weak.lock(), {}, earlier ? std::optional(earlier->message) : std::nullopt);
+        });
+      });
 }
 
 void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
@@ -589,7 +596,10 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
     follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
   };
   if (group.route && multicast.in_routes) group.route->note_numbered(multicast.count);
-  if (group.route && !multicast.in_routes) interest_.forget_last(group.name);
+  if (group.route && !multicast.in_routes) {
+    interest_.forget_last(group.name);
+    if (!asks) group.route->diverted();
+  }
   for (Follower& follower : group.subscriptions) {
     if (multicast.in_routes && follower.takes_route) continue;
     if (asks && follower.subscription().replies()) {
@@ -642,19 +652,25 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
     follower.gap(missed, history, translate);
   const Gap gap = to_gap(missed);
   for (GroupObserver* observer : position->second.observers)
-    observer->lost({gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
+    observer->lost(id, {gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
 }
 
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
+  // A publisher's own report concerns the route too.
+  const RouteInlet* route = position->second.route.get();
+  const bool spares_route =
+      cause != LossCause::not_subscribed && route && !route->depends_on_tree();
   for (const Follower& follower : position->second.subscriptions) {
+    if (follower.takes_route && spares_route) continue;
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
     follower.subscription().push(
         Lost{follower.reader || follower.takes_route ? 0 : count, true, cause});
   }
-  for (GroupObserver* observer : position->second.observers) observer->lost({count, true, cause});
+  for (GroupObserver* observer : position->second.observers)
+    observer->lost(id, {count, true, cause});
 }
 
 scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {

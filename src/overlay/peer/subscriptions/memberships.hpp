@@ -147,7 +147,8 @@ class Memberships {
   void update_access_version(const Id& id, const Group& group) const;
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);
-  void ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription);
+  void ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
+                         const std::optional<wire::Multicast>& routed);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
             boost::system::error_code error, const std::optional<wire::Multicast>& found);
   void ended(const Id& id, const std::shared_ptr<State>& subscription);

@@ -84,7 +84,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void unfollow(const Id& group) override {
     if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
   }
-  void missed(LossCause cause) override { lost({0, true, cause}); }
+  void missed(LossCause cause) override { report({0, true, cause}); }
 
   // --- GroupObserver ---
 
@@ -102,17 +102,17 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
   void received_named(const wire::Multicast& message) override {
     if (message.in_routes && !positions_) return;
+    if (route_) route_->diverted();
     const wire::Batch allowed = owner_.interest_.receive(message.id, {message.body, message.count},
                                                          interest::hash_text(name_.creator));
     if (allowed.count != message.count)
-      lost({message.count - allowed.count, true, LossCause::not_subscribed});
+      report({message.count - allowed.count, true, LossCause::not_subscribed});
     const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
     if (count == 0) return;
     for (const Follower& follower : followers_) follower.subscription().push(run, count);
   }
-  void lost(const Lost& event) override {
-    for (const Follower& follower : followers_)
-      follower.subscription().push(positions_ ? event : Lost{0, true, event.cause});
+  void lost(const Id& group, const Lost& event) override {
+    if (group != tree_ || !route_ || route_->depends_on_tree()) report(event);
   }
   void detached(const Id& group) override {
     if (group == tree_) return lose_tree(errc::no_such_group);
@@ -120,6 +120,11 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
  private:
+  void report(const Lost& event) {
+    for (const Follower& follower : followers_)
+      follower.subscription().push(positions_ ? event : Lost{0, true, event.cause});
+  }
+
   bool is_popular() const {
     const interest::Targets* same = owner_.interest_.index().find(name_, false);
     return same && same->size() > delivery::route_peers_max / 4;

@@ -34,6 +34,10 @@ void RouteInlet::followers_changed() {
   }
 }
 
+void RouteInlet::diverted() { diverted_at_ = memberships_.host().now(); }
+
+bool RouteInlet::depends_on_tree() const { return !interest_.is_route_in_use(id_, diverted_at_); }
+
 bool RouteInlet::is_pressed() const {
   return std::ranges::any_of(readers_, [](const auto& reader) {
     return reader.first->excess() != 0 || reader.first->has_overflowed();

@@ -26,6 +26,10 @@ class RouteInlet final : private channel::Receiver::Member {
   // Counts the messages of which the tree has brought no copy.
   void note_numbered(std::uint32_t count) noexcept { numbered_ += count; }
   std::uint64_t unnumbered() const noexcept { return received_ - std::min(received_, numbered_); }
+  // A message for the route has come through the tree, or is about to.
+  void diverted() override;
+  // Whether a loss in the tree may concern the route's subscribers.
+  bool depends_on_tree() const;
   // Call it whenever a follower has been added or removed.
   void followers_changed();
   void room_changed() { interest_.room_changed(id_); }
@@ -36,7 +40,7 @@ class RouteInlet final : private channel::Receiver::Member {
   channel::Receiver::Room room() override;
   void add(const channel::Receiver::Share& share) override;
   bool commit() override;
-  void missed() override { report({0, true, LossCause::peer_failure}); }
+  void missed(std::uint64_t count) override { report({count, true, LossCause::peer_failure}); }
   void report(const Lost& lost);
 
   bool is_pressed() const;
@@ -56,6 +60,7 @@ class RouteInlet final : private channel::Receiver::Member {
   const std::string creator_;
   std::uint64_t id_ = 0;
   std::uint64_t numbered_ = 0;
+  MonoTime diverted_at_ = MonoTime::min();
   bool active_ = false;
 };
 

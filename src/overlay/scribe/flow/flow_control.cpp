@@ -106,6 +106,12 @@ bool FlowControl::is_drained(const Id& id) const {
   return stream == streams_.end() || stream->second.marks.empty();
 }
 
+std::vector<Id> FlowControl::busy_groups() const {
+  std::vector<Id> busy;
+  for (const auto& [id, stream] : streams_) busy.push_back(id);
+  return busy;
+}
+
 std::size_t FlowControl::window_limit(const Stream& stream) const {
   std::size_t limit =
       std::min(core_.config.window_max, core_.config.window_budget / streams_.size());

@@ -62,6 +62,7 @@ class FlowControl {
   void drain(Group& group, const Id& id);
   // Whether every child that is not lagging has everything that was sent before drain().
   bool is_drained(const Id& id) const;
+  std::vector<Id> busy_groups() const;
 
   // --- At every tree node ---
 

@@ -39,6 +39,10 @@ void LossReports::follow(Group& group, const Id& id, const wire::StreamState& st
                          const wire::LoanRef& loan) {
   const wire::LoanRef before = std::exchange(group.loan, loan);
   group.lent = false;
+  // A new root has found the loan of the one that failed, before it numbered anything itself.
+  if (loan && group.losses && group.losses->drop_unused_reign(stream.latest) &&
+      !group.losses->knows_reign_of(stream.latest))
+    tell(group, id, 0, LossCause::root_change);
   // A parent may have the holder's messages long before its child.
   if (!loan || loan != before || !same_reign(stream.latest, state(group).latest))
     expect(group, id, stream);

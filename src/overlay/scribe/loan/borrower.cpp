@@ -205,8 +205,7 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
       loan->claiming = false;
       loan->call_at = never;
       loan->root = from;
-      if (same_reign(loan->number, call.number)) return;
-      loan->number = call.number;
+      if (!same_reign(loan->number, call.number)) loan->number = call.number;
       loan->reign = call.reign;
       return;
     case step::recall:

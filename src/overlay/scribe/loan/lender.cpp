@@ -98,9 +98,13 @@ void Lender::on_claim(Group& group, const wire::LoanCall& call) {
   }
   if (is_accounted_for(group, call.number) || !may_lend(group, call))
     return answer(group, call, step::recall);
-  start_anew(group, call.group);
-  losses_.set_loan(group, call.group, call.loan());
-  group.lent = true;
+  if (roots_.continue_loan(group, call)) {
+    losses_.inherit_loan(group, call.group, call.number, call.loan());
+  } else {
+    start_anew(group, call.group);
+    losses_.set_loan(group, call.group, call.loan());
+    group.lent = true;
+  }
   lent_.at(key_of(group.loan)).claim = call.count;
   answer(group, call, step::adopt);
 }
@@ -230,8 +234,13 @@ bool Lender::review(Lent& lent) {
   Duration patience = (lent.recalled ? recall_heartbeats : silence_heartbeats) * heartbeat;
   if (lent.holder_failed) patience = post_.review_interval();
   if (++lent.quiet_reviews > post_.reviews_in(patience)) {
-    if (group->lent) ++core_.counters.loans_revoked;
-    group->lent ? start_anew(*group, lent.group) : losses_.set_loan(*group, lent.group, {});
+    if (group->lent) {
+      ++core_.counters.loans_revoked;
+      start_anew(*group, lent.group);
+      roots_.note_revoked(*group, lent.group, lent.loan);
+    } else {
+      losses_.set_loan(*group, lent.group, {});
+    }
     return group_of(lent) != nullptr;
   }
   if (lent.recalled && reviews_ % 2 == 0)

@@ -212,6 +212,8 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     case OrderStream::Verdict::old:
       if (!relay(*group, item)) ++core_.counters.order_old;
       if (from) answer_old(*group, item, from);
+      if (from && from == root_.predecessor(id))
+        order.stream.extend_history(unshared(item), core_.now());
       break;
   }
   review(*group, id);

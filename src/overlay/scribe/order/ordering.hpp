@@ -130,6 +130,7 @@ class Ordering {
   void fetch(Group& group, const Id& id);
   void give_up_fetch(GroupOrder& order, const Id& id);
   void remind(Group& group, const Id& id);
+  void pass_history(const Group& group, PeerRef to);
   void expire(GroupOrder& order);
   void look_at(Group& group, const Id& id);
   void schedule(GroupOrder& order, const Id& id);

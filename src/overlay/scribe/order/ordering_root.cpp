@@ -4,6 +4,7 @@
 
 #include "base/assert.hpp"
 #include "base/rare.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/order/ordering.hpp"
 
@@ -92,6 +93,24 @@ void Ordering::handed_over(Group& group, PeerRef to) {
   if (!group.order) return;
   for (const wire::Publish& publish : group.order->waiting.take_all(core_.now()))
     core_.send(to, publish);
+  if (!is_internal(*group.name())) pass_history(group, to);
+}
+
+// Subscribers that are away resume at the new root. It gets the newest items first, so that its
+// history has no hole if only a part arrives.
+void Ordering::pass_history(const Group& group, PeerRef to) {
+  const OrderHistory& history = group.order->stream.history();
+  const MonoTime now = core_.now();
+  const Child* child = group.children.find(to);
+  if (history.empty() || (child && ChildrenTable::age(*child, now) > now - history.oldest()))
+    return;
+  for (wire::Position position = history.end(); const OrderItem* item = history.at(position);
+       position = before(*item)) {
+    if (history.withheld(position) != Withheld::no || !(before(*item) < position) ||
+        core_.pastry.backlog(to) > core_.config.held_bytes_max)
+      return;
+    core_.send(to, to_message(*item, history.age_of(position, now)));
+  }
 }
 
 // --- Places ---

@@ -73,7 +73,8 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
-  return group.standing() == Standing::root && !group.lent && flow_.has_credit(group, publish) &&
+  return group.standing() == Standing::root && !group.lent &&
+         !roots_.awaits_orphans(publish.group) && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
          host_is_ready(publish, group.unannounced) && table_.plans->admits(group, publish);
 }
@@ -190,8 +191,15 @@ bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
     acknowledge(publish, errc::limit, way, {}, wait);
     return false;
   }
-  if (!core_.access.allows(list, wire::Right::publish, publish.group, publish.origin,
-                           publish.proof)) {
+  const auto allows = [&](const wire::AccessRef& by) {
+    return core_.access.allows(by, wire::Right::publish, publish.group, publish.origin,
+                               publish.proof);
+  };
+  // The log may have stored and acknowledged it before the list changed.
+  const bool was_allowed = publish.stored && group->durable && group->access &&
+                           core_.now() < group->access->former_until &&
+                           allows(group->access->former_list);
+  if (!was_allowed && !allows(list)) {
     ++core_.counters.publishes_denied;
     acknowledge(publish, errc::denied, way);
     return false;

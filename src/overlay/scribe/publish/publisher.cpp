@@ -381,6 +381,9 @@ bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
   if (previous && previous->message.stored && next.stored &&
       previous->via != holder_of(lane.queued.front()))
     return false;
+  // So could one that the former root has yet to pass on.
+  if (previous && !previous->routed && !previous->placed && previous->sent_to != cached->root)
+    return false;
   return !previous || previous->routed == core_.pastry.suspected(cached->root);
 }
 

@@ -62,6 +62,12 @@ struct RootRecord {
   PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
   PeerRef replaced_root;       // own: the unreachable root whose reign came just before this one
   MonoTime claims_until{};     // own: a holder of the failed root's loan may not have called yet
+  MonoTime orphans_until{};    // own: members of the failed root may not have rejoined yet
+  // Own: a loan may go on in its own reign while this root has not numbered beyond `unused_number`.
+  // It is one of the failed root's last epoch, or the one that this root has revoked.
+  std::uint64_t unused_number = 0;
+  std::uint64_t failed_epoch = 0;
+  wire::LoanRef revoked = {};
   MonoTime predecessor_until{};
   MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
   PeerRef given_by;             // the predecessor, also after it has gone or the group has moved

@@ -7,6 +7,7 @@
 #include "base/rare.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/state/sequencer.hpp"
@@ -143,6 +144,14 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   }
   const bool is_failover = start == Start::takeover && !end;
   const PeerRef replaced_root = is_failover && record.rootless ? record.root : PeerRef{};
+  record.failed_epoch = is_failover ? record.state.epoch : 0;
+  record.revoked = {};
+  record.orphans_until = {};
+  if (is_failover && record.state.mode == wire::GroupMode::best_effort &&
+      !is_housekeeping(record.state.name) && core_.now() < orphans_until_) {
+    record.orphans_until = orphans_until_;
+    core_.wake_at(orphans_until_);
+  }
   record.own = true;
   record.unchecked = record.doubted = record.rootless = record.rivalled = false;
   record.touched = core_.now();
@@ -169,6 +178,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
     losses_.begin_reign(*group, id, end.last_number);
   }
   if (is_failover) await_claims(record);
+  record.unused_number = group->last_number;
   record.replaced_root = replaced_root;
   group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);
@@ -186,6 +196,23 @@ void Roots::await_claims(RootRecord& record) {
   if (record.state.mode == wire::GroupMode::best_effort && core_.events.expects_loans() &&
       !core_.pastry.leaf_set().empty())
     record.claims_until = core_.now() + core_.answer_time(2 * core_.config.heartbeat_interval);
+}
+
+// A root that revokes a loan renews the epoch first.
+bool Roots::continue_loan(const Group& group, const wire::LoanCall& claim) {
+  RootRecord& record = *registry_.find(claim.group);
+  if (group.loan || group.last_number != record.unused_number || record.failed_epoch == 0 ||
+      std::exchange(record.failed_epoch, 0) != claim.reign)
+    return false;
+  record.replaced_root = {};
+  return true;
+}
+
+void Roots::note_revoked(const Group& group, const Id& id, const wire::LoanRef& loan) {
+  RootRecord& record = *registry_.find(id);
+  record.revoked = loan;
+  record.failed_epoch = 0;
+  record.unused_number = group.last_number;
 }
 
 // A replica may be older than the tree: of an earlier list, or of an earlier life.
@@ -330,7 +357,20 @@ void Roots::leaf_failed(PeerRef peer) {
   if (!groups.empty()) failed_roots_.emplace_back(peer, core_.now(), std::move(groups));
 }
 
+void Roots::unreachable(PeerRef peer) {
+  if (core_.pastry.leaf_set().contains(peer)) ended_at_[peer] = core_.now();
+}
+
+// The children of a process that has ended notice it as soon as its neighbours do. Those of one
+// that hangs wait for their heartbeats.
 void Roots::peer_failed(PeerRef peer) {
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  std::erase_if(ended_at_,
+                [&](const auto& one) { return one.second + 3 * heartbeat < core_.now(); });
+  if (core_.config.maintenance) {
+    const Duration wait = ended_at_.contains(peer) ? heartbeat / 4 : 3 * heartbeat / 2;
+    orphans_until_ = std::max(orphans_until_, core_.now() + core_.answer_time(wait));
+  }
   states_.forget_peer(peer);
   lose_successor(peer);
   registry_.root_gone(peer);
@@ -708,7 +748,8 @@ void Roots::tick() {
 }
 
 MonoTime Roots::next_deadline() const {
-  return std::min({review_from_ ? std::max(core_.now(), review_resumes_at_) : review_at_,
+  return std::min({core_.now() < orphans_until_ ? orphans_until_ : never,
+                   review_from_ ? std::max(core_.now(), review_resumes_at_) : review_at_,
                    refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
                    search_.next_deadline(), eviction_deadline()});
 }

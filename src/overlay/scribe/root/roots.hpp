@@ -63,6 +63,15 @@ class Roots {
   void on_offered(const wire::GroupChangeReply& reply);
 
   const RootRecord* record(const Id& id) const { return registry_.find(id); }
+  // Whether publishes must wait, because a best-effort tree cannot send them again to the members
+  // that are still below the failed root.
+  bool awaits_orphans(const Id& id) const {
+    const RootRecord* kept = core_.now() < orphans_until_ ? registry_.find(id) : nullptr;
+    return kept && core_.now() < kept->orphans_until;
+  }
+  // Returns whether nobody but the claim's holder has numbered messages since its loan began.
+  bool continue_loan(const Group& group, const wire::LoanCall& claim);
+  void note_revoked(const Group& group, const Id& id, const wire::LoanRef& loan);
   // Somebody has got further in the group's order, or rounds, than this root: it
   // begins a larger epoch.
   void renew_epoch(const Id& id);
@@ -94,6 +103,7 @@ class Roots {
   void leaf_failed(PeerRef peer);
   void peer_returned(PeerRef peer);
   void peer_failed(PeerRef peer);
+  void unreachable(PeerRef peer);
   void depart();
   // A message waits for this group's handover, so its state does not wait for those of others.
   void send_state_ahead(const Id& id);
@@ -168,6 +178,8 @@ class Roots {
   Replay replay_;
   // Neighbours that have just failed, and the groups whose root they were. Only compared.
   std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> failed_roots_;
+  std::map<PeerRef, MonoTime> ended_at_;  // leaves whose links have broken; only compared
+  MonoTime orphans_until_ = {};
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues
   MonoTime review_resumes_at_{};

@@ -207,7 +207,17 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   record.offered = true;
   const bool had_loan = state.loan || (group && group->lent);
   if (record.doubted) abdicate(state.group, record);
-  if (group && group->serves_as_root()) {
+  // Only the loan's holder has numbered messages on either side.
+  const bool shares_loan =
+      state.loan && group && group->serves_as_root() && !record.successor &&
+      (group->lent ? group->loan == state.loan && same_reign(group->last_number, state.last_number)
+                   : record.revoked == state.loan && group->last_number == record.unused_number);
+  if (shares_loan) {
+    ++core_.counters.roots_merged;
+    begin_epoch(state.group, record);
+    losses_.inherit_loan(*group, state.group, state.last_number, state.loan);
+    states_.replicate(state.group, record);
+  } else if (group && group->serves_as_root()) {
     rare<"roots: two roots become one">();
     ++core_.counters.roots_merged;
     // If the other root has numbered nothing, this one's members have missed nothing.

@@ -15,6 +15,8 @@ struct GroupAccess {
   wire::AccessRef list;    // the root's state has it, and parents tell it
   std::uint32_t life = 0;  // of the group: GroupState::life. A list is one life's only
   wire::ProofRef proof;    // this node's, of its right to be a member
+  wire::AccessRef former_list;
+  MonoTime former_until = {};
   // Of children that have asked before this node was in the tree.
   std::map<PeerRef, wire::ProofRef> proofs;
 };

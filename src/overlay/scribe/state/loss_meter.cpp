@@ -80,6 +80,16 @@ void LossMeter::expect(const wire::StreamState& stream, MonoTime now, LossCause 
   latest.unexplained_since = never;
 }
 
+bool LossMeter::drop_unused_reign(std::uint64_t number) {
+  auto& [latest, oldest] = reigns_;
+  const std::uint64_t mark = number >> count_bits;
+  if (latest.mark == 0 || latest.mark == mark || latest.highest != 0 || latest.previous != 0 ||
+      count_of(number) == 0 || (oldest.mark != 0 && oldest.mark != mark))
+    return false;
+  latest = std::exchange(oldest, {});
+  return true;
+}
+
 wire::StreamState LossMeter::state() const noexcept {
   const Reign& latest = reigns_.front();
   return {latest.mark << count_bits | latest.highest, latest.previous};

@@ -40,6 +40,9 @@ class LossMeter {
   void expect(const wire::StreamState& stream, MonoTime now,
               LossCause cause = LossCause::peer_failure);
   wire::StreamState state() const noexcept;
+  // Forgets the latest reign if it has had no message and no predecessor, and `number` is of the
+  // one before it or there was none. Returns whether it did.
+  bool drop_unused_reign(std::uint64_t number);
 
   bool knows_reign_of(std::uint64_t number) const { return find(number) != nullptr; }
   // All three are false for a number that the meter knows nothing about.

@@ -37,6 +37,25 @@ void OrderHistory::append(OrderItem item, MonoTime now) {
   room_.make_room();
 }
 
+void OrderHistory::prepend(OrderItem item, MonoTime now) {
+  const std::size_t bytes = bytes_of(item);
+  if (position_of(item) != base_ || !(before(item) < base_) || !before(item) ||
+      bytes_ + bytes > bytes_max_ || room_.bytes_ + bytes > room_.bytes_max_)
+    return;
+  if (kept_.empty()) room_.holding_.push_back(this);
+  base_ = before(item);
+  kept_.push_front({std::move(item), bytes, std::min(now, oldest())});
+  bytes_ += bytes;
+  room_.bytes_ += bytes;
+}
+
+const OrderItem* OrderHistory::at(const wire::Position& position) const noexcept {
+  const auto next = after(position);
+  return next != kept_.begin() && position_of(std::prev(next)->item) == position
+             ? &std::prev(next)->item
+             : nullptr;
+}
+
 void OrderHistory::trim(std::size_t bytes_max) {
   while (bytes_ > bytes_max) drop_oldest();
 }

@@ -51,6 +51,8 @@ class OrderHistory {
   void begin(const wire::Position& base);
   // The next item of the stream.
   void append(OrderItem item, MonoTime now);
+  // Does nothing unless the item is the one at base(), and there is room.
+  void prepend(OrderItem item, MonoTime now);
   void expire(MonoTime kept_before);
 
   // The position on which the oldest kept item follows.
@@ -65,6 +67,8 @@ class OrderHistory {
 
   // The first item after the position; null at the end.
   const OrderItem* next_after(const wire::Position& position) const noexcept;
+  // The item at this position; null if it is not kept.
+  const OrderItem* at(const wire::Position& position) const noexcept;
   // How long the item at this position has been kept.
   Duration age_of(const wire::Position& position, MonoTime now) const noexcept;
   // Cuts the batch at this position in two, after `count` messages.

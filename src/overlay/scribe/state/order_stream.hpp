@@ -37,6 +37,7 @@ class OrderStream {
   // Up to here everything was yielded.
   const wire::Position& position() const noexcept { return position_; }
   const OrderHistory& history() const noexcept { return history_; }
+  void extend_history(OrderItem item, MonoTime now) { history_.prepend(std::move(item), now); }
   void expire_history(MonoTime kept_before) { history_.expire(kept_before); }
   void withhold(const wire::Position& position, Withheld why) { history_.withhold(position, why); }
   void split(const wire::Position& position, std::uint32_t count) {

@@ -150,7 +150,13 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
   const bool later = life == group.life() && known && (!list || descends(*known, *list));
   if (life < group.life() || later) return listener_.has_newer_list(group, id);
   const Edge above = edge_above(group, id);
-  group.ensure_access().list = list;
+  GroupAccess& access = group.ensure_access();
+  if (group.durable && group.serves_as_root() && life == group.life() &&
+      count_of(group.last_number) != 0) {
+    access.former_list = known;
+    access.former_until = core_.now() + core_.operation_time(core_.config.request_timeout);
+  }
+  access.list = list;
   group.access->life = life;
   if (group.parent()) {
     table_.neighbors.change(group.parent(), Side::child_of, above, edge_above(group, id));

@@ -1,0 +1,136 @@
+#include "overlay/delivery/last_search.hpp"
+
+#include <algorithm>
+
+namespace canopy::delivery {
+namespace {
+
+constexpr std::size_t asked_peers_max = 8;
+
+bool has_same_publisher(const wire::Multicast& one, const wire::Multicast& other) {
+  return one.id.publisher == other.id.publisher && one.id.incarnation == other.id.incarnation;
+}
+
+bool is_later(const LastSearch::Found& one, const LastSearch::Found& other) {
+  if (one.message.id == other.message.id) return !one.may_be_late;
+  if (has_same_publisher(one.message, other.message))
+    return one.message.id.sequence > other.message.id.sequence;
+  return std::pair(one.may_be_late, one.age_ms) < std::pair(other.may_be_late, other.age_ms);
+}
+
+std::optional<LastSearch::Found> found_in(const interest::pb::Frame& frame, const Buffer& body) {
+  std::optional<wire::Multicast> message = LastNames::decode(body);
+  if (!message) return std::nullopt;
+  return LastSearch::Found{std::move(*message), frame.last_age_ms() == 0, frame.last_age_ms()};
+}
+
+}  // namespace
+
+// The oldest subscriptions have seen the most. A route keeps its message when its group is created.
+void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) {
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(name.creator, name.name));
+  if (!from_routes && counts && counts->created != 0) return done(std::nullopt);
+  interest::Matches matches;
+  index_.match(name.creator, name.name, matches);
+  std::set<std::pair<MonoTime, PeerRef>> by_age;
+  for (const interest::Targets* targets : matches) {
+    if (from_routes && !targets->literal) continue;
+    for (const interest::Entry* filter : from_routes ? targets->routes : targets->subscribers)
+      by_age.emplace(filter->since, filter->owner);
+  }
+  std::set<PeerRef> peers;
+  for (const auto& [since, peer] : by_age)
+    if (peers.size() < asked_peers_max) peers.insert(peer);
+  if (peers.empty()) return done(std::nullopt);
+  interest::pb::Frame frame;
+  interest::pb::LastRequest& request = *frame.mutable_last_request();
+  request.set_number(++last_call_);
+  request.set_creator(name.creator);
+  request.set_name(name.name);
+  calls_[last_call_] = {
+      host_.env.wake_after(host_.heartbeat() + host_.pastry.round_trips().for_answer()),
+      std::move(done), peers.size()};
+  for (const PeerRef peer : peers) send_(peer, frame, {});
+}
+
+// The tree has had all messages if it had a member with positions before the one that is asking.
+bool LastSearch::is_tree_later(const wire::GroupName& name, const wire::Multicast& in_tree,
+                               const wire::Multicast& routed) const {
+  if (has_same_publisher(in_tree, routed)) return in_tree.id.sequence > routed.id.sequence;
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(name.creator, name.name));
+  return counts && counts->counted > 1;
+}
+
+void LastSearch::send_message(PeerRef to, interest::pb::Frame frame, std::uint64_t name_hash) {
+  const std::string_view record = names_.find(name_hash);
+  if (!record.empty() && names_.arrived_at(name_hash) > notices_.late_until())
+    frame.set_last_age_ms(interest::age_ms(names_.arrived_at(name_hash), host_.env.now()));
+  send_(to, frame, Buffer::copy_of(record));
+}
+
+void LastSearch::leave_to_root(const wire::GroupName& name) {
+  const std::uint64_t hash = interest::hash_name(name.creator, name.name);
+  const interest::NameCounts* counts = index_.find_name(hash);
+  if (!names_.find(hash).empty() && counts && counts->root) {
+    interest::pb::Frame frame;
+    frame.set_last_of_route(scribe::group_id(name, Id::bits).to_bytes().data(), Id::byte_count);
+    // The table does not tell a created group's root from its replicas.
+    const PeerRef root = host_.scribe.root_of(scribe::group_id(name, Id::bits));
+    send_message(root ? root : counts->root, frame, hash);
+  }
+  names_.forget(hash);
+}
+
+// A root that counts the messages again may have a later one. Anybody can send this, so a group
+// with an access list does not take it.
+void LastSearch::keep(std::string_view group, Found found) {
+  Id::Bytes bytes{};
+  if (group.size() != bytes.size()) return;
+  std::ranges::copy(group, bytes.begin());
+  wire::Multicast& message = found.message;
+  message.group = Id::from_bytes(bytes);
+  const wire::GroupState* state = host_.scribe.root_state(message.group);
+  if (!state || state->access || state->deleted() || state->mode != wire::GroupMode::best_effort)
+    return;
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(state->name.creator, state->name.name));
+  const std::optional<wire::Multicast> known = host_.scribe.kept_last(message.group);
+  const bool replaces = !known || (has_same_publisher(*known, message)
+                                       ? known->id.sequence < message.id.sequence
+                                       : counts && counts->waived != 0 && !found.may_be_late);
+  if (replaces) host_.scribe.keep_last(std::move(message));
+}
+
+bool LastSearch::on_frame(PeerRef from, const interest::pb::Frame& frame, const Buffer& body) {
+  if (frame.has_last_of_route()) {
+    if (auto found = found_in(frame, body)) keep(frame.last_of_route(), std::move(*found));
+  } else if (frame.has_last_request()) {
+    const interest::pb::LastRequest& request = frame.last_request();
+    interest::pb::Frame reply;
+    reply.set_last_reply(request.number());
+    send_message(from, reply, interest::hash_name(request.creator(), request.name()));
+  } else if (!frame.has_last_reply()) {
+    return false;
+  } else if (const auto entry = calls_.find(frame.last_reply()); entry != calls_.end()) {
+    Call& call = entry->second;
+    if (auto found = found_in(frame, body); found && (!call.best || is_later(*found, *call.best)))
+      call.best = std::move(found);
+    if (--call.unanswered == 0) {
+      const auto ended = calls_.extract(entry);
+      ended.mapped().done(ended.mapped().best);
+    }
+  }
+  return true;
+}
+
+void LastSearch::tick() {
+  while (!calls_.empty() && calls_.begin()->second.deadline <= host_.env.now()) {
+    const auto ended = calls_.extract(calls_.begin());
+    ended.mapped().done(ended.mapped().best);
+  }
+  if (!calls_.empty()) host_.env.wake_at(calls_.begin()->second.deadline);
+}
+
+}  // namespace canopy::delivery

@@ -1,0 +1,167 @@
+#include "overlay/delivery/overdue_notices.hpp"
+
+#include <algorithm>
+
+namespace canopy::delivery {
+namespace {
+
+constexpr Duration witness_time = std::chrono::minutes(10);
+constexpr Duration sweep_interval = std::chrono::minutes(1);
+constexpr std::size_t notices_max = 16'384;  // in each table
+constexpr unsigned witness_repeats_max = 3;
+
+void merge_notice(interest::pb::Overdue& into, const interest::pb::Overdue& notice) {
+  const std::uint64_t number = std::max(into.number(), notice.number());
+  into.MergeFrom(notice);
+  into.set_number(number);
+}
+
+}  // namespace
+
+OverdueNotices::Mark OverdueNotices::mark_of(PeerRef peer) const {
+  const PeerDescriptor& descriptor = host_.env.peers()[peer];
+  return boot_mark(descriptor.id, descriptor.incarnation);
+}
+
+Duration OverdueNotices::patience() const {
+  return 3 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
+}
+
+// --- At the publisher ---
+
+// Every peer gets each notice, so a large ring does without those about short delays.
+void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
+  const Mark mark = mark_of(peer);
+  const auto [found, is_new] = unsent_.try_emplace(mark);
+  Unsent& unsent = found->second;
+  is_route ? unsent.notice.set_routes(true) : unsent.notice.set_direct(true);
+  unsent.skips_routes |= is_route && is_dropped;
+  if (!is_new) return;
+  const bool is_small = host_.is_small_ring();
+  unsent.due = host_.env.now() + (is_small || is_dropped ? Duration() : host_.heartbeat());
+  if (const auto sent = sent_at_.find(mark); sent != sent_at_.end())
+    unsent.due = std::max(unsent.due, sent->second + (is_small ? 1 : 3) * host_.heartbeat());
+  flush_at_ = std::min(flush_at_, unsent.due);
+  host_.env.wake_at(flush_at_);
+}
+
+std::uint64_t OverdueNotices::settle(PeerRef peer) {
+  const Mark mark = mark_of(peer);
+  unsent_.erase(mark);
+  return sent_at_.contains(mark) ? last_number_ : 0;
+}
+
+void OverdueNotices::flush(bool all) {
+  const MonoTime now = host_.env.now();
+  if (now < flush_at_ && !all) return;
+  flush_at_ = never;
+  std::vector<interest::pb::Overdue> notices;
+  std::set<Mark> skipped;
+  for (auto next = unsent_.begin(); next != unsent_.end();) {
+    auto& [peer, unsent] = *next;
+    if (now < unsent.due && !all) {
+      flush_at_ = std::min(flush_at_, unsent.due);
+      ++next;
+      continue;
+    }
+    unsent.notice.set_publisher(host_.own_mark());
+    unsent.notice.set_peer(peer);
+    unsent.notice.set_number(++last_number_);
+    notices.push_back(unsent.notice);
+    if (unsent.skips_routes) skipped.insert(peer);
+    sent_at_[peer] = now;
+    next = unsent_.erase(next);
+  }
+  if (notices.empty()) return;
+  sweep_later();
+  changes_.report_overdue(notices, skipped);
+}
+
+// --- At every peer ---
+
+void OverdueNotices::on_notice(const interest::pb::Overdue& notice) {
+  const MonoTime now = host_.env.now();
+  sweep_later();
+  if (notice.peer() != host_.own_mark()) {
+    if (witnessed_.size() == notices_max || !host_.scribe.root_state(interest::table_group_id()))
+      return;
+    Timed& kept = witnessed_[{notice.peer(), notice.publisher()}];
+    merge_notice(kept.notice, notice);
+    kept.at = now;
+    kept.repeats = 0;
+    return;
+  }
+  const auto settled = settled_.find(notice.publisher());
+  if (settled != settled_.end() && notice.number() <= settled->second.first) return;
+  if (awaited_.size() == notices_max) return on_loss_(notice.routes(), notice.direct());
+  Timed& awaited = awaited_[notice.publisher()];
+  if (awaited.at == MonoTime{}) awaited.at = host_.env.wake_after(patience());
+  merge_notice(awaited.notice, notice);
+}
+
+// What was heard may have been sent before the peer fell silent, so one repeat is not enough.
+void OverdueNotices::on_heard(PeerRef peer) {
+  if (witnessed_.empty()) return;
+  const Mark mark = mark_of(peer);
+  interest::pb::Frame frame;
+  for (auto next = witnessed_.lower_bound({mark, 0});
+       next != witnessed_.end() && next->first.first == mark;) {
+    Timed& kept = next->second;
+    const bool is_due = kept.repeats == 0 || host_.env.now() >= kept.at + host_.heartbeat();
+    if (is_due) {
+      *frame.mutable_missed()->add_overdue() = kept.notice;
+      kept.at = host_.env.now();
+    }
+    next =
+        is_due && ++kept.repeats == witness_repeats_max ? witnessed_.erase(next) : std::next(next);
+  }
+  if (frame.has_missed()) send_(peer, frame, {});
+}
+
+void OverdueNotices::extend_wait(PeerRef publisher) {
+  if (const auto found = awaited_.find(mark_of(publisher)); found != awaited_.end())
+    found->second.at = host_.env.now() + patience();
+}
+
+void OverdueNotices::on_settled(PeerRef publisher, std::uint64_t number) {
+  const Mark mark = mark_of(publisher);
+  late_until_ = host_.env.now();
+  if (settled_.size() < notices_max || settled_.contains(mark))
+    settled_[mark] = {std::max(settled_[mark].first, number), late_until_};
+  sweep_later();
+  if (const auto found = awaited_.find(mark);
+      found != awaited_.end() && found->second.notice.number() <= number)
+    awaited_.erase(found);
+}
+
+void OverdueNotices::sweep_later() {
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(sweep_interval);
+}
+
+void OverdueNotices::tick() {
+  const MonoTime now = host_.env.now();
+  MonoTime wake_at = never;
+  for (auto next = awaited_.begin(); next != awaited_.end();) {
+    if (now < next->second.at) {
+      wake_at = std::min(wake_at, (next++)->second.at);
+      continue;
+    }
+    const interest::pb::Overdue notice = next->second.notice;
+    next = awaited_.erase(next);
+    late_until_ = now;
+    if (settled_.size() < notices_max) settled_[notice.publisher()] = {notice.number(), now};
+    on_loss_(notice.routes(), notice.direct());
+  }
+  if (now >= sweep_at_) {
+    // The peer remembers for longer than a witness may repeat.
+    std::erase_if(witnessed_, [&](const auto& one) { return now > one.second.at + witness_time; });
+    std::erase_if(sent_at_, [&](const auto& one) { return now > one.second + witness_time; });
+    std::erase_if(settled_,
+                  [&](const auto& one) { return now > one.second.second + 4 * witness_time; });
+    sweep_at_ =
+        witnessed_.empty() && sent_at_.empty() && settled_.empty() ? never : now + sweep_interval;
+  }
+  host_.env.wake_at(std::min({wake_at, sweep_at_, flush_at_}));
+}
+
+}  // namespace canopy::delivery
