@@ -97,7 +97,8 @@ class Daemon {
         io_, hub_, socket, [this] { stop(); }, control_limits(settings_));
     control_->serve_backups(settings_.data);
     reloader_.start(hub_);
-    signals_.add(SIGHUP);  // before anybody is told where to send it
+    for (const int signal : {SIGHUP, SIGUSR1, SIGUSR2})
+      signals_.add(signal);  // before anybody is told where to send it
     // The first peer of a cluster is active once it has written to its disk, and scripts that wait
     // for the announcement send commands at once.
     if (node_.beginning() == Beginning::joins) announce();
@@ -156,12 +157,18 @@ class Daemon {
         reloader_.reload_all();
         return wait_for_signal();
       }
+      // nats-server reopens its log at SIGUSR1. SIGUSR2 starts its lame duck mode, and service
+      // managers send SIGTERM afterwards.
+      if (signal == SIGUSR1 ||
+          (stopping_ && (signal == SIGUSR2 || std::exchange(lame_duck_, false))))
+        return wait_for_signal();
       if (stopping_) {
         log::warn("received {} again: stopping immediately", ::strsignal(signal));
         at_once_ = true;
         return finish(1);
       }
       log::info("{}: departing", ::strsignal(signal));
+      lame_duck_ = signal == SIGUSR2;
       stop();
       wait_for_signal();
     });
@@ -243,6 +250,7 @@ class Daemon {
   std::string listeners_;  // the modules' lines of the announcement
   bool announced_ = false;
   bool stopping_ = false;
+  bool lame_duck_ = false;
   bool at_once_ = false;
   int status_ = 0;
 };

@@ -303,6 +303,8 @@ class Publishing {
         break;
       case errc::no_such_group:
       case errc::no_member:  // the subscribers may still be reconnecting
+        if (!subscribers_due_ && had_recipient_)
+          subscribers_due_ = context_.reconnector.window_end();
         if (command_.allow_empty || !subscribers_due_ || now >= *subscribers_due_) return false;
         break;
       default: return false;
@@ -346,6 +348,7 @@ class Publishing {
   void done_with(std::uint64_t number, std::uint32_t count) {
     tally_.published(number, count);
     subscribers_due_.reset();
+    had_recipient_ = true;
     progress_until_ = context_.deadline();
     // A root that takes whole batches has no rate limit to probe for.
     if (count > 1) window_ = std::min(window_ + window_growth * count, window_max);
@@ -464,8 +467,9 @@ class Publishing {
   std::optional<Failure> outage_;   // nothing is sent until the daemon is back
   std::optional<Failure> failure_;  // the first of the daemon's
   bool batches_ = false;            // the daemon accepts them
-  bool streams_ = false;  // lines for one member do not expire while earlier ones are taken
-  bool metered_ = false;  // the root seems to have a rate limit
+  bool streams_ = false;        // lines for one member do not expire while earlier ones are taken
+  bool metered_ = false;        // the root seems to have a rate limit
+  bool had_recipient_ = false;  // a line has been accepted
   bool stored_any_ = false;
   bool in_durable_group_ = false;  // whose subscribers get a line once, however often it is sent
   wire::BatchWriter open_;

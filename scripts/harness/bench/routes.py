@@ -30,6 +30,11 @@ WORLD = Row("world", "", hosts=9, rate=100, zones=3, continents=True)
 LAN = Row("lan", "", hosts=5, rate=0)
 
 
+def stop_reading(client: RawNats) -> None:
+    with suppress(OSError):  # the server has closed it
+        client.socket.shutdown(socket.SHUT_RD)
+
+
 class Cluster:
     def __init__(self, run: Deployment, cleanup: ExitStack) -> None:
         self.run, self.cleanup = run, cleanup
@@ -45,7 +50,7 @@ class Cluster:
         with on_host(host):
             client = RawNats(self.urls[host])
         self.cleanup.callback(client.close)
-        self.cleanup.callback(client.socket.shutdown, socket.SHUT_RD)
+        self.cleanup.callback(stop_reading, client)
         client.connect()
         client.flush(*commands)
         return client

@@ -30,7 +30,7 @@ constexpr std::size_t large_reads_bytes_max = std::size_t{16} << 20;  // of all 
 constexpr std::size_t many_groups = 64;
 constexpr std::size_t transitions_max = 1024;  // subscriptions that are starting or ending
 constexpr std::size_t unsent_bytes_max = std::size_t{4} << 20;
-constexpr auto connect_timeout = std::chrono::seconds(2);
+constexpr auto flush_patience = std::chrono::milliseconds(50);
 constexpr auto early_ping_delay = std::chrono::milliseconds(2);
 constexpr unsigned unanswered_pings_max = 2;
 constexpr unsigned echo_ticks_max = 2;
@@ -59,6 +59,7 @@ ClientConnection::ClientConnection(Context& context, std::shared_ptr<net::Connec
                ClientProtocol::nats),
       subscribers_(context, *connection_, session_, options_, *this, id_),
       batcher_(context.hub, options_.token, id_),
+      patience_timer_(connection_->executor()),
       next_ping_(started_ + context.settings.ping_interval) {
   context_.clients.emplace(id_, this);
 }
@@ -74,6 +75,7 @@ std::size_t ClientConnection::read_bytes_max() const {
 }
 
 void ClientConnection::on_opened() {
+  connect_by_ = net::mono_now() + context_.settings.connect_timeout;
   batcher_.set_owner(weak_from_this());
   if (context_.clients.size() <= context_.settings.connections_max) return;
   ++connection_->traffic().refused;
@@ -91,6 +93,7 @@ void ClientConnection::on_input() {
 }
 
 void ClientConnection::wake() {
+  if (!waiting_ && flushes_.is_due()) send_deferred_pongs();
   if (!waiting_ || std::exchange(wake_posted_, true)) return;
   boost::asio::post(connection_->executor(), [self = shared_from_this()] {
     self->wake_posted_ = false;
@@ -105,6 +108,7 @@ void ClientConnection::process() {
   while (!failed_ && !connection_->is_closed()) {
     const Parsed parsed = parse_command(input.substr(used), context_.hub.payload_bytes_max);
     if (parsed.status == ParseStatus::incomplete) {
+      send_deferred_pongs();
       while (pings_due_ != 0 && send_pong()) --pings_due_;
       waiting_ = pings_due_ != 0;
       break;
@@ -147,7 +151,7 @@ void ClientConnection::reject(ParseStatus status) {
 }
 
 bool ClientConnection::execute(const Command& command) {
-  if (!context_.ready) return false;
+  if (!context_.ready || (flushes_.is_due() && !send_deferred_pongs())) return false;
   if (command.operation != Operation::connect && !session_.client().is_known()) {
     ++context_.counts.unauthorized;
     fail(authorization_violation, "it sent no token");
@@ -230,20 +234,74 @@ bool ClientConnection::ping() {
 }
 
 bool ClientConnection::send_pong() {
-  if (unacknowledged_bytes_ != 0 || incomplete_joins_ != 0 || !subscribers_.is_settled())
-    return false;
+  if (flushes_.empty() && unacknowledged_bytes_ == 0 && incomplete_joins_ == 0) {
+    if (!subscribers_.is_settled()) return false;
+    write_pong();
+  } else {
+    if (subscribers_.joining() != 0 || flushes_.is_full() ||
+        (flushes_.empty() && !has_waited_enough()))
+      return false;
+    defer_flush(1);
+  }
+  waiting_since_ = never;
+  return true;
+}
+
+void ClientConnection::write_pong() {
   write("PONG\r\n");
   ponged_ = true;
   if (info_changed_) send_info();
+}
+
+// The timer is set rarely, because a client may flush after every publish.
+bool ClientConnection::has_waited_enough() {
+  const MonoTime now = net::mono_now();
+  waiting_since_ = std::min(waiting_since_, now);
+  if (now >= waiting_since_ + flush_patience) return true;
+  if (std::exchange(is_patience_timed_, true)) return false;
+  patience_timer_.expires_after(waiting_since_ + flush_patience - now);
+  patience_timer_.async_wait([weak = weak_from_this()](error_code error) {
+    const auto self = error ? nullptr : weak.lock();
+    if (!self) return;
+    self->is_patience_timed_ = false;
+    self->wake();
+  });
+  return false;
+}
+
+// The joins that are under way count as one byte of the period.
+void ClientConnection::defer_flush(std::size_t pongs) {
+  const std::uint64_t period = flushes_.period();
+  const std::size_t join_cost = pongs != 0 && incomplete_joins_ != 0 ? 1 : 0;
+  const auto completion = [self = shared_from_this(), period](std::size_t cost) {
+    return [self, period, cost] { self->on_completed(cost, period); };
+  };
+  unacknowledged_bytes_ += join_cost;
+  context_.unacknowledged_bytes += join_cost;
+  flushes_.add(unacknowledged_bytes_ - flushes_.cost(), pongs);
+  if (join_cost != 0) node::PublishIntake::of(context_.hub.node).when_joins_complete(completion(1));
+  boost::asio::post(connection_->executor(), completion(batcher_.begin_period(period + 1)));
+}
+
+// Returns false if a PONG waits only for the subscriptions, which settle once the commands pause.
+bool ClientConnection::send_deferred_pongs() {
+  for (; flushes_.is_due(); flushes_.pop()) {
+    if (flushes_.due_pongs() != 0 && !subscribers_.is_settled()) return false;
+    for (std::size_t left = flushes_.due_pongs(); left > 0; --left) write_pong();
+  }
   return true;
 }
 
 bool ClientConnection::subscribe(const Command& command) {
   if (!connection_->is_open()) return true;
   if (subscribers_.joining() + subscribers_.draining() >= transitions_max ||
-      subscribers_.is_draining(command.sid) ||
-      (unacknowledged_bytes_ != 0 && !interest::is_any_inbox(command.subject)))
+      subscribers_.is_draining(command.sid))
     return false;
+  if (unacknowledged_bytes_ != flushes_.cost() && !interest::is_any_inbox(command.subject)) {
+    if (flushes_.is_full() || !has_waited_enough()) return false;
+    defer_flush(0);
+  }
+  waiting_since_ = never;
   if (!is_filter(command.subject)) {
     send_error(invalid_subject);
   } else if (!subscribers_.may_add(command.subject, command.queue)) {
@@ -324,6 +382,11 @@ void ClientConnection::on_too_slow() {
   shed("it reads too slowly, and has lost messages");
 }
 
+void ClientConnection::on_dropped() {
+  if (connection_->is_open())
+    shed("another daemon could not reach this one in time, and has dropped messages for it");
+}
+
 bool ClientConnection::publish(const Command& command) {
   if (command.has_headers && !options_.headers) {
     fail({}, "it sent HPUB without having enabled headers");
@@ -341,7 +404,7 @@ void ClientConnection::park() {
   Parked& parked = parked_.at(subject_.name);
   const std::size_t cost = wire::flow_bytes(command_text_.size(), 1);
   parked.commands.append(command_text_);
-  parked.cost += cost;
+  parked.costs[flushes_.period()] += cost;
   unacknowledged_bytes_ += cost;
   context_.unacknowledged_bytes += cost;
 }
@@ -359,7 +422,12 @@ void ClientConnection::unpark(const std::string& subject, error_code refusal) {
   }
   std::tie(subject_, admission_, refusal_, route_) = waiting;
   batcher_.flush();
-  on_completed(parked.cost);
+  // The messages are now in the current period, and the flushes that covered them must follow.
+  const std::uint64_t first =
+      parked.costs.empty() ? flushes_.period() : parked.costs.begin()->first;
+  if (const std::size_t pongs = flushes_.take_pongs_from(first)) defer_flush(pongs);
+  if (parked.costs.empty()) wake();
+  for (const auto& [period, cost] : parked.costs) on_completed(cost, period);
 }
 
 void ClientConnection::finish_publish(const Command& command) {
@@ -450,6 +518,7 @@ void ClientConnection::send(const Command& command) {
                          .id = id,
                          .sender = id_,
                          .expects_reply = is_request};
+  const std::uint64_t period = flushes_.period();
   const Payload borrowed(nullptr, payload);  // the node copies it within the call
   const auto publish_alone = [&](detail::Completion<PublishResult> done) {
     node::PublishIntake::of(context_.hub.node)
@@ -457,15 +526,15 @@ void ClientConnection::send(const Command& command) {
                  node::Recipients::all, condition);
   };
   if (!is_request)
-    return publish_alone(
-        [self = shared_from_this(), cost](error_code error, const PublishResult& /*result*/) {
-          if (error) self->note_failure(error);
-          self->on_completed(cost);
-        });
+    return publish_alone([self = shared_from_this(), cost, period](
+                             error_code error, const PublishResult& /*result*/) {
+      if (error) self->note_failure(error);
+      self->on_completed(cost, period);
+    });
   Request request{subject_, std::string(command.reply)};
   if (context_.native_responders.may_exist(subject_.name, net::mono_now()))
     request.content = Content{headers, Payload(payload)};
-  publish_alone([self = shared_from_this(), cost, request = std::move(request)](
+  publish_alone([self = shared_from_this(), cost, period, request = std::move(request)](
                     error_code error, const PublishResult& result) mutable {
     // A false condition is an ordinary answer, and no loss.
     if (error == errc::conflict && error_cause(error) != ErrorCause::none) {
@@ -474,7 +543,7 @@ void ClientConnection::send(const Command& command) {
       self->note_failure(error);
     }
     self->answer_request(request, error, result);
-    self->on_completed(cost);
+    self->on_completed(cost, period);
   });
 }
 
@@ -482,7 +551,9 @@ void ClientConnection::send(const Command& command) {
 void ClientConnection::collect_completions() {
   if (const std::size_t cost = batcher_.collect(waiting_ || !connection_->is_open()))
     boost::asio::post(connection_->executor(),
-                      [self = shared_from_this(), cost] { self->on_completed(cost); });
+                      [self = shared_from_this(), cost, period = flushes_.period()] {
+                        self->on_completed(cost, period);
+                      });
 }
 
 void ClientConnection::on_outcome(std::string_view subject, Content content, error_code error,
@@ -496,11 +567,12 @@ void ClientConnection::on_outcome(std::string_view subject, Content content, err
   answer_request(request, error, result);
 }
 
-void ClientConnection::on_completed(std::size_t cost) {
+void ClientConnection::on_completed(std::size_t cost, std::uint64_t period) {
+  flushes_.complete(period, cost);
   unacknowledged_bytes_ -= cost;
   context_.unacknowledged_bytes -= cost;
   ticks_without_echo_ = 0;
-  if (unacknowledged_bytes_ <= window_bytes / 2) wake();
+  if (unacknowledged_bytes_ <= window_bytes / 2 || flushes_.is_due()) wake();
   if (!context_.awaiting_room.empty() && context_.unacknowledged_bytes < shared_bytes_max)
     for (const auto& resume : std::exchange(context_.awaiting_room, {})) resume();
   if (unacknowledged_bytes_ == 0 && connection_->is_closed())
@@ -576,7 +648,7 @@ void ClientConnection::answer(const std::string& reply, Content content) {
 }
 
 void ClientConnection::on_tick(MonoTime now) {
-  if (!session_.client().is_known() && context_.ready && now >= started_ + connect_timeout) {
+  if (!session_.client().is_known() && context_.ready && now >= connect_by_) {
     ++context_.counts.unauthorized;
     return fail("Authentication Timeout", "it sent no CONNECT");
   }

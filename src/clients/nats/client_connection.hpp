@@ -8,11 +8,17 @@
 //   UNSUB   waits for the client's own messages to that subscription
 //   PING    waits for all of these
 //
+// A SUB or PING that has waited 50 ms for publishes or joins lets the later commands pass. The PONG
+// still follows when those have completed (deferred_flushes.hpp).
+//
 // A publish also needs its subject's access list. It waits for that in the buffer if its order
 // among other subjects matters. Otherwise it is parked, so that a silent root delays no other
 // subject.
 #pragma once
 
+#include <boost/asio/steady_timer.hpp>
+
+#include "clients/nats/deferred_flushes.hpp"
 #include "clients/nats/parser.hpp"
 #include "clients/nats/publish_batcher.hpp"
 #include "clients/nats/subscriber_set.hpp"
@@ -32,8 +38,8 @@ class ClientConnection final : public net::Protocol,
   void send_info();
   // Applies Context::tokens.
   void review_rights();
-  // The two steps of a shutdown. Between them the client can still reply to what it has received.
-  void drain() { subscribers_.drain_all(); }
+  // The two steps of a shutdown. Between them the client can finish the work that it has received.
+  void drain() { subscribers_.drain_shared_work(); }
   void disconnect();
 
   const SubscriberSet& subscribers() const noexcept { return subscribers_; }
@@ -60,10 +66,11 @@ class ClientConnection final : public net::Protocol,
   void on_closed() override;
   void on_refused(std::string_view filter, std::string_view queue, error_code error) override;
   void on_too_slow() override;
+  void on_dropped() override;
   void on_head_start(detail::KnownTo known_to) override;
   void on_outcome(std::string_view subject, Content content, error_code error,
                   const PublishResult& result) override;
-  void on_completed(std::size_t cost) override;
+  void on_completed(std::size_t cost, std::uint64_t period) override;
 
   void process();
   void reject(ParseStatus status);
@@ -73,10 +80,14 @@ class ClientConnection final : public net::Protocol,
   bool publish(const Command& command);
   bool ping();
   bool send_pong();
+  bool send_deferred_pongs();
+  bool has_waited_enough();
   bool has_room();
   bool knows_subscriptions() const;
   bool is_admitted(std::string_view subject);
 
+  void defer_flush(std::size_t pongs);
+  void write_pong();
   void finish_publish(const Command& command);
   void park();
   void unpark(const std::string& subject, error_code refusal);
@@ -114,7 +125,7 @@ class ClientConnection final : public net::Protocol,
 
   struct Parked {
     std::string commands;
-    std::size_t cost = 0;
+    std::map<std::uint64_t, std::size_t> costs;  // by period
   };
   std::map<std::string, Parked, std::less<>> parked_;  // by subject
   std::string_view command_text_;                      // of the command that is being executed
@@ -129,6 +140,11 @@ class ClientConnection final : public net::Protocol,
   std::uint64_t published_ = 0;
   std::size_t pings_early_ = 0;  // see ping()
   std::size_t pings_due_ = 0;
+  DeferredFlushes flushes_;
+  boost::asio::steady_timer patience_timer_;
+  bool is_patience_timed_ = false;
+  MonoTime waiting_since_ = never;  // a SUB or PING
+  MonoTime connect_by_ = never;
   MonoTime next_ping_;
   unsigned unanswered_pings_ = 0;
   unsigned ticks_without_echo_ = 0;

@@ -38,8 +38,11 @@ void add_expectation(durable::Condition& condition, std::string_view key, std::s
 // The block is read backwards, because the first of equal headers counts.
 std::string condition_of(std::string_view subject, std::string_view header_block) {
   constexpr std::string_view prefix = "\nNats-Expected-";
-  if (header_block.find(prefix) == std::string_view::npos) return {};
+  if (header_block.find("\nNats-") == std::string_view::npos) return {};
   durable::Condition condition;
+  // A log cannot replace its earlier messages, so it must not acknowledge a request to do that.
+  if (header_block.find("\nNats-Rollup:") != std::string_view::npos)
+    condition.set_unsupported(true);
   for (std::size_t at = 0; (at = header_block.rfind(prefix)) != std::string_view::npos;
        header_block = header_block.substr(0, at)) {
     std::string_view line = header_block.substr(at + prefix.size());

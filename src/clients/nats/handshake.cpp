@@ -5,14 +5,29 @@
 #include <boost/json/serialize.hpp>
 
 #include "base/json_text.hpp"
+#include "base/text.hpp"
 
 namespace canopy::clients::nats {
+namespace {
+
+// Like nats-server, it puts the replacement character in place of each invalid byte.
+std::string as_utf8(std::string_view text) {
+  std::string valid;
+  while (!text.empty()) {
+    const std::size_t size = utf8_size(text);
+    valid += size == 0 ? "\xEF\xBF\xBD" : text.substr(0, size);
+    text.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return valid;
+}
+
+}  // namespace
 
 std::optional<ConnectOptions> parse_connect(std::string_view text, std::string& problem) {
   boost::json::value parsed;
   problem = "it is not a JSON object";
   try {
-    parsed = parse_json_text(text);
+    parsed = parse_json_text(as_utf8(text));
   } catch (const std::runtime_error& error) {
     problem = error.what();
   }

@@ -56,6 +56,12 @@ void declare_options(OptionTable& table, Settings& settings, const std::string& 
            "time between PINGs to a NATS client; it is disconnected after two without an answer")
       .range(Duration(500ms), Duration(1h));
   table
+      .add("nats-connect-timeout", settings.connect_timeout,
+           "time for a NATS client to send its token, after any TLS handshake")
+      .range(Duration(500ms), Duration(10min));
+  table.add("nats-disconnect-on-loss", settings.disconnects_on_loss,
+            "disconnect a NATS client when a publisher has dropped messages for it");
+  table
       .add("nats-shutdown-notice", settings.shutdown_notice,
            "how long NATS clients may stay after they were told of a shutdown")
       .range(Duration(0s), Duration(10min));

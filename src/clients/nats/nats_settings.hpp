@@ -20,6 +20,8 @@ struct Settings {
   std::string certificate_file;
   std::string key_file;
   Duration ping_interval = std::chrono::minutes(2);
+  Duration connect_timeout = std::chrono::seconds(3);
+  bool disconnects_on_loss = true;
   Duration shutdown_notice = std::chrono::seconds(1);
   Duration shutdown_spread = {};
   std::size_t connections_max = 16'384;

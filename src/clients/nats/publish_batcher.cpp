@@ -50,8 +50,8 @@ struct PublishBatcher::Flight {
       if (!unreported->awaited) return;
       reported = unreported->cost.exchange(0);
     }
-    boost::asio::post(executor, [to = owner, reported] {
-      if (const auto alive = to.lock()) alive->on_completed(reported);
+    boost::asio::post(executor, [to = owner, reported, period = unreported->period] {
+      if (const auto alive = to.lock()) alive->on_completed(reported, period);
     });
   }
 
@@ -138,6 +138,14 @@ void PublishBatcher::send(OpenBatch& batch) {
       [flight](const node::BatchOutcome& outcome) { flight->completed(outcome); },
       batch.group.empty() ? node::Recipients::by_name : node::Recipients::all,
       std::exchange(batch.labels, nullptr));
+}
+
+std::size_t PublishBatcher::begin_period(std::uint64_t period) {
+  flush();
+  const std::size_t cost = collect(true);
+  unreported_ = std::make_shared<Unreported>();
+  unreported_->period = period;
+  return cost;
 }
 
 std::size_t PublishBatcher::collect(bool waiting) {

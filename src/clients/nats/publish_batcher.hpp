@@ -23,7 +23,7 @@ class PublishBatcher {
     virtual void on_outcome(std::string_view subject, Content content, error_code error,
                             const PublishResult& result) = 0;
     // Messages of this total cost have completed. It follows their outcomes.
-    virtual void on_completed(std::size_t cost) = 0;
+    virtual void on_completed(std::size_t cost, std::uint64_t period) = 0;
   };
 
   enum class Route : std::uint8_t {
@@ -49,11 +49,14 @@ class PublishBatcher {
   // Returns the cost of the messages that have completed without a call of on_completed(). That
   // happens only while the owner is not `waiting`.
   std::size_t collect(bool waiting);
+  // Flushes, and gives later messages this period. Returns what collect() would.
+  std::size_t begin_period(std::uint64_t period);
 
  private:
   struct Unreported {
     std::atomic<std::size_t> cost = 0;
     std::atomic<bool> awaited = false;
+    std::uint64_t period = 0;
   };
   struct OpenBatch {
     std::string group = {};  // empty for the named batch
@@ -71,7 +74,7 @@ class PublishBatcher {
   const std::string& token_;
   const std::uint64_t sender_;
   std::weak_ptr<Owner> owner_;
-  const std::shared_ptr<Unreported> unreported_ = std::make_shared<Unreported>();
+  std::shared_ptr<Unreported> unreported_ = std::make_shared<Unreported>();
   unsigned unawaited_batches_ = 0;  // since the owner last waited
   OpenBatch named_;
   std::vector<OpenBatch> groups_;  // in the order of their first messages

@@ -26,6 +26,7 @@ JoinOptions join_options(std::string_view filter, std::string_view queue) {
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
   options.pattern = looks_like_pattern(filter);
   options.queue_group = queue;
+  options.at_most_once = !queue.empty();
   options.direct = filter.starts_with(inbox_prefix) || !is_valid_name(filter) ||
                    (options.pattern && !pattern_error(filter).empty());
   return options;
@@ -81,6 +82,7 @@ class SubscriberSet::Subscriber final : public Sink {
   std::size_t echoes = 0;  // the client's own messages that are on their way to it
   std::uint32_t refused = 0;
   bool joining = true;
+  bool is_in_tree = false;    // only that brings its messages, and counts its losses
   bool may_get_echo = false;  // a queue member that the client has published to
 
  private:
@@ -95,6 +97,7 @@ class SubscriberSet::Subscriber final : public Sink {
     if (error) return end(error);
     joining = false;
     --set_.joining_;
+    is_in_tree = detail::SubscriptionState::of(subscription).options().positions;
     const detail::KnownTo known_to = detail::SubscriptionState::of(subscription).known_to;
     if (known_to != detail::KnownTo::all) set_.owner_.on_head_start(known_to);
     set_.owner_.wake();
@@ -197,8 +200,16 @@ void SubscriberSet::forget(Subscriber& subscriber) {
   by_sid_.erase(subscriber.sid);
 }
 
-void SubscriberSet::drain_all() {
-  while (!by_sid_.empty()) drain(*by_sid_.begin()->second);
+void SubscriberSet::drain_shared_work() {
+  const node::PublishIntake& intake = node::PublishIntake::of(context_.hub.node);
+  std::vector<std::shared_ptr<Subscriber>> shared;
+  for (const auto& [sid, subscriber] : by_sid_) {
+    const std::string& filter = subscriber->filter();
+    if (!subscriber->queue.empty() &&
+        intake.is_shared({filter, {}}, !looks_like_pattern(filter), subscriber->queue))
+      shared.push_back(subscriber);
+  }
+  for (const auto& subscriber : shared) drain(*subscriber);
 }
 
 void SubscriberSet::clear() {
@@ -339,12 +350,16 @@ void SubscriberSet::finish_delivery(Subscriber& subscriber) {
   if (subscriber.is_exhausted()) drain(subscriber);
 }
 
-// The protocol cannot report a loss. A client that caused it learns of it by being disconnected.
+// The protocol cannot report a loss, but applications refresh their state when they reconnect. A
+// loss in a tree disconnects nobody, because it would hit a whole subtree at once.
 void SubscriberSet::lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause) {
   if (cause == LossCause::restored) return;  // the storage lost them, not this subscriber
   context_.counts.lost += count;
   if (count == 0) ++context_.counts.unknown_losses;
   if (cause == LossCause::slow_subscriber) return owner_.on_too_slow();
+  if (cause == LossCause::peer_failure && count != 0 && !subscriber.is_in_tree &&
+      context_.settings.disconnects_on_loss)
+    return owner_.on_dropped();
   if (!context_.log_limit.allow()) return;
   log::warn("the NATS client {} {} messages of '{}'", format_endpoint(connection_.client()),
             count == 0 ? "may have missed" : fmt::format("missed {}", count),

@@ -26,6 +26,7 @@ class SubscriberSet {
     // A subscription could not start, or has ended without an UNSUB.
     virtual void on_refused(std::string_view filter, std::string_view queue, error_code error) = 0;
     virtual void on_too_slow() = 0;
+    virtual void on_dropped() = 0;  // by a publisher
     // A subscription has started that not every peer knows yet.
     virtual void on_head_start(detail::KnownTo known_to) = 0;
   };
@@ -52,7 +53,8 @@ class SubscriberSet {
   // Ends a subscription once it has had `messages_max` in all. With 0, it still gets what has
   // arrived for it. Returns false if that must wait for a message of this client.
   bool remove(std::string_view sid, std::uint64_t messages_max, bool is_publishing);
-  void drain_all();
+  // Ends the queue subscriptions whose work another daemon can take over.
+  void drain_shared_work();
   void clear();
 
   // Notes that the client publishes to the subject. Returns the mark for the message, if it needs

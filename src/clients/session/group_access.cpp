@@ -74,7 +74,7 @@ void GroupAccess::fetch(const GroupName& group, Entry& entry) {
 void GroupAccess::start_lookups() {
   for (; lookups_ < access_lookups_max && !queued_.empty(); ++lookups_) {
     const GroupName group = queued_.pop();
-    node_.async_access(
+    node::PublishIntake::of(node_).restrictions(
         group, [this, group](boost::system::error_code error, const GroupDefinition& definition) {
           if (error == errc::no_such_group) error = {};
           fetched(group, error, definition.access.value_or(AccessList{}));

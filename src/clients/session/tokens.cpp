@@ -18,10 +18,10 @@ namespace {
 constexpr std::size_t token_file_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t token_warnings_max = 20;
 
-// The characters that RFC 6750 allows.
+// The characters that RFC 6750 allows, and others that the passwords of NATS clients often have.
 bool is_bearer_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-         std::string_view("-._~+/=").find(c) != std::string_view::npos;
+         std::string_view("-._~+/=!$%&*?@^").find(c) != std::string_view::npos;
 }
 
 // "TOKEN=read,publish" is a valid line, whose token ends in "=read".
@@ -70,7 +70,7 @@ Tokens Tokens::parse(std::string_view text) {
     if (token.size() < token_size_min || !std::ranges::all_of(token, is_bearer_character))
       throw problem(
           "expected TOKEN RIGHTS, where the token has at least 16 letters, digits or characters of "
-          "-._~+/= (canopy token prints one)");
+          "-._~+/=!$%&*?@^ (canopy token prints one)");
     rest = rest.substr(0, rest.find('#')).substr(token.size());
     ParsedRights parsed = parse_rights(rest);
     if (!parsed.problem.empty()) throw problem(parsed.problem);

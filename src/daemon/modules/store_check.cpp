@@ -9,6 +9,8 @@
 #include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
+#include <canopy/options.hpp>
+
 #include "base/text/excerpt.hpp"
 #include "clients/control/backup_files.hpp"
 #include "io/clock.hpp"
@@ -94,6 +96,25 @@ bool keeps_queues(const std::string& directory) {
          std::filesystem::is_directory(store::store_directory(directory), failed);
 }
 
+// Returns why the directory's node.json would prevent a start.
+std::string identity_problem(const std::string& directory,
+                             const std::optional<store::Owner>& owner) {
+  std::string problem;
+  try {
+    const std::optional<Identity> identity = DataDirectory::stored_identity(directory);
+    if (!owner || (identity && identity->store == owner->node)) return {};
+    problem = identity ? "belongs to another data directory than the queues" : "is missing";
+  } catch (const StartError&) {
+    problem = "is damaged";
+  }
+  problem +=
+      ": restore it. If there is no copy, remove it and start the daemon once with its usual "
+      "options, which writes a new one";
+  if (!owner) return problem;
+  return fmt::format("{}. Then set \"store_uuid\" in it to {} to keep the queues", problem,
+                     owner->node.to_string());
+}
+
 StoreCheck obstacle(const std::string& directory, const std::string& problem, bool json) {
   if (!json) return {2, fmt::format("{} {}\n", directory, problem)};
   return {2, json::serialize(json::object{{"directory", directory}, {"error", problem}}) + "\n"};
@@ -114,6 +135,12 @@ StoreCheck check_store(const std::string& directory, bool json) {
   reports.omission = read_omission(directory);
   if (queues) reports.queues = store::check(directory);
   if (groups) reports.groups = GroupFiles::check(directory, net::wall_now());
+  const std::string problem =
+      identity_problem(directory, reports.queues ? reports.queues->owner : std::nullopt);
+  if (!problem.empty() && reports.queues)
+    reports.queues->findings.push_back({directory + "/node.json", problem});
+  if (!problem.empty() && !reports.queues)
+    reports.groups->findings.push_back({directory + "/node.json", problem});
   return {reports.well() ? 0 : 1, json ? to_json(directory, reports) : to_text(directory, reports)};
 }
 

@@ -15,9 +15,11 @@
 
 #include "base/text.hpp"
 #include "base/text_reader.hpp"
+#include "gateway/bridges/bridge.hpp"
 #include "io/log.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 #include "storage/topic/api/call.hpp"
 
 namespace canopy::detail {
@@ -140,34 +142,6 @@ std::optional<queue::QueueName> bridged_queue(const std::string& queue,
   return gateway::parse_queue_url(queue, place);
 }
 
-struct Bridges::Bridge {
-  Bridge(queue::BridgeName named, const asio::any_io_executor& executor)
-      : name(std::move(named)),
-        group{name_in(name.group.name), name.group.creator},
-        timer(executor) {}
-
-  const queue::BridgeName name;
-  const GroupName group;
-  std::string shown_group;
-  BridgeCounts counts;      // as the queue has them
-  std::uint64_t lost = 0;   // in addition
-  StreamPosition position;  // after the last event received; stored with that event
-  asio::steady_timer timer;
-
-  Subscription subscription;
-  bool joined = false;
-  bool over = false;
-  bool verbatim_token = false;  // the form to present next (see TokenText)
-  std::string problem;
-  std::string log_problem;      // a subscription waits for a missing log without an event
-  std::uint64_t log_check = 0;  // the number of its last one
-  std::vector<std::shared_ptr<Add>> waiting;  // until it has been tried to join
-
-  std::vector<Message> received;
-  std::size_t sending = 0;         // the first of them
-  std::uint64_t sending_lost = 0;  // are counted with them
-};
-
 Bridges::Bridges(NodeRef node, asio::any_io_executor executor, gateway::Service& service,
                  gateway::Place place, std::string cluster)
     : node_(std::move(node)),
@@ -175,24 +149,12 @@ Bridges::Bridges(NodeRef node, asio::any_io_executor executor, gateway::Service&
       in_order_(asio::make_strand(executor_)),
       place_(std::move(place)),
       cluster_(std::move(cluster)),
-      service_(&service) {}
+      service_(&service),
+      retirement_(executor_) {}
 
 Bridges::~Bridges() = default;
 
 // --- Asking and being answered ---
-
-// A handler that does nothing once the bridge has ended.
-template <class Use>
-auto Bridges::bound(const BridgePtr& bridge, Use use) {
-  return [weak = weak_from_this(), weak_bridge = std::weak_ptr(bridge),
-          use = std::move(use)](auto... results) mutable {
-    const auto self = weak.lock();
-    const auto one = weak_bridge.lock();
-    if (!self || !one) return;
-    const std::lock_guard lock(self->mutex_);
-    if (!one->over) use(*self, one, std::move(results)...);
-  };
-}
 
 // As the owner of the queue; then(self, outcome) comes with the lock.
 template <class Then>
@@ -295,10 +257,12 @@ void Bridges::resume(const std::vector<queue::Bridge>& known) {
 Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   BridgePtr& bridge = bridges_[known.name];
   if (bridge) return bridge;
-  bridge = std::make_shared<Bridge>(known.name, executor_);
+  bridge = std::make_shared<Bridge>(known.name, name_in(known.name.group.name), executor_);
   bridge->shown_group = shown(bridge->group, cluster_);
   bridge->counts = known.counts;
-  bridge->position = known.position;
+  bridge->position = bridge->stored = known.position;
+  bridge->is_resuming =
+      follows_others_ && known.position.epoch == 0 && known.position.sequence != 0;
   join(bridge);
   return bridge;
 }
@@ -377,6 +341,7 @@ BridgeCounts Bridges::counted() const {
 void Bridges::stop() {
   const std::lock_guard lock(mutex_);
   service_ = nullptr;
+  retirement_.cancel();
   while (!bridges_.empty()) {
     const BridgePtr bridge = bridges_.begin()->second;
     for (const auto& operation : std::exchange(bridge->waiting, {}))
@@ -440,6 +405,7 @@ void Bridges::receive(const BridgePtr& bridge) {
 void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Event> events) {
   bridge->position = bridge->subscription.position();
   bridge->log_problem.clear();
+  if (bridge->is_resuming && !error && awaits_previous_owner(bridge, events)) return;
   for (Event& event : events) {
     if (auto* message = std::get_if<Message>(&event)) {
       bridge->received.push_back(std::move(*message));
@@ -469,15 +435,18 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
   send(bridge);
 }
 
-// A loss of unknown size counts as one, except after a restart: a lone daemon's root changes with
-// every restart, and that must not raise alerts.
+// A loss of unknown size counts as one, except after the restart of a lone daemon: its root changes
+// with every restart, and nobody else can have published.
 void Bridges::missed(Bridge& bridge, std::uint64_t count, LossCause cause) {
-  if (count != 0 || cause != LossCause::not_subscribed)
-    return lose(bridge, std::max<std::uint64_t>(count, 1));
-  log::info(
-      "the bridge from {} to {} resumes under a new root, so it cannot count messages that it "
-      "missed from the previous one",
-      bridge.shown_group, bridge.name.queue.name);
+  const bool is_restart = cause == LossCause::not_subscribed &&
+                          SubscriptionState::of(bridge.subscription).resumed_alone;
+  if (count != 0) return lose(bridge, count);
+  if (is_restart) return;
+  ++bridge.lost;
+  ++counted_.lost;
+  if (log_.allow())
+    log::warn("the bridge from {} to {} may have lost messages; that counts as one",
+              bridge.shown_group, bridge.name.queue.name);
 }
 
 void Bridges::lose(Bridge& bridge, std::uint64_t count) {
@@ -508,6 +477,8 @@ void Bridges::send(const BridgePtr& bridge) {
   bridge->sending = action.multicasts.size();
   bridge->sending_lost = bridge->lost;
   if (bridge->sending == bridge->received.size()) action.position = bridge->position;
+  bridge->is_sending = true;
+  if (forward_) return forward(bridge, std::move(action));
   ask(std::move(action), [weak = std::weak_ptr(bridge)](Bridges& self, queue::Outcome outcome) {
     const BridgePtr one = weak.lock();
     if (one && !one->over) self.sent(one, outcome);
@@ -515,6 +486,7 @@ void Bridges::send(const BridgePtr& bridge) {
 }
 
 void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
+  bridge->is_sending = false;
   if (outcome.has_error()) {
     const queue::Error& error = outcome.error();
     const errc code = to_errc(error.code);
@@ -542,6 +514,28 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
     bridge->lost -= bridge->sending_lost;
     if (bridge->joined) bridge->problem.clear();
   }
+  send_rest(bridge);
+}
+
+void Bridges::feed(queue::SendMulticasts action, const std::function<void(Fed)>& done) {
+  const std::lock_guard lock(mutex_);
+  const auto found = bridges_.find(action.bridge);
+  if (service_ == nullptr || found == bridges_.end()) return done(Fed::later);
+  if (!found->second->is_resuming) return done(Fed::enough);
+  const StreamPosition position = action.position;
+  ask(std::move(action), [weak = std::weak_ptr(found->second), position, done](
+                             Bridges& self, const queue::Outcome& outcome) {
+    const BridgePtr one = weak.lock();
+    if (!one || one->over || outcome.has_error()) return done(Fed::later);
+    const BridgeCounts& counts = std::get<queue::Bridge>(*outcome).counts;
+    count(self.counted_, one->counts, counts);
+    one->counts = counts;
+    self.fed(one, position);
+    done(one->is_resuming ? Fed::taken : Fed::enough);
+  });
+}
+
+void Bridges::send_rest(const BridgePtr& bridge) {
   const auto first = bridge->received.begin();
   bridge->received.erase(first, first + static_cast<std::ptrdiff_t>(bridge->sending));
   if (!bridge->received.empty()) return send(bridge);

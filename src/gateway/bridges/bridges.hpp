@@ -24,6 +24,7 @@
 #include <vector>
 
 #include <boost/asio/any_io_executor.hpp>
+#include <boost/asio/steady_timer.hpp>
 
 #include <canopy/bridge.hpp>
 #include <canopy/detail/node_ref.hpp>
@@ -65,6 +66,18 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   // The queues are not called from now on, and what waits for them is given up.
   void stop() override;
 
+  // --- When the queues' partition moves (bridge_handover.cpp) ---
+
+  enum class Fed : std::uint8_t { taken, enough, later };
+  // It must not call the handler within the call.
+  using Forward = std::function<void(queue::SendMulticasts, std::function<void(Fed)>)>;
+
+  // Call it first if another gateway may have had these queues until now.
+  void follow_others() { follows_others_ = true; }
+  // Instead of stop(): for a while, messages go to the queues' new owner, which calls feed().
+  void retire(Forward forward);
+  void feed(queue::SendMulticasts action, const std::function<void(Fed)>& done);
+
  private:
   struct Bridge;
   using BridgePtr = std::shared_ptr<Bridge>;
@@ -91,7 +104,12 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
                 std::vector<Event> events);
   void send(const BridgePtr& bridge);
   void sent(const BridgePtr& bridge, const queue::Outcome& outcome);
+  void send_rest(const BridgePtr& bridge);
   void go_on(const BridgePtr& bridge);
+  void forward(const BridgePtr& bridge, queue::SendMulticasts action);
+  bool awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events);
+  void fed(const BridgePtr& bridge, const StreamPosition& position);
+  void end_resuming(const BridgePtr& bridge);
   void later(const BridgePtr& bridge, std::chrono::milliseconds pause,
              void (Bridges::*step)(const BridgePtr&));
   void lose(Bridge& bridge, std::uint64_t count);
@@ -105,6 +123,9 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
 
   mutable std::mutex mutex_;
   gateway::Service* service_;  // none: stopped
+  boost::asio::steady_timer retirement_;
+  Forward forward_;  // once retired
+  bool follows_others_ = false;
   node::BridgeTokens tokens_;
   std::map<queue::BridgeName, BridgePtr> bridges_;
   std::weak_ptr<const std::uint64_t> log_checks_;  // alive while a round runs

@@ -1,5 +1,7 @@
 #include "gateway/bridges/cluster_bridges.hpp"
 
+#include <boost/asio/post.hpp>
+
 #include "storage/dispatch/request.hpp"
 
 namespace canopy::detail {
@@ -23,10 +25,11 @@ void ignore_list(error_code /*error*/, const std::vector<BridgeInfo>& /*bridges*
 }  // namespace
 
 struct ClusterBridges::Order {
-  enum class Verb : std::uint8_t { list, add, remove };
+  // Releases up to 0.3.0 take `feed` for `list`.
+  enum class Verb : std::uint8_t { list, add, remove, feed };
   Verb verb = Verb::list;
   GroupName group;
-  std::string queue;
+  std::string queue;  // with `feed`, the packed SendMulticasts instead
 };
 
 class ClusterBridges::OfPartition final : public node::Extension {
@@ -41,8 +44,15 @@ class ClusterBridges::OfPartition final : public node::Extension {
   }
 
   ~OfPartition() override {
-    bridges_->stop();
     const std::lock_guard lock(all_.mutex_);
+    bridges_->retire([all = all_.weak_from_this(), executor = all_.executor_](
+                         queue::SendMulticasts action, std::function<void(Bridges::Fed)> done) {
+      boost::asio::post(executor, [all, action = std::move(action), done = std::move(done)] {
+        if (const auto alive = all.lock()) alive->forward(action, done);
+      });
+    });
+    std::erase_if(all_.retired_, [](const auto& one) { return one.expired(); });
+    all_.retired_.push_back(bridges_);
     all_.running_.erase(bridges_);
     add_counts(all_.counted_before_, bridges_->counted());
   }
@@ -67,7 +77,14 @@ class ClusterBridges::OfPartition final : public node::Extension {
         return call->done(queue::not_executed_because("the queue's owner is changing"));
       call->done(queue::op::reply(BridgeReport{error.value(), std::move(infos)}));
     };
-    if (order.verb == Order::Verb::add)
+    if (order.verb == Order::Verb::feed) {
+      auto action = queue::unpack<queue::SendMulticasts>(queue::buffer_from(order.queue));
+      if (!action) return report(errc::protocol, {});
+      bridges.feed(std::move(*action), [report](Bridges::Fed result) {
+        if (result == Bridges::Fed::taken) return report({}, {});
+        report(result == Bridges::Fed::later ? errc::unavailable : errc::conflict, {});
+      });
+    } else if (order.verb == Order::Verb::add)
       bridges.add(order.group, order.queue,
                   [report](error_code error, const BridgeInfo& info) { report(error, {info}); });
     else if (order.verb == Order::Verb::remove)
@@ -83,7 +100,10 @@ class ClusterBridges::OfPartition final : public node::Extension {
 
 std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
                                                                 std::shared_ptr<Bridges> running) {
-  if (!running) running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_);
+  if (!running) {
+    running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_);
+    running->follow_others();
+  }
   return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
 
@@ -111,6 +131,18 @@ void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Or
                   }
                   done({}, std::move(all));
                 }));
+}
+
+// The answer is posted, because it may come while a lock of either class is held.
+void ClusterBridges::forward(const queue::SendMulticasts& action,
+                             const std::function<void(Bridges::Fed)>& done) {
+  send(action.bridge.queue, {Order::Verb::feed, {}, queue::pack(action)},
+       [done, executor = executor_](error_code error, const auto&) {
+         const Bridges::Fed result = !error                       ? Bridges::Fed::taken
+                                     : error == errc::unavailable ? Bridges::Fed::later
+                                                                  : Bridges::Fed::enough;
+         boost::asio::post(executor, [done, result] { done(result); });
+       });
 }
 
 void ClusterBridges::add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) {
@@ -158,6 +190,8 @@ void ClusterBridges::stop() {
   const std::lock_guard lock(mutex_);
   router_ = nullptr;
   for (const auto& bridges : running_) bridges->stop();
+  for (const auto& retired : retired_)
+    if (const auto bridges = retired.lock()) bridges->stop();
 }
 
 }  // namespace canopy::detail

@@ -9,7 +9,7 @@
 
 namespace canopy::detail {
 
-class ClusterBridges final : public BridgeSet {
+class ClusterBridges final : public BridgeSet, public std::enable_shared_from_this<ClusterBridges> {
  public:
   static constexpr const char* extension = "bridges";
 
@@ -43,6 +43,8 @@ class ClusterBridges final : public BridgeSet {
 
   void send(const std::optional<queue::QueueName>& queue, const Order& order, const Done& done);
 
+  void forward(const queue::SendMulticasts& action, const std::function<void(Bridges::Fed)>& done);
+
   const NodeRef node_;
   const boost::asio::any_io_executor executor_;
   const gateway::Place place_;
@@ -52,6 +54,7 @@ class ClusterBridges final : public BridgeSet {
   gateway::Service* router_;  // null once stopped
   node::BridgeTokens tokens_;
   std::set<std::shared_ptr<Bridges>> running_;
+  std::vector<std::weak_ptr<Bridges>> retired_;
   BridgeCounts counted_before_;  // in partitions that are closed
 };
 

@@ -104,7 +104,7 @@ class Cluster::Assembly : ClusterParts {
   void heard(const Notice& notice);
   void announce();
   void update_status();
-  void update_twins();
+  void update_name_problems();
 
   const std::shared_ptr<detail::NodeCore> node_;
   const boost::asio::any_io_executor executor_;
@@ -229,7 +229,7 @@ void Cluster::Assembly::start(ClusterHooks hooks) {
   loop.every(100ms, [this] { update_status(); });
   loop.every(1s, [this] {
     announce();
-    update_twins();
+    update_name_problems();
     hooks_.tick();
   });
   loop.start();
@@ -358,6 +358,8 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (const auto* move = std::get_if<MoveNotice>(&notice)) locator->moved(move->name, move->home);
   if (!ring) return;
   if (const auto* removal = std::get_if<RemovalNotice>(&notice)) ring->remove(removal->pool);
+  if (const auto* forget = std::get_if<ForgetNotice>(&notice))
+    ring->forget_lost_queues(forget->pool);
   const auto* other = std::get_if<GatewayNotice>(&notice);
   if (other == nullptr) return;
   forwarder->channel().watch(other->gateway, loop.now());
@@ -408,11 +410,16 @@ node::GatewayFacts Cluster::Assembly::facts() const {
   return facts_;
 }
 
-void Cluster::Assembly::update_twins() {
+void Cluster::Assembly::update_name_problems() {
   std::vector<std::string> twins;
   for (const QueueName& twin : directory().twins()) twins.push_back(queue::arn_of(twin));
+  std::vector<std::string> losses;
+  if (ring)
+    for (const auto& [pool, names] : ring->lost_queues())
+      losses.push_back(describe_loss(pool, names));
   const std::lock_guard lock(mutex_);
   facts_.twins = std::move(twins);
+  facts_.lost_stores = std::move(losses);
 }
 
 std::vector<Counter> Cluster::Assembly::counters() const {

@@ -21,7 +21,11 @@ struct MoveNotice {
 struct RemovalNotice {
   std::string pool;
 };
-using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice>;
+// Gives up what was in a gateway's earlier data directories. Releases up to 0.3.0 ignore it.
+struct ForgetNotice {
+  std::string pool;
+};
+using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice, ForgetNotice>;
 
 class PlacementGroup {
  public:

@@ -208,6 +208,22 @@ void PoolAdmin::remove(const std::string& pool) {
   let_gateways_catch_up();
 }
 
+void PoolAdmin::forget(const std::string& pool) {
+  if (!parts_.ring || !placement::is_embedded(pool))
+    throw CommandFailed("Only gateways that share queues without a database remember lost queues.");
+  require(pool);
+  parts_.loop.run([&] { parts_.group->publish(ForgetNotice{pool}); });
+}
+
+std::string describe_loss(const std::string& pool, const std::vector<QueueName>& names) {
+  constexpr std::size_t listed_max = 10;
+  std::string text = pool + " has another data directory than before, which lacks ";
+  for (std::size_t i = 0; i < std::min(names.size(), listed_max); ++i)
+    text += (i == 0 ? "" : ", ") + describe_queue(names[i]);
+  if (names.size() > listed_max) text += fmt::format(" and {} more", names.size() - listed_max);
+  return text;
+}
+
 PoolAdmin::Moved PoolAdmin::migrate(const QueueName& name, const std::string& pool,
                                     const Migrator::Progress& progress) {
   const std::uint64_t shards = parts_.migrator->locate(name).definition.read_shards();

@@ -6,6 +6,8 @@
 
 namespace canopy::routing {
 
+std::string describe_loss(const std::string& pool, const std::vector<QueueName>& names);
+
 class PoolAdmin {
  public:
   struct Moved {
@@ -26,6 +28,8 @@ class PoolAdmin {
   // An empty pool removes the pin.
   void pin(const queue::AccountId& account, const std::string& pool);
   void remove(const std::string& pool);
+  // Gives up what was in earlier data directories of this pool's gateway.
+  void forget(const std::string& pool);
 
   Moved migrate(const QueueName& name, const std::string& pool, const Migrator::Progress& progress);
   // Moves what it can before it reports twins, which must stay unless they are deleted.

@@ -108,6 +108,7 @@ StorageCommands::Work StorageCommands::plan(const std::string& command, const Qu
   if (command == "zone")
     return simply(
         [this, pool, zone = text_member(parameters, "zone")] { admin_.set_zone(pool, zone); });
+  if (command == "forget") return simply([this, pool] { admin_.forget(pool); });
   if (command == "rm") return simply([this, pool] { admin_.remove(pool); });
   if (command == "drain")
     return [this, pool, delete_twins = flag_member(parameters, "delete_duplicates")](

@@ -144,6 +144,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
                                                         const JoinOptions& options) override {
     return std::make_shared<SharedQueue>(executor_, std::move(group), options);
   }
+  bool has_always_been_alone() const override { return bootstrap_.has_always_been_alone(); }
   void activated() override;
   void input_handled() override;
   void keep_state(const wire::GroupState& state) override { groups_kept_.keep(state); }

@@ -201,6 +201,20 @@ void PublishIntake::when_not_created(const GroupName& group, std::function<void(
   });
 }
 
+void PublishIntake::restrictions(const GroupName& group, detail::Completion<GroupDefinition> done) {
+  auto operation = Operation<GroupDefinition>::start(executor_, std::move(done));
+  seal();
+  const Mailbox::Posted posted = mailbox_->post(
+      [this, group, operation] { overlay_.admin().restrictions(group, operation); }, 0);
+  if (posted == Mailbox::Posted::taken) return;
+  operation->fail(posted == Mailbox::Posted::full ? errc::queue_full : errc::shutting_down);
+}
+
+bool PublishIntake::is_shared(const GroupName& group, bool literal, std::string_view queue) const {
+  return index_->is_shared({group.name, group.creator.empty() ? cluster_ : group.creator}, literal,
+                           queue);
+}
+
 bool PublishIntake::is_wanted(const GroupName& group) const {
   return index_->wants(group.creator.empty() ? cluster_ : group.creator, group.name);
 }

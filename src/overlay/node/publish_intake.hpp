@@ -55,10 +55,14 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   bool uses_routes() const noexcept { return index_->uses_routes(); }
   // Whether all subscribers get its messages over channels.
   bool is_direct(const GroupName& group) const;
+  // Whether members of this queue group on several peers have the name or pattern.
+  bool is_shared(const GroupName& group, bool literal, std::string_view queue) const;
   // These call `done` on the node's executor. See HeadStarts and Messaging.
   void when_joins_complete(std::function<void()> done);
   void when_joins_known(std::function<void()> done);
   void when_not_created(const GroupName& group, std::function<void()> done);
+  // The same for GroupAdmin::restrictions().
+  void restrictions(const GroupName& group, detail::Completion<GroupDefinition> done);
 
   // Call before posting any other operation, so that it keeps its place among the publishes.
   void seal();

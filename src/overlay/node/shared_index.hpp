@@ -44,6 +44,25 @@ class SharedIndex final : public interest::Index {
     return knows_members && std::ranges::all_of(matches_, has_only_routes);
   }
 
+  bool is_shared(const wire::GroupName& name, bool literal, std::string_view queue) const {
+    const std::lock_guard lock(mutex_);
+    matches_.clear();
+    if (literal) {
+      match(name.creator, name.name, matches_);
+    } else if (const interest::Targets* same = find(name, false)) {
+      matches_.push_back(same);
+    }
+    std::set<PeerRef> owners;
+    for (const interest::Targets* targets : matches_) {
+      const auto found =
+          std::ranges::find(targets->queues(), queue, &interest::Targets::Queue::name);
+      if (found == targets->queues().end()) continue;
+      for (const interest::Entry* member : found->members)
+        if (owners.insert(member->owner); owners.size() > 1) return true;
+    }
+    return false;
+  }
+
  private:
   void begin_change() override { mutex_.lock(); }
   void end_change() override { mutex_.unlock(); }

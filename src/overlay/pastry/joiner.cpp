@@ -71,6 +71,7 @@ void Joiner::begin_attempt() {
   probes_.clear();
   measured_.clear();
   candidates_.clear();
+  silent_.clear();
   request_nonces_.clear();
   stage_ = Stage::leaf_set;
   tries_ = deferrals_ = 0;
@@ -89,6 +90,10 @@ void Joiner::ask() {
     request.row = row_;
   } else if (stage_ == Stage::neighborhood) {
     request.part = wire::StatePart::neighborhood;
+  } else if (stage_ == Stage::closest_by_row) {
+    request.part = wire::StatePart::row;
+    request.row = static_cast<std::uint8_t>(
+        shared_prefix_length(state_.self_id, state_.id(near_), state_.config.b));
   }
   state_.send(near_, request);
 }
@@ -98,7 +103,12 @@ bool Joiner::on_state_reply(PeerRef from, const wire::StateReply& reply) {
   if (late != overdue_asks_.end()) state_.round_trips.note(state_.now() - late->sent);
   if (step_ != Step::asking || reply.nonce != ask_nonce_ || from != near_) return false;
   contacts_failed_ = 0;
+  member_ = near_;
   note(near_, state_.now() - asked_at_);
+  if (seeks_helper()) {
+    step_towards_helper(reply.peers);
+    return true;
+  }
   if (near_distance_us_ <= distance_of(state_.config.near_enough)) {
     request();
     return true;
@@ -183,14 +193,35 @@ void Joiner::search_on() {
         --row_;
       }
       break;
-    case Stage::neighborhood:
-    case Stage::done: stage_ = Stage::done; break;
+    default: stage_ = Stage::done; break;
   }
   if (stage_ == Stage::done) {
     request();
   } else {
     ask();
   }
+}
+
+bool Joiner::seeks_helper() const {
+  return stage_ == Stage::closest_by_row || stage_ == Stage::closest_by_leaves;
+}
+
+void Joiner::step_towards_helper(const wire::Peers& peers) {
+  const PeerRef asked = near_;
+  for (const PeerRef peer : peers) {
+    if (state_.id(peer) == state_.self_id || std::ranges::count(silent_, peer) != 0) continue;
+    if (closer_to(state_.self_id, state_.id(peer), state_.id(near_))) near_ = peer;
+  }
+  if (near_ != asked) {
+    near_distance_us_ = unknown_distance;
+    stalled(
+        "no answer has arrived, so other peers may be unable to connect to this node (check "
+        "its firewall and its advertised address); connecting to them instead");
+  } else if (std::exchange(stage_, Stage::closest_by_leaves) == Stage::closest_by_leaves) {
+    return request();
+  }
+  tries_ = 0;
+  ask();
 }
 
 void Joiner::request() {
@@ -243,8 +274,10 @@ bool Joiner::on_hop_ack(PeerRef from, std::uint32_t hop_id) {
 
 bool Joiner::on_deferred(PeerRef from, const wire::JoinDeferred& deferred) {
   const bool asked = step_ == Step::asking && deferred.nonce == ask_nonce_ && from == near_;
-  const bool requested = step_ == Step::requesting && deferred.nonce == request_nonces_.back();
+  const bool requested = (step_ == Step::requesting || (step_ == Step::asking && seeks_helper())) &&
+                         deferred.nonce == request_nonces_.back();
   if (!asked && !requested) return false;
+  if (asked && from == member_) member_ = {};
   const Duration span =
       std::clamp<Duration>(std::chrono::milliseconds(deferred.retry_after_ms), 10ms, deferral_max);
   if (deferred.retry_after_ms == 0) {
@@ -261,7 +294,7 @@ bool Joiner::on_deferred(PeerRef from, const wire::JoinDeferred& deferred) {
 }
 
 bool Joiner::on_join_reply(PeerRef from, const wire::JoinReply& reply) {
-  if (step_ != Step::requesting && step_ != Step::resting) return false;
+  if (step_ == Step::probing) return false;
   if (std::find(request_nonces_.begin(), request_nonces_.end(), reply.nonce) ==
       request_nonces_.end()) {
     return false;
@@ -284,13 +317,15 @@ void Joiner::unreachable(PeerRef peer) {
 }
 
 void Joiner::pass_over_contact(std::string_view reason) {
+  if (near_ == member_) member_ = {};
+  silent_.push_back(near_);
   std::erase_if(measured_, [this](const Measured& m) { return m.peer == near_; });
   if (!measured_.empty()) {
     // The search had come further than the contact: go on from the next nearest.
     const auto best = std::min_element(
         measured_.begin(), measured_.end(),
         [](const Measured& a, const Measured& b) { return a.distance_us < b.distance_us; });
-    near_ = best->peer;
+    member_ = near_ = best->peer;
     near_distance_us_ = best->distance_us;
     request();
     return;
@@ -323,7 +358,11 @@ void Joiner::tick() {
       break;
     case Step::measuring: search_on(); break;
     case Step::requesting:
-      if (acked_ || !state_.config.maintenance) {
+      if (acked_) {
+        stage_ = Stage::closest_by_row;
+        tries_ = 0;
+        ask();
+      } else if (!state_.config.maintenance) {
         request();
       } else if (tries_ < request_sends_max) {
         send_request();
@@ -349,6 +388,8 @@ void Joiner::collect_peers(std::vector<PeerRef>& in_use) const {
   in_use.insert(in_use.end(), candidates_.begin(), candidates_.end());
   for (const Measured& m : measured_) in_use.push_back(m.peer);
   for (const OpenProbe& probe : probes_) in_use.push_back(probe.peer);
+  in_use.insert(in_use.end(), silent_.begin(), silent_.end());
+  if (member_) in_use.push_back(member_);
   if (near_) in_use.push_back(near_);
   if (helper_) in_use.push_back(helper_);
 }

@@ -7,7 +7,9 @@
 //    is the nearest peer of the step and nobody waits for the rest. What this
 //    search misses, the Newcomer finds.
 // 2. A JOIN routed to the node's own id through that peer, repeated with
-//    backoff and jitter under a new nonce until a JoinReply comes.
+//    backoff and jitter under a new nonce until a JoinReply comes. The helper dials the
+//    node to send it. If none comes, that may be impossible, so the node asks its way to
+//    the peer closest to its id and sends the next JOIN over its own connection to that peer.
 // 3. Probes of all leaves named by the reply: the owner does that, and tells
 //    fail() if nobody of them lives.
 // Contacts that are silent, unreachable or not members yet are passed over; so is the nearest
@@ -69,6 +71,8 @@ class Joiner {
   // Peers worth measuring once active, and those measured on the way.
   const wire::Peers& candidates() const noexcept { return candidates_; }
   const std::vector<Measured>& measured() const noexcept { return measured_; }
+  // Whether a member of a ring has answered, and has not failed since.
+  bool has_found_ring() const noexcept { return static_cast<bool>(member_); }
   // Why no attempt succeeds; nothing if that was told already.
   std::optional<std::string_view> take_stall() noexcept;
 
@@ -76,7 +80,14 @@ class Joiner {
 
  private:
   // What the search for the nearest contact asks for next.
-  enum class Stage : std::uint8_t { leaf_set, rows, neighborhood, done };
+  enum class Stage : std::uint8_t {
+    leaf_set,
+    rows,
+    neighborhood,
+    closest_by_row,
+    closest_by_leaves,
+    done
+  };
 
   struct OpenProbe {
     PeerRef peer;
@@ -88,6 +99,8 @@ class Joiner {
   void ask();
   void measure(const wire::Peers& peers);
   void search_on();
+  bool seeks_helper() const;
+  void step_towards_helper(const wire::Peers& peers);
   void request();
   void send_request();
   void rest(Duration span, Step then);
@@ -112,12 +125,14 @@ class Joiner {
   Stage stage_ = Stage::leaf_set;
   std::uint8_t row_ = 0;
   PeerRef near_;
+  PeerRef member_;  // the latest peer that answered as a member
   std::uint32_t near_distance_us_ = unknown_distance;
   std::uint32_t ask_nonce_ = 0;
   MonoTime asked_at_;
   std::vector<OpenProbe> overdue_asks_;  // a late answer still tells the round trip
   std::vector<OpenProbe> probes_;
   std::vector<Measured> measured_;
+  wire::Peers silent_;  // passed over in this attempt
 
   std::vector<std::uint32_t> request_nonces_;  // of this attempt, the last one current
   bool acked_ = false;

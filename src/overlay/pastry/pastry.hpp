@@ -38,10 +38,10 @@ class Pastry {
   // Whether the leaf set may be about to grow: a meeting is under way, or candidates are probed.
   bool expects_leaves() const;
   bool active() const noexcept;
-  // Whether an active peer has answered in the current attempt to join.
+  // Whether an active peer has answered this joining node, and has not failed since.
   bool has_found_ring() {
     const Joiner* joiner = parts_.activation.joiner();
-    return joiner != nullptr && !joiner->measured().empty();
+    return joiner != nullptr && joiner->has_found_ring();
   }
 
   // --- Routing ---

@@ -151,6 +151,13 @@ void GroupAdmin::access(const GroupName& group,
   node_.after_input();
 }
 
+void GroupAdmin::restrictions(const GroupName& group,
+                              const std::shared_ptr<Promise<GroupDefinition>>& done) {
+  if (node_.scribe().holds_loan(scribe::group_id(node_.full_name(group), Id::bits)))
+    return done->complete({}, GroupDefinition{});
+  access(group, done);
+}
+
 void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
                             const std::string& secret,
                             const std::shared_ptr<Promise<GroupDefinition>>& done) {

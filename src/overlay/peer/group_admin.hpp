@@ -20,6 +20,9 @@ class GroupAdmin {
   void create(const GroupName& group, const CreateOptions& options,
               const std::shared_ptr<Promise<CreateResult>>& done);
   void access(const GroupName& group, const std::shared_ptr<Promise<GroupDefinition>>& done);
+  // As access(), for checking a client's rights. It leaves the definition empty if this peer knows
+  // without the root that everybody may join and publish.
+  void restrictions(const GroupName& group, const std::shared_ptr<Promise<GroupDefinition>>& done);
   void set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
                   const std::string& secret, const std::shared_ptr<Promise<GroupDefinition>>& done);
   void delete_group(const GroupName& group, const std::string& secret,

@@ -276,6 +276,12 @@ bool Scribe::are_roots_drained() const {
   });
 }
 
+bool Scribe::holds_loan(const Id& group) const {
+  const loan::Borrower::Loan* loan =
+      parts_->loans ? parts_->loans->borrower().find(group) : nullptr;
+  return loan && loan->phase == loan::Borrower::Phase::numbering;
+}
+
 PeerRef Scribe::root_of(const Id& id) const {
   const Group* group = parts_->table.find(id);
   if (group && group->serves_as_root()) return parts_->core.self;

@@ -157,6 +157,8 @@ class Scribe final : public pastry::Application {
   // Before depart(): the busy groups of this root take no more publishes.
   void drain_roots();
   bool are_roots_drained() const;
+  // Whether this node numbers the group's messages. Such a group has no join or publish list.
+  bool holds_loan(const Id& group) const;
   // As far as this node's place in the tree tells; empty if it has none.
   PeerRef root_of(const Id& group) const;
   std::optional<wire::Multicast> kept_last(const Id& group) const;

@@ -128,6 +128,14 @@ void PeerCluster::kill(NodeIndex node) {
   simulation_.crash(node);
 }
 
+void PeerCluster::kill_and_reset(NodeIndex node) {
+  const PeerRef killed = simulation_.ref(node);
+  kill(node);
+  for (NodeIndex other = 0; other < size(); ++other) {
+    if (serves(other)) processes_[other]->peer().unreachable(killed);
+  }
+}
+
 void PeerCluster::stop(NodeIndex node) {
   note_fault(FaultKind::stop, {node});
   simulation_.depart(node);

@@ -69,6 +69,8 @@ class PeerCluster {
   // The first peer founds the ring. The others are members once they have had time to join.
   NodeIndex add_peer(const PeerSetup& setup = {});
   void kill(NodeIndex node);
+  // The other peers notice it at once, as they do when a host closes a dead process's sockets.
+  void kill_and_reset(NodeIndex node);
   void stop(NodeIndex node);  // in an orderly way, which takes time
   void restart(NodeIndex node);
   void pause(NodeIndex node, Duration span);

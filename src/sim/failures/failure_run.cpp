@@ -173,7 +173,7 @@ class FailureRun {
     } else if (case_.event == Event::cut) {
       cluster_.cut({node}, length);
     } else {
-      case_.event == Event::kill ? cluster_.kill(node) : cluster_.stop(node);
+      case_.event == Event::kill ? cluster_.kill_and_reset(node) : cluster_.stop(node);
       await([&] { return cluster_.simulation().stopped(node); });
     }
     cluster_.run_for(returns ? length : absence_for_good);

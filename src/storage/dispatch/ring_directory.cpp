@@ -113,6 +113,18 @@ std::optional<std::string> RingDirectory::lost_in(const QueueName& name) const {
   return std::nullopt;
 }
 
+std::map<std::string, std::vector<QueueName>> RingDirectory::lost_queues() const {
+  std::map<std::string, std::vector<QueueName>> all;
+  for (const auto& [pool, store] : stores_)
+    for (const auto& entry : store.lost) all[pool].push_back(entry.first);
+  return all;
+}
+
+void RingDirectory::forget_lost_queues(const std::string& pool) {
+  if (const auto found = stores_.find(pool); found != stores_.end()) found->second.lost.clear();
+  unsaved_ = true;
+}
+
 void RingDirectory::fetch(const PartitionId& partition, std::uint64_t version) {
   Fetch& state = fetches_[partition.pool];
   if (state.version == version || std::exchange(state.running, true)) return;

@@ -24,6 +24,10 @@ class RingDirectory final : public Directory {
   // Forgets a gateway's queues, until it announces itself again.
   void remove(const std::string& pool);
 
+  // What was in earlier data directories of other gateways and has not returned, by pool.
+  std::map<std::string, std::vector<QueueName>> lost_queues() const;
+  void forget_lost_queues(const std::string& pool);
+
   const placement::Pools& pools() const override { return pools_; }
   PartitionId fallback(const QueueName& /*name*/) const override { return own_; }
   void find(const QueueName& name, Found found) override;

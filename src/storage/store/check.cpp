@@ -120,6 +120,7 @@ class StoreCheck {
     std::string bytes;
     db_->Get({}, {owner_key.data(), owner_key.size()}, &bytes);
     std::optional<Owner> owner = decode_owner(bytes);
+    report_.owner = owner_of_log ? owner_of_log : owner;
     if (!owner) add(directory_, "has no owner record");
     if (owner && owner_of_log && *owner != *owner_of_log)
       add(directory_, "belongs to another cluster or node than the log");

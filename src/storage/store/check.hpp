@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ struct Finding {
 struct Report {
   std::vector<Finding> findings;  // none: all is well
   std::vector<Finding> warnings;  // these do not prevent a start
+  std::optional<Owner> owner;     // of the log, or else of the store
   std::uint64_t segments = 0;
   std::uint64_t first = 0;  // records of the log
   std::uint64_t last = 0;

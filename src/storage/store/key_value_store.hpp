@@ -27,9 +27,10 @@ class Batch {
   enum class Kind : std::uint8_t { put, erase, erase_put_once, erase_range };
   struct Write {
     Kind kind = Kind::put;
-    std::string key;       // of erase_range: the first key that goes
-    std::string value;     // of erase_range: the first key that stays
-    bool retired = false;  // of erase_range: see retire_range()
+    std::string key;        // of erase_range: the first key that goes
+    std::string value;      // of erase_range: the first key that stays
+    bool retired = false;   // of erase_range: see retire_range()
+    bool put_once = false;  // of erase_range: its keys are those of erase_put_once()
   };
 
   void put(std::string key, std::string value) {
@@ -41,13 +42,14 @@ class Batch {
   void erase_put_once(std::string key) {
     writes_.push_back({Kind::erase_put_once, std::move(key), {}});
   }
-  void erase_range(std::string first, std::string last) {
-    writes_.push_back({Kind::erase_range, std::move(first), std::move(last)});
+  // `put_once` must be set if, and only if, erase_put_once() is used on the range's keys.
+  void erase_range(std::string first, std::string last, bool put_once = false) {
+    writes_.push_back({Kind::erase_range, std::move(first), std::move(last), false, put_once});
   }
   // Erases a range whose keys are never written or erased again. The store may then erase
   // the keys one by one, which is cheaper for a short range.
-  void retire_range(std::string first, std::string last) {
-    writes_.push_back({Kind::erase_range, std::move(first), std::move(last), true});
+  void retire_range(std::string first, std::string last, bool put_once = false) {
+    writes_.push_back({Kind::erase_range, std::move(first), std::move(last), true, put_once});
   }
 
   const std::vector<Write>& writes() const noexcept { return writes_; }

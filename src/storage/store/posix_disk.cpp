@@ -150,6 +150,12 @@ PosixDisk::~PosixDisk() {
 }
 
 result<std::vector<std::string>> PosixDisk::list() {
+  struct stat opened {};
+  struct stat named {};
+  if (::fstat(directory_, &opened) != 0 || ::stat(directory_path_.c_str(), &named) != 0)
+    return last_error();
+  if (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino)
+    return error_code(ESTALE, boost::system::system_category());
   std::vector<std::string> names;
   std::error_code failed;
   std::filesystem::directory_iterator entries(directory_path_, failed);

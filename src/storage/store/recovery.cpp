@@ -27,6 +27,7 @@ std::string store_directory(const std::string& directory) { return directory + "
 
 Opened open(const std::string& directory, Options options, LogEvents& events, Post post) {
   options.log.owner = options.store.owner = options.owner;
+  options.log.companions = {store_directory(directory) + "/CURRENT"};
   // The log first: its lock keeps a second process from both.
   auto disk = std::make_unique<PosixDisk>(log_directory(directory));
   if (boost::system::error_code error = files::sync_directory(directory))

@@ -76,10 +76,13 @@ void add_range_erasure(const Batch& batch, const Batch::Write& range, rocksdb::D
   } else {
     const std::optional<std::string> anchor = find_anchor(db, batch, range, first);
     out.writes.DeleteRange(anchor ? *anchor : first, range.value);
-    // This only supplies the key. Unlike a Delete, it may be followed by a SingleDelete.
-    // The anchor is live, so the entry below this one is a Put, never a Delete. If the key was
-    // overwritten, the two cancel and uncover older versions, which the range tombstone erases.
-    if (anchor) out.writes.SingleDelete(*anchor);
+    // This only supplies the key. RocksDB allows SingleDelete only on keys that were put once, and
+    // no Delete on keys that may get a SingleDelete.
+    if (anchor && range.put_once) {
+      out.writes.SingleDelete(*anchor);
+    } else if (anchor) {
+      out.writes.Delete(*anchor);
+    }
     ++out.range_tombstones;
   }
 }

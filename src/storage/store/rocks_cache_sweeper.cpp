@@ -1,6 +1,7 @@
 #include "storage/store/rocks_cache_sweeper.hpp"
 
 #include <algorithm>
+#include <mutex>
 
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
@@ -26,6 +27,15 @@ std::uint64_t compressed_bytes(rocksdb::DB& db) {
 
 std::uint64_t uncompressed_bytes(const rocksdb::TableProperties& table) {
   return table.raw_key_size + table.raw_value_size;
+}
+
+// EraseUnRefEntries() must not be called on a cache that is in use.
+void evict_unused_blocks(rocksdb::Cache& cache) {
+  static std::mutex mutex;  // so that no other store takes 0 for the capacity
+  const std::lock_guard lock(mutex);
+  const std::size_t capacity = cache.GetCapacity();
+  cache.SetCapacity(0);
+  cache.SetCapacity(capacity);
 }
 
 }  // namespace
@@ -58,7 +68,7 @@ void CacheSweeper::OnCompactionCompleted(rocksdb::DB* db, const rocksdb::Compact
   if (!db->GetPropertiesOfAllTables(&tables).ok()) return;
   std::uint64_t live_bytes = 0;
   for (const auto& [name, table] : tables) live_bytes += uncompressed_bytes(*table);
-  if (is_stale_with(live_bytes)) cache_->EraseUnRefEntries();
+  if (is_stale_with(live_bytes)) evict_unused_blocks(*cache_);
 }
 
 }  // namespace canopy::store

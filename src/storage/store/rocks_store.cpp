@@ -189,8 +189,7 @@ void check_owner(rocksdb::DB& db, const std::string& directory, const Owner& wan
   if (!status.ok() || !owner) throw Damage(directory, "has no owner record");
   if (owner->cluster != wanted.cluster)
     throw Damage(directory, "belongs to another cluster, " + owner->cluster.to_string());
-  if (owner->node != wanted.node)
-    throw Damage(directory, "belongs to another node, " + owner->node.to_string());
+  if (owner->node != wanted.node) throw Damage(directory, foreign_files_problem(*owner));
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "storage/store/segmented_log.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include <canopy/error.hpp>
@@ -92,6 +93,8 @@ void SegmentedLog::run() {
     if (fault_) {
       if (stopping_) return;
       try_again(lock);
+    } else if (steady_clock::now() >= verify_at_) {
+      verify_files(lock);
     } else if (!pending_.empty() && (!gathering_ || stopping_)) {
       if (awaits_more()) {
         waiting_ = true;
@@ -107,7 +110,7 @@ void SegmentedLog::run() {
       break;
     } else {
       idle_ = true;
-      work_.wait(lock);
+      work_.wait_until(lock, verify_at_);
       idle_ = false;
     }
   }
@@ -133,7 +136,26 @@ void SegmentedLog::write_pending(Lock& lock) {
   pending_bytes_ -= bytes;
   last_ = segments_.last();
   if (last_ > before) tell(lock, {last_, {}});
-  if (!error) return;
+  if (error) fail(lock, error);
+}
+
+// A lack of descriptors or memory says nothing about the files.
+error_code SegmentedLog::find_missing_files() {
+  const error_code error = segments_.verify_files();
+  const bool is_missing = error == boost::system::errc::no_such_file_or_directory ||
+                          error == error_code(ESTALE, boost::system::system_category());
+  return is_missing ? error : error_code();
+}
+
+void SegmentedLog::verify_files(Lock& lock) {
+  verify_at_ = steady_clock::now() + options_.verify_every;
+  lock.unlock();
+  const error_code error = find_missing_files();
+  lock.lock();
+  if (error) fail(lock, error);
+}
+
+void SegmentedLog::fail(Lock& lock, error_code error) {
   fault_ = error;
   pending_.clear();
   pending_bytes_ = 0;
@@ -149,7 +171,8 @@ void SegmentedLog::try_again(Lock& lock) {
   lock.unlock();
   // The room that a cut gives back may be what is missing.
   segments_.cut_before(index);
-  error_code error = segments_.prepare();
+  error_code error = find_missing_files();
+  if (!error) error = segments_.prepare();
   lock.lock();
   first_ = segments_.first();
   fault_ = error;

@@ -49,6 +49,9 @@ class SegmentedLog final : public Log {
   void run();
   bool awaits_more() const;
   void write_pending(Lock& lock);
+  boost::system::error_code find_missing_files();
+  void verify_files(Lock& lock);
+  void fail(Lock& lock, boost::system::error_code error);
   void try_again(Lock& lock);
   void cut(Lock& lock);
   void tell(Lock& lock, Result result);
@@ -75,6 +78,8 @@ class SegmentedLog final : public Log {
   bool gathering_ = false;  // start_writing() is posted
   std::size_t enough_ = 1;  // records, not to wait for more
   std::chrono::steady_clock::time_point gather_until_{};
+  std::chrono::steady_clock::time_point verify_at_ =
+      std::chrono::steady_clock::now() + options_.verify_every;
   std::vector<Buffer> pending_;
   std::uint64_t pending_bytes_ = 0;  // with those being written
   std::uint64_t next_ = 1;           // index

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 #include <limits>
 
 #include <fmt/format.h>
@@ -88,7 +89,7 @@ SegmentHeader Segments::read_header(std::uint64_t number) {
     throw Damage(disk_.path(name),
                  "belongs to another cluster, " + header->owner.cluster.to_string());
   if (header->owner.node != options_.owner.node)
-    throw Damage(disk_.path(name), "belongs to another node, " + header->owner.node.to_string());
+    throw Damage(disk_.path(name), foreign_files_problem(header->owner));
   return *header;
 }
 
@@ -152,6 +153,21 @@ void Segments::replay(std::uint64_t from, const UseRecord& use) {
           fmt::format("record {}, at byte {}, is damaged or missing; expected records up to {}",
                       scan.next, scan.end, end - 1));
   }
+}
+
+error_code Segments::verify_files() {
+  const result<std::vector<std::string>> names = disk_.list();
+  if (!names) return names.error();
+  const auto is_listed = [&](const Segment& segment) {
+    return std::ranges::binary_search(*names, segment_name(segment.number));
+  };
+  const auto exists = [](const std::string& path) {
+    std::error_code ignored;
+    return std::filesystem::exists(path, ignored);
+  };
+  if (std::ranges::all_of(segments_, is_listed) && std::ranges::all_of(options_.companions, exists))
+    return {};
+  return make_error_code(boost::system::errc::no_such_file_or_directory);
 }
 
 error_code Segments::prepare() {

@@ -31,10 +31,12 @@ namespace canopy::store {
 struct LogOptions {
   Owner owner;
   std::uint64_t segment_bytes = 64 << 20;
-  std::uint64_t frame_bytes = 1 << 20;         // of one write, unless a record is larger
-  std::uint64_t record_bytes_max = 16 << 20;   // less than a segment
-  std::uint64_t pending_bytes_max = 64 << 20;  // submitted and not synced yet
-  std::chrono::milliseconds retry_every{100};  // after a failure
+  std::uint64_t frame_bytes = 1 << 20;           // of one write, unless a record is larger
+  std::uint64_t record_bytes_max = 16 << 20;     // less than a segment
+  std::uint64_t pending_bytes_max = 64 << 20;    // submitted and not synced yet
+  std::chrono::milliseconds retry_every{100};    // after a failure
+  std::chrono::milliseconds verify_every{1000};  // that a restart would find the files
+  std::vector<std::string> companions;           // other files that a restart needs, as paths
   // From the beginning of a sync to that of the next, at most, as long as fewer
   // records are pending than were lately; enough of them never wait.
   std::chrono::microseconds gather_time{1000};
@@ -67,6 +69,8 @@ class Segments {
   // Throws Damage.
   void replay(std::uint64_t from, const UseRecord& use);
 
+  // Fails if files were deleted or moved, which writing to an open file does not reveal.
+  boost::system::error_code verify_files();
   // Makes a segment to write to if there is none.
   boost::system::error_code prepare();
   // Synced when it returns. After an error last() says how far it got.

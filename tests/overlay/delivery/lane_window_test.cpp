@@ -9,6 +9,11 @@ namespace {
 
 using namespace std::chrono_literals;
 
+struct NoOwner final : interest::Changes::Owner {
+  void on_news(const interest::Table::News& /*news*/) override {}
+  void on_answered(std::uint64_t /*filter*/) override {}
+};
+
 // Returns the MiB in flight after some round trips to a member that takes everything.
 std::size_t lane_mib_with_budget(std::size_t budget_mib) {
   scribe::test::MiniNet net(1);
@@ -24,7 +29,7 @@ std::size_t lane_mib_with_budget(std::size_t budget_mib) {
                                 .owner = net.live()[1]->ref,
                                 .id = 1};
   interest::Index index;
-  const interest::Table table(box.peers(), box.ref, index);
+  interest::Table table(box.peers(), box.ref, index);
   interest::Entry entry;
   index.add(member, entry);
   interest::Matches matches;
@@ -32,7 +37,12 @@ std::size_t lane_mib_with_budget(std::size_t budget_mib) {
 
   std::vector<channel::PendingBatch*> touched;
   std::vector<interest::pb::Delivery> sent;
-  Dispatcher dispatcher(host, table, index, touched,
+  interest::Rounds rounds(host, {});
+  interest::SingleUpdates singles(host, table);
+  NoOwner owner;
+  interest::Changes changes(host, table, rounds, singles, owner);
+  OverdueNotices notices(host, changes, {}, {});
+  Dispatcher dispatcher(host, table, index, touched, notices,
                         [&](PeerRef, const interest::pb::Frame& frame, const Buffer&) {
                           sent.push_back(frame.delivery());
                         });

@@ -29,7 +29,7 @@ struct PatternHost final : scribe::test::UpperLayer, Matcher::Subscriber {
     received.emplace_back(message.body.view());
   }
   void lost(const Id& group, std::uint64_t, LossCause cause) override {
-    directories.on_lost(group, cause);
+    directories.on_lost(group, cause, true);
     if (followed.contains(group)) missed(cause);
   }
   bool anycast(const wire::Anycast&) override { return false; }

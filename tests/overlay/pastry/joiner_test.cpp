@@ -196,8 +196,30 @@ TEST_F(JoinerTest, AReceivedJoinWithoutReplyIsRepeatedUnderANewNonce) {
   EXPECT_EQ(env.all<wire::Routed>().size(), 1U);
   env.time = joiner.deadline();
   joiner.tick();
+  reply({}, 20ms);
+  reply({}, 20ms);
   EXPECT_EQ(env.all<wire::Routed>().size(), 2U);
   EXPECT_NE(request().nonce, nonce);
+}
+
+TEST_F(JoinerTest, ANodeThatCannotBeDialledSendsItsJoinToItsHelperItself) {
+  const auto close_peer = [this](unsigned digit) {
+    return env.peer(state.self_id.with_digit(digit, 8, state.self_id.digit(digit, 8) ^ 1).to_hex());
+  };
+  const PeerRef closer = close_peer(3);
+  const PeerRef closest = close_peer(5);
+  reach_request();
+  joiner.on_hop_ack(contact, request().nonce);
+  env.time = joiner.deadline();
+  joiner.tick();
+  reply({closer}, 20ms);
+  EXPECT_NE(joiner.take_stall().value_or("").find("firewall"), std::string_view::npos);
+  reply({}, 20ms);
+  EXPECT_EQ(asked().part, StatePart::leaf_set);
+  reply({contact, closest}, 20ms);
+  reply({closer}, 20ms);
+  EXPECT_EQ(env.last_receiver<wire::Routed>(), closest);
+  EXPECT_TRUE(joiner.has_found_ring());
 }
 
 TEST_F(JoinerTest, ALateReplyToAnEarlierNonceIsAsGood) {

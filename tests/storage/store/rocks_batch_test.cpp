@@ -136,7 +136,7 @@ TEST(RocksBatch, ErasedFamiliesStayErasedThroughCompactions) {
 // Each write to the key gets a level of its own, and adjacent levels are merged in every order.
 TEST(RocksBatch, AnOverwrittenFirstKeyStaysErasedInAnyOrderOfCompactions) {
   const std::string key = "m00000001a";
-  for (const std::string_view history : {"pppr", "pdpr", "prpr", "pspr"}) {
+  for (const std::string_view history : {"pppr", "pdpr", "prpr", "pspr", "pRpR"}) {
     std::vector<std::size_t> order{1, 2, 3};
     do {
       const std::unique_ptr<rocksdb::Env> memory(rocksdb::NewMemEnv(rocksdb::Env::Default()));
@@ -159,9 +159,14 @@ TEST(RocksBatch, AnOverwrittenFirstKeyStaysErasedInAnyOrderOfCompactions) {
         if (step == 'p') batch.put(key, "x");
         if (step == 'd') batch.erase(key);
         if (step == 's') batch.erase_put_once(key);
-        if (step == 'r') batch.erase_range("m00000001", "m00000002");
+        const bool is_range = step == 'r' || step == 'R';
+        const bool put_once = step == 'R' || history == "pspr";
+        if (is_range) batch.erase_range("m00000001", "m00000002", put_once);
         RocksBatch translated = translate_batch(batch, *db);
-        ASSERT_TRUE(step != 'r' || translated.writes.HasSingleDelete());
+        if (is_range) {
+          ASSERT_EQ(translated.writes.HasSingleDelete(), put_once);
+          ASSERT_EQ(translated.writes.HasDelete(), !put_once);
+        }
         ASSERT_TRUE(db->Write({}, &translated.writes).ok() && db->Flush({}).ok());
         merge(0, *levels.insert(history.size() - levels.size()).first);
       }

@@ -54,6 +54,7 @@ std::string describe_result(const StorageAction& action, const json::object& res
         of("pool"), of("embedded"));
   if (command == "add") return "added the pool " + of("pool");
   if (command == "rm") return "removed the pool " + of("pool");
+  if (command == "forget") return "gave up the lost queues of " + of("pool");
   if (command == "pin") return fmt::format("pinned {} to {}", of("account"), of("pool"));
   if (command == "unpin") return "unpinned " + of("account");
   if (command == "drain") return fmt::format("drained {}: moved {}", of("pool"), of("moved"));

@@ -59,6 +59,7 @@ void declare_storage_commands(cli::Command storage, StorageAction& action) {
             "their messages");
   with_pool(add("rm", "Remove an empty pool, or the store of a gateway that is gone"))
       .also_called("remove");
+  with_pool(add("forget", "Give up the queues that a gateway lost with its data directory"));
   add("rebuild", "Restore the catalogue's entries from the pools");
 }
 

@@ -228,7 +228,8 @@ void Arrival::patience_over() {
     const Duration delay = host_.join_delay(contact.peer);
     return delay > Duration::zero() && net::mono_now() < contact.met + config_.patience + delay;
   });
-  const bool all_wait = !contacts_.empty() && smallest && !may_be_joining;
+  const bool all_wait =
+      !contacts_.empty() && smallest && !may_be_joining && !host_.has_found_ring();
   if (step == FoundingStep::resume && (unheard || all_wait)) {
     log::warn("{}: no {} {}: continuing as a single-node ring", name_,
               facts_.has_seeds ? "seed" : "previously known peer",

@@ -48,6 +48,7 @@ class ArrivalHost {
   virtual void give_up(boost::system::error_code error, const std::string& text) = 0;
   // How much longer a join through this contact takes because it is far away.
   virtual Duration join_delay(PeerRef) const { return {}; }
+  virtual bool has_found_ring() const { return false; }  // an active peer answers
   virtual bool smaller_id_than(PeerRef peer) const = 0;
   virtual bool alone() const = 0;        // no other peer is known to be in the ring
   virtual double ring_size() const = 0;  // about so many peers, this one included

@@ -42,6 +42,7 @@ Bootstrap::Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save
                    [this] { return nearest_addresses(); }) {}
 
 void Bootstrap::remember(const KnownPeers& peers) {
+  has_met_peers_ |= !peers.empty();
   arrival_.remember(addresses_of(peers));
   peer_record_.restore(peers);
 }
@@ -81,6 +82,7 @@ std::optional<wire::HelloReject> Bootstrap::screen(const wire::Hello& hello) {
 }
 
 void Bootstrap::connected(PeerRef peer, const wire::Hello& hello) {
+  has_met_peers_ = true;
   const bool was_provisional = std::exchange(provisional_, false);
   if (hello.cluster.is_nil()) return;
   if (links_.self().cluster.is_nil()) join_cluster(hello.cluster);

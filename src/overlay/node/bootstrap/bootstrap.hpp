@@ -50,6 +50,7 @@ class Bootstrap final : private ArrivalHost {
   void disconnected(PeerRef peer) { arrival_.peer_lost(peer); }
 
   FoundingStep first_step() const noexcept { return arrival_.first(); }
+  bool has_always_been_alone() const noexcept { return !has_met_peers_ && options_.join.empty(); }
   bool founded() const noexcept { return founded_; }
   std::uint64_t disk_failures() const {
     return cluster_record_.failures() + peer_record_.failures();
@@ -66,9 +67,8 @@ class Bootstrap final : private ArrivalHost {
   void give_up(boost::system::error_code error, const std::string& text) override {
     host_.give_up(error, text);
   }
+  bool has_found_ring() const override { return pastry_.has_found_ring(); }
   Duration join_delay(PeerRef contact) const override {
-    // A near contact may lead into a ring whose distant peers have not been measured yet.
-    if (pastry_.has_found_ring()) return std::chrono::minutes(1);
     return pastry_.round_trips().for_operation(contact);
   }
   bool smaller_id_than(PeerRef peer) const override { return self().id < peers_.id(peer); }
@@ -93,6 +93,7 @@ class Bootstrap final : private ArrivalHost {
   ClusterRecord cluster_record_;
   PeerRecord peer_record_;
   bool founded_ = false;
+  bool has_met_peers_ = false;
   bool provisional_ = false;
   bool join_begun_ = false;
   bool stopped_ = false;

@@ -90,6 +90,9 @@ std::vector<Finding> assess_gateway(const GatewayFacts& gateway) {
   };
   warn("storage", gateway.twins, " exists both in this gateway's store and elsewhere",
        "Empty this gateway's copy and delete it here. The name then refers to the other one.");
+  warn("storage", gateway.lost_stores, "",
+       "Restore that gateway's data directory, create the missing ones again, or give them up with "
+       "`canopy storage forget peer:NAME`.");
   if (findings.empty())
     findings.push_back({"storage", Finding::Severity::ok,
                         fmt::format("this gateway keeps queues {}{}", place_text(gateway.place),

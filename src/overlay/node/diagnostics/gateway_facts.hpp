@@ -39,6 +39,7 @@ struct GatewayFacts {
   std::string startup_error = {};
   std::vector<PoolFacts> pools = {};
   std::vector<std::string> twins = {};  // queues that exist both in its own store and elsewhere
+  std::vector<std::string> lost_stores = {};  // descriptions of other gateways' missing queues
   StoragePlace place = {};
   std::vector<StoragePlace> other_places = {};          // of the gateways that disagree with it
   std::map<std::string, SharedSettings> partners = {};  // the gateways that share its queues

@@ -78,7 +78,9 @@ Identity from_text(const std::string& text) {
 
 [[noreturn]] void not_understood(const std::string& name, std::string_view problem) {
   throw StartError(fmt::format(
-      "{} cannot be parsed ({}): restore it, or start with an empty directory", name, problem));
+      "{} cannot be parsed ({}): restore it. If there is no copy, delete only this file and start "
+      "the daemon with its usual options, which then tells how to keep the queues",
+      name, problem));
 }
 
 // Nothing if they agree; else what differs, and what to do.
@@ -176,8 +178,12 @@ DirectoryHold::~DirectoryHold() {
   if (lock_ >= 0) ::close(lock_);  // which unlocks
 }
 
+std::optional<Identity> DataDirectory::stored_identity(const std::string& path) {
+  return DataDirectory(path, -1).read();
+}
+
 std::optional<Identity> DataDirectory::check(const std::string& path, const Identity& wanted) {
-  std::optional<Identity> kept = DataDirectory(path, -1).read();
+  std::optional<Identity> kept = stored_identity(path);
   if (kept && wanted.leaving &&
       (kept->cluster_uuid == wanted.leaving || kept->cluster_uuid.is_nil())) {
     kept->cluster_uuid = {};

@@ -63,6 +63,7 @@ class DataDirectory {
   // Throws StartError if the stored identity is unreadable or contradicts `wanted`. Neither
   // locks nor writes. Returns the stored identity, if there is one.
   static std::optional<Identity> check(const std::string& path, const Identity& wanted);
+  static std::optional<Identity> stored_identity(const std::string& path);
 
   DataDirectory(DataDirectory&& other) noexcept;
   DataDirectory& operator=(DataDirectory&&) = delete;

@@ -31,6 +31,8 @@ class Host : public wire::TaskEnv {
   virtual void activated() {}
   // Follows every input, which may have changed the leaf set or completed the departure.
   virtual void input_handled() {}
+  // Whether the peer has no seeds, and has never met another, also before a restart.
+  virtual bool has_always_been_alone() const { return false; }
   // As in scribe::Events.
   virtual void keep_state(const wire::GroupState& /*state*/) {}
   virtual void forget_state(const Id& /*group*/) {}

@@ -305,6 +305,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
 
 void Memberships::resume(const Id& id, Group& group, Follower& follower,
                          const StreamPosition& after, bool wants_last) {
+  follower.subscription().resumed_alone = host_.has_always_been_alone();
   if (const wire::Position position{after.epoch, after.sequence}) {
     follower.subscription().set_position(after);
     const scribe::OrderHistory* history = scribe_.history(id);
@@ -330,12 +331,12 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
     follower.subscription().set_position(after);
     follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed},
                                  reached);
-    // Everything that the present root has sent since was certainly missed.
+    // Everything that the last two roots have sent since was certainly missed.
     const wire::StreamState stream = scribe_.stream(id);
-    const std::uint64_t certain = missed
-                                      ? 0
-                                      : sent_since(after.sequence | scribe::accounted_bit, stream)
-                                            .value_or(scribe::count_of(stream.latest));
+    const std::uint64_t certain =
+        missed ? 0
+               : sent_since(after.sequence | scribe::accounted_bit, stream)
+                     .value_or(scribe::count_of(stream.latest) + scribe::count_of(stream.previous));
     if (certain != 0 && !follower.takes_route)
       follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
     if (wants_last) begin_last(id, follower);

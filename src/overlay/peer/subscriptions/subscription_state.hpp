@@ -83,6 +83,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
     room.client_ = std::move(client);
   }
   KnownTo known_to = KnownTo::all;  // when its join completed
+  bool resumed_alone = false;       // on a peer that has never had others, which could publish
   ArrivalOrder* order() const noexcept { return order_; }
   std::uint64_t tag() const noexcept { return tag_; }
 

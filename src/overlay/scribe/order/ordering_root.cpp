@@ -93,7 +93,9 @@ void Ordering::handed_over(Group& group, PeerRef to) {
   if (!group.order) return;
   for (const wire::Publish& publish : group.order->waiting.take_all(core_.now()))
     core_.send(to, publish);
-  if (!is_internal(*group.name())) pass_history(group, to);
+  // A pattern does not resume, but its members may lack what a root without any has accepted.
+  const bool was_alone = !group.member && group.children.empty();
+  if (!is_internal(*group.name()) || was_alone) pass_history(group, to);
 }
 
 // Subscribers that are away resume at the new root. It gets the newest items first, so that its

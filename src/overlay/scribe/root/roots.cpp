@@ -147,8 +147,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   record.failed_epoch = is_failover ? record.state.epoch : 0;
   record.revoked = {};
   record.orphans_until = {};
-  if (is_failover && record.state.mode == wire::GroupMode::best_effort &&
-      !is_housekeeping(record.state.name) && core_.now() < orphans_until_) {
+  if (is_failover && may_lose_orphans(record) && core_.now() < orphans_until_) {
     record.orphans_until = orphans_until_;
     core_.wake_at(orphans_until_);
   }
@@ -196,6 +195,11 @@ void Roots::await_claims(RootRecord& record) {
   if (record.state.mode == wire::GroupMode::best_effort && core_.events.expects_loans() &&
       !core_.pastry.leaf_set().empty())
     record.claims_until = core_.now() + core_.answer_time(2 * core_.config.heartbeat_interval);
+}
+
+// Other groups send their messages again, or their members fetch them.
+bool Roots::may_lose_orphans(const RootRecord& record) {
+  return record.state.mode == wire::GroupMode::best_effort && !is_housekeeping(record.state.name);
 }
 
 // A root that revokes a loan renews the epoch first.
@@ -349,6 +353,7 @@ void Roots::review_own(const Id& id, RootRecord& record) {
 
 // A neighbour this close may have held the same groups as this node.
 void Roots::leaf_failed(PeerRef peer) {
+  evicted_at_ = {core_.now(), evicted_at_[0]};
   const Id& id = core_.env.peers().id(peer);
   if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
   std::vector<Id> groups;

@@ -256,7 +256,16 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
 void Roots::peer_returned(PeerRef peer) {
   std::erase_if(failed_roots_, [peer](const auto& failed) { return std::get<0>(failed) == peer; });
   search_.peer_returned();
+  // After a short cut, this node may have given up children that have no other root.
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  const bool was_cut_off = evicted_at_[1] > core_.now() - 2 * heartbeat;
+  if (was_cut_off) evicted_at_.fill(MonoTime::min());
   for (auto& [id, record] : registry_.records()) {
+    if (was_cut_off && record.own && may_lose_orphans(record) && table_.find(id)->lost) {
+      record.orphans_until = core_.now() + core_.answer_time(5 * heartbeat / 4);
+      orphans_until_ = std::max(orphans_until_, record.orphans_until);
+      core_.wake_at(record.orphans_until);
+    }
     record.isolated = (record.unchecked && record.isolated) || core_.pastry.leaf_set().empty();
     record.unchecked = record.own;
   }

@@ -10,7 +10,7 @@
 
 namespace canopy::queue {
 
-// Set only for queues that have migrated or have shards. Packed (archive.hpp).
+// What few queues need, mostly those that have migrated or have shards. Packed (archive.hpp).
 struct ClusterTraits {
   std::uint64_t generation = 0;  // of its Home
   // Receipt handles keep the key and number of the queue's first partition.
@@ -19,6 +19,7 @@ struct ClusterTraits {
   std::uint64_t term_offset = 0;  // added to the partition's term, modulo 2^64
   std::uint64_t shards = 0;       // the most that it has had
   std::uint64_t revision = 0;     // counts changes, so that shards ignore outdated ones
+  Millis delay_changed = 0;  // of a FIFO queue with a delay; 0: with the last change of attributes
   friend bool operator==(const ClusterTraits&, const ClusterTraits&) = default;
 };
 
@@ -33,6 +34,9 @@ struct Definition {
   ClusterTraits cluster = {};
 
   bool fifo() const { return name.name.ends_with(".fifo"); }
+  Millis delay_changed() const {
+    return cluster.delay_changed != 0 ? cluster.delay_changed : modified;
+  }
   // How many shards take new messages, and how many may hold messages.
   std::uint64_t write_shards() const;
   std::uint64_t read_shards() const;

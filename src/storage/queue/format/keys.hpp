@@ -63,6 +63,12 @@ enum Table : char {
   multicasts = 'v',
 };
 
+// Whether the key is in a table whose keys are never overwritten.
+inline bool is_put_once(std::string_view key) {
+  return !key.empty() && (key[0] == message || key[0] == fifo_message || key[0] == receive ||
+                          key[0] == available_group);
+}
+
 // The tables in which a queue has a range of keys. They are deleted and migrated with it.
 inline constexpr Table queue_tables[] = {message,         fifo_message,  receive,    group,
                                          available_group, deduplication, delivered,  task,

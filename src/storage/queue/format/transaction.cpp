@@ -5,6 +5,7 @@
 #include <boost/system/system_error.hpp>
 
 #include "base/assert.hpp"
+#include "storage/queue/format/keys.hpp"
 
 namespace canopy::queue {
 
@@ -43,7 +44,7 @@ void Transaction::erase_unread(std::string key) {
 }
 
 void Transaction::erase_put_once_unread(std::string key) {
-  CANOPY_ASSERT(batch_ != nullptr);
+  CANOPY_ASSERT(batch_ != nullptr && keys::is_put_once(key));
   batch_->erase_put_once(std::move(key));
 }
 
@@ -55,12 +56,14 @@ void Transaction::hide_range(const std::string& first, const std::string& last) 
 
 void Transaction::retire_range(std::string first, std::string last) {
   hide_range(first, last);
-  batch_->retire_range(std::move(first), std::move(last));
+  const bool put_once = keys::is_put_once(first);
+  batch_->retire_range(std::move(first), std::move(last), put_once);
 }
 
 void Transaction::erase_range(std::string first, std::string last) {
   hide_range(first, last);
-  batch_->erase_range(std::move(first), std::move(last));
+  const bool put_once = keys::is_put_once(first);
+  batch_->erase_range(std::move(first), std::move(last), put_once);
 }
 
 void damaged(const char* what) {

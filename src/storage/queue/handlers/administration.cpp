@@ -446,6 +446,8 @@ void Administration::change(Queue& queue, Attributes attributes, Millis time) {
   if (queue.definition.read_shards() > 1)
     queue.definition.cluster.shards = queue.definition.read_shards();
   queue.definition.attributes = std::move(attributes);
+  const bool keeps_delay = queue.fifo() && delay != 0 && changed.delay_ms == delay;
+  queue.definition.cluster.delay_changed = keeps_delay ? queue.definition.delay_changed() : 0;
   queue.definition.modified = time;
   state_.catalogue.store(queue);
   list_as_source(queue, true);

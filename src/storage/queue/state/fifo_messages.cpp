@@ -309,7 +309,7 @@ bool FifoMessages::pick_group(const store::Reader& reader, const PickRules& rule
 
 Millis FifoMessages::delay_end(const MessageTimes& times) const {
   // Dead letters and moved messages arrive without the queue's delay.
-  return times.sent + (times.delay == 0 && times.sent > modified_ ? 0 : delay_);
+  return times.sent + (times.delay == 0 && times.sent > delay_changed_ ? 0 : delay_);
 }
 
 void FifoMessages::review_delays() {

@@ -51,9 +51,9 @@ class FifoMessages {
   void forget_expired(Millis time);
 
   // --- The queue's DelaySeconds, which applies to all messages that were never received. ---
-  void set_delay(Millis delay, Millis modified) {
+  void set_delay(Millis delay, Millis changed) {
     delay_ = delay;
-    modified_ = modified;
+    delay_changed_ = changed;
   }
   Millis delay_end(const MessageTimes& times) const;
   // Makes the next picks look for groups that the index holds back for a longer delay.
@@ -162,7 +162,7 @@ class FifoMessages {
   QueueNumber queue_;
   const Limits& limits_;
   Millis delay_ = 0;
-  Millis modified_ = 0;                  // when the queue's attributes last changed
+  Millis delay_changed_ = 0;
   std::uint32_t reviews_ = 0;            // calls of review_delays()
   std::optional<Position> review_from_;  // in the index
 

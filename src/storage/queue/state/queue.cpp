@@ -53,7 +53,7 @@ Queue::Queue(Definition from, const Counters& counted, const Limits& limits,
 
 void Queue::read_settings(const Limits& limits) {
   settings = settings_of(definition.attributes, definition.fifo(), limits);
-  if (fifo_messages) fifo_messages->set_delay(settings.delay_ms, definition.modified);
+  if (fifo_messages) fifo_messages->set_delay(settings.delay_ms, definition.delay_changed());
   if (definition.scope_changed != 0) {
     settings.scope_from = definition.scope_changed + limits.scope_change_ms;
   }

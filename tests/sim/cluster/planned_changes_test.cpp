@@ -1,0 +1,50 @@
+// Orderly stops and changes of access lists lose and reorder nothing, even under load.
+#include "sim/cluster/cluster_fixture.hpp"
+
+namespace canopy::sim {
+namespace {
+
+class PlannedChanges : public ClusterFixture, public testing::WithParamInterface<int> {
+ protected:
+  void SetUp() override { config.seed = static_cast<std::uint64_t>(GetParam()); }
+};
+INSTANTIATE_TEST_SUITE_P(Seeds, PlannedChanges, testing::Range(1, 5));
+
+TEST_P(PlannedChanges, ABusyGroupKeepsItsOrderWhenItsRootStops) {
+  start(5);
+  const NodeIndex root = add_root(PeerCluster::id_of("video"));
+  std::vector<VirtualSubscriber*> subscribers;
+  for (NodeIndex node = 1; node < 5; ++node) subscribers.push_back(&join(node, "video"));
+  limit_links(5'000'000);
+  for (NodeIndex node = 1; node < 5; ++node)
+    cluster->simulation().links().set_rates(node, {1'000'000, 100'000'000});
+  const auto is_pending = [](const SentRecord& one) { return one.completed_at == never; };
+  for (int turn = 0; turn < 1500; ++turn) {
+    if (turn == 500) cluster->stop(root);
+    for (auto room = 100 - std::ranges::count_if(sent(), is_pending); room > 0; --room)
+      cluster->send(0, {"video"}, {.bytes = 16'000});
+    cluster->run_for(10ms);
+  }
+  cluster->run_for(60s);
+  EXPECT_TRUE(all_acknowledged());
+  for (const VirtualSubscriber* subscriber : subscribers) expect_all_in_order(*subscriber);
+}
+
+TEST_P(PlannedChanges, APatternGetsWhatWasStoredBeforeItsPublisherWasRevoked) {
+  start(4);
+  ASSERT_FALSE(cluster->create(0, "x.p", {GroupMode::durable}));
+  const VirtualSubscriber& pattern = join(2, "x.*");
+  for (int turn = 0; turn < 200 + GetParam(); ++turn)
+    cluster->after(turn * 5ms, [this] { cluster->send(1, {"x.p"}); });
+  cluster->run_for(500ms);
+  ASSERT_FALSE(cluster->forbid_publishing(0, "x.p"));
+  cluster->run_for(15s);
+  const auto stored = std::ranges::count_if(sent(), &SentRecord::acknowledged);
+  EXPECT_GT(stored, 90);
+  EXPECT_LT(stored, 200);
+  EXPECT_EQ(std::ssize(pattern.record().received), stored);
+  EXPECT_TRUE(pattern.record().losses.empty());
+}
+
+}  // namespace
+}  // namespace canopy::sim
