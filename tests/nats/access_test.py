@@ -5,6 +5,7 @@ import os
 import signal
 import ssl
 import subprocess
+import time
 import unittest
 
 from harness.clients.nats import Message, pub
@@ -140,6 +141,27 @@ class Listener(NatsCase):
                          [Message("a", "1", b"x" * 100_000)])
         self.raw().send("CONNECT {}", "PING")
         self.daemons[0].wait_for_log("the TLS handshake with the NATS client .* failed")
+
+    def test_the_time_for_connect_starts_after_the_tls_handshake(self):
+        certificate, key, tokens = (self.folder / name for name in ("slow.pem", "slow.key", "slow"))
+        self.run_program("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
+                         "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate,
+                         "-keyout", key)
+        password = "p@ss!word-0123456789"
+        tokens.write_text(f"{password} publish\n")
+        self.urls = [self.start("slow", "--nats-certificate", certificate, "--nats-key", key,
+                                "--nats-token-file", tokens, "--nats-connect-timeout", "2s")
+                     .nats_url()]
+        client = self.raw()
+        time.sleep(3)
+        client.socket = self.enterContext(ssl.create_default_context(cafile=certificate).wrap_socket(
+            client.socket, server_hostname="127.0.0.1"))
+        client.input = client.socket.makefile("rb")
+        self.assertEqual(client.connect(user="app", **{"pass": password}), [])
+
+    def test_a_clients_name_need_not_be_utf_8(self):
+        self.alone()
+        self.assertEqual(self.raw().flush(b'CONNECT {"verbose":false,"name":"caf\xe9"}'), [])
 
     def test_connections_are_limited(self):
         self.alone("--limit-nats-connections", "2")

@@ -159,7 +159,8 @@ class Namespace(NatsCase):
                  ("if.a", "Expected-Stream: ELSE", 10060), ("if.b", "Expected-Stream: IF", 5),
                  ("if.c", f"{of_subject}: 2\r\nNats-{of_subject}-Subject: if.a", 6),
                  ("if.c", f"{of_subject}: 6\r\nNats-{of_subject}-Subject: if.*", 10003),
-                 ("if." + "x" * 300, f"{of_subject}: 1", 10071), ("if.a", "Expected-X: 1", 10003)]
+                 ("if." + "x" * 300, f"{of_subject}: 1", 10071), ("if.a", "Expected-X: 1", 10003),
+                 ("if.a", "Rollup: sub", 10003)]
         clients = [self.client(number, f"SUB _INBOX.if{number} 1") for number in range(3)]
         for subject, header, expected in steps:
             (answer,) = clients[1].flush(expecting(subject, header, "_INBOX.if1"))

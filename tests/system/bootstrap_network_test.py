@@ -77,6 +77,25 @@ class NetworkTest(PeerCase):
         self.wait_for_ring(a, b)
         self.assertIn("peer 'a' cannot connect", b.problems()["inbound", "error"])
 
+    def test_a_peer_behind_a_firewall_joins_over_its_own_connections(self):
+        *ring, hidden = self.hosts("abcd")
+        ring[0].start()
+        for peer in ring[1:]:
+            peer.start(*joins(ring[:1]))
+        self.wait_for_ring(*ring)
+        run(*hidden.before, "nft", "-f", "-", check=True, input="""table inet wall { chain in {
+            type filter hook input priority 0; tcp dport 7400 drop; }; }\n""")
+        self.addCleanup(run, *hidden.before, "nft", "delete", "table", "inet", "wall")
+        logs = ""
+        for seed in ring:  # only one of them is the closest to it
+            hidden.start(*joins([seed]))
+            self.wait_for_ring(*ring, hidden)
+            logs += hidden.output()
+            hidden.stop()
+            self.wait_for_ring(*ring)
+        self.assertNotIn("single-node ring", logs)
+        self.assertIn("check its firewall", logs)
+
     def test_a_partition_and_its_end_are_logged(self):
         a, b = self.hosts("ab")
         a.start()

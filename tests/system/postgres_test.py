@@ -3,6 +3,7 @@
 import os
 import signal
 import subprocess
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -91,6 +92,33 @@ class Serving(PostgresCase):
         self.wait(lambda: a.query("bridge", "list")["bridges"][0]["joined"])
         a.cli("publish", "news", "after")
         self.wait(lambda: a.depth(copies) == 2)
+
+    def test_bridges_lose_nothing_when_a_gateway_is_added(self):
+        a = self.start("a")
+        queues = [f"copy{number}" for number in range(6)]
+        for queue in queues:
+            a.create(queue)
+            a.cli("bridge", "add", "news", queue)
+        self.wait(lambda: all(each["joined"] for each in a.query("bridge", "list")["bridges"]))
+        sent = []
+        with subprocess.Popen(a.client("publish", "news", "-", "--lines"), stdin=subprocess.PIPE,
+                              bufsize=0) as publisher, ThreadPoolExecutor() as threads:
+            added = threads.submit(lambda: (self.wait_for_owners(a, "aabb"), time.sleep(2)))
+            b = Gateway(self.folder, *self.arguments, "--join", a.peer_address(), name="b",
+                        data=False)
+            self.addCleanup(b.kill)
+            b.launch()
+            while not added.done():
+                sent.append(str(len(sent)))
+                publisher.stdin.write(f"{sent[-1]}\n".encode())
+                time.sleep(0.02)
+            added.result()
+        self.assertEqual(publisher.returncode, 0)
+        self.assertIn("b", [a.where(queue)["owner"] for queue in queues])
+        for queue in queues:
+            self.wait(lambda queue=queue: a.depth(queue) >= len(sent))
+            self.assertCountEqual(a.take_all(queue), sent)
+        self.assertEqual({each["lost"] for each in a.query("bridge", "list")["bridges"]}, {0})
 
     def test_shutdown_hands_over_without_waiting_for_the_lease(self):
         self.arguments += ["--storage-lease", "1min"]

@@ -6,7 +6,7 @@ With CANOPY_TEST_FULL=1 the queue has 100,000 groups.
 import os
 import unittest
 
-from lib.cluster_case import PostgresCase, RingCase
+from lib.cluster_case import PostgresCase, RingCase, redrive_to
 from lib.gateway_daemon import url_of
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
@@ -86,6 +86,19 @@ class Embedded(DeliveryCases, RingCase):
         handles = self.hold_messages(gateway, "q")
         self.restart(gateway)
         self.check_held_messages(gateway, "q", handles)
+
+    def test_only_a_new_delay_holds_back_a_fifo_queues_dead_letters(self):
+        gateway = self.start("a", data=True)
+        gateway.create("dead.fifo", DelaySeconds="600")
+        gateway.create("q.fifo", RedrivePolicy=redrive_to("dead.fifo"))
+        gateway.send("q.fifo", "m")
+        self.wait(lambda: not gateway.receive("q.fifo", VisibilityTimeout=0)
+                  and gateway.depth("dead.fifo") == 1)
+        for seconds in ("31", "32"):
+            gateway.call("SetQueueAttributes", "dead.fifo", Attributes={"VisibilityTimeout": seconds})
+            self.restart(gateway)
+        self.assertEqual(gateway.depth("dead.fifo"), 1)
+        self.assertEqual(gateway.take_all("dead.fifo"), ["m"])
 
     def test_expired_messages_are_counted_and_logged(self):
         gateway = self.start("a", "--sqs-retention-min", "1s")

@@ -1,4 +1,4 @@
-// Orderly stops and changes of access lists lose and reorder nothing, even under load.
+// Orderly stops, changes of access lists and short pauses lose and reorder nothing.
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -44,6 +44,21 @@ TEST_P(PlannedChanges, APatternGetsWhatWasStoredBeforeItsPublisherWasRevoked) {
   EXPECT_LT(stored, 200);
   EXPECT_EQ(std::ssize(pattern.record().received), stored);
   EXPECT_TRUE(pattern.record().losses.empty());
+}
+
+using LateSubscriber = ClusterFixture;
+
+TEST_F(LateSubscriber, WithoutPositionsIsPassedOverAsSoonAndStillGetsItsMessages) {
+  start(4);
+  add_root(PeerCluster::id_of("lamp"));
+  join(1, "lamp");
+  const VirtualSubscriber& late = join(2, "lamp", {.positions = false});
+  publish_for(4s, 0, "lamp");
+  cluster->pause(2, 6s);
+  publish_for(10s, 0, "lamp");
+  cluster->run_for(1s);
+  for (const SentRecord& one : sent()) EXPECT_LT(one.completed_at - one.sent_at, 200ms);
+  expect_all_in_order(late);
 }
 
 }  // namespace
