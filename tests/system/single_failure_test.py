@@ -155,7 +155,7 @@ class Groups(RingCase):
 
     def test_the_death_of_a_peer_that_carried_nothing_is_not_reported(self):
         a, b, c, d = self.ring("abcd")
-        readers = [self.join(b, "--pattern", "orders.>"), self.join(b, "lamp"),
+        readers = [self.join(b, "--pattern", "orders.>", "--no-positions"), self.join(b, "lamp"),
                    self.join(b, "orders.eu", "--no-positions")]
         self.stream([c], "lamp", 80, lambda: None)
         for victim, others in ((a, (b, c, d)), (d, (b, c))):

@@ -73,12 +73,13 @@ class Manual(unittest.TestCase):
         self.assertEqual(other_commands("docs/getting-started.md"), [])
 
     def test_each_page_is_in_one_part_and_the_manual_stays_short(self):
-        words = {page.name: len(page.read_text().split()) for page in SOURCE.glob("docs/*.md")}
+        words = {page.name: len(page.read_text().replace("|", " ").split())
+                 for page in SOURCE.glob("docs/*.md")}
         using, *others = (re.findall(r"\]\(([\w-]+\.md)\)", part)
                           for part in (SOURCE / "docs/README.md").read_text().split("\n## ")[1:])
         self.assertCountEqual(itertools.chain(["README.md"], using, *others), words)
-        self.assertLessEqual(sum(words[page] for page in using), 15_000)
-        self.assertLessEqual(sum(words.values()), 42_000)
+        self.assertLessEqual(sum(words[page] for page in using), 14_400)
+        self.assertLessEqual(sum(words.values()), 39_500)
 
     def test_embedding_example(self):
         result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,

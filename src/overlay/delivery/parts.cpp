@@ -12,6 +12,8 @@ Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index,
     : host_(host), index_(std::move(index)), on_missed_(std::move(on_missed)) {}
 
 void Parts::depart() {
+  constexpr std::size_t control_queue_share = std::size_t{1} << 20;
+  farewell_bytes_left_ = control_queue_share;
   missed_.depart();
   notices_.flush(true);
   for (const wire::GroupName& name : advertiser_.routed_names()) last_.leave_to_root(name);
@@ -29,7 +31,14 @@ interest::SendFrame Parts::sender() {
     if (to == host_.self()) return static_cast<void>(to_self_.emplace_back(frame, std::move(body)));
     // A request carries its return address: the entry of the inbox goes ahead of it.
     if (frame.has_delivery()) changes_.send_ahead(to);
-    host_.send(to, frame, std::move(body));
+    // Closing the links discards bulk traffic, so what a departing peer leaves behind goes first.
+    constexpr std::size_t frame_cost = 256;
+    const bool is_farewell =
+        farewell_bytes_left_ != 0 && (frame.has_last_of_route() || frame.has_missed());
+    const std::size_t cost = is_farewell ? frame_cost + frame.ByteSizeLong() + body.size() : 0;
+    const bool urgent = is_farewell && cost <= farewell_bytes_left_;
+    if (urgent) farewell_bytes_left_ -= cost;
+    host_.send(to, frame, std::move(body), urgent);
   };
 }
 

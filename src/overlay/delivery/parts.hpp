@@ -178,6 +178,7 @@ class Parts {
   std::uint64_t filters_refused_ = 0;
   std::uint64_t routes_refused_ = 0;
   std::uint64_t missed_reports_ = 0;
+  std::size_t farewell_bytes_left_ = 0;  // see sender()
   bool flushing_ = false;
   bool flush_again_ = false;
   interest::Matches matches_;

@@ -35,14 +35,14 @@ struct Host {
     if (is_small_ring()) return Duration::zero();
     return heartbeat() * static_cast<Duration::rep>(std::min(ring_size(), 100.0)) / 4000;
   }
-  void send(PeerRef to, const pb::Frame& frame, Buffer body = {}) const {
+  void send(PeerRef to, const pb::Frame& frame, Buffer body = {}, bool urgent = false) const {
     wire::InterestData data{Buffer::copy_of(frame.SerializeAsString()), std::move(body)};
     if (frame.has_delivery()) {
       Id::Bytes lane{1, frame.delivery().shared()};
       wire::store_big_endian(reinterpret_cast<char*>(&lane[2]), frame.delivery().member());
       data.key = Id::from_bytes(lane);
     }
-    data.urgent = frame.has_change() || frame.has_gossip() || frame.has_carry() ||
+    data.urgent = urgent || frame.has_change() || frame.has_gossip() || frame.has_carry() ||
                   frame.has_carrying() || frame.has_outcome() || frame.has_question() ||
                   frame.has_answer();
     pastry.send(to, std::move(data));

@@ -93,9 +93,10 @@ class WebSocket(Subscriber):
 class Nats(Subscriber):
     """Its report is the end of the connection."""
 
-    def __init__(self, _case, daemon, kind, name):
+    def __init__(self, case, daemon, kind, name):
         super().__init__()
         self.client = RawNats(daemon.nats_url())
+        case.addCleanup(self.client.socket.close)
         self.client.socket.settimeout(None)
         self.client.connect()
         self.client.flush(f"SUB {name} {'w ' * (kind == 'queue')}1")

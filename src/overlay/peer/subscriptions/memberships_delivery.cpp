@@ -1,0 +1,260 @@
+// How Memberships hands a group's messages, losses and anycasts to its subscriptions.
+#include <algorithm>
+#include <utility>
+
+#include <boost/container/small_vector.hpp>
+
+#include "base/find.hpp"
+#include "base/prefetch.hpp"
+#include "overlay/peer/common/shared_content.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/memberships.hpp"
+#include "overlay/scribe/state/loss_meter.hpp"
+#include "overlay/wire/batch.hpp"
+#include "overlay/wire/content.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::node {
+
+void Memberships::prefetch(std::span<const Id> ids) const {
+  boost::container::small_vector<const Group*, 32> groups;
+  for (const Id& id : ids)
+    if (const Group* group = find_mapped(groups_, id))
+      prefetch_objects(*groups.emplace_back(group));
+  for (const Group* group : groups)
+    if (!group->subscriptions.empty()) prefetch_objects(group->subscriptions.front());
+  for (const Group* group : groups)
+    if (!group->subscriptions.empty())
+      prefetch_objects(group->subscriptions.front().subscription());
+  for (const Group* group : groups)
+    if (!group->subscriptions.empty())
+      group->subscriptions.front().subscription().prefetch_receive();
+}
+
+std::size_t Memberships::multicast(const wire::Multicast& multicast) {
+  auto position = groups_.find(multicast.group);
+  if (position == groups_.end()) return 0;
+  Group& group = position->second;
+  if (group.subscriptions.empty() && scribe::is_filter_group(group.name)) {
+    for (GroupObserver* observer : group.observers) observer->received_named(multicast);
+    review_flow(multicast.group);
+    return 0;
+  }
+  Message message;
+  if (!to_message(group, multicast, message)) {
+    if (multicast.count == 1) return 0;
+    for (const wire::Multicast& single : wire::split(multicast)) this->multicast(single);
+    return 0;
+  }
+  const auto* history = multicast.epoch == 0 ? nullptr : scribe_.history(multicast.group);
+  const auto translate = translation(group);
+  update_access_version(multicast.group, group);
+  const wire::Asking& asking = multicast.asking;
+  const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
+  std::size_t repliers = 0;
+  std::optional<wire::Multicast> doubtful;
+  if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group))
+    doubtful.emplace(multicast).sequence &= ~scribe::accounted_bit;
+  const auto pass_on = [&](Follower& follower, const Message& run) {
+    if (multicast.stored && !follower.reader) switch_to_log(group, follower, run.position);
+    if (multicast.stored || (follower.reader && host_.now() > follower.live_until))
+      return follower.reader->on_multicast(multicast, run);
+    follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
+  };
+  if (group.route && multicast.in_routes) group.route->note_numbered(multicast.count);
+  if (group.route && !multicast.in_routes) {
+    interest_.forget_last(group.name);
+    if (!asks) group.route->diverted();
+  }
+  for (Follower& follower : group.subscriptions) {
+    if (multicast.in_routes && follower.takes_route) continue;
+    if (asks && follower.subscription().replies()) {
+      // One that is behind gets it later, as an ordinary message: this one declines.
+      Message request = message;
+      request.request = requests_.issue(multicast.id, asking.within_ms, follower.handle());
+      pass_on(follower, request);
+      ++repliers;
+    } else {
+      pass_on(follower, message);
+    }
+  }
+  if (!group.observers.empty() && !multicast.in_filters)
+    tell_observers(multicast.group, group, message, multicast.count);
+  review_flow(multicast.group);
+  return repliers;
+}
+
+// Stored messages are multicast in any order, so only a reader of the log can resume exactly.
+void Memberships::switch_to_log(const Group& group, Follower& follower, std::uint64_t heard) {
+  const auto remove =
+      host_.posting([this, id = scribe::group_id(group.name, Id::bits),
+                     weak = std::weak_ptr(follower.handle())] { ended(id, weak.lock()); });
+  follower.lag = LagDetector(FlowPolicy::drop);
+  follower.subscription().set_paced(false);
+  follower.live_until = host_.now() + scribe_.config().child_expiry;
+  follower.reader = std::make_shared<LogReader>(
+      logs_, group.name, JoinOptions{.token = group.token}, follower.handle(), remove);
+  follower.reader->take_over(host_.now() - follower.owed_since, heard);
+}
+
+// This may erase the group, if the access list has changed and no longer admits its observers.
+void Memberships::tell_observers(const Id& id, Group& group, const Message& message,
+                                 std::uint32_t count) {
+  std::erase_if(group.observers, [&](GroupObserver* observer) {
+    if (observer->may_observe(id)) return false;
+    observer->detached(id);
+    return true;
+  });
+  for (GroupObserver* observer : group.observers) observer->received(id, message, count);
+  leave_if_unused(id);
+}
+
+void Memberships::gap(const Id& id, const scribe::Missed& missed) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  const auto* history = scribe_.history(id);
+  const auto translate = translation(position->second);
+  for (Follower& follower : position->second.subscriptions)
+    follower.gap(missed, history, translate);
+  const Gap gap = to_gap(missed);
+  for (GroupObserver* observer : position->second.observers)
+    observer->lost(id, {gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
+}
+
+void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
+  auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  // A publisher's own report concerns the route too.
+  const RouteInlet* route = position->second.route.get();
+  const bool spares_route =
+      cause != LossCause::not_subscribed && route && !route->depends_on_tree();
+  for (const Follower& follower : position->second.subscriptions) {
+    if (follower.takes_route && spares_route) continue;
+    if (follower.reader) follower.reader->on_lost();
+    if (host_.now() > follower.live_until) continue;
+    follower.subscription().push(
+        Lost{follower.reader || follower.takes_route ? 0 : count, true, cause});
+  }
+  for (GroupObserver* observer : position->second.observers)
+    observer->lost(id, {count, true, cause});
+}
+
+scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {
+  scribe::AnycastRoom all{.messages = 0, .has_responders = false};
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return all;
+  for (const Follower& follower : position->second.subscriptions) {
+    const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
+    all.has_responders =
+        all.has_responders || (wants_reply ? follower.subscription().replies()
+                                           : follower.subscription().accepts_anycast());
+    all.unprocessed += room.unprocessed;
+    if (room.messages == 0) continue;
+    all.backlog = all.messages == 0 ? room.unprocessed : std::min(all.backlog, room.unprocessed);
+    all.messages +=
+        static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, UINT32_MAX - all.messages));
+  }
+  return all;
+}
+
+// Several subscriptions take turns message by message.
+std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer& batch,
+                                                        std::uint32_t count) {
+  const auto position = groups_.find(batch.group);
+  if (position == groups_.end()) return 0;
+  const Group& group = position->second;
+  const auto accepts = [](const Follower& one) { return one.subscription().accepts_anycast(); };
+  // Another thread may seal the subscription at any time, so it is looked up only once.
+  const auto taker = std::ranges::find_if(group.subscriptions, accepts);
+  if (taker == group.subscriptions.end() ||
+      std::any_of(std::next(taker), group.subscriptions.end(), accepts) ||
+      !wire::has_valid_contents(batch.body.view(), batch.count, limits_.payload_bytes_max))
+    return std::nullopt;
+  Message run;
+  run.group = to_group_name(group.name);
+  run.id = to_message_id(batch.id);
+  run.id.sequence -= batch.count - 1;
+  run.anycast = true;
+  run.payload = to_payload(batch.body);
+  update_access_version(batch.group, group);
+  return taker->subscription().take(std::move(run), batch.count, count);
+}
+
+bool Memberships::anycast(const wire::Anycast& anycast) {
+  auto position = groups_.find(anycast.group);
+  if (position == groups_.end()) return false;
+  Group& group = position->second;
+  auto& all = group.subscriptions;
+  Message message;
+  if (all.empty() || !to_message(group, anycast.id, anycast.body, message)) return false;
+  message.anycast = true;
+  update_access_version(anycast.group, group);
+  // The first pass leaves out subscriptions that have much more to do than another.
+  const std::uint32_t backlog_max =
+      anycast.wants_reply ? 0 : 2 * anycast_room(anycast.group, false, false).backlog + 3;
+  for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {
+    Follower& follower = all[(group.next_anycast + n) % all.size()];
+    if (n < all.size() && follower.subscription().anycast_backlog() > backlog_max) continue;
+    if (!give(follower, anycast, message)) continue;
+    group.next_anycast += n + 1;
+    return true;
+  }
+  return false;
+}
+
+bool Memberships::give(Follower& follower, const wire::Anycast& anycast, Message& message) {
+  State& subscription = follower.subscription();
+  if (!anycast.wants_reply) return subscription.anycast_backlog() && subscription.take(message);
+  if (!subscription.takes_request()) return false;
+  message.request = requests_.issue(anycast.id, anycast.within_ms, follower.handle());
+  const auto request = message.request->handle;
+  if (subscription.take(message)) return true;
+  request->revoke();
+  requests_.settled(anycast.id);
+  return false;
+}
+
+bool Memberships::to_message(const Group& group, const wire::Multicast& multicast,
+                             Message& message) {
+  if (multicast.count == 1) {
+    if (!to_message(group, multicast.id, multicast.body, message)) return false;
+  } else {
+    if (!wire::has_valid_contents(multicast.body.view(), multicast.count,
+                                  limits_.payload_bytes_max))
+      return false;
+    message.group = to_group_name(group.name);
+    message.id = to_message_id(wire::first_id(multicast));
+    message.payload = to_payload(multicast.body);
+  }
+  const wire::Position last =
+      multicast.stored ? multicast.stored : wire::Position{multicast.epoch, multicast.sequence};
+  message.epoch = last.epoch;
+  if (last) message.position = last.sequence - (multicast.count - 1);
+  return true;
+}
+
+bool Memberships::to_message(const Group& group, const wire::MessageId& id, const Buffer& body,
+                             Message& message) {
+  auto content = wire::decode_content(body, limits_.payload_bytes_max);
+  if (!content) {
+    ++malformed_;
+    return false;
+  }
+  message.group = to_group_name(group.name);
+  message.id = to_message_id(id);
+  message.headers = std::move(content->headers);
+  message.payload = payload_of(*content, body);
+  return true;
+}
+
+Run Memberships::to_run(const std::string& creator, const wire::MessageId& publisher,
+                        const wire::Batch& named) {
+  Message common;
+  common.group.creator = creator;
+  common.id = to_message_id(publisher);
+  Run run = run_of_named(std::move(common), named, limits_.payload_bytes_max);
+  malformed_ += named.count - run.count;
+  return run;
+}
+
+}  // namespace canopy::node
