@@ -104,6 +104,17 @@ class GracefulStop(OutageCase):
         self.assertEqual(self.daemons[1].process.wait(DEADLINE_S), 0)
 
 
+class MovingWorker(OutageCase):
+    def test_the_only_member_gets_the_jobs_of_the_moment_in_which_it_reconnects(self):
+        self.start_ring(ANONYMOUS, names="ab")
+        worker, writer, moved = self.client(1, "SUB job workers 1"), self.client(0), self.client(0)
+        self.daemons[1].signal(signal.SIGTERM)
+        self.assertEqual(worker.next(), "")
+        writer.flush(pub("job", b"1"))
+        moved.send("SUB job workers 1")
+        self.assertEqual(moved.next(), Message("job", "1", b"1"))
+
+
 class WaitingFlush(OutageCase):
     def test_later_commands_pass_a_flush_that_waits_for_storage(self):
         self.start_ring(ANONYMOUS, *PATIENT, names="ab")

@@ -23,6 +23,7 @@ THREE = Row("three", "", hosts=3, rate=0)
 INTERVAL_S = 0.01
 JOBS_PER_EVENT = 10
 MARGIN_S = 2  # of traffic before and after the event
+ROLLING_RESTARTS = 4
 DRAIN_S = 8  # TCP may wait this long to resume after an outage
 
 
@@ -45,7 +46,8 @@ class MovingClient(threading.Thread):
     def run(self) -> None:
         while self.client:
             self.received += [message.payload for message in messages_of(self.client)]
-            self.client = None
+            closed, self.client = self.client, None
+            closed.close()
             self.moves += not self.is_ending
             while not self.client and not self.is_ending:
                 self.host = (self.host + 1) % THREE.hosts
@@ -117,21 +119,21 @@ def outage(seconds: float) -> Callable[[Cluster], None]:
             unplug(host, None)
         time.sleep(seconds)
         for host in range(THREE.hosts):
-            network.run("ip", "link", "set", network.Network.port(host), "master", network.BRIDGE)
+            network.run("ip", "link", "set", network.Network.port(host), "master", "zone-0")
     return strike
 
 
 def rolling_restart(cluster: Cluster) -> None:
     is_nats = cluster.run.system == "nats"
-    for host, server in enumerate(cluster.run.processes):
+    for host, server in ROLLING_RESTARTS * list(enumerate(cluster.run.processes)):
         server.terminate()
         server.log.write_text("")
-        if not is_nats:
-            server.command += ["--join", endpoint((host + 1) % THREE.hosts)]
+        if not is_nats and "--join" not in server.command:
+            server.command += ["--join", endpoint(host + 1)]
         server.start()
         if is_nats:
             cluster.urls[host] = "nats://" + server.wait_for_log(r"client connections on (\S+)")[1]
-        time.sleep(3)
+        time.sleep(2)
 
 
 OUTAGES: dict[str, tuple[Row, Callable[[Cluster, float], Figures]]] = {

@@ -668,7 +668,7 @@ void ClientConnection::on_tick(MonoTime now) {
 }
 
 void ClientConnection::on_output_failed() {
-  subscribers_.clear();
+  if (!holds_work_) subscribers_.clear();
   wake();
 }
 
@@ -679,11 +679,22 @@ void ClientConnection::on_handshake_failed(const std::string& reason) {
 }
 
 void ClientConnection::on_closed() {
-  subscribers_.clear();
+  if (!holds_work_) subscribers_.clear();
   batcher_.flush();
   context_.clients.erase(id_);
   if (unacknowledged_bytes_ != 0) context_.closed_but_publishing.emplace(id_, shared_from_this());
   collect_completions();
+}
+
+void ClientConnection::dismiss() {
+  holds_work_ = connection_->is_open() && subscribers_.has_queue_members();
+  if (holds_work_) context_.holding_work.emplace_back(net::mono_now(), shared_from_this());
+  disconnect();
+}
+
+void ClientConnection::release_work() {
+  holds_work_ = false;
+  on_output_failed();
 }
 
 void ClientConnection::disconnect() {

@@ -38,8 +38,12 @@ class ClientConnection final : public net::Protocol,
   void send_info();
   // Applies Context::tokens.
   void review_rights();
-  // The two steps of a shutdown. Between them the client can finish the work that it has received.
+  // The steps of a shutdown. After the first, the client can finish the work that it has received.
+  // After the second, its queue subscriptions collect work, which the third hands back to the
+  // members that have reconnected by then.
   void drain() { subscribers_.drain_shared_work(); }
+  void dismiss();
+  void release_work();
   void disconnect();
 
   const SubscriberSet& subscribers() const noexcept { return subscribers_; }
@@ -142,6 +146,7 @@ class ClientConnection final : public net::Protocol,
   std::size_t pings_due_ = 0;
   DeferredFlushes flushes_;
   boost::asio::steady_timer patience_timer_;
+  bool holds_work_ = false;
   bool is_patience_timed_ = false;
   MonoTime waiting_since_ = never;  // a SUB or PING
   MonoTime connect_by_ = never;

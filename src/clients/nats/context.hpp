@@ -1,6 +1,7 @@
 // What the connections of the --nats listener share. Used on the node's executor only.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 
@@ -37,6 +38,8 @@ struct Context {
   bool ready = false;                                       // the node can publish and subscribe
   std::map<std::uint64_t, ClientConnection*> clients = {};  // by id, until they are closed
   std::map<std::uint64_t, std::shared_ptr<ClientConnection>> closed_but_publishing = {};
+  // Disconnected in a shutdown, with the time. Their queue subscriptions still collect work.
+  std::deque<std::pair<MonoTime, std::shared_ptr<ClientConnection>>> holding_work = {};
   std::size_t unacknowledged_bytes = 0;                   // of all clients' publishes
   std::vector<std::function<void()>> awaiting_room = {};  // called when that has fallen
   NativeResponders native_responders = {};

@@ -14,6 +14,7 @@ namespace {
 constexpr std::size_t refusals_max = 256;
 constexpr auto departure_poll_interval = std::chrono::milliseconds(10);
 constexpr auto last_replies_time = std::chrono::milliseconds(250);
+constexpr auto reconnection_time = std::chrono::milliseconds(250);
 constexpr auto disconnect_time_max = std::chrono::seconds(2);
 
 Tokens configured_tokens(const Settings& settings) {
@@ -135,14 +136,19 @@ void Server::dismiss_clients(const std::function<void()>& done) {
   };
   const Duration elapsed = net::mono_now() - dismissal_.started;
   advance(dismissal_.drained, elapsed, &ClientConnection::drain);
-  advance(dismissal_.disconnected, elapsed - last_replies_time, &ClientConnection::disconnect);
-  if (dismissal_.disconnected == ids.size() || context_.clients.empty())
+  advance(dismissal_.disconnected, elapsed - last_replies_time, &ClientConnection::dismiss);
+  auto& holding = context_.holding_work;
+  for (; !holding.empty() && holding.front().first + reconnection_time <= net::mono_now();
+       holding.pop_front())
+    holding.front().second->release_work();
+  if (holding.empty() && (dismissal_.disconnected == ids.size() || context_.clients.empty()))
     return await_departures(disconnect_time_max, done);
   await_departures(departure_poll_interval, [this, done] { dismiss_clients(done); });
 }
 
 void Server::await_departures(Duration time_max, std::function<void()> then) {
-  if (time_max <= Duration() || (context_.clients.empty() && context_.unacknowledged_bytes == 0))
+  if (time_max <= Duration() || (context_.clients.empty() && context_.holding_work.empty() &&
+                                 context_.unacknowledged_bytes == 0))
     return then();
   drain_timer_.expires_after(departure_poll_interval);
   drain_timer_.async_wait(

@@ -212,6 +212,11 @@ void SubscriberSet::drain_shared_work() {
   for (const auto& subscriber : shared) drain(*subscriber);
 }
 
+bool SubscriberSet::has_queue_members() const {
+  return std::ranges::any_of(by_sid_,
+                             [](const auto& entry) { return !entry.second->queue.empty(); });
+}
+
 void SubscriberSet::clear() {
   index_ = {};
   by_sid_.clear();

@@ -55,6 +55,7 @@ class SubscriberSet {
   bool remove(std::string_view sid, std::uint64_t messages_max, bool is_publishing);
   // Ends the queue subscriptions whose work another daemon can take over.
   void drain_shared_work();
+  bool has_queue_members() const;
   void clear();
 
   // Notes that the client publishes to the subject. Returns the mark for the message, if it needs

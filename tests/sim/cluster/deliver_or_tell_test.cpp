@@ -41,6 +41,8 @@ TEST_F(DeliverOrTell, ASubscriberFromBeforeTheLogGetsNoSubjectUnderTheLogsName) 
 }
 
 TEST_F(DeliverOrTell, AFullQueueKeepsAReportOfUnknownSize) {
+  config.overlay.scribe.loans_max = 0;  // a sole publisher's root fails without a report
+  start(4);
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
   VirtualSubscriber& slow = join(1, "g", {.queue_messages_max = 2, .flow = FlowPolicy::drop});
   slow.stall(20s);

@@ -84,12 +84,13 @@ TEST_F(SolePublisher, FailuresOfTheRootDelayNothing) {
   expect_undisturbed(subscriber);
 }
 
-TEST_F(SolePublisher, TheCrashOfTheRootIsReportedOnce) {
+TEST_F(SolePublisher, TheCrashOfTheRootGoesUnnoticed) {
   const auto& subscriber = start_loan();
   cluster->kill(root);
   publish_for(2s, publisher, "a");
   cluster->run_for(40s);
-  EXPECT_EQ(subscriber.record().losses.size(), 1U);
+  expect_all_in_order(subscriber);
+  EXPECT_TRUE(subscriber.record().losses.empty());
 }
 
 TEST_F(SolePublisher, AMemberThatItCannotReachIsToldOrServed) {

@@ -157,8 +157,8 @@ TEST_P(ReturningPeer, CausesNoLossAndNoReportInGroupsThatKeptTheirRoot) {
   expect_complete_stream(-1s);
   for (const SubscriberRecord* subscriber : subscribers) {
     if (subscriber->name.ends_with('>')) continue;  // the merge of its directory is reported
-    const auto& losses = subscriber->losses;
-    EXPECT_TRUE(losses.empty() || losses.front().at < returns_at) << subscriber->name;
+    if (cluster->root_of(PeerCluster::id_of(subscriber->name)) == absent) continue;
+    EXPECT_TRUE(subscriber->losses.empty()) << subscriber->name;
   }
 }
 

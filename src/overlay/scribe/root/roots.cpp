@@ -353,7 +353,7 @@ void Roots::review_own(const Id& id, RootRecord& record) {
 
 // A neighbour this close may have held the same groups as this node.
 void Roots::leaf_failed(PeerRef peer) {
-  evicted_at_ = {core_.now(), evicted_at_[0]};
+  failures().evicted_at = {core_.now(), failures().evicted_at[0]};
   const Id& id = core_.env.peers().id(peer);
   if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
   std::vector<Id> groups;
@@ -362,18 +362,23 @@ void Roots::leaf_failed(PeerRef peer) {
   if (!groups.empty()) failed_roots_.emplace_back(peer, core_.now(), std::move(groups));
 }
 
+Roots::Failures& Roots::failures() {
+  if (!failures_) failures_ = std::make_unique<Failures>();
+  return *failures_;
+}
+
 void Roots::unreachable(PeerRef peer) {
-  if (core_.pastry.leaf_set().contains(peer)) ended_at_[peer] = core_.now();
+  if (core_.pastry.leaf_set().contains(peer)) failures().ended_at[peer] = core_.now();
 }
 
 // The children of a process that has ended notice it as soon as its neighbours do. Those of one
 // that hangs wait for their heartbeats.
 void Roots::peer_failed(PeerRef peer) {
   const Duration heartbeat = core_.config.heartbeat_interval;
-  std::erase_if(ended_at_,
+  std::erase_if(failures().ended_at,
                 [&](const auto& one) { return one.second + 3 * heartbeat < core_.now(); });
   if (core_.config.maintenance) {
-    const Duration wait = ended_at_.contains(peer) ? heartbeat / 4 : 3 * heartbeat / 2;
+    const Duration wait = failures().ended_at.contains(peer) ? heartbeat / 4 : 5 * heartbeat / 4;
     orphans_until_ = std::max(orphans_until_, core_.now() + core_.answer_time(wait));
   }
   states_.forget_peer(peer);

@@ -128,6 +128,8 @@ class Roots {
   void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
   // Somebody may hold a loan that this root does not know of, so changes of the group wait.
   void await_claims(RootRecord& record);
+  struct Failures;
+  Failures& failures();
   static bool may_lose_orphans(const RootRecord& record);
   void begin_rounds(Group& group, RootRecord& record);
   void resume(const Id& id, RootRecord& record);
@@ -179,9 +181,12 @@ class Roots {
   Replay replay_;
   // Neighbours that have just failed, and the groups whose root they were. Only compared.
   std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> failed_roots_;
-  std::map<PeerRef, MonoTime> ended_at_;  // leaves whose links have broken; only compared
+  struct Failures {
+    std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared
+    std::array<MonoTime, 2> evicted_at = {MonoTime::min(), MonoTime::min()};  // the latest first
+  };
+  std::unique_ptr<Failures> failures_;  // made by failures()
   MonoTime orphans_until_ = {};
-  std::array<MonoTime, 2> evicted_at_ = {MonoTime::min(), MonoTime::min()};  // the latest first
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues
   MonoTime review_resumes_at_{};

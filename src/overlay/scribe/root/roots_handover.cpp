@@ -258,8 +258,8 @@ void Roots::peer_returned(PeerRef peer) {
   search_.peer_returned();
   // After a short cut, this node may have given up children that have no other root.
   const Duration heartbeat = core_.config.heartbeat_interval;
-  const bool was_cut_off = evicted_at_[1] > core_.now() - 2 * heartbeat;
-  if (was_cut_off) evicted_at_.fill(MonoTime::min());
+  const bool was_cut_off = failures().evicted_at[1] > core_.now() - 2 * heartbeat;
+  if (was_cut_off) failures().evicted_at.fill(MonoTime::min());
   for (auto& [id, record] : registry_.records()) {
     if (was_cut_off && record.own && may_lose_orphans(record) && table_.find(id)->lost) {
       record.orphans_until = core_.now() + core_.answer_time(5 * heartbeat / 4);
