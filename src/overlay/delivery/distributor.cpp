@@ -284,7 +284,8 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
     terms.count = static_cast<std::uint32_t>(sent.items.size());
     terms.labels = labels_of(pending, sent.items);
     const Buffer body = is_whole_body ? pending.body : writer.finish().body;
-    if (part.targets && !part.in_routes) routes_.divert(*part.targets, group, body.size(), terms);
+    if (part.targets && !part.in_routes && routes_.divert(*part.targets, group, body.size(), terms))
+      sent.diverted_from = part.targets->hash;
     const wire::MessageId last = host_.scribe.publish(
         group, needs_ack ? wire::AckMode::root : pending.ack, body,
         [this, &pending, sent](const auto& outcome) { completed(pending, sent, outcome, true); },
@@ -324,7 +325,8 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part)
     terms.count = writer.count();
     if (terms.count == 0) return;
     const Buffer body = writer.finish().body;
-    if (!part.in_routes) routes_.divert(*part.targets, tree, body.size(), terms);
+    if (!part.in_routes && routes_.divert(*part.targets, tree, body.size(), terms))
+      sent.diverted_from = part.targets->hash;
     host_.scribe.publish(
         tree, pending.ack, body,
         [this, &pending, sent = std::move(sent)](const auto& outcome) {
@@ -336,6 +338,7 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part)
 
 void Distributor::completed(channel::PendingBatch& pending, const Part& part,
                             const scribe::PublishOutcome& outcome, bool is_group) {
+  if (part.diverted_from) routes_.completed(*part.diverted_from, outcome.count);
   const auto error = static_cast<errc>(outcome.error.value());
   const bool passes_gate =
       part.gated && (error == errc{} || (error == errc::no_such_group && part.path == Path::group));

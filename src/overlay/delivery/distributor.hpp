@@ -56,7 +56,8 @@ class Distributor {
     bool gated = false;     // queue members and logs wait for the group's verdict
     std::string tree = {};  // its name, unless the part is for a group
     bool in_routes = false;
-    const interest::Targets* targets = nullptr;  // of its text; valid until it is sent
+    const interest::Targets* targets = nullptr;       // of its text; valid until it is sent
+    std::optional<std::uint64_t> diverted_from = {};  // for RouteChoice::completed()
   };
   // Where the messages of one name go.
   struct Way {

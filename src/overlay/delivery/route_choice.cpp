@@ -13,7 +13,7 @@ constexpr int calm_heartbeats = 5;
 
 // Leaving the tree also takes a pause in which its last message arrives.
 bool RouteChoice::has_calmed(const Crowding& crowding, MonoTime now) const {
-  return now > crowding.busy_at + calm_heartbeats * host_.heartbeat() &&
+  return crowding.unsent == 0 && now > crowding.busy_at + calm_heartbeats * host_.heartbeat() &&
          (!crowding.in_tree ||
           now > crowding.used_at + host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer());
 }
@@ -84,13 +84,17 @@ channel::Carriers::Carrier* RouteChoice::carrier_of(const interest::Targets& tar
   return note_use(targets, bytes) ? find_carrier(targets) : nullptr;
 }
 
-void RouteChoice::divert(const interest::Targets& targets, const wire::GroupName& tree,
+bool RouteChoice::divert(const interest::Targets& targets, const wire::GroupName& tree,
                          std::size_t bytes, scribe::PublishTerms& terms) {
-  if (targets.routes.empty()) return;
+  if (targets.routes.empty()) return false;
   diverted_ += terms.count;
-  if (Crowding* crowding = note_use(targets, bytes)) tell_diverted(targets, *crowding);
+  Crowding* const crowding = note_use(targets, bytes);
+  if (crowding) {
+    crowding->unsent += terms.count;
+    tell_diverted(targets, *crowding);
+  }
   if (channels_.backlog() == 0 || scribe::planted_bug == scribe::PlantedBug::route_not_drained)
-    return;
+    return crowding != nullptr;
   for (const interest::Entry* route : targets.routes) {
     if (!channels_.has_copies(route->owner, route->id)) continue;
     const Id id = scribe::group_id(tree, Id::bits);
@@ -99,6 +103,14 @@ void RouteChoice::divert(const interest::Targets& targets, const wire::GroupName
       routes.emplace_back(route->owner, route->id);
     terms.may_leave = [this, id] { return !draining_.contains(id); };
   }
+  return crowding != nullptr;
+}
+
+void RouteChoice::completed(std::uint64_t targets_hash, std::uint32_t count) {
+  const auto found = crowded_.find(targets_hash);
+  if (found == crowded_.end()) return;
+  found->second.unsent -= std::min<std::uint64_t>(count, found->second.unsent);
+  found->second.used_at = host_.env.now();
 }
 
 // Their owners can see every other reason for the tree in their own tables.

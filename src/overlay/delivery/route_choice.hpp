@@ -23,8 +23,10 @@ class RouteChoice {
   // For messages that take the routes: the carrier for the remote ones, if any.
   channel::Carriers::Carrier* carrier_of(const interest::Targets& targets, std::size_t bytes);
   // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
-  void divert(const interest::Targets& targets, const wire::GroupName& tree, std::size_t bytes,
+  // Call completed() for the publish, with the count, if this returns true.
+  bool divert(const interest::Targets& targets, const wire::GroupName& tree, std::size_t bytes,
               scribe::PublishTerms& terms);
+  void completed(std::uint64_t targets_hash, std::uint32_t count);
   // Lets the diverted publishes go whose routes have drained.
   void release();
 
@@ -37,6 +39,7 @@ class RouteChoice {
     MonoTime counted_from = {};
     MonoTime told_until = {};
     std::size_t bytes = 0;
+    std::uint64_t unsent = 0;  // diverted messages that the root has yet to acknowledge
     bool in_tree = false;
   };
 

@@ -30,6 +30,18 @@ TEST_P(PlannedChanges, ABusyGroupKeepsItsOrderWhenItsRootStops) {
   for (const VirtualSubscriber* subscriber : subscribers) expect_all_in_order(*subscriber);
 }
 
+TEST_P(PlannedChanges, AnOrderedGroupThatIsIdleAfterAHandoverReportsNoGap) {
+  start(4);
+  ASSERT_FALSE(cluster->create(0, "orders", {GroupMode::ordered}));
+  const VirtualSubscriber& subscriber = join(1, "orders");
+  publish_for(1s, 2, "orders");
+  add_root(PeerCluster::id_of("orders"));
+  cluster->run_for(50s);
+  publish_for(1s, 2, "orders");
+  expect_all_in_order(subscriber);
+  EXPECT_TRUE(subscriber.record().losses.empty());
+}
+
 class Revocation : public PlannedChanges {
  protected:
   void TearDown() override {}  // the checker expects no refusals
@@ -50,6 +62,23 @@ TEST_P(Revocation, APatternGetsWhatWasStoredBeforeItsPublisherWasRevoked) {
   EXPECT_LT(stored, 200);
   EXPECT_EQ(std::ssize(pattern.record().received), stored);
   EXPECT_TRUE(pattern.record().losses.empty());
+}
+
+using DivertedRoute = ClusterFixture;
+
+TEST_F(DivertedRoute, IsNotUsedAgainWhileItsMessagesWaitForTheTree) {
+  start(4);
+  const VirtualSubscriber& routed = join(1, "a.>", {.positions = false});
+  VirtualSubscriber& slow = join(2, "a.>", {.queue_messages_max = 4, .flow = FlowPolicy::wait});
+  limit_links(2'000'000);
+  slow.stall(20s);
+  for (int turn = 0; turn < 200; ++turn, cluster->run_for(1ms))
+    cluster->send(3, {"a.x"}, {.bytes = 40'000});
+  cluster->run_for(15s);
+  cluster->send(3, {"a.y"});
+  cluster->run_for(30s);
+  EXPECT_GT(cluster->interest_counters(3).diverted, 0U);
+  expect_all_in_order(routed);
 }
 
 using LateSubscriber = ClusterFixture;

@@ -45,6 +45,8 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
   if (is_over(history)) tell_rest();
   if (!position_) position_ = before;
   if (held_ || position <= position_) return;
+  // It has been given every message and gap, so only the start of an epoch has left the history.
+  if (!behind_ && position_.epoch < before.epoch && !history->covers(position_)) position_ = before;
   if (position_ == before && !behind_ && subscription_->offer(message, multicast.count)) {
     position_ = position;
     ends_in_loss_ = false;
