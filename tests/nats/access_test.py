@@ -154,8 +154,8 @@ class Listener(NatsCase):
                      .nats_url()]
         client = self.raw()
         time.sleep(3)
-        client.socket = self.enterContext(ssl.create_default_context(cafile=certificate).wrap_socket(
-            client.socket, server_hostname="127.0.0.1"))
+        tls = ssl.create_default_context(cafile=certificate)
+        client.socket = tls.wrap_socket(client.socket, server_hostname="127.0.0.1")
         client.input = client.socket.makefile("rb")
         self.assertEqual(client.connect(user="app", **{"pass": password}), [])
 

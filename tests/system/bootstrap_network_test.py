@@ -5,6 +5,7 @@ import unittest
 
 from harness.cluster import network as chaos_network
 from harness.errors import NotAllowed
+from harness.process import Process
 from lib.peer_case import PeerCase, joins, run
 
 
@@ -77,15 +78,33 @@ class NetworkTest(PeerCase):
         self.wait_for_ring(a, b)
         self.assertIn("peer 'a' cannot connect", b.problems()["inbound", "error"])
 
+    def add_firewall(self, peer):
+        run(*peer.before, "nft", "-f", "-", check=True, input="""table inet wall { chain in {
+            type filter hook input priority 0; tcp dport 7400 drop; }; }\n""")
+        self.addCleanup(run, *peer.before, "nft", "delete", "table", "inet", "wall")
+
+    def test_a_peer_behind_a_firewall_calls_a_publisher_that_cannot_dial_it(self):
+        hidden, b, c, publisher = self.hosts("abcd")  # a and d are not neighbours
+        self.add_firewall(hidden)
+        for peer in (b, c, hidden):
+            peer.start("--leaf-set", "2", *joins([b] * (peer is not b)))
+            self.wait_for_log(peer, "active in the ring")
+        reader = self.enterContext(Process(self.folder / "reader", hidden.client(
+            "join", "--json", "--pattern", "n.*", "--no-positions")))
+        reader.wait_for_log("joined")
+        publisher.start("--leaf-set", "2", *joins([b]))
+        self.wait_for_log(publisher, "active in the ring")
+        self.assertEqual(publisher.canopy("publish", "n.1", "hello").returncode, 0)
+        self.wait_for(lambda: "hello" in reader.output() or "lost" in reader.output(), "an event")
+        self.assertNotIn("lost", reader.output())
+
     def test_a_peer_behind_a_firewall_joins_over_its_own_connections(self):
         *ring, hidden = self.hosts("abcd")
         ring[0].start()
         for peer in ring[1:]:
             peer.start(*joins(ring[:1]))
         self.wait_for_ring(*ring)
-        run(*hidden.before, "nft", "-f", "-", check=True, input="""table inet wall { chain in {
-            type filter hook input priority 0; tcp dport 7400 drop; }; }\n""")
-        self.addCleanup(run, *hidden.before, "nft", "delete", "table", "inet", "wall")
+        self.add_firewall(hidden)
         logs = ""
         for seed in ring:  # only one of them is the closest to it
             hidden.start(*joins([seed]))

@@ -28,9 +28,11 @@ class DataLoss(RingCase):
                 gateway = self.start(name, data=True, arguments=[])
                 gateway.create("q")
                 harm(gateway.data)
-                self.wait(lambda gateway=gateway: not gateway.is_ready())
+                if name == "d":
+                    self.wait(lambda gateway=gateway: not gateway.is_ready())
                 self.assertEqual(gateway.error_of("SendMessage", "q", MessageBody="x"),
                                  "ServiceUnavailable")
+                self.assertFalse(gateway.is_ready())
                 gateway.kill()
 
     def test_a_gateway_recovers_when_its_directory_returns(self):
@@ -98,7 +100,8 @@ class DataLoss(RingCase):
         def restore(data):
             shutil.rmtree(unpacked, ignore_errors=True)
             unpacked.mkdir()
-            archive = subprocess.check_output(["tar", "-cC", data, r"--transform=s,^\.,backup,", "."])
+            archive = subprocess.check_output(
+                ["tar", "-cC", data, r"--transform=s,^\.,backup,", "."])
             return subprocess.run(["sh", "-c", script], input=archive, capture_output=True,
                                   env={"PATH": f"{BIN}:{os.defpath}"}, check=False).returncode
 

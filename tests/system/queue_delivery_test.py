@@ -95,7 +95,8 @@ class Embedded(DeliveryCases, RingCase):
         self.wait(lambda: not gateway.receive("q.fifo", VisibilityTimeout=0)
                   and gateway.depth("dead.fifo") == 1)
         for seconds in ("31", "32"):
-            gateway.call("SetQueueAttributes", "dead.fifo", Attributes={"VisibilityTimeout": seconds})
+            gateway.call("SetQueueAttributes", "dead.fifo",
+                         Attributes={"VisibilityTimeout": seconds})
             self.restart(gateway)
         self.assertEqual(gateway.depth("dead.fifo"), 1)
         self.assertEqual(gateway.take_all("dead.fifo"), ["m"])

@@ -135,7 +135,8 @@ class Groups(RingCase):
         optional = {"a 79", "d 79"}
         self.wait_for(lambda: set(sent) - optional <= set(reader.payloads()), "all messages")
         for name in "ad":
-            numbers = [int(each[2:]) for each in dict.fromkeys(reader.payloads()) if each[0] == name]
+            numbers = [int(each[2:]) for each in dict.fromkeys(reader.payloads())
+                       if each[0] == name]
             self.assertEqual(numbers, sorted(numbers))
 
     def test_an_ordered_groups_history_moves_with_its_root(self):

@@ -10,7 +10,8 @@ namespace {
 constexpr int ticks_per_heartbeat = 4;
 // How long a peer may leave its channels unanswered; longer while anything else arrives from it.
 constexpr unsigned silent_ticks_max = 3 * ticks_per_heartbeat;
-constexpr unsigned kept_ticks_max = 12 * ticks_per_heartbeat;  // and for how long copies are kept
+// How long copies are kept. After an outage of 6.4 to 12.6 s, TCP retransmits at about 13 s.
+constexpr unsigned kept_ticks_max = 15 * ticks_per_heartbeat;
 constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
 constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 constexpr int asked_members_max = 1024;  // in one probe
@@ -225,7 +226,8 @@ void Sender::review_congestion(Remote& receiver, bool congested) {
   const Duration elapsed = ++receiver.congested_ticks * host_.heartbeat() / ticks_per_heartbeat;
   const auto periods =
       static_cast<std::size_t>(elapsed / std::max<Duration>(flow.period, Duration(1)));
-  const bool has_stopped = receiver.confirmed_bytes == 0 && owner_.may_keep();
+  const bool has_stopped = owner_.may_keep() && (receiver.confirmed_bytes == 0 ||
+                                                 receiver.silent_ticks > ticks_per_heartbeat);
   if (!congested || has_stopped ||
       receiver.confirmed_bytes >= std::max<std::size_t>(periods, 1) * flow.min_bytes) {
     receiver.congested_ticks = 0;

@@ -99,6 +99,12 @@ void OverdueNotices::on_notice(const interest::pb::Overdue& notice) {
   merge_notice(awaited.notice, notice);
 }
 
+void OverdueNotices::open_link(PeerRef publisher) const {
+  interest::pb::Frame frame;
+  frame.mutable_missed();
+  if (publisher && publisher != host_.self()) send_(publisher, frame, {});
+}
+
 // What was heard may have been sent before the peer fell silent, so one repeat is not enough.
 void OverdueNotices::on_heard(PeerRef peer) {
   if (witnessed_.empty()) return;

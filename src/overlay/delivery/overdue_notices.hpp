@@ -34,6 +34,8 @@ class OverdueNotices {
   // --- At every peer ---
 
   void on_notice(const interest::pb::Overdue& notice);
+  // The publisher may be unable to dial this peer, as behind a firewall.
+  void open_link(PeerRef publisher) const;
   void on_heard(PeerRef peer);
   void on_delivery(PeerRef publisher) {
     if (!awaited_.empty()) extend_wait(publisher);

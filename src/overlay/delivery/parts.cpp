@@ -47,7 +47,10 @@ interest::Replicator::Hooks Parts::replicator_hooks() {
             missed_.on_news(news, heard);
             if (news.skipped_routes && news.overdue.empty())
               receiver_.report_missed_to_all(true, false);
-            for (const interest::pb::Overdue& notice : news.overdue) notices_.on_notice(notice);
+            for (const interest::pb::Overdue& notice : news.overdue) {
+              notices_.on_notice(notice);
+              if (notice.peer() == host_.own_mark()) notices_.open_link(news.owner);
+            }
             if (heard) notices_.on_heard(news.owner);
           },
           [this] {

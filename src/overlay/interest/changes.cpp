@@ -166,6 +166,7 @@ void Changes::transmit(Sending sending) {
                  again = Sending{sending.body, sending.version, true, {}, sending.attempts}](
                     Rounds::Result result) {
       if (result == pb::Outcome::FAILED && retry(again)) return;
+      if (result != pb::Outcome::COMPLETE && again.version != 0) send_past_tree();
       if (again.version != 0)
         on_confirmation(again.version, sent_at, result == pb::Outcome::COMPLETE);
     };
@@ -173,7 +174,9 @@ void Changes::transmit(Sending sending) {
   if (sending.answered) {
     answered = [this, again = Sending{sending.body, 0, false, sending.answered, sending.attempts}](
                    Rounds::Result result) {
-      if (result != pb::Outcome::FAILED || !retry(again)) again.answered();
+      if (result == pb::Outcome::FAILED && retry(again)) return;
+      if (result != pb::Outcome::COMPLETE) send_past_tree();
+      again.answered();
     };
   }
   if (!singles_.is_in_use())
@@ -202,6 +205,16 @@ void Changes::hasten(Done sent) {
   hastens_until_ = host_.env.now() + host_.heartbeat();
   hastened_.push_back(sent ? std::move(sent) : [] {});
   host_.env.wake_after({});
+}
+
+// A round ends at once if peers have yet to rejoin the tree, as after the restart of their parent.
+void Changes::send_past_tree() {
+  constexpr std::size_t bytes_max = std::size_t{16} << 10;  // they overtake bulk traffic
+  if (!started_ || !host_.is_small_ring() || singles_.is_in_use()) return;
+  std::size_t bytes = 0;
+  for (const auto& [version, change] : in_flight_)
+    if ((bytes += change.first.ByteSizeLong()) > bytes_max) return;
+  for (const pastry::Leaf& leaf : host_.pastry.leaf_set().all()) send_in_flight(leaf.peer);
 }
 
 void Changes::send_in_flight(PeerRef to) {
@@ -235,15 +248,17 @@ void Changes::on_confirmation(std::uint64_t version, MonoTime sent_at, bool comp
       given_up_.erase(given_up_.begin());
     remind();
   }
-  if (complete || (!stakes.definition && !stakes.access_list)) {
+  const bool has_stakes = stakes.definition || stakes.access_list;
+  if (complete || (!has_stakes && !host_.is_small_ring())) {
     unconfirmed_.erase(version);
     flush();
     return run_waiters();
   }
   if (stakes.definition) gossip(version);
-  // After a heartbeat, subscribers refuse a publisher that has not heard of the list.
-  const Duration wait = host_.heartbeat() / (stakes.access_list ? 1 : 2) +
-                        2 * host_.pastry.round_trips().for_answer();
+  // After a heartbeat, subscribers refuse a publisher that has not heard of the list. Other
+  // changes need only the time to arrive from send_past_tree().
+  const int share = stakes.access_list ? 1 : (has_stakes ? 2 : 100);
+  const Duration wait = host_.heartbeat() / share + 2 * host_.pastry.round_trips().for_answer();
   delayed_.emplace_back(host_.env.wake_after(wait), version);
 }
 

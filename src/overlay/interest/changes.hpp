@@ -107,6 +107,7 @@ class Changes {
   void settle(std::uint64_t version);
   void on_confirmation(std::uint64_t version, MonoTime sent_at, bool complete);
   void broadcast(const pb::Update& update);
+  void send_past_tree();
   void send_in_flight(PeerRef to);
   void send_reminder();
   void gossip(std::uint64_t version) const;

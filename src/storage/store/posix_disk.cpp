@@ -32,9 +32,19 @@ constexpr std::uint64_t zeros_ahead = std::uint64_t{256} << 10;
 error_code last_error() { return {errno, boost::system::system_category()}; }
 error_code error_unless(bool done) { return done ? error_code() : last_error(); }
 
+// Whether the path still names the open directory.
+error_code verify_place(int directory, const std::string& path) {
+  struct stat opened {};
+  struct stat named {};
+  if (::fstat(directory, &opened) != 0 || ::stat(path.c_str(), &named) != 0) return last_error();
+  if (opened.st_dev == named.st_dev && opened.st_ino == named.st_ino) return {};
+  return {ESTALE, boost::system::system_category()};
+}
+
 class PosixFile final : public File {
  public:
-  explicit PosixFile(int descriptor) : descriptor_(descriptor) {
+  PosixFile(int descriptor, int directory, std::string directory_path)
+      : descriptor_(descriptor), directory_(directory), directory_path_(std::move(directory_path)) {
     struct stat file {};
     if (::fstat(descriptor, &file) == 0)
       used_ = reserved_ = static_cast<std::uint64_t>(file.st_size);
@@ -58,7 +68,13 @@ class PosixFile final : public File {
     return write_zeros(offset);
   }
 
-  error_code sync() override { return error_unless(::fdatasync(descriptor_) == 0); }
+  // Syncing a deleted or moved file succeeds, but a restart would not find it.
+  error_code sync() override {
+    struct stat file {};
+    if (::fdatasync(descriptor_) != 0 || ::fstat(descriptor_, &file) != 0) return last_error();
+    if (file.st_nlink == 0) return {ENOENT, boost::system::system_category()};
+    return verify_place(directory_, directory_path_);
+  }
 
   error_code allocate(std::uint64_t size) override {
     int result = 0;
@@ -117,6 +133,8 @@ class PosixFile final : public File {
   }
 
   int descriptor_;
+  int directory_;  // of the disk, which outlives its files
+  std::string directory_path_;
   std::uint64_t used_ = 0;      // written before, if only with zeros
   std::uint64_t reserved_ = 0;  // with what has not been
 };
@@ -150,12 +168,7 @@ PosixDisk::~PosixDisk() {
 }
 
 result<std::vector<std::string>> PosixDisk::list() {
-  struct stat opened {};
-  struct stat named {};
-  if (::fstat(directory_, &opened) != 0 || ::stat(directory_path_.c_str(), &named) != 0)
-    return last_error();
-  if (opened.st_dev != named.st_dev || opened.st_ino != named.st_ino)
-    return error_code(ESTALE, boost::system::system_category());
+  if (const error_code error = verify_place(directory_, directory_path_)) return error;
   std::vector<std::string> names;
   std::error_code failed;
   std::filesystem::directory_iterator entries(directory_path_, failed);
@@ -195,7 +208,7 @@ result<std::unique_ptr<File>> PosixDisk::open(const std::string& name, bool crea
   int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT | O_TRUNC : 0);
   int file = ::openat(directory_, name.c_str(), flags, 0600);
   if (file < 0) return last_error();
-  return std::unique_ptr<File>(std::make_unique<PosixFile>(file));
+  return std::unique_ptr<File>(std::make_unique<PosixFile>(file, directory_, directory_path_));
 }
 
 error_code PosixDisk::rename(const std::string& from, const std::string& to) {

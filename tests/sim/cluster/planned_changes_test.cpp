@@ -1,4 +1,5 @@
 // Orderly stops, changes of access lists and short pauses lose and reorder nothing.
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -81,6 +82,24 @@ TEST_F(DivertedRoute, IsNotUsedAgainWhileItsMessagesWaitForTheTree) {
   expect_all_in_order(routed);
 }
 
+class QuickRestart : public PlannedChanges {};
+INSTANTIATE_TEST_SUITE_P(Seeds, QuickRestart, testing::Range(1, 5));
+
+TEST_P(QuickRestart, ANewRouteIsKnownToPeersThatHaveYetToRejoinTheTablesTree) {
+  start(4);
+  const NodeIndex node = add_root(scribe::table_group_id());
+  add_root(PeerCluster::id_of("a.x"));
+  const VirtualSubscriber& elsewhere = join(2, "a.x", {.positions = false});
+  cluster->run_for(8s + GetParam() * 200ms);
+  cluster->kill(node);
+  cluster->restart(node);
+  run_until([&] { return cluster->serves(node); });
+  const VirtualSubscriber& subscriber = join(node, "a.x", {.positions = false});
+  publish_for(3s, 1, "a.x");
+  expect_all_in_order(elsewhere);
+  expect_all_in_order(subscriber);
+}
+
 using LateSubscriber = ClusterFixture;
 
 TEST_F(LateSubscriber, WithoutPositionsIsPassedOverAsSoonAndStillGetsItsMessages) {
@@ -93,6 +112,18 @@ TEST_F(LateSubscriber, WithoutPositionsIsPassedOverAsSoonAndStillGetsItsMessages
   publish_for(10s, 0, "lamp");
   cluster->run_for(1s);
   for (const SentRecord& one : sent()) EXPECT_LT(one.completed_at - one.sent_at, 200ms);
+  expect_all_in_order(late);
+}
+
+TEST_F(LateSubscriber, OfABusyRouteLosesNothingWhileTcpBacksOff) {
+  start(4);
+  const VirtualSubscriber& late = join(2, "a.>", {.positions = false});
+  join(1, "a.>", {.positions = false});
+  for (int turn = 0; turn < 5; ++turn) {
+    publish_for(3s + turn * 100ms, 0, "a.x", 1, {.bytes = 150'000});
+    cluster->pause(2, 13'500ms);
+    publish_for(16s, 0, "a.x", 1, {.bytes = 150'000});
+  }
   expect_all_in_order(late);
 }
 

@@ -51,8 +51,8 @@ class Http(Subscriber):
         super().__init__()
         query = urllib.parse.urlencode(PARAMETERS.get(kind, {})).replace("True", "true")
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        stream = opener.open(
-            f"{daemon.console_url().rstrip('/')}/v1/groups/{urllib.parse.quote(name)}/events?{query}")
+        path = f"/v1/groups/{urllib.parse.quote(name)}/events?{query}"
+        stream = opener.open(daemon.console_url().rstrip("/") + path)
         self.follow(json.loads(line[6:]) for line in stream if line.startswith(b"data: "))
 
 
