@@ -182,6 +182,11 @@ void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistor
 
 void Follower::await_last() { held_ = std::make_unique<Held>(); }
 
+void Follower::lose(const Lost& loss) {
+  if (!held_ || loss.count != 0) return subscription_->push(loss);
+  held_->loss = loss;
+}
+
 void Follower::hold(Message message, std::uint32_t count) {
   held_->bytes += message.payload.size();
   std::vector<Event> earlier;
@@ -201,7 +206,8 @@ void Follower::last(const std::optional<Message>& message, const scribe::OrderHi
   const wire::Position place =
       message ? wire::Position{message->epoch, message->position} : wire::Position{};
   if (place <= position_) release(message, !message);
-  held_.reset();
+  if (const auto held = std::exchange(held_, nullptr); held && held->loss)
+    subscription_->push(*held->loss);
   catch_up(history, translate);
 }
 
@@ -219,6 +225,7 @@ void Follower::release(const std::optional<Message>& last, bool none) {
   if (last && !among_them) subscription_->push(*last);
   if (none && held->messages.empty()) subscription_->push(NoLast{});
   for (Message& message : held->messages) subscription_->push(std::move(message));
+  if (held->loss) subscription_->push(*held->loss);
 }
 
 void Follower::detach(boost::system::error_code reason) {

@@ -74,6 +74,8 @@ class Follower {
   void catch_up(const scribe::OrderHistory* history, const Translate& translate);
   // What comes from now on waits for the group's last message, which is to come first.
   void await_last();
+  // A report of unknown size follows the last message, if that is still awaited.
+  void lose(const Lost& loss);
   // Here it is, as users see it; or there is none.
   void last(const std::optional<Message>& message, const scribe::OrderHistory* history,
             const Translate& translate);
@@ -88,6 +90,7 @@ class Follower {
   struct Held {
     std::vector<Message> messages;
     std::size_t bytes = 0;
+    std::optional<Lost> loss;  // of unknown size
   };
 
   bool is_over(const scribe::OrderHistory* history) const;

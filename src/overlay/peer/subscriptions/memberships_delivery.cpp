@@ -128,12 +128,11 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   const RouteInlet* route = position->second.route.get();
   const bool spares_route =
       cause != LossCause::not_subscribed && route && !route->depends_on_tree();
-  for (const Follower& follower : position->second.subscriptions) {
+  for (Follower& follower : position->second.subscriptions) {
     if (follower.takes_route && spares_route) continue;
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
-    follower.subscription().push(
-        Lost{follower.reader || follower.takes_route ? 0 : count, true, cause});
+    follower.lose({follower.reader || follower.takes_route ? 0 : count, true, cause});
   }
   for (GroupObserver* observer : position->second.observers)
     observer->lost(id, {count, true, cause});
