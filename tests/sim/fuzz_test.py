@@ -68,6 +68,8 @@ class Fuzz(unittest.TestCase):
                             (740533, "a subscriber that moved was not told of a partition's loss"),
                             (800363, "an owner that only the root had forgotten stayed alive"),
                             (800642, "a long partition hid an ordered group from a publisher"),
+                            (820299, "a witness never repeated a notice to a quiet peer"),
+                            (820353, "a loan ended where no root could account for it"),
                             (910020, "one unconfirmed change cast doubt on confirmed ones")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")

@@ -27,6 +27,12 @@ Duration OverdueNotices::patience() const {
   return 3 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
 }
 
+// The root alone would not do, because it may be the publisher.
+bool OverdueNotices::is_near_root() const {
+  const wire::Peers& path = host_.scribe.root_path(interest::table_group_id());
+  return path.empty() || host_.pastry.leaf_set().contains(path.front());
+}
+
 // --- At the publisher ---
 
 // Every peer gets each notice, so a large ring does without those about short delays.
@@ -83,8 +89,7 @@ void OverdueNotices::on_notice(const interest::pb::Overdue& notice) {
   const MonoTime now = host_.env.now();
   sweep_later();
   if (notice.peer() != host_.own_mark()) {
-    if (witnessed_.size() == notices_max || !host_.scribe.root_state(interest::table_group_id()))
-      return;
+    if (witnessed_.size() == notices_max || !is_near_root()) return;
     Timed& kept = witnessed_[{notice.peer(), notice.publisher()}];
     merge_notice(kept.notice, notice);
     kept.at = now;

@@ -3,8 +3,8 @@
 //
 // The publisher tells the table's group that the peer is overdue, and later tells the peer itself
 // when it has *settled*: everything is confirmed, or reported as dropped. The peer reports a
-// possible loss if it hears of the first but not of the second. The root and the replicas of the
-// table's group are *witnesses*, which repeat the notice when they next hear from the peer.
+// possible loss if it hears of the first but not of the second. The root of the table's group and
+// its neighbours are *witnesses*, which repeat the notice when they next hear from the peer.
 #pragma once
 
 #include <map>
@@ -36,6 +36,7 @@ class OverdueNotices {
   void on_notice(const interest::pb::Overdue& notice);
   // The publisher may be unable to dial this peer, as behind a firewall.
   void open_link(PeerRef publisher) const;
+  bool is_witness() const noexcept { return !witnessed_.empty(); }
   void on_heard(PeerRef peer);
   void on_delivery(PeerRef publisher) {
     if (!awaited_.empty()) extend_wait(publisher);
@@ -60,6 +61,7 @@ class OverdueNotices {
 
   Mark mark_of(PeerRef peer) const;
   Duration patience() const;
+  bool is_near_root() const;
   void extend_wait(PeerRef publisher);
   void sweep_later();
 

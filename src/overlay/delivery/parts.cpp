@@ -55,6 +55,11 @@ interest::Replicator::Hooks Parts::replicator_hooks() {
           },
           [this] {
             missed_.on_digest();
+            // A peer that returns from a partition may have no reason to send anything.
+            if (notices_.is_witness()) {
+              for (const PeerRef owner : table_.owners())
+                if (table_.is_fresh(owner)) notices_.on_heard(owner);
+            }
             on_missed_.trees();
           },
           [this] {

@@ -122,6 +122,9 @@ class Parts {
   void on_lost(const Id& group, LossCause cause);
   void on_detached(const Id& group, boost::system::error_code reason);
   void on_data(PeerRef from, const wire::InterestData& data);
+  void loan_unaccounted(const wire::GroupName& name) {
+    missed_.published().note_skipped(interest::hash_name(name.creator, name.name), host_.env.now());
+  }
   void root_state_changed(const Id& group) { advertiser_.root_state_changed(group); }
   void on_link(PeerRef peer, std::optional<std::uint64_t> features) {
     replicator_.on_link(peer, features);

@@ -65,6 +65,7 @@ class Peer final : private scribe::Events {
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return interest_.ready_to_publish(group, name);
   }
+  void loan_unaccounted(const wire::GroupName& name) override { interest_.loan_unaccounted(name); }
   void root_state_changed(const Id& group) override { interest_.root_state_changed(group); }
   bool is_log_subject(const wire::GroupName& name) override {
     return interest_.is_log_subject(name);

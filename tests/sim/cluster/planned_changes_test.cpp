@@ -82,6 +82,19 @@ TEST_F(DivertedRoute, IsNotUsedAgainWhileItsMessagesWaitForTheTree) {
   expect_all_in_order(routed);
 }
 
+TEST_P(PlannedChanges, AReportOutlivesAPublisherThatIsTheTablesRoot) {
+  start(4);
+  const NodeIndex publisher = add_root(scribe::table_group_id());
+  const VirtualSubscriber& subscriber = join(2, "a.>", {.positions = false});
+  publish_for(2s, publisher, "a.x");
+  cluster->cut({2}, 10s);
+  publish_for(6s, publisher, "a.x");
+  cluster->kill(publisher);
+  cluster->run_for(60s);
+  EXPECT_LT(subscriber.record().received.size(), sent().size());
+  EXPECT_FALSE(subscriber.record().losses.empty());
+}
+
 class QuickRestart : public PlannedChanges {};
 INSTANTIATE_TEST_SUITE_P(Seeds, QuickRestart, testing::Range(1, 5));
 

@@ -93,6 +93,20 @@ TEST_F(SolePublisher, TheCrashOfTheRootGoesUnnoticed) {
   EXPECT_TRUE(subscriber.record().losses.empty());
 }
 
+TEST_F(SolePublisher, ASubscriberThatJoinsBeyondAPartitionIsToldOfWhatItStillAcknowledges) {
+  start_loan();
+  cluster->cut({publisher}, 15s);
+  publish_for(3s, publisher, "a");
+  const auto& late = cluster->subscribe(3, "a");
+  publish_for(20s, publisher, "a");
+  cluster->run_for(60s);
+  const auto is_owed = [&](const SentRecord& one) {
+    return one.acknowledged() && one.sent_at > late.record().joined_at;
+  };
+  EXPECT_TRUE(!late.record().losses.empty() ||
+              std::ssize(late.record().received) >= std::ranges::count_if(sent(), is_owed));
+}
+
 TEST_F(SolePublisher, AMemberThatItCannotReachIsToldOrServed) {
   start_loan();
   for (const NodeIndex node : {NodeIndex{3}, root}) {

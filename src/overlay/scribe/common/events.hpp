@@ -126,6 +126,8 @@ class Events {
   // not kept: `what`, in words for people.
   virtual void root_state_lost(const wire::GroupName& /*group*/, const std::string& /*what*/) {}
   // What Scribe::root_state() returns for the group may have changed. Must not call Scribe.
+  // A loan has ended while no root knew of it, so members that joined elsewhere lack its messages.
+  virtual void loan_unaccounted(const wire::GroupName& /*name*/) {}
   virtual void root_state_changed(const Id& /*group*/) {}
   // Whether a log captures the name, which then counts as created. Must not call Scribe.
   virtual bool is_log_subject(const wire::GroupName& /*name*/) { return false; }

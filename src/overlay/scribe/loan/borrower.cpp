@@ -328,6 +328,9 @@ void Borrower::proceed(Loan& loan) {
 
 void Borrower::give_back(Loan& loan, errc result) {
   sender_.close(loan, result);
+  if (loan.claiming && loan.end() != 0)
+    core_.upcalls.call(
+        [&events = core_.events, name = loan.name] { events.loan_unaccounted(name); });
   wire::LoanCall call = call_of(loan, step::give_back);
   add_last_message(loan, call);
   enter(loan, Phase::returning);
