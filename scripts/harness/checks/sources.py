@@ -31,7 +31,8 @@ SUBFOLDERS = {
     "overlay/interest": ["directory"],
     "overlay/links": ["tls"],
     "overlay/node": ["disk", "bootstrap", "diagnostics", "convert"],
-    "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments"],
+    "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments",
+            "failures"],
 }
 
 # Layers that never touch a clock, a socket, a thread or a global random source.
