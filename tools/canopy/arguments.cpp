@@ -275,6 +275,10 @@ class Parser {
                       command);
     add_group_command("status", "Show which receivers have the latest transfers",
                       declare_file_status, command);
+    add_group_command("activate", "Return all receivers to a version that they keep",
+                      declare_file_activate, command);
+    add_group_command("withdraw", "Stop receivers from fetching or repairing a transfer",
+                      declare_file_withdraw, command);
 
     command =
         add("call", "Run one of the daemon's administrative verbs, and print its JSON", [this] {

@@ -2,6 +2,7 @@
 
 #include "base/text/excerpt.hpp"
 #include "clients/session/verbs.hpp"
+#include "io/clock.hpp"
 
 namespace canopy::clients {
 namespace {
@@ -30,6 +31,7 @@ void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health
     daemon.certificates.push_back({option, WallTime(std::chrono::seconds(expiry()))});
   daemon.counters = listener_counters(hub);
   if (hub.changed_files) daemon.changed_files = hub.changed_files();
+  daemon.transfer_problems = hub.transfers.receiver_problems(net::mono_now());
   node::HealthQueries::assess(hub.node, effort, std::move(daemon), std::move(done));
 }
 

@@ -1,12 +1,18 @@
 #include "clients/session/transfer_board.hpp"
 
 #include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
 
 namespace canopy::clients {
 namespace {
 
 constexpr std::size_t transfer_rows_max = 256;
 constexpr Duration transfer_silence_max = std::chrono::seconds(10);
+constexpr Duration transfer_warning_time = std::chrono::minutes(5);
+constexpr std::size_t transfer_problems_max = 16;
+constexpr const char* silence_text = "its command has stopped reporting";
 
 }  // namespace
 
@@ -29,7 +35,7 @@ void TransferBoard::expire(MonoTime now) {
     if (row.state > TransferState::running || now < row.reported_at + transfer_silence_max)
       continue;
     row.state = TransferState::failed;
-    row.details["problem"] = "its command has stopped reporting";
+    row.details["problem"] = silence_text;
     ++totals_.at(row.role).failed;
   }
 }
@@ -44,6 +50,28 @@ boost::json::array TransferBoard::describe(MonoTime now) {
     object["idle_ms"] = (now - row.reported_at) / std::chrono::milliseconds(1);
   }
   return all;
+}
+
+std::vector<std::string> TransferBoard::receiver_problems(MonoTime now) const {
+  std::vector<std::string> problems;
+  std::set<std::string_view> recovered;  // commands that have completed a transfer since
+  for (const Row& row : rows_) {
+    const auto text = [&row](const char* name) -> std::string_view {
+      return row.details.at(name).as_string();
+    };
+    if (roles.at(row.role) != std::string_view("receive")) continue;
+    if (row.state == TransferState::complete) recovered.insert(text("instance"));
+    const bool failed = row.state == TransferState::failed;
+    if (row.state == TransferState::complete || text("problem").empty() ||
+        text("problem") == silence_text || (failed && recovered.contains(text("instance"))) ||
+        now >= row.reported_at + (failed ? transfer_warning_time : transfer_silence_max))
+      continue;
+    problems.push_back(fmt::format("a receiver of {} {} '{}': {}", text("group"),
+                                   failed ? "did not receive" : "is stalled on", text("label"),
+                                   text("problem")));
+    if (problems.size() == transfer_problems_max) break;
+  }
+  return problems;
 }
 
 TransferBoard::Totals TransferBoard::totals(std::size_t role, MonoTime now) {

@@ -5,6 +5,7 @@
 #include <array>
 #include <list>
 #include <string>
+#include <vector>
 
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -40,6 +41,9 @@ class TransferBoard {
   // An unfinished transfer whose command has been silent for 10 s counts as failed.
   boost::json::array describe(MonoTime now);
   Totals totals(std::size_t role, MonoTime now);
+  // Describes up to 16 transfers that are stalled, or that failed in the last five minutes and are
+  // their receiver's latest.
+  std::vector<std::string> receiver_problems(MonoTime now) const;
 
  private:
   void expire(MonoTime now);

@@ -1,4 +1,4 @@
-// The verbs that fill and read the TransferBoard.
+// The verbs for `canopy file`: those that fill and read the TransferBoard, and `restriction`.
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
 
@@ -33,6 +33,16 @@ VerbAction report_transfer_verb(Fields& parameters) {
     row.reported_at = net::mono_now();
     call.hub.transfers.update(row);
     call.done({json::object()});
+  };
+}
+
+// Tells a receiver what it must know of the access list, without the right to inspect it.
+VerbAction restriction_verb(Fields& /*parameters*/) {
+  return [](const VerbCall& call) {
+    call.hub.node.async_access(call.group, call.answer([](const GroupDefinition& group) {
+      return json::object{{"created", group.created},
+                          {"restricted", group.access && !group.access->publish.everybody}};
+    }));
   };
 }
 

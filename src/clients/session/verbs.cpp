@@ -281,6 +281,7 @@ constexpr Verb verb_table[] = {
     {"forget", Verb::Kind::changes_group, Rights::admin, GroupRight::join, forget_verb},
     {"transfers", Verb::Kind::reads_daemon, Rights::inspect, {}, transfers_verb},
     {"report-transfer", Verb::Kind::changes_group, Rights::publish, {}, report_transfer_verb},
+    {"restriction", Verb::Kind::reads_group, Rights::watch, {}, restriction_verb},
 };
 
 }  // namespace

@@ -75,6 +75,7 @@ VerbAction clients_verb(Fields& parameters);
 VerbAction tree_verb(Fields& parameters);
 
 // transfer_verbs.cpp
+VerbAction restriction_verb(Fields& parameters);
 VerbAction transfers_verb(Fields& parameters);
 VerbAction report_transfer_verb(Fields& parameters);
 

@@ -17,6 +17,15 @@ constexpr std::uint64_t listing_bytes_max = std::uint64_t{256} << 20;
 // The best of these is nearer to this peer than to any other in 97 % of rings of 400.
 constexpr std::uint32_t suffix_candidates = 16'384;
 
+// Returns whether `known` has changed its stage.
+bool update(Offer& known, const Offer& heard) {
+  if (known.content_hash().empty()) known.set_content_hash(heard.content_hash());
+  if (heard.stage() <= known.stage()) return false;
+  known.set_stage(heard.stage());
+  known.set_problem(heard.problem());
+  return true;
+}
+
 }  // namespace
 
 bool is_valid(const Offer& offer) {
@@ -32,6 +41,10 @@ bool is_sealed(const Offer& offer) {
   return offer.stage() == Offer::SEALED || offer.stage() == Offer::DELIVERED;
 }
 
+bool is_ended(const Offer& offer) {
+  return offer.stage() == Offer::ABORTED || offer.stage() == Offer::WITHDRAWN;
+}
+
 bool is_newer(const Offer& offer, const Offer& other) {
   return offer.order() != other.order() ? offer.order() > other.order()
                                         : offer.public_key() > other.public_key();
@@ -44,7 +57,13 @@ bool replaces(const Offer& offer, const Offer& other) {
 std::string transfer_id(const Offer& offer) { return to_hex(offer.public_key().substr(0, 8)); }
 
 FileTransfer describe(const Offer& offer) {
-  return {transfer_id(offer), offer.label(), offer.sender(), offer.files(), offer.bytes()};
+  return {.id = transfer_id(offer),
+          .label = offer.label(),
+          .sender = offer.sender(),
+          .files = offer.files(),
+          .bytes = offer.bytes(),
+          .sent_at_ms = offer.order(),
+          .withdrawn = offer.stage() == Offer::WITHDRAWN};
 }
 
 std::uint64_t slowest_progress(const std::vector<ReceiverStatus>& receivers) {
@@ -58,6 +77,16 @@ TransferState state_from(std::uint32_t number) {
   return number <= static_cast<std::uint32_t>(TransferState::failed)
              ? static_cast<TransferState>(number)
              : TransferState::running;
+}
+
+CommandState command_state_from(std::uint32_t number) {
+  return number <= static_cast<std::uint32_t>(CommandState::failed)
+             ? static_cast<CommandState>(number)
+             : CommandState::unknown;
+}
+
+std::string version_tag(const Offer& offer) {
+  return std::string(view_of(sha256(offer.content_hash())).substr(0, 8));
 }
 
 std::string abridged(const std::string& text, std::size_t bytes_max) {
@@ -102,13 +131,15 @@ void choose_suffixes(const Locality& here, Offer& offer) {
 
 std::vector<Offer> Catalog::merge(const Offer& offer) {
   if (!is_valid(offer)) return {};
+  if (const auto old = std::ranges::find(earlier_, offer.public_key(), &Offer::public_key);
+      old != earlier_.end()) {
+    update(*old, offer);
+    return {};
+  }
   const auto known = std::ranges::find(offers_, transfer_id(offer), transfer_id);
   if (known == offers_.end()) {
     offers_.insert(std::ranges::upper_bound(offers_, offer, is_newer), offer);
-  } else if (offer.stage() > known->stage()) {
-    known->set_stage(offer.stage());
-    known->set_problem(offer.problem());
-  } else {
+  } else if (!update(*known, offer)) {
     return {};
   }
   // A delivered version stays until a newer one has been delivered too.
@@ -120,6 +151,7 @@ std::vector<Offer> Catalog::merge(const Offer& offer) {
     });
     (obsolete ? dropped : offers_).push_back(std::move(each));
   }
+  for (const Offer& each : dropped) add_earlier(each);
   if (offers_.size() <= offers_max) return dropped;
   // Failed transfers must not displace those that late receivers need.
   auto oldest = std::find_if(offers_.rbegin(), offers_.rend(),
@@ -133,11 +165,36 @@ std::vector<Offer> Catalog::merge(const Offer& offer) {
   return dropped;
 }
 
+void Catalog::add_earlier(const Offer& offer) {
+  if (!is_valid(offer) || offer.stage() < Offer::DELIVERED || offer.content_hash().empty() ||
+      find(transfer_id(offer)) != nullptr)
+    return;
+  const auto known = std::ranges::find(earlier_, offer.public_key(), &Offer::public_key);
+  if (known != earlier_.end()) return void(update(*known, offer));
+  earlier_.insert(std::ranges::upper_bound(earlier_, offer, is_newer), offer);
+  if (earlier_.size() <= offers_max) return;
+  // Sending one thing often must displace neither other things nor its last different version.
+  const auto excess = [this](const Offer& each) {
+    return std::pair(std::ranges::count(earlier_, each.content_hash(), &Offer::content_hash),
+                     std::ranges::count(earlier_, each.names_hash(), &Offer::names_hash));
+  };
+  earlier_.erase(
+      std::next(std::ranges::max_element(earlier_.rbegin(), earlier_.rend(), {}, excess)).base());
+}
+
 Announcement Catalog::read(std::string_view payload) {
   if (!payload.starts_with(announcement_prefix)) return {};
   auto parsed = parse_as<Announcement>(payload.substr(announcement_prefix.size()));
-  if (!parsed || static_cast<std::size_t>(parsed->offers_size()) > offers_max) return {};
+  if (!parsed ||
+      std::cmp_greater(std::max(parsed->offers_size(), parsed->earlier_size()), offers_max))
+    return {};
   for (const Offer& offer : parsed->offers()) merge(offer);
+  for (const Offer& offer : parsed->earlier()) {
+    // What has replaced it may have been withdrawn before this process saw it delivered.
+    std::erase_if(offers_,
+                  [&](const Offer& each) { return each.public_key() == offer.public_key(); });
+    add_earlier(offer);
+  }
   note_omitted(parsed->omitted_order());
   return std::move(*parsed);
 }
@@ -148,7 +205,12 @@ std::string Catalog::announcement(const std::string& from, std::size_t bytes_max
   message.set_omitted_order(omitted_order_);
   message.set_without_history(without_history_);
   message.mutable_offers()->Add(offers_.begin(), offers_.end());
+  message.mutable_earlier()->Add(earlier_.begin(), earlier_.end());
   while (announcement_prefix.size() + message.ByteSizeLong() > bytes_max) {
+    if (!message.earlier().empty()) {
+      message.mutable_earlier()->RemoveLast();
+      continue;
+    }
     auto& offers = *message.mutable_offers();
     const auto failed = std::find_if(offers.rbegin(), offers.rend(), [&](const Offer& each) {
       return each.stage() == Offer::ABORTED && transfer_id(each) != from;
@@ -166,10 +228,11 @@ const Offer* Catalog::find(std::string_view id) const {
 }
 
 bool mentions(const Announcement& announcement, const Offer& offer) {
-  return std::any_of(
-      announcement.offers().begin(), announcement.offers().end(), [&](const Offer& each) {
-        return each.public_key() == offer.public_key() && each.stage() >= offer.stage();
-      });
+  const auto is_it = [&](const Offer& each) {
+    return each.public_key() == offer.public_key() && each.stage() >= offer.stage();
+  };
+  return std::any_of(announcement.offers().begin(), announcement.offers().end(), is_it) ||
+         std::any_of(announcement.earlier().begin(), announcement.earlier().end(), is_it);
 }
 
 }  // namespace canopy::files

@@ -17,6 +17,8 @@ inline constexpr std::size_t block_bytes_max = std::size_t{512} << 10;
 // Whether its fields are well-formed and within the limits.
 bool is_valid(const Offer& offer);
 bool is_sealed(const Offer& offer);
+// Whether it has been aborted or withdrawn, so that nobody fetches it.
+bool is_ended(const Offer& offer);
 bool is_newer(const Offer& offer, const Offer& other);
 // Whether it is a newer version of the same top-level names.
 bool replaces(const Offer& offer, const Offer& other);
@@ -26,6 +28,9 @@ FileTransfer describe(const Offer& offer);
 std::uint64_t slowest_progress(const std::vector<ReceiverStatus>& receivers);
 // A state of a later version counts as running.
 TransferState state_from(std::uint32_t number);
+CommandState command_state_from(std::uint32_t number);
+// Names a version in an inventory, which anyone can read.
+std::string version_tag(const Offer& offer);
 // Cuts the middle out of a text that is too long for a message.
 std::string abridged(const std::string& text, std::size_t bytes_max = 400);
 
@@ -49,6 +54,12 @@ class Catalog {
 
   const std::vector<Offer>& offers() const noexcept { return offers_; }  // newest first
   const Offer* find(std::string_view id) const;
+  // Up to 32 delivered versions that have been replaced, newest first. Hosts may still keep them.
+  const std::vector<Offer>& earlier() const noexcept { return earlier_; }
+  // Adds to them an offer that is not among the latest.
+  void add_earlier(const Offer& offer);
+  // Whether offers have had to give way for lack of room.
+  bool is_full() const noexcept { return offers_.size() == offers_max || omitted_order_ != 0; }
 
   // These make announcements say that late receivers do not get every transfer.
   void note_omitted(std::uint64_t order) { omitted_order_ = std::max(omitted_order_, order); }
@@ -56,11 +67,12 @@ class Catalog {
 
  private:
   std::vector<Offer> offers_;
+  std::vector<Offer> earlier_;
   std::uint64_t omitted_order_ = 0;
   bool without_history_ = false;
 };
 
-// Whether the announcement has this offer, at its stage or a later one.
+// Whether the announcement has this offer anywhere, at its stage or a later one.
 bool mentions(const Announcement& announcement, const Offer& offer);
 
 }  // namespace canopy::files

@@ -24,50 +24,58 @@ constexpr Duration stream_patience = 15s;
 // nobody has completed.
 constexpr Duration stall_time = 5s;
 constexpr Duration abandon_time = 20s;
+// Long enough for another download to find that its sender has gone.
+constexpr Duration space_patience = 40s;
 
 }  // namespace
 
-Download::Download(const Context& context, Offer offer)
+Download::Download(const Context& context, Offer offer, bool is_repair)
     : context_(context),
       env_(context.env),
       offer_(std::move(offer)),
       attempt_(env_.random_bytes(8)),
-      assembly_(offer_),
+      is_repair_(is_repair),
+      is_catching_up_(offer_.stage() == Offer::DELIVERED),
+      assembly_(env_, offer_, std::bind_front(&Download::on_step, this)),
       fetcher_(env_, offer_, assembly_, std::bind_front(&Download::take, this)),
-      sealed_(is_sealed(offer_)),
+      sealed_(files::is_sealed(offer_)),
       streamed_at_(env_.now()) {
   guidance_.set_mode(sealed_ ? Guidance::WAIT : Guidance::STREAM);
   wake();
 }
 
-bool Download::restore(const Receipt& receipt) {
+bool Download::restore(const Receipt& receipt, bool may_repair) {
   Manifest& manifest = *assembly_.manifest();
-  try {
+  const Problem unreadable = attempt([&] {
     for (const Piece& page : receipt.pages()) manifest.add(page);
-    if (manifest.complete() && offer_.stage() == Offer::SEALED) {
-      offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
-      return true;
-    }
-    if (!manifest.complete() ||
-        !context_.destination.holds(manifest.listing(), context_.newer_names(offer_)))
-      return false;
-  } catch (const FileError&) {
-    return false;
+  });
+  if (unreadable || !manifest.complete()) return false;
+  offer_.set_content_hash(manifest.content_hash());
+  if (offer_.stage() == Offer::SEALED) {
+    offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
+    return true;
   }
+  const Problem damage = attempt([&] {
+    context_.destination->check_entries(manifest.listing(), context_.newer_names(offer_), false);
+  });
+  is_repair_ = damage && may_repair;
+  if (is_repair_) return true;
   serve();
+  damage_ = damage.text;
   return true;
 }
 
 void Download::tick() {
   if (stream_) stream_->tick();
-  if (repairs_) repairs_->tick();
+  if (holder_) holder_->tick();
   if (phase_ == Phase::collecting || reporting_) wake();
 }
 
 void Download::on_offer(const Offer& offer, bool from_sender) {
   offer_.set_stage(std::max(offer_.stage(), offer.stage()));
-  sealed_ |= is_sealed(offer_);
+  sealed_ |= files::is_sealed(offer_);
   if (offer_.stage() == Offer::ABORTED) abandon("the sender has stopped: " + offer.problem());
+  if (offer_.stage() == Offer::WITHDRAWN) abandon("it has been withdrawn");
   reporting_ |= from_sender && sender_lost_;
   if (from_sender) sign_of_life_at_ = env_.now();
   wake();
@@ -87,26 +95,54 @@ void Download::wake() {
 }
 
 void Download::advance() {
-  if (!staging_ && assembly_.manifest()->has_listing()) prepare();
-  if (assembly_.check_some()) wake();
+  if (!staging_ && assembly_.manifest()->has_listing() && env_.now() >= prepare_at_) prepare();
+  assembly_.check_some();
   if (!assembly_.has_all()) write_back();
   follow_stream();
   can_install() ? context_.changed() : fetch();
 }
 
+void Download::check_consent() const {
+  const ReceiveFilesOptions& allowed = context_.options;
+  const TreeOptions& wanted = assembly_.manifest()->listing().options;
+  if (allowed.bytes_max != 0 && offer_.bytes() > allowed.bytes_max)
+    throw FileError(
+        fmt::format("its {} bytes exceed --max-size {}", offer_.bytes(), allowed.bytes_max));
+  if (wanted.replace && !allowed.allow_replace && !is_repair_)
+    throw FileError("it was sent with --replace, and this receiver lacks --allow-replace");
+  if (wanted.unsafe_links && !allowed.allow_unsafe_links)
+    throw FileError(
+        "it was sent with --unsafe-links, and this receiver lacks --allow-unsafe-links");
+}
+
 void Download::prepare() {
-  if (const std::uint64_t limit = context_.options.bytes_max; limit != 0 && offer_.bytes() > limit)
-    throw FileError(fmt::format("its {} bytes exceed --max-size {}", offer_.bytes(), limit));
-  staging_ = context_.destination.stage(assembly_.manifest(), context_.newer_names(offer_));
+  check_consent();
+  staging_ = context_.destination->stage(
+      {assembly_.manifest(), context_.newer_names(offer_), is_repair_, context_.installed()});
   streamed_at_ = env_.now();
-  tell({});
+  if (space_awaited_since_ == never) tell({});
   env_.offload([staging = staging_] { staging->prepare(); },
-               lifetime_.guard([this](const Problem& problem) {
-                 if (problem) fail(Phase::refused, problem.text);
-                 if (phase_ == Phase::collecting) assembly_.attach(staging_);
-                 write_back_at_ = env_.now() + write_back_interval;
-                 wake();
-               }));
+               lifetime_.guard(std::bind_front(&Download::on_prepared, this)));
+}
+
+void Download::on_prepared(const Problem& problem) {
+  const MonoTime now = env_.now();
+  if (phase_ != Phase::collecting) return;
+  if (problem.code == errc::limit) {
+    // Once the other download has ended, one more attempt can take its space.
+    const bool waits = context_.may_free_space(*this) &&
+                       now < std::min(space_awaited_since_, now) + space_patience;
+    space_awaited_since_ = std::min(space_awaited_since_, now);
+    if (waits || prepare_at_ != MonoTime{}) {
+      prepare_at_ = waits ? now + 1s : MonoTime{};
+      return staging_.reset();
+    }
+  }
+  if (problem) return fail(Phase::refused, problem.text);
+  prepare_at_ = {};
+  assembly_.attach(staging_);
+  write_back_at_ = now + write_back_interval;
+  wake();
 }
 
 void Download::write_back() {
@@ -125,15 +161,15 @@ void Download::write_back() {
 void Download::follow_stream() {
   if (guidance_.mode() != Guidance::STREAM || !reporting_) return stream_.reset();
   if (stream_) return;
-  const auto on_parcel = [this](std::string_view payload) {
-    if (const auto parcel = decrypt_as<Parcel>(offer_, payload)) {
+  const auto on_parcel = [this](const Buffer& payload, const Respond&) {
+    take(payload, [this](const Parcel* parcel) {
+      if (parcel == nullptr) return;
       sequence_ = std::max(sequence_, parcel->sequence());
       streamed_at_ = sign_of_life_at_ = env_.now();
-      take(*parcel);
       const bool has_gap = assembly_.manifest()->pages() < parcel->pages_streamed();
       pages_overdue_at_ = has_gap ? env_.now() : never;
-    }
-    return std::nullopt;
+    });
+    return false;
   };
   streamed_at_ = env_.now();
   stream_.emplace(env_, Interest{stream_group(env_.here, offer_), on_parcel},
@@ -160,15 +196,19 @@ void Download::fetch() {
     tell("no running host has an intact copy of the missing blocks; still trying");
 }
 
-void Download::take(const Parcel& parcel) {
+void Download::take(const Buffer& message, const Assembly::OnParcel& done) {
+  // With all blocks here, further work on the pool would only put off the installation.
+  if (phase_ != Phase::collecting || (sealed_ && assembly_.has_all())) return done(nullptr);
+  assembly_.take(message, [this, done](const Parcel* parcel) {
+    sealed_ |= parcel != nullptr && parcel->sealed();
+    done(parcel);
+  });
+}
+
+void Download::on_step(const Problem& problem) {
   if (phase_ != Phase::collecting) return;
-  sealed_ |= parcel.sealed();
-  try {
-    if (const std::string corrupt = assembly_.take(parcel); !corrupt.empty() && problem_.empty())
-      tell(corrupt + " was corrupt, and will be fetched again");
-  } catch (const FileError& error) {
-    fail(Phase::refused, error.what());
-  }
+  if (problem && problem.code != errc::protocol) return fail(Phase::refused, problem.text);
+  if (problem && problem_.empty()) tell(problem.text + " was corrupt, and will be fetched again");
   wake();
 }
 
@@ -178,14 +218,18 @@ void Download::report() {
   Report next;
   next.set_state(static_cast<std::uint32_t>(state()));
   next.set_bytes(phase_ == Phase::installed ? offer_.bytes() : assembly_.bytes());
-  next.set_checked_all(assembly_.checked_all());
+  next.set_checked_all(assembly_.checked_all() || phase_ == Phase::installing);
   next.set_in_stream(stream_ && stream_->joined());
+  const std::string id = transfer_id(offer_);
+  const bool tells_command = phase_ == Phase::installed && offer_.awaits_commands();
+  if (tells_command) next.set_command(static_cast<std::uint32_t>(context_.commands.state(id)));
   next.set_round(guidance_.round());
   next.set_first(std::min(guidance_.covered(), assembly_.checked()));
   next.set_end(std::min(assembly_.checked(), next.first() + (stream_ ? report_blocks_max : 0)));
   const auto milestones = [this](const Report& each) {
     return std::tuple(state_from(each.state()) > TransferState::running, each.in_stream(),
-                      each.checked_all(), each.end() != 0, each.bytes() == offer_.bytes());
+                      each.checked_all(), each.end() != 0, each.bytes() == offer_.bytes(),
+                      each.command());
   };
   Duration interval = std::max<Duration>(200ms, guidance_.interval_ms() * 1ms);
   if (next.end() > reported_.end()) interval /= 4;
@@ -198,27 +242,28 @@ void Download::report() {
   missing.resize((next.end() - next.first() + 7) / 8);
   for (std::uint64_t bit = 0; next.first() + bit < next.end(); ++bit)
     if (assembly_.lacks(next.first() + bit)) missing[bit / 8] |= static_cast<char>(1 << bit % 8);
-  next.set_receiver(env_.here.host + '/' + context_.destination.identity());
+  next.set_receiver(env_.here.host + '/' + context_.destination->identity());
   next.set_host(env_.here.host);
+  next.set_machine(env_.here.machine);
   next.set_attempt(attempt_);
   next.set_number(reported_.number() + 1);
-  next.set_problem(abridged(problem_));
+  next.set_problem(abridged(tells_command ? context_.commands.problem(id) : problem_));
   next.set_sequence(sequence_);
   next.set_round_trip_us(static_cast<std::uint64_t>(round_trip_.count()));
   reported_ = next;
   reported_at_ = now;
   ++reports_in_flight_;
-  const auto done = [this, next, now](const Problem& problem,
-                                      const std::vector<std::string>& replies) {
+  const auto done = [this, next, now](const Problem& problem, const std::vector<Buffer>& replies) {
     --reports_in_flight_;
-    const auto reply = replies.empty() ? std::nullopt : decrypt_as<Guidance>(offer_, replies[0]);
+    const auto reply =
+        replies.empty() ? std::nullopt : decrypt_as<Guidance>(offer_.secret(), replies[0]);
     if (reply) round_trip_ = env_.now() - now;
     reply ? on_guidance(next, *reply) : on_report_failed(problem);
     if (!reporting_) context_.changed();
     wake();
   };
-  env_.request(reports_group(env_.here, offer_), encrypt(env_, offer_, next.SerializeAsString()),
-               false, lifetime_.guard(done));
+  env_.request(reports_group(env_.here, offer_), encrypt(env_, offer_.secret(), next), false,
+               lifetime_.guard(done));
 }
 
 void Download::on_guidance(const Report& report, const Guidance& guidance) {
@@ -226,7 +271,8 @@ void Download::on_guidance(const Report& report, const Guidance& guidance) {
   answered_ = report.number();
   answered_at_ = env_.now();
   sender_lost_ = false;
-  reporting_ = state_from(report.state()) <= TransferState::running;
+  reporting_ = state_from(report.state()) <= TransferState::running ||
+               command_state_from(report.command()) == CommandState::running;
   guidance_ = guidance;
   sealed_ |= guidance.sealed();
   const bool lacks_pages = assembly_.manifest()->pages() < guidance.pages_streamed();
@@ -246,46 +292,43 @@ void Download::on_report_failed(const Problem& problem) {
 void Download::install(const Env::Task& installed) {
   phase_ = Phase::installing;
   stream_.reset();
+  assembly_.detach();
+  const auto warnings = std::make_shared<std::vector<std::string>>();
   env_.offload(
-      [staging = staging_, manifest = assembly_.manifest(), offer = offer_] {
+      [warnings, staging = staging_, manifest = assembly_.manifest(), offer = offer_] {
         Receipt receipt;
         *receipt.mutable_offer() = offer;
         receipt.mutable_offer()->set_stage(Offer::DELIVERED);
+        receipt.mutable_offer()->set_content_hash(manifest->content_hash());
         for (std::uint64_t i = 0; i < manifest->pages(); ++i)
           *receipt.add_pages() = manifest->page(i);
-        staging->install(receipt);
+        *warnings = staging->install(receipt);
       },
-      lifetime_.guard([this, installed](const Problem& problem) {
+      lifetime_.guard([this, installed, warnings](const Problem& problem) {
         phase_ = Phase::collecting;
         if (problem) return fail(Phase::refused, problem.text);
+        for (const std::string& warning : *warnings) tell(warning);
+        offer_.set_content_hash(assembly_.manifest()->content_hash());
         serve();
-        report();
         tell({});
         installed();
+        report();
       }));
 }
 
 void Download::serve() {
   phase_ = Phase::installed;
   problem_.clear();
-  offer_.set_stage(Offer::DELIVERED);
-  assembly_.detach();
+  offer_.set_stage(std::max(offer_.stage(), Offer::DELIVERED));
   staging_.reset();
-  const auto on_fetch = [this](std::string_view payload) -> std::optional<std::string> {
-    const auto wanted = decrypt_as<Fetch>(offer_, payload);
-    if (!wanted) return std::nullopt;
-    const Manifest& manifest = *assembly_.manifest();
-    try {
-      Parcel parcel = answer_fetch(env_.here, *wanted, manifest,
-                                   context_.destination.reader(manifest.listing()));
-      parcel.set_sealed(true);
-      return encrypt(env_, offer_, parcel.SerializeAsString());
-    } catch (const FileError& error) {
-      if (problem_.empty() && !overlap(names(), context_.newer_names(offer_))) tell(error.what());
-      return std::nullopt;
-    }
-  };
-  repairs_.emplace(env_, Interest{repair_group(env_.here, offer_), on_fetch, fetches_per_holder});
+  holder_.emplace(env_, context_.destination, assembly_.manifest(), [this](const Problem& problem) {
+    if (problem_.empty() && !overlap(names(), context_.newer_names(offer_))) tell(problem.text);
+  });
+}
+
+void Download::set_damage(const std::string& problem, bool of_contents) {
+  if (of_contents) damage_.clear();
+  (of_contents ? problem_ : damage_) = problem;
 }
 
 void Download::fail(Phase phase, const std::string& reason) {
@@ -293,7 +336,7 @@ void Download::fail(Phase phase, const std::string& reason) {
   phase_ = phase;
   stream_.reset();
   assembly_.detach();
-  if (offer_.stage() == Offer::ABORTED) reporting_ = false;
+  if (is_ended(offer_)) reporting_ = false;
   if (const auto staging = std::exchange(staging_, nullptr); staging && phase == Phase::refused)
     env_.offload([staging] { staging->discard(); }, [](const Problem&) {});
   context_.changed();
@@ -320,7 +363,7 @@ FileTransfer Download::status() const {
   transfer.state = state();
   transfer.done_bytes = phase_ == Phase::installed ? offer_.bytes() : assembly_.bytes();
   transfer.moved_bytes = assembly_.received_bytes();
-  transfer.problem = problem_;
+  transfer.problem = damage_.empty() ? problem_ : damage_;
   return transfer;
 }
 

@@ -3,7 +3,9 @@
 #pragma once
 
 #include "overlay/files/attachment.hpp"
+#include "overlay/files/command_queue.hpp"
 #include "overlay/files/fetcher.hpp"
+#include "overlay/files/holder.hpp"
 
 namespace canopy::files {
 
@@ -20,31 +22,47 @@ class Download {
   // What the downloads of one receiver share.
   struct Context {
     Env& env;
-    Destination& destination;
+    std::shared_ptr<Destination> destination;
     const ReceiveFilesOptions& options;
+    const CommandQueue& commands;
     // The top-level names that newer transfers have installed.
     std::function<Names(const Offer&)> newer_names;
+    std::function<std::vector<std::shared_ptr<const Manifest>>()> installed;
+    // Whether another download holds space that it may soon give up.
+    std::function<bool(const Download&)> may_free_space;
     // Asks the owner to look at the phases soon.
     Env::Task changed;
   };
 
-  Download(const Context& context, Offer offer);
+  // A repair installs a transfer for the second time.
+  Download(const Context& context, Offer offer, bool is_repair = false);
 
-  // Takes up a wholly or partly installed transfer after a restart. Returns false if its files are
-  // gone.
-  bool restore(const Receipt& receipt);
+  // Takes up a wholly or partly installed transfer after a restart, and starts a repair if files
+  // are missing. Returns false if the receipt is unusable.
+  bool restore(const Receipt& receipt, bool may_repair);
   void tick();
   // `from_sender` says that the sender itself has just announced it.
   void on_offer(const Offer& offer, bool from_sender);
   void abandon(const std::string& reason) { fail(Phase::abandoned, reason); }
+  void refuse(const std::string& reason) { fail(Phase::refused, reason); }
   bool can_install() const {
-    return phase_ == Phase::collecting && sealed_ && assembly_.has_all() && write_back_at_ != never;
+    return phase_ == Phase::collecting && sealed_ && assembly_.is_finished() &&
+           write_back_at_ != never;
   }
   void install(const Env::Task& installed);
+  // Records the result of an audit. One of the contents also replaces what serving has found.
+  void set_damage(const std::string& problem, bool of_contents);
 
   Phase phase() const noexcept { return phase_; }
   const Offer& offer() const noexcept { return offer_; }
+  std::shared_ptr<const Manifest> manifest() const { return assembly_.manifest(); }
   Names names() const { return assembly_.manifest()->listing().names(); }
+  bool is_repair() const noexcept { return is_repair_; }
+  bool is_sealed() const noexcept { return sealed_; }
+  // Whether other hosts had the transfer before this one heard of it.
+  bool is_catching_up() const noexcept { return is_catching_up_; }
+  bool is_stalled() const noexcept { return !problem_.empty() || prepare_at_ != MonoTime{}; }
+  bool has_staging() const noexcept { return staging_ != nullptr; }
   // Whether the sender may still be waiting to hear from it.
   bool owes_report() const noexcept { return reporting_; }
   FileTransfer status() const;
@@ -53,11 +71,14 @@ class Download {
  private:
   void wake();
   void advance();
+  void check_consent() const;
   void prepare();
+  void on_prepared(const Problem& problem);
   void write_back();
   void follow_stream();
   void fetch();
-  void take(const Parcel& parcel);
+  void take(const Buffer& message, const Assembly::OnParcel& done);
+  void on_step(const Problem& problem);
   void report();
   void on_guidance(const Report& report, const Guidance& guidance);
   void on_report_failed(const Problem& problem);
@@ -70,16 +91,21 @@ class Download {
   Offer offer_;
   const std::string attempt_;
   Phase phase_ = Phase::collecting;
+  bool is_repair_;
+  const bool is_catching_up_;
   std::string problem_;
+  std::string damage_;  // to the names and sizes of the installed files
   Assembly assembly_;
   Fetcher fetcher_;
   std::shared_ptr<Staging> staging_;
   std::optional<Attachment> stream_;
-  std::optional<Attachment> repairs_;
+  std::optional<Holder> holder_;
   bool sealed_ = false;
   bool awake_ = false;
   std::uint64_t sequence_ = 0;
   MonoTime streamed_at_{};
+  MonoTime prepare_at_{};  // set while it waits for space
+  MonoTime space_awaited_since_ = never;
   MonoTime write_back_at_ = never;  // `never` while the staging has work on the other thread
   std::uint64_t written_back_ = 0;
   MonoTime pages_overdue_at_ = never;

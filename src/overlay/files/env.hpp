@@ -1,4 +1,4 @@
-// What file distribution needs from its surroundings: time, a second thread, and groups. A Node,
+// What file distribution needs from its surroundings: time, other threads, and groups. A Node,
 // a connection to a daemon and the tests' simulation implement it.
 //
 // Everything runs on one thread, and no handler runs within the call that it was passed to.
@@ -14,6 +14,7 @@
 #include <canopy/error.hpp>
 #include <canopy/file_transfer.hpp>
 
+#include "base/buffer.hpp"
 #include "base/id.hpp"
 #include "base/time.hpp"
 
@@ -23,6 +24,12 @@ namespace canopy::files {
 class FileError : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
+};
+
+// Offloaded work reports it as errc::limit.
+class NoSpace : public FileError {
+ public:
+  using FileError::FileError;
 };
 
 struct Problem {
@@ -43,11 +50,21 @@ struct Locality {
   std::string host;
   Id peer;
   std::size_t payload_bytes_max = 0;
+  std::string machine = {};  // this process's own host name
 };
 
+// What a group's root knows of who may publish.
+struct Restriction {
+  bool created = false;
+  bool restricted = false;
+};
+
+// Answers a request, or declines it with nothing. It is empty for a message that is no request.
+using Respond = std::function<void(const std::optional<Buffer>&)>;
+
 struct Interest {
-  // Returns the reply to a request, or nothing to decline it.
-  using OnMessage = std::function<std::optional<std::string>(std::string_view payload)>;
+  // Returns whether it has called `respond`, or will. Otherwise a request is declined.
+  using OnMessage = std::function<bool(const Buffer& payload, const Respond& respond)>;
 
   std::string group;
   OnMessage on_message;
@@ -62,7 +79,8 @@ class Env {
   using Task = std::function<void()>;
   using Done = std::function<void(const Problem&)>;
   using OnPublished = std::function<void(const Problem&, std::uint64_t members)>;
-  using OnReplies = std::function<void(const Problem&, const std::vector<std::string>&)>;
+  using OnReplies = std::function<void(const Problem&, const std::vector<Buffer>&)>;
+  using OnRestriction = std::function<void(const Problem&, const Restriction&)>;
 
   // The limit for counting members, and for the replies to a request to all.
   static constexpr std::chrono::milliseconds members_time{3000};
@@ -76,19 +94,36 @@ class Env {
   virtual void post(Task task) = 0;
   // Runs slow disk work on another thread, in order. `done` gets what the work has thrown.
   virtual void offload(Task work, Done done) = 0;
+  // Runs work on a pool of threads, in any order. It blocks while the pool is far behind, which
+  // bounds the memory and slows the sender.
+  virtual void parallel(Task work, Done done) = 0;
+  virtual std::size_t threads() const = 0;
 
   // `on_state` is called without a problem once joined, and with one when the membership fails.
   // The result leaves the group.
   virtual Task join(const Interest& interest, Done on_state) = 0;
-  virtual void publish(const std::string& group, std::string payload, bool count_members,
+  virtual void publish(const std::string& group, Buffer payload, bool count_members,
                        OnPublished done) = 0;
-  virtual void request(const std::string& group, std::string payload, bool to_all,
-                       OnReplies done) = 0;
+  virtual void request(const std::string& group, Buffer payload, bool to_all, OnReplies done) = 0;
   virtual void create(const std::string& group, Done done) = 0;
   virtual void remove(const std::string& group, Done done) = 0;
+  // Of the named group.
+  virtual void ask_restriction(OnRestriction done) = 0;
 
   const Locality here;
 };
+
+// Returns what the work has thrown.
+inline Problem attempt(const Env::Task& work) {
+  try {
+    work();
+    return {};
+  } catch (const NoSpace& error) {
+    return {errc::limit, error.what()};
+  } catch (const std::exception& error) {
+    return {errc::unavailable, error.what()};
+  }
+}
 
 // Makes handlers that do nothing once this object is gone.
 class Lifetime {
@@ -105,7 +140,7 @@ class Lifetime {
   std::shared_ptr<char> token_ = std::make_shared<char>();
 };
 
-// A send, a receive or a status query. Its owner calls tick() until it has an outcome.
+// A send, a receive, or another command. Its owner calls tick() until it has an outcome.
 class Job {
  public:
   static constexpr std::chrono::milliseconds tick_interval{50};

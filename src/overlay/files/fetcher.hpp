@@ -5,16 +5,22 @@
 #include "base/backoff.hpp"
 #include "base/transfer_window.hpp"
 #include "overlay/files/assembly.hpp"
-#include "overlay/files/env.hpp"
+#include "overlay/files/pacer.hpp"
 
 namespace canopy::files {
 
 class Fetcher {
  public:
-  // `take` passes a parcel to the assembly. All references must outlive this object.
-  Fetcher(Env& env, const Offer& offer, const Assembly& assembly,
-          std::function<void(const Parcel&)> take)
-      : env_(env), offer_(offer), assembly_(assembly), take_(std::move(take)) {}
+  // Passes a message to the assembly, and calls the handler in any case.
+  using Take = std::function<void(const Buffer&, const Assembly::OnParcel&)>;
+
+  // All references must outlive this object.
+  Fetcher(Env& env, const Offer& offer, const Assembly& assembly, Take take)
+      : env_(env),
+        offer_(offer),
+        assembly_(assembly),
+        take_(std::move(take)),
+        pacer_(offer.bytes_per_second()) {}
 
   // The reply also says whether the transfer is sealed.
   void request_pages();
@@ -25,12 +31,14 @@ class Fetcher {
 
  private:
   void send(const Fetch& fetch);
+  void on_reply(const Fetch& fetch, const TransferWindow::Mark& mark, const Parcel* parcel);
   void occupy_hung_holders();
 
   Env& env_;
   const Offer& offer_;
   const Assembly& assembly_;
-  const std::function<void(const Parcel&)> take_;
+  const Take take_;
+  Pacer pacer_;
   bool awaits_pages_ = false;
   std::size_t in_flight_ = 0;
   std::uint64_t next_block_ = 0;

@@ -7,6 +7,7 @@
 #include "base/codec/bytes.hpp"
 #include "base/crypto.hpp"
 #include "overlay/files/env.hpp"
+#include "overlay/files/exclusion.hpp"
 
 namespace canopy::files {
 namespace {
@@ -15,11 +16,48 @@ constexpr std::size_t name_bytes_max = 255;
 constexpr std::size_t target_bytes_max = 4095;
 constexpr std::uint64_t file_bytes_max = std::uint64_t{1} << 42;
 
+// By their bits in an entry of the kind OPTIONS.
+constexpr std::array option_bits{&TreeOptions::replace, &TreeOptions::unsafe_links,
+                                 &TreeOptions::times, &TreeOptions::sparse};
+
+TreeOptions options_in(const ListedEntry& entry) {
+  if (entry.mode() >> option_bits.size() != 0)
+    throw FileError("it was sent with an option that this version lacks: upgrade canopy here");
+  TreeOptions options{.excluded = {entry.excluded().begin(), entry.excluded().end()}};
+  check_patterns(options.excluded);
+  for (std::size_t bit = 0; bit < option_bits.size(); ++bit)
+    options.*option_bits.at(bit) = (entry.mode() >> bit & 1) != 0;
+  return options;
+}
+
+const char* defect_of(const ListedEntry& entry, const TreeOptions& options) {
+  const std::string& name = entry.name();
+  if (name.empty() || name == "." || name == ".." || name.size() > name_bytes_max ||
+      name.find_first_of(std::string_view("/\0", 2)) != std::string::npos)
+    return "is not a plain name inside the destination";
+  if (name == state_folder) return "has a name that is reserved for receivers";
+  if (entry.depth() >= depth_max) return "is more than 128 levels deep";
+  if (!ListedEntry::Kind_IsValid(entry.kind()) || entry.kind() == ListedEntry::OPTIONS)
+    return "is not a file, a directory or a link";
+  if (entry.mode() > 0777) return "has a set-id or sticky bit";
+  if (entry.size() > (entry.kind() == ListedEntry::REGULAR ? file_bytes_max : 0))
+    return "is too large";
+  if (entry.modified_ns() >= 1'000'000'000) return "has an invalid time";
+  if (entry.kind() != ListedEntry::LINK) return nullptr;
+  const std::string& target = entry.target();
+  if (target.empty() || target.size() > target_bytes_max || target.find('\0') != std::string::npos)
+    return "is a link with an invalid target";
+  if (!options.unsafe_links && !stays_inside(target, entry.depth()))
+    return "is a link that may lead outside the destination: use --copy-links, --unsafe-links or "
+           "--exclude";
+  return nullptr;
+}
+
+}  // namespace
+
 // A ".." after a name is refused, because that name could be another link.
 bool stays_inside(std::string_view target, std::size_t depth) {
-  if (target.empty() || target.front() == '/' || target.size() > target_bytes_max ||
-      target.find('\0') != std::string_view::npos)
-    return false;
+  if (target.starts_with('/')) return false;
   while (!target.empty()) {
     const std::string_view part = target.substr(0, target.find('/'));
     target.remove_prefix(std::min(part.size() + 1, target.size()));
@@ -28,24 +66,6 @@ bool stays_inside(std::string_view target, std::size_t depth) {
   }
   return true;
 }
-
-const char* defect_of(const ListedEntry& entry) {
-  const std::string& name = entry.name();
-  if (name.empty() || name == "." || name == ".." || name.size() > name_bytes_max ||
-      name.find_first_of(std::string_view("/\0", 2)) != std::string::npos)
-    return "is not a plain name inside the destination";
-  if (name == state_folder) return "has a name that is reserved for receivers";
-  if (entry.depth() >= depth_max) return "is more than 128 levels deep";
-  if (!ListedEntry::Kind_IsValid(entry.kind())) return "is not a file, a directory or a link";
-  if (entry.mode() > 0777) return "has a set-id or sticky bit";
-  if (entry.size() > (entry.kind() == ListedEntry::REGULAR ? file_bytes_max : 0))
-    return "is too large";
-  if (entry.kind() == ListedEntry::LINK && !stays_inside(entry.target(), entry.depth()))
-    return "is a link that may lead outside the destination";
-  return nullptr;
-}
-
-}  // namespace
 
 bool overlap(const Names& some, const Names& others) {
   return std::ranges::any_of(some, [&](const std::string& name) { return others.contains(name); });
@@ -57,6 +77,11 @@ Listing Listing::parse(std::string_view encoded, std::size_t block_size) {
   std::vector<Entry>& all = listing.entries;
   std::vector<std::size_t> branch;  // the previous entry and its ancestors, by depth
   queue::ByteReader in(encoded);
+  if (const auto first = parse_as<ListedEntry>(queue::ByteReader(encoded).text());
+      first && first->kind() == ListedEntry::OPTIONS) {
+    listing.options = options_in(*first);
+    in.text();
+  }
   do {
     const auto listed = parse_as<ListedEntry>(in.text());
     if (!in.ok() || !listed || listed->depth() > branch.size() || all.size() == entries_max)
@@ -65,9 +90,17 @@ Listing Listing::parse(std::string_view encoded, std::size_t block_size) {
     const std::size_t parent = depth == 0 ? Entry::top : branch[depth - 1];
     const std::uint64_t first = listing.blocks;
     listing.blocks += (listed->size() + block_size - 1) / block_size;
-    all.push_back({listed->name(), listed->target(), listed->kind(), listed->mode(), listed->size(),
-                   parent, 0, first, listing.blocks});
-    const char* defect = defect_of(*listed);
+    all.push_back({listed->name(),
+                   listed->target(),
+                   listed->kind(),
+                   listed->mode(),
+                   listed->size(),
+                   parent,
+                   0,
+                   first,
+                   listing.blocks,
+                   {listed->modified_s(), listed->modified_ns()}});
+    const char* defect = defect_of(*listed, listing.options);
     if (depth != 0 && !all[parent].is_directory()) defect = "is not inside a directory";
     if (!defect && depth < branch.size() && all[branch[depth]].name >= listed->name())
       defect = "is listed twice or out of order";
@@ -86,6 +119,25 @@ void Listing::append(std::string& encoded, const ListedEntry& entry) {
   queue::ByteWriter out;
   out.text(entry.SerializeAsString());
   encoded += out.view();
+}
+
+std::string Listing::encode(const TreeOptions& options) {
+  ListedEntry entry;
+  entry.set_kind(ListedEntry::OPTIONS);
+  // Release 97d2126f reports that this name "is not a file, a directory or a link".
+  entry.set_name("upgrade canopy on this host: an option of the sender");
+  for (std::size_t bit = 0; bit < option_bits.size(); ++bit)
+    if (options.*option_bits.at(bit)) entry.set_mode(entry.mode() | 1U << bit);
+  if (options.replace)
+    for (const std::string& pattern : options.excluded) entry.add_excluded(pattern);
+  std::string encoded;
+  if (entry.mode() != 0) append(encoded, entry);
+  return encoded;
+}
+
+bool Listing::is_below(std::size_t index, const Names& tops) const {
+  while (!tops.empty() && entries[index].parent != Entry::top) index = entries[index].parent;
+  return tops.contains(entries[index].name);
 }
 
 std::string Listing::path(std::size_t index) const {

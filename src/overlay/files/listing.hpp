@@ -1,7 +1,9 @@
 // The tree of names in a transfer. A parsed listing is safe to create below a directory: each name
-// is one path component, each parent is a directory of the listing, and no link climbs out.
+// is one path component, each parent is a directory of the listing, and no link climbs out
+// unless the options say so.
 #pragma once
 
+#include <ctime>
 #include <set>
 #include <string>
 #include <vector>
@@ -18,6 +20,18 @@ inline constexpr std::size_t depth_max = 128;
 using Names = std::set<std::string>;
 bool overlap(const Names& some, const Names& others);
 
+// How the sender wants its tree installed.
+struct TreeOptions {
+  bool replace = false;
+  bool unsafe_links = false;
+  bool times = false;
+  bool sparse = false;
+  std::vector<std::string> excluded = {};  // what `replace` leaves alone
+};
+
+// Whether a link with this target, `depth` directories below the destination, cannot lead outside.
+bool stays_inside(std::string_view target, std::size_t depth);
+
 struct Entry {
   static constexpr std::size_t top = SIZE_MAX;
 
@@ -30,9 +44,11 @@ struct Entry {
   std::size_t end = 0;  // the index after its subtree
   std::uint64_t first_block = 0;
   std::uint64_t end_block = 0;
+  std::timespec modified = {};
 
   bool is_file() const noexcept { return kind == ListedEntry::REGULAR; }
   bool is_directory() const noexcept { return kind == ListedEntry::DIRECTORY; }
+  bool is_link() const noexcept { return kind == ListedEntry::LINK; }
 };
 
 struct Extent {
@@ -45,15 +61,20 @@ struct Listing {
   // Throws FileError. `block_size` must not be 0.
   static Listing parse(std::string_view encoded, std::size_t block_size);
   static void append(std::string& encoded, const ListedEntry& entry);
+  // The start of an encoded listing. It is empty for the default options.
+  static std::string encode(const TreeOptions& options);
 
   std::string path(std::size_t index) const;
   // Of a directory, or of Entry::top.
   std::vector<std::size_t> children(std::size_t parent) const;
   Names names() const;
+  // Whether the entry's top-level name is one of these.
+  bool is_below(std::size_t index, const Names& tops) const;
   std::string names_hash() const;
   // Blocks are numbered through all files, and none spans two.
   Extent extent(std::uint64_t block) const;
 
+  TreeOptions options;
   std::vector<Entry> entries;
   std::size_t block_bytes = 0;
   std::uint64_t files = 0;

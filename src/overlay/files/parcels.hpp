@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "overlay/files/env.hpp"
+#include "overlay/files/cipher.hpp"
 #include "overlay/files/storage.hpp"
 
 namespace canopy::files {
@@ -26,6 +26,8 @@ class ParcelRoom {
     return true;
   }
 
+  std::size_t bytes_max() const noexcept { return bytes_max_; }
+
  private:
   static constexpr std::size_t usual_bytes = std::size_t{129} << 10;
 
@@ -38,35 +40,37 @@ inline std::uint64_t add_pages(Parcel& parcel, ParcelRoom& room, const Manifest&
                                std::uint64_t first) {
   for (; first < manifest.pages(); ++first) {
     Piece page = manifest.page(first);
-    if (!room.take(page.data().size())) break;
+    if (!room.take(page.data().size() + page.hints().size())) break;
     *parcel.add_pages() = std::move(page);
   }
   return first;
 }
 
-inline void add_block(Parcel& parcel, std::uint64_t index, std::string data) {
-  Piece& piece = *parcel.add_blocks();
-  piece.set_index(index);
-  piece.set_data(std::move(data));
+// An outline is a parcel whose blocks have no data.
+inline Parcel outline_for(const Locality& here, const Fetch& fetch, const Manifest& manifest) {
+  Parcel outline;
+  ParcelRoom room(here);
+  if (fetch.blocks().empty()) add_pages(outline, room, manifest, fetch.first_page());
+  for (const std::uint64_t block : fetch.blocks()) {
+    if (block >= manifest.hashed() || !room.take(manifest.listing().extent(block).size)) break;
+    outline.add_blocks()->set_index(block);
+  }
+  return outline;
 }
 
-// Throws FileError instead of passing on a block that differs from its hash.
-inline Parcel answer_fetch(const Locality& here, const Fetch& fetch, const Manifest& manifest,
-                           const BlockReader& read) {
-  Parcel parcel;
-  ParcelRoom room(here);
-  if (fetch.blocks().empty()) add_pages(parcel, room, manifest, fetch.first_page());
-  for (const std::uint64_t block : fetch.blocks()) {
-    if (block >= manifest.hashed()) break;
-    const Extent extent = manifest.listing().extent(block);
-    if (!room.take(extent.size)) break;
-    std::string data = read(block);
-    if (!manifest.matches(block, data))
-      throw FileError("'" + manifest.listing().path(extent.entry) +
-                      "' has changed or is corrupt: a block differs from its checksum");
-    add_block(parcel, block, std::move(data));
-  }
-  return parcel;
+inline std::size_t block_bytes_in(const Parcel& outline, const Listing& listing) {
+  std::size_t bytes = 0;
+  for (const Piece& block : outline.blocks()) bytes += listing.extent(block.index()).size;
+  return bytes;
+}
+
+// Reads an outline's blocks, and returns the message. For any thread.
+inline Buffer pack(const Parcel& outline, const BlockReader& read, std::string_view secret,
+                   std::string_view nonce) {
+  thread_local Parcel parcel;  // whose blocks keep their memory
+  parcel.CopyFrom(outline);
+  for (Piece& block : *parcel.mutable_blocks()) read(block.index(), *block.mutable_data());
+  return encrypt(secret, nonce, parcel);
 }
 
 }  // namespace canopy::files

@@ -3,9 +3,12 @@
 #pragma once
 
 #include "overlay/files/catalog.hpp"
-#include "overlay/files/download.hpp"
+#include "overlay/files/catalog_watch.hpp"
+#include "overlay/files/status_service.hpp"
 
 namespace canopy::files {
+
+inline constexpr std::uint64_t kept_versions_max = 32;
 
 class Receiver final : public Job {
  public:
@@ -17,31 +20,43 @@ class Receiver final : public Job {
   std::vector<FileTransfer> transfers() const override;
   bool joined() const { return named_ && named_->joined(); }
   std::uint64_t installed_count() const noexcept { return installed_count_; }
-  // With its names.
-  std::optional<FileTransfer> find_installed(const std::string& id) const;
+  // Whether it has what the options `count` or `until_current` ask for.
+  bool has_enough() const;
+  // Lets the commands go on after the job has ended. Returns whether any is left.
+  bool run_commands();
 
  private:
+  void restore(Receipt receipt, const Names& withdrawn);
   void plan_restoration(const Announcement& heard);
+  void warn(const std::string& text) const;
   void warn_of_gap(const Announcement& heard, std::uint64_t known_order) const;
   void on_announcement(std::string_view payload);
+  void on_refused_announcement(std::string_view payload, const std::string& reason);
+  void install(Download& download);
   void on_installed(const Download& installed);
+  std::uint64_t places() const;
+  bool is_current() const;
   void start_downloads();
+  void forget_ended_downloads();
   void review();
-  Names newer_names(const Offer& offer) const;
-  bool is_replaced(const Offer& offer) const;
-  std::string inventory();
+  void maintain_disk(bool is_last);
 
   Env& env_;
   const std::shared_ptr<Destination> destination_;
   const ReceiveFilesOptions options_;
   Lifetime lifetime_;
+  CommandQueue commands_;
   const Download::Context context_;
   Catalog catalog_;
-  std::map<std::string, Download> downloads_;  // by transfer id
-  std::optional<Attachment> named_;
-  std::optional<Attachment> status_;
+  Downloads downloads_;
+  Names damaged_;  // the ids of transfers that were installed here before the start
+  std::optional<CatalogWatch> named_;
+  std::optional<StatusService> status_;
   bool awaits_last_ = true;
+  bool has_refused_ = false;
   MonoTime restore_at_ = never;
+  MonoTime maintain_at_{};  // `never` while that is under way
+  MonoTime sweep_at_{};
   std::uint64_t installed_count_ = 0;
 };
 

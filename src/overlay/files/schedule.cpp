@@ -19,8 +19,11 @@ constexpr Duration round_trip_max = 10s;
 
 }  // namespace
 
-Schedule::Schedule(const Manifest& manifest)
-    : manifest_(manifest), listing_(manifest.listing()), needs_(listing_.blocks) {}
+Schedule::Schedule(const Manifest& manifest, bool has_blocks)
+    : manifest_(manifest),
+      listing_(manifest.listing()),
+      has_blocks_(has_blocks),
+      needs_(listing_.blocks) {}
 
 // Giving up on receivers in an overloaded ring would make them all fetch, which costs even more.
 Duration Schedule::overload_delay() const {
@@ -58,7 +61,7 @@ void Schedule::enter_round(Follower& follower, MonoTime now) const {
 }
 
 void Schedule::want(std::uint64_t block) {
-  if (std::exchange(needs_[block], Need::wanted) == Need::wanted) return;
+  if (!has_blocks_ || std::exchange(needs_[block], Need::wanted) == Need::wanted) return;
   wanted_bytes_ += listing_.extent(block).size;
   next_block_ = std::min(next_block_, block);
 }
@@ -99,7 +102,7 @@ std::optional<Guidance> Schedule::on_report(const Report& report, MonoTime now) 
                   now);
     follower.in_round = !is_drained(follower, now);
     // One that lacks much waits briefly for the others, who may share another round with it.
-    if (!follower.in_round &&
+    if (!follower.in_round && has_blocks_ &&
         report.bytes() + round_blocks_min * listing_.block_bytes <= listing_.bytes)
       follower.fetches_from = now + round_patience + overload_delay();
   }
@@ -145,7 +148,7 @@ void Schedule::start_next_round(MonoTime now) {
     if (lacks_data(follower) && follower.report.checked_all() && is_heard(follower, now))
       by_need.emplace(listing_.bytes - follower.report.bytes(), &follower);
   }
-  if (by_need.empty() || round_ + 1 == rounds_max) return;
+  if (by_need.empty() || round_ + 1 == rounds_max || !has_blocks_) return;
   const std::uint64_t least =
       std::max(by_need.begin()->first / 2, round_blocks_min * listing_.block_bytes);
   by_need.erase(by_need.upper_bound(least), by_need.end());
@@ -165,7 +168,7 @@ std::optional<Parcel> Schedule::next_parcel(const Locality& here) {
     if (needs_[next_block_] != Need::wanted) continue;
     const std::size_t size = listing_.extent(next_block_).size;
     if (!room.take(size)) break;
-    add_block(parcel, next_block_, {});
+    parcel.add_blocks()->set_index(next_block_);
     needs_[next_block_] = Need::sent;
     wanted_bytes_ -= size;
   }
@@ -211,9 +214,16 @@ std::vector<ReceiverStatus> Schedule::receivers(MonoTime now) const {
   for (const auto& [id, follower] : followers_) {
     const Report& report = follower.report;
     ReceiverStatus status{report.host(), state_from(report.state()),
-                          std::min(report.bytes(), listing_.bytes), report.problem()};
-    if (status.state <= TransferState::running &&
-        now > follower.untroubled_at + report_interval() + follower_patience + overload_delay()) {
+                          std::min(report.bytes(), listing_.bytes), report.problem(),
+                          report.machine()};
+    if (manifest_.offer().awaits_commands()) status.command = command_state_from(report.command());
+    const bool is_overdue =
+        now > follower.untroubled_at + report_interval() + follower_patience + overload_delay();
+    if (is_overdue && status.command == CommandState::running) {
+      status.command = CommandState::failed;
+      status.problem = "it has stopped answering before its command had ended";
+    }
+    if (is_overdue && status.state <= TransferState::running) {
       status.state = TransferState::failed;
       if (!is_heard(follower, now))
         status.problem = "it has stopped answering, and will resume when it is back";

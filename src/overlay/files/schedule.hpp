@@ -13,7 +13,8 @@ namespace canopy::files {
 class Schedule {
  public:
   // The manifest must have its listing, and outlive this object.
-  explicit Schedule(const Manifest& manifest);
+  // Without `has_blocks`, only the manifest is streamed, and receivers fetch from each other.
+  Schedule(const Manifest& manifest, bool has_blocks);
 
   // Returns nothing if there are too many receivers.
   std::optional<Guidance> on_report(const Report& report, MonoTime now);
@@ -59,6 +60,7 @@ class Schedule {
 
   const Manifest& manifest_;
   const Listing& listing_;
+  const bool has_blocks_;
   std::map<std::string, Follower> followers_;
   PaceWatch pace_;
   Duration usual_round_trip_{};  // of all receivers' reports

@@ -9,11 +9,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t usual_block_bytes = std::size_t{64} << 10;
-constexpr std::uint64_t usual_blocks_max = std::uint64_t{1} << 20;
 // Hashing stays close ahead of the stream, so that the second read finds the page cache.
 constexpr std::uint64_t hash_lead_bytes = std::uint64_t{64} << 20;
-constexpr int hashes_per_step = 8;
+constexpr std::size_t parcels_per_job = 4;
 constexpr std::uint32_t reports_at_once = 1024;
 constexpr Duration catalog_wait = 5s;
 constexpr Duration announce_interval = 5s;
@@ -24,73 +22,44 @@ constexpr Duration gathering_time = 1s;
 // One host may have several receivers.
 constexpr Duration transfer_time_min = 250ms;
 constexpr Duration closing_time = 3s;
-
-void describe_listing(Offer& offer, std::string_view encoded, std::size_t payload_bytes_max) {
-  const std::size_t largest =
-      std::min(block_bytes_max, payload_bytes_max - parcel_overhead - piece_overhead);
-  Listing listing = Listing::parse(encoded, std::min(usual_block_bytes, largest));
-  while (listing.bytes / listing.block_bytes > usual_blocks_max && listing.block_bytes < largest)
-    listing = Listing::parse(encoded, std::min(2 * listing.block_bytes, largest));
-  const std::size_t others = listing.children(Entry::top).size() - 1;
-  offer.set_label(abridged(listing.entries.front().name, 100) +
-                  (others == 0 ? "" : fmt::format(" and {} more", others)));
-  offer.set_names_hash(listing.names_hash());
-  offer.set_bytes(listing.bytes);
-  offer.set_files(listing.files);
-  offer.set_blocks(listing.blocks);
-  offer.set_block_bytes(static_cast<std::uint32_t>(listing.block_bytes));
-  offer.set_listing_bytes(encoded.size());
-  if (!is_valid(offer)) throw FileError("this is too much for one transfer: send it in parts");
-}
+// Fetches may put the stream this far behind its rate limit.
+constexpr Duration fetch_allowance = 2s;
 
 }  // namespace
 
-Sender::Sender(Env& env, std::shared_ptr<Source> source, SendFilesOptions options)
+Sender::Sender(Env& env, Content content, SendFilesOptions options)
     : env_(env),
-      source_(std::move(source)),
+      content_(std::move(content)),
       options_(std::move(options)),
-      key_(sha256(env.random_bytes(secret_bytes))) {
-  offer_.set_public_key(key_.public_key().data(), sizeof(PublicKey));
-  offer_.set_secret(env_.random_bytes(secret_bytes));
-  offer_.set_sender(env_.here.host);
+      pacer_(options_.bytes_per_second),
+      packing_(env) {
   if (const Problem problem = check_locality(env_.here)) {
     stop(problem);
     return;
   }
-  const auto on_message = [this](std::string_view payload) {
-    on_announcement(payload);
-    return std::nullopt;
-  };
   phase_ends_at_ = env_.now() + catalog_wait;
   // A sender without the right to join starts a new catalog.
-  named_.emplace(env_, Interest{env_.here.group, on_message, 0, true},
-                 [this](const Problem& problem) {
-                   if (!problem.is_final() && problem.code != errc::no_such_group) return;
-                   named_.reset();
-                   if (problem.code == errc::denied) catalog_.note_unknown_history();
-                   on_announcement({});
-                 });
-  scan();
+  const auto on_state = [this](const Problem& problem) {
+    if (!problem.is_final() && problem.code != errc::no_such_group) return;
+    named_->leave();
+    if (problem.code == errc::denied) catalog_.note_unknown_history();
+    on_announcement({});
+  };
+  named_.emplace(env_,
+                 CatalogWatch::Handlers{std::bind_front(&Sender::on_announcement, this), on_state});
+  preparation_.emplace(env_, content_, options_, std::bind_front(&Sender::on_prepared, this));
+  offer_ = preparation_->offer();
 }
 
-void Sender::scan() {
-  const auto scanned =
-      std::make_shared<std::pair<Offer, std::shared_ptr<Manifest>>>(offer_, nullptr);
-  env_.offload(
-      [scanned, source = source_, here = env_.here, key = key_] {
-        const std::string encoded = source->scan();
-        describe_listing(scanned->first, encoded, here.payload_bytes_max);
-        choose_suffixes(here, scanned->first);
-        scanned->second = std::make_shared<Manifest>(scanned->first);
-        scanned->second->append(encoded, key);
-      },
-      lifetime_.guard([this, scanned](const Problem& problem) {
-        if (problem || phase_ == Phase::closing) return stop(problem);
-        std::tie(offer_, manifest_) = *scanned;
-        schedule_.emplace(*manifest_);
-        open_companions();
-        wake();
-      }));
+void Sender::on_prepared(const Problem& problem) {
+  if (problem || phase_ == Phase::closing) return stop(problem);
+  if (!manifest_) {
+    offer_ = preparation_->offer();
+    manifest_ = preparation_->manifest();
+    schedule_.emplace(*manifest_, content_.source != nullptr);
+    open_companions();
+  }
+  wake();
 }
 
 void Sender::open_companions() {
@@ -148,6 +117,8 @@ void Sender::on_announcement(std::string_view payload) {
   } else if (std::ranges::any_of(catalog_.offers(),
                                  [this](const Offer& other) { return replaces(other, offer_); })) {
     stop({errc::conflict, "a newer transfer of the same names has replaced this one"});
+  } else if (const Offer* own = catalog_.find(id); own && own->stage() == Offer::WITHDRAWN) {
+    stop({errc::conflict, "the transfer has been withdrawn"});
   } else if (heard.from() != id && !mentions(heard, offer_)) {
     announce_at_ = std::min(announce_at_, env_.now() + retry_pause);
   }
@@ -162,14 +133,15 @@ void Sender::announce() {
   const auto done = [this](const Problem& problem, std::uint64_t) {
     --unanswered_;
     note_attempt(problem);
-    if (problem.code == errc::no_such_group && !named_)
+    if (problem.code == errc::no_such_group && !named_->is_member())
       stop({problem.code, env_.here.group + ": " + problem.text});
     if (problem) announce_at_ = env_.now() + retry_pause;
     wake();
   };
-  env_.publish(env_.here.group,
-               catalog_.announcement(transfer_id(offer_), env_.here.payload_bytes_max), false,
-               lifetime_.guard(done));
+  env_.publish(
+      env_.here.group,
+      Buffer::copy_of(catalog_.announcement(transfer_id(offer_), env_.here.payload_bytes_max)),
+      false, lifetime_.guard(done));
 }
 
 // Only receivers join the status group. Matching patterns count too, so this is an upper bound.
@@ -190,39 +162,50 @@ void Sender::set_stage(Offer::Stage stage) {
   announce();
 }
 
-std::optional<std::string> Sender::on_report(std::string_view payload) {
-  const auto report = decrypt_as<Report>(offer_, payload);
-  if (!report) return std::nullopt;
+bool Sender::on_report(const Buffer& payload, const Respond& respond) {
+  const auto report = decrypt_as<Report>(offer_.secret(), payload);
+  if (!report || !respond) return false;
   const TransferState state = state_from(report->state());
-  if (phase_ == Phase::closing && state != TransferState::complete) return std::nullopt;
+  if (phase_ == Phase::closing && state != TransferState::complete) return false;
   auto guidance = schedule_->on_report(*report, env_.now());
-  if (!guidance) return std::nullopt;
+  if (!guidance) return false;
   if (state == TransferState::complete && offer_.stage() == Offer::SEALED)
     set_stage(Offer::DELIVERED);
   guidance->set_sealed(is_sealed(offer_));
   wake();
-  return encrypt(env_, offer_, guidance->SerializeAsString());
+  respond(encrypt(env_, offer_.secret(), *guidance));
+  return true;
 }
 
-std::optional<std::string> Sender::on_fetch(std::string_view payload) {
-  const auto fetch = decrypt_as<Fetch>(offer_, payload);
-  if (!fetch || phase_ != Phase::sending) return std::nullopt;
-  try {
-    Parcel parcel = answer_fetch(env_.here, *fetch, *manifest_, [this](std::uint64_t block) {
-      return source_->read(manifest_->listing(), block);
-    });
-    for (const Piece& block : parcel.blocks()) moved_bytes_ += block.data().size();
-    parcel.set_sealed(is_sealed(offer_));
-    return encrypt(env_, offer_, parcel.SerializeAsString());
-  } catch (const FileError& error) {
-    stop({errc::unavailable, error.what()});
-    return std::nullopt;
-  }
+bool Sender::on_fetch(const Buffer& payload, const Respond& respond) {
+  const auto fetch = decrypt_as<Fetch>(offer_.secret(), payload);
+  if (!fetch || !respond || phase_ != Phase::sending) return false;
+  if (!fetch->blocks().empty() && (!content_.source || !pacer_.allows(env_.now(), fetch_allowance)))
+    return false;
+  Parcel outline = outline_for(env_.here, *fetch, *manifest_);
+  outline.set_sealed(is_sealed(offer_));
+  const std::size_t bytes = block_bytes_in(outline, manifest_->listing());
+  moved_bytes_ += bytes;
+  pacer_.spend(bytes, env_.now());
+  const auto make = [outline, source = content_.source, manifest = manifest_,
+                     nonce = env_.random_bytes(nonce_bytes)] {
+    const BlockReader read = source ? source->reader(manifest->listing()) : nullptr;
+    const auto read_verified = [&](std::uint64_t block, std::string& data) {
+      read(block, data);
+      if (!manifest->matches(block, data)) throw_corrupt(manifest->listing(), block);
+    };
+    return pack(outline, read_verified, manifest->offer().secret(), nonce);
+  };
+  respond_from_pool(env_, respond, make, lifetime_.guard([this](const Problem& problem) {
+    if (problem) stop(problem);
+  }));
+  return true;
 }
 
 void Sender::tick() {
   if (outcome_) return;
-  for (auto* attachment : {&named_, &reports_, &repairs_})
+  if (named_) named_->tick();
+  for (auto* attachment : {&reports_, &repairs_})
     if (*attachment) (*attachment)->tick();
   if (reports_ && !reports_->joined()) schedule_->excuse_silence(env_.now());
   if (env_.now() >= announce_at_ && unanswered_ == 0) announce();
@@ -238,15 +221,10 @@ void Sender::wake() {
   if (std::exchange(awake_, true)) return;
   env_.post(lifetime_.guard([this] {
     awake_ = false;
-    try {
-      advance();
-    } catch (const FileError& error) {
-      stop({errc::unavailable, error.what()});
-    }
+    advance();
   }));
 }
 
-// Each call does a bounded amount of work, so that reports are answered in between.
 void Sender::advance() {
   const MonoTime now = env_.now();
   if (phase_ == Phase::closing) {
@@ -266,9 +244,9 @@ void Sender::advance() {
     phase_ = Phase::sending;
     started_at_ = now;
   }
-  hash_some();
+  if (phase_ == Phase::sending) stream_some();
+  if (schedule_->wanted_bytes() <= hash_lead_bytes) preparation_->hash_some();
   if (phase_ != Phase::sending) return;
-  stream_one();
   if (!sealing_ && manifest_->complete() && schedule_->has_served_one()) seal();
 }
 
@@ -280,53 +258,84 @@ bool Sender::has_gathered() const {
          env_.now() >= phase_ends_at_;
 }
 
-void Sender::hash_some() {
-  if (manifest_->complete() || schedule_->wanted_bytes() > hash_lead_bytes) return;
-  for (int i = 0; i < hashes_per_step && !manifest_->complete(); ++i)
-    manifest_->append(view_of(sha256(source_->read(manifest_->listing(), hashed_++))), key_);
+void Sender::stream_some() {
+  const MonoTime now = env_.now();
+  if (packing_.is_full() || now < publish_after_) return;
+  const auto parcels = std::make_shared<std::vector<std::pair<Parcel, Buffer>>>();
+  while (parcels->size() < parcels_per_job && in_flight_ + packing_bytes_ < window_.size() &&
+         pacer_.allows(now)) {
+    auto outline = schedule_->next_parcel(env_.here);
+    if (!outline) break;
+    const std::size_t bytes = block_bytes_in(*outline, manifest_->listing());
+    packing_bytes_ += bytes;
+    pacer_.spend(bytes + outline->ByteSizeLong(), now);
+    parcels->emplace_back(std::move(*outline), Buffer());
+  }
+  if (parcels->empty()) return;
+  packing_.run(
+      [parcels, source = content_.source, manifest = manifest_,
+       nonces = env_.random_bytes(parcels->size() * nonce_bytes)] {
+        const BlockReader read = source ? source->reader(manifest->listing()) : nullptr;
+        for (std::size_t i = 0; i < parcels->size(); ++i)
+          (*parcels)[i].second = pack((*parcels)[i].first, read, manifest->offer().secret(),
+                                      nonces.substr(i * nonce_bytes, nonce_bytes));
+      },
+      [this, parcels](const Problem& problem) {
+        if (problem || phase_ != Phase::sending) return stop(problem);
+        for (const auto& [outline, message] : *parcels) publish(outline, message);
+        wake();
+      });
   wake();
 }
 
-void Sender::stream_one() {
-  if (in_flight_ >= window_.size() || env_.now() < publish_after_) return;
-  const auto outline = schedule_->next_parcel(env_.here);
-  if (!outline) return;
-  Parcel parcel = *outline;
-  for (Piece& block : *parcel.mutable_blocks()) {
-    block.set_data(source_->read(manifest_->listing(), block.index()));
-    moved_bytes_ += block.data().size();
-  }
-  std::string payload = encrypt(env_, offer_, parcel.SerializeAsString());
-  const std::size_t size = payload.size();
+void Sender::publish(const Parcel& outline, const Buffer& message) {
+  const std::size_t bytes = block_bytes_in(outline, manifest_->listing());
+  packing_bytes_ -= bytes;
+  moved_bytes_ += bytes;
+  const std::size_t size = message.size();
   const TransferWindow::Mark mark{env_.now(), in_flight_ += size};
-  env_.publish(stream_group(env_.here, offer_), std::move(payload), false,
+  env_.publish(stream_group(env_.here, offer_), message, false,
                lifetime_.guard([this, outline, mark, size](const Problem& problem, std::uint64_t) {
                  in_flight_ -= size;
-                 schedule_->on_published(*outline, !problem, env_.now());
+                 schedule_->on_published(outline, !problem, env_.now());
                  if (problem.is_final()) stop(problem);
                  if (problem) publish_after_ = env_.now() + retry_pause;
                  if (!problem) window_.acknowledged(mark, size, env_.now());
                  wake();
                }));
-  wake();
 }
 
 void Sender::seal() {
   sealing_ = true;
   env_.offload(
-      [source = source_, manifest = manifest_] { source->confirm_unchanged(manifest->listing()); },
-      lifetime_.guard(
-          [this](const Problem& problem) { problem ? stop(problem) : set_stage(Offer::SEALED); }));
+      [source = content_.source, manifest = manifest_] {
+        manifest->content_hash();  // which it remembers
+        if (source) source->confirm_unchanged(manifest->listing());
+      },
+      lifetime_.guard([this](const Problem& problem) {
+        if (problem) return stop(problem);
+        offer_.set_content_hash(manifest_->content_hash());
+        set_stage(Offer::SEALED);
+      }));
 }
 
 void Sender::finish_if_settled() {
   const std::vector<ReceiverStatus> all = schedule_->receivers(env_.now());
   const auto failed = std::ranges::count(all, TransferState::failed, &ReceiverStatus::state);
   const auto complete = std::ranges::count(all, TransferState::complete, &ReceiverStatus::state);
-  if (failed + complete < std::ssize(all) || env_.now() < started_at_ + transfer_time_min) return;
-  if (failed == 0) return stop({});
-  stop({errc::unconfirmed,
-        fmt::format("{} of {} receivers did not get the files", failed, all.size())});
+  const auto commands = [&](CommandState state) {
+    return std::ranges::count(all, state, &ReceiverStatus::command);
+  };
+  if (failed + complete < std::ssize(all) || commands(CommandState::running) != 0 ||
+      env_.now() < started_at_ + transfer_time_min)
+    return;
+  if (failed != 0)
+    return stop({errc::unconfirmed,
+                 fmt::format("{} of {} receivers did not get the files", failed, all.size())});
+  const auto doubtful = commands(CommandState::failed) + commands(CommandState::unknown);
+  if (!options_.wait_for_commands || doubtful == 0) return stop({});
+  stop({errc::unconfirmed, fmt::format("{} of {} receivers did not report a successful command",
+                                       doubtful, all.size())});
 }
 
 void Sender::stop(const Problem& reason) {
@@ -352,6 +361,7 @@ std::vector<FileTransfer> Sender::transfers() const {
     transfer.state = result_ ? TransferState::failed : TransferState::complete;
   transfer.problem = result_.text;
   transfer.moved_bytes = moved_bytes_;
+  if (content_.version) transfer.version = transfer_id(content_.version->offer());
   if (schedule_) transfer.receivers = schedule_->receivers(env_.now());
   transfer.done_bytes = slowest_progress(transfer.receivers);
   return {transfer};

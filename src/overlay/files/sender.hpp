@@ -3,15 +3,17 @@
 #pragma once
 
 #include "base/transfer_window.hpp"
-#include "overlay/files/attachment.hpp"
+#include "overlay/files/catalog_watch.hpp"
+#include "overlay/files/pacer.hpp"
+#include "overlay/files/preparation.hpp"
 #include "overlay/files/schedule.hpp"
 
 namespace canopy::files {
 
 class Sender final : public Job {
  public:
-  // The source stands for the options' paths.
-  Sender(Env& env, std::shared_ptr<Source> source, SendFilesOptions options);
+  // The content stands for the options' paths.
+  Sender(Env& env, Content content, SendFilesOptions options);
 
   void tick() override;
   // Tells the receivers first, for up to three seconds.
@@ -27,13 +29,13 @@ class Sender final : public Job {
     closing,  // announces the result
   };
 
-  void scan();
+  void on_prepared(const Problem& problem);
   void open_companions();
   void create_companions();
   void note_attempt(const Problem& problem);
   void on_announcement(std::string_view payload);
-  std::optional<std::string> on_report(std::string_view payload);
-  std::optional<std::string> on_fetch(std::string_view payload);
+  bool on_report(const Buffer& payload, const Respond& respond);
+  bool on_fetch(const Buffer& payload, const Respond& respond);
   void announce();
   void count_hosts();
   void remove_group(const std::string& group);
@@ -41,20 +43,20 @@ class Sender final : public Job {
   void wake();
   void advance();
   bool has_gathered() const;
-  void hash_some();
-  void stream_one();
+  void stream_some();
+  void publish(const Parcel& outline, const Buffer& message);
   void seal();
   void finish_if_settled();
 
   Env& env_;
-  const std::shared_ptr<Source> source_;
+  const Content content_;
   const SendFilesOptions options_;
-  const SigningKey key_;
+  std::optional<Preparation> preparation_;
   Offer offer_;
   Catalog catalog_;
   std::shared_ptr<Manifest> manifest_;
   std::optional<Schedule> schedule_;
-  std::optional<Attachment> named_;
+  std::optional<CatalogWatch> named_;
   std::optional<Attachment> reports_;
   std::optional<Attachment> repairs_;
   Phase phase_ = Phase::preparing;
@@ -69,9 +71,11 @@ class Sender final : public Job {
   MonoTime started_at_{};
   MonoTime publish_after_{};
   MonoTime failing_since_ = never;  // of the calls that the transfer cannot start without
-  std::uint64_t hashed_ = 0;
   std::uint64_t moved_bytes_ = 0;
+  std::size_t packing_bytes_ = 0;  // of the blocks that the pool is reading for the stream
   std::size_t in_flight_ = 0;
+  Pacer pacer_;
+  Pipeline packing_;
   TransferWindow window_{std::size_t{2} << 20, std::size_t{16} << 20};
   Lifetime lifetime_;
 };

@@ -6,41 +6,73 @@
 #include "overlay/files/cipher.hpp"
 
 namespace canopy::files {
+namespace {
 
-StatusQuery::StatusQuery(Env& env) : env_(env), catalog_due_at_(env.now() + Env::members_time) {
+constexpr Duration inquiry_interval = std::chrono::milliseconds(250);
+constexpr Duration sizes_time_max = std::chrono::seconds(30);
+constexpr Duration contents_time_max = std::chrono::hours(4);
+
+}  // namespace
+
+StatusQuery::StatusQuery(Env& env, bool verify)
+    : env_(env),
+      named_(env, Env::members_time),
+      ends_at_(env.now() + (verify ? contents_time_max : sizes_time_max)) {
   if (const Problem problem = check_locality(env_.here)) {
     outcome_ = problem;
     return;
   }
-  const auto on_message = [this](std::string_view payload) {
-    catalog_.read(payload);
-    catalog_due_at_ = env_.now();
-    return std::nullopt;
-  };
-  named_.emplace(env_, Interest{env_.here.group, on_message, 0, true},
-                 [this](const Problem& problem) {
-                   if (problem) catalog_due_at_ = env_.now();
-                 });
-  const auto done = [this](const Problem& problem, const std::vector<std::string>& replies) {
-    asked_ = problem;
-    for (const std::string& reply : replies)
-      if (auto inventory = parse_as<Inventory>(reply))
+  inquiry_.set_nonce(env_.random_bytes(8));
+  inquiry_.set_verify(verify);
+  ask();
+}
+
+void StatusQuery::ask() {
+  ask_at_ = never;
+  const auto done = [this](const Problem& problem, const std::vector<Buffer>& replies) {
+    inventories_.clear();
+    for (const Buffer& reply : replies)
+      if (auto inventory = parse_as<Inventory>(reply.view()))
         inventories_.push_back(std::move(*inventory));
-    std::ranges::stable_sort(inventories_, {}, &Inventory::host);
+    std::ranges::stable_sort(inventories_, {}, [](const Inventory& each) {
+      return std::tie(each.host(), each.machine());
+    });
+    inventories_max_ = std::max(inventories_max_, inventories_.size());
+    if (progress() < 1 && env_.now() < ends_at_)
+      ask_at_ = env_.now() + inquiry_interval;
+    else
+      asked_ = problem;
   };
-  env_.request(status_group(env_.here), {}, true, lifetime_.guard(done));
+  env_.request(status_group(env_.here), Buffer::copy_of(inquiry_.SerializeAsString()), true,
+               lifetime_.guard(done));
+}
+
+double StatusQuery::progress() const {
+  const auto checking = std::ranges::count_if(inventories_, &Inventory::checking);
+  if (checking == 0) return 1;
+  return 1 - static_cast<double>(checking) / static_cast<double>(inventories_.size());
 }
 
 void StatusQuery::tick() {
-  if (!asked_ || env_.now() < catalog_due_at_) return;
+  if (env_.now() >= ask_at_) ask();
+  if (!asked_ || !named_.result()) return;
   const bool has_nobody = asked_->code == errc::no_member || asked_->code == errc::no_such_group;
   stop(has_nobody || !inventories_.empty() ? Problem() : *asked_);
 }
 
-std::vector<std::string> StatusQuery::hosts() const {
-  std::vector<std::string> all(inventories_.size());
-  std::ranges::transform(inventories_, all.begin(), &Inventory::host);
-  return all;
+ReceiverStatus StatusQuery::describe_item(const Inventory& inventory,
+                                          const Inventory::Item& item) const {
+  const Offer* offer = catalog_.find(item.id());
+  const auto problem = offer ? decrypt(offer->secret(), item.encrypted_problem()) : std::nullopt;
+  ReceiverStatus status{inventory.host(),    state_from(item.state()),
+                        item.bytes(),        std::string(problem.value_or("")),
+                        inventory.machine(), command_state_from(item.command())};
+  if (status.state != TransferState::complete || !status.problem.empty()) return status;
+  if (inventory.checking())
+    status.problem = "it has not finished checking its files";
+  else if (inquiry_.verify() && !inventory.verified())
+    status.problem = "it cannot verify its files: upgrade canopy there";
+  return status;
 }
 
 std::vector<FileTransfer> StatusQuery::transfers() const {
@@ -48,28 +80,30 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
   for (const Offer& offer : catalog_.offers()) {
     FileTransfer& transfer = by_age[{offer.order(), transfer_id(offer)}] = describe(offer);
     transfer.problem = offer.problem();
-    if (offer.stage() == Offer::ABORTED) transfer.state = TransferState::failed;
+    if (is_ended(offer)) transfer.state = TransferState::failed;
     if (offer.stage() == Offer::DELIVERED) transfer.state = TransferState::complete;
   }
   for (const Inventory& inventory : inventories_) {
     for (const Inventory::Item& item : inventory.items()) {
-      FileTransfer& transfer = by_age[{item.order(), item.id()}];
+      const auto [known, is_new] = by_age.try_emplace({item.order(), item.id()});
+      FileTransfer& transfer = known->second;
+      const auto earlier = std::ranges::find(catalog_.earlier(), item.id(), transfer_id);
+      if (is_new && earlier != catalog_.earlier().end()) transfer = describe(*earlier);
       transfer.id = item.id();
       transfer.bytes = item.total_bytes();
-      const Offer* offer = catalog_.find(item.id());
-      const auto problem = offer ? decrypt(*offer, item.encrypted_problem()) : std::nullopt;
-      transfer.receivers.push_back(
-          {inventory.host(), state_from(item.state()), item.bytes(), problem.value_or("")});
+      transfer.sent_at_ms = item.order();
+      transfer.withdrawn |= item.withdrawn();
+      transfer.receivers.push_back(describe_item(inventory, item));
     }
   }
   std::vector<FileTransfer> all;
   for (auto& [age, transfer] : by_age) {
     // Older transfers may have been replaced, but every host should have the newest.
-    if (all.empty() && transfer.state != TransferState::failed) {
+    if (all.empty() && transfer.state != TransferState::failed && !transfer.withdrawn) {
       for (const Inventory& inventory : inventories_) {
         if (std::ranges::count(inventory.items(), transfer.id, &Inventory::Item::id) == 0)
-          transfer.receivers.push_back(
-              {inventory.host(), TransferState::waiting, 0, "it has not heard of this transfer"});
+          transfer.receivers.push_back({inventory.host(), TransferState::waiting, 0,
+                                        "it has not heard of this transfer", inventory.machine()});
       }
     }
     // The last of these states that some receiver has is the transfer's.
@@ -81,6 +115,51 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
     all.push_back(std::move(transfer));
   }
   return all;
+}
+
+std::vector<FileTransfer> StatusQuery::kept_versions() const {
+  std::vector<FileTransfer> all;
+  Names seen;
+  for (const Offer& offer : catalog_.offers())
+    if (offer.stage() == Offer::DELIVERED) seen.insert(offer.content_hash());
+  for (const Offer& offer : catalog_.earlier()) {
+    if (!seen.insert(offer.content_hash()).second) continue;
+    FileTransfer version = describe(offer);
+    version.state = TransferState::complete;
+    for (const Inventory& inventory : inventories_)
+      if (std::ranges::count(inventory.kept(), version_tag(offer)) != 0)
+        version.receivers.push_back(
+            {inventory.host(), TransferState::complete, offer.bytes(), "", inventory.machine()});
+    if (!version.receivers.empty()) all.push_back(std::move(version));
+  }
+  return all;
+}
+
+// A failed transfer counts only while it is the newest. One that has left the catalog does not.
+bool StatusQuery::is_current(const std::vector<FileTransfer>& transfers) const {
+  const auto is_good = [](const ReceiverStatus& each) {
+    return each.state == TransferState::complete && each.problem.empty() &&
+           each.command != CommandState::running && each.command != CommandState::failed;
+  };
+  bool has_any = false;
+  for (const FileTransfer& transfer : transfers) {
+    const Offer* offer = catalog_.find(transfer.id);
+    const bool is_obsolete = offer ? offer->stage() == Offer::ABORTED : !catalog_.offers().empty();
+    if (transfer.withdrawn || (has_any && is_obsolete)) continue;
+    if (std::ranges::count_if(transfer.receivers, is_good) != std::ssize(inventories_))
+      return false;
+    has_any = true;
+  }
+  return has_any && !inventories_.empty();
+}
+
+FileStatus StatusQuery::status() const {
+  FileStatus found{.transfers = transfers(), .versions = kept_versions()};
+  for (const Inventory& inventory : inventories_) found.hosts.push_back(inventory.host());
+  found.all_answered =
+      asked_ && asked_->code != errc::timed_out && inventories_.size() == inventories_max_;
+  found.current = found.all_answered && is_current(found.transfers);
+  return found;
 }
 
 }  // namespace canopy::files

@@ -2,29 +2,37 @@
 // the right to join the group.
 #pragma once
 
-#include "overlay/files/attachment.hpp"
-#include "overlay/files/catalog.hpp"
+#include "overlay/files/catalog_query.hpp"
 
 namespace canopy::files {
 
 class StatusQuery final : public Job {
  public:
-  explicit StatusQuery(Env& env);
+  // With `verify`, the receivers read all their files.
+  explicit StatusQuery(Env& env, bool verify = false);
 
   void tick() override;
   // Newest first.
   std::vector<FileTransfer> transfers() const override;
-  std::vector<std::string> hosts() const;
-  // Whether some receivers have not answered in time.
-  bool is_partial() const noexcept { return asked_ && asked_->code == errc::timed_out; }
+  FileStatus status() const;
+  // The share of the receivers that have finished checking, from 0 to 1.
+  double progress() const;
 
  private:
+  void ask();
+  ReceiverStatus describe_item(const Inventory& inventory, const Inventory::Item& item) const;
+  std::vector<FileTransfer> kept_versions() const;
+  bool is_current(const std::vector<FileTransfer>& transfers) const;
+
   Env& env_;
-  Catalog catalog_;
-  MonoTime catalog_due_at_;
-  std::optional<Attachment> named_;
+  Inquiry inquiry_;
+  CatalogQuery named_;
+  const Catalog& catalog_ = named_.catalog;
+  const MonoTime ends_at_;
+  MonoTime ask_at_ = never;
   std::optional<Problem> asked_;
   std::vector<Inventory> inventories_;
+  std::size_t inventories_max_ = 0;  // in any round
   Lifetime lifetime_;
 };
 

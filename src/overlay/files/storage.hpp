@@ -1,5 +1,6 @@
 // The disks of a sender and a receiver, as the protocol sees them. Every function may throw
-// FileError. Those marked as slow are called through Env::offload.
+// FileError. Those marked as slow are called through Env::offload, and those marked as parallel
+// through Env::parallel.
 #pragma once
 
 #include <functional>
@@ -9,7 +10,8 @@
 
 namespace canopy::files {
 
-using BlockReader = std::function<std::string(std::uint64_t block)>;
+// Fills `data`, whose memory it reuses. For one thread, and not to be kept.
+using BlockReader = std::function<void(std::uint64_t block, std::string& data)>;
 
 class Source {
  public:
@@ -17,9 +19,9 @@ class Source {
 
   // Slow. Returns the encoded listing.
   virtual std::string scan() = 0;
-  // Throws if the file has changed since scan().
-  virtual std::string read(const Listing& listing, std::uint64_t block) = 0;
-  // Slow, and may run beside read(). Throws if any file has changed since scan().
+  // Parallel. The reader throws if its file has changed since scan().
+  virtual BlockReader reader(const Listing& listing) const = 0;
+  // Slow. Throws if any file has changed since scan().
   virtual void confirm_unchanged(const Listing& listing) const = 0;
 };
 
@@ -27,41 +29,90 @@ class Source {
 // names continues from it.
 class Staging {
  public:
+  using Found = std::function<void(std::uint64_t block)>;
+
   virtual ~Staging() = default;
 
-  // Slow. Checks that the transfer can be installed, and finds what is there already.
+  // Slow. Checks that the transfer can be installed, and finds what is there already. An earlier
+  // staging of the same names stops working.
   virtual void prepare() = 0;
-  // Looks on the disk for the hashed blocks from `checked` on, and advances it. It calls `found`
-  // for those that need not be written. Returns true if it has paused with more to do.
-  virtual bool check(std::uint64_t& checked, const std::function<void(std::uint64_t)>& found) = 0;
+  // Parallel. Looks on the disk for these hashed blocks, and calls `found` for those that need not
+  // be written.
+  virtual void check(std::uint64_t first, std::uint64_t end, const Found& found) = 0;
+  // Parallel. The block has been verified.
   virtual void write(std::uint64_t block, std::string_view data) = 0;
-  // Slow, and may run beside write(). Does some of the syncing ahead of install().
+  // Blocks that were found, but have changed on the disk since. Not beside parallel calls.
+  virtual std::vector<std::uint64_t> take_lost() { return {}; }
+  // Makes parallel calls end soon.
+  virtual void cancel() noexcept {}
+  // Slow. Does some of the syncing ahead of install().
   virtual void write_back() const {}
-  // Slow. Syncs the files, gives them their names, and stores the receipt.
-  virtual void install(const Receipt& receipt) = 0;
+  // Slow, and not beside parallel calls. Syncs the files, gives them their names, and stores the
+  // receipt. A failure leaves the earlier version. Returns warnings.
+  virtual std::vector<std::string> install(const Receipt& receipt) = 0;
   // Slow. Frees the space.
   virtual void discard() = 0;
 };
 
+struct StagingRequest {
+  std::shared_ptr<const Manifest> manifest;
+  Names skipped = {};  // top-level names that newer transfers have installed
+  // A repair deletes nothing, and keeps a copy of what it replaces.
+  bool is_repair = false;
+  std::vector<std::shared_ptr<const Manifest>> installed = {};  // may have some of the blocks
+};
+
+// Says which partial files are of no more use. Both sets hold values of Offer::names_hash.
+struct SweepRequest {
+  Names listed = {};
+  Names withdrawn = {};
+  bool lists_all = false;  // what is not listed has left the catalog, which was not merely lost
+  bool is_last = false;    // the receiver ends, so nothing can be left for later
+};
+
 class Destination {
  public:
+  // Sets of names that outlast the process.
+  enum class Marks : std::uint8_t {
+    pending,    // the ids of transfers whose command has not succeeded
+    withdrawn,  // those of installed transfers that were withdrawn
+    group,      // what is known of the group
+  };
+
   virtual ~Destination() = default;
 
-  // Tells apart the receivers of one peer, and is the same after a restart.
+  // Tells receivers apart, and is the same after a restart.
   virtual std::string identity() const = 0;
-  // `skipped` has top-level names that newer transfers have installed, which are left alone.
-  virtual std::shared_ptr<Staging> stage(std::shared_ptr<const Manifest> manifest,
-                                         const Names& skipped) = 0;
+  // Slow. Throws if another receiver has taken the directory.
+  virtual void confirm_sole_use() {}
+  virtual std::shared_ptr<Staging> stage(const StagingRequest& request) = 0;
   // That of an installation which was interrupted has the stage SEALED.
   virtual std::vector<Receipt> receipts() = 0;
   virtual void forget(const Offer& offer) = 0;
-  // The ids of the transfers for which the application still has work. They outlast the process.
-  virtual Names pending() = 0;
-  virtual void set_pending(const std::string& id, bool is_pending) = 0;
-  // Whether all entries still exist, with their sizes.
-  virtual bool holds(const Listing& listing, const Names& skipped) = 0;
-  // Reads installed files. The caller verifies the bytes.
-  virtual BlockReader reader(const Listing& listing) = 0;
+  virtual Names marks(Marks kind) = 0;
+  virtual void set_mark(Marks kind, const std::string& name, bool is_set) = 0;
+  // Slow. Removes abandoned partial files, and versions that are no longer kept.
+  virtual void sweep(const SweepRequest& /*request*/) {}
+
+  // Parallel. Throws unless all entries are installed, with their sizes.
+  virtual void check_entries(const Listing& listing, const Names& skipped, bool links_too) = 0;
+  // Parallel. The reader throws unless it finds the block intact. It reads a kept copy if there is
+  // one, unless `installed_only`.
+  virtual BlockReader reader(const Manifest& manifest, bool installed_only) = 0;
+
+  // The offers of the kept versions, with their content hashes.
+  virtual std::vector<Offer> kept() = 0;
+  // Slow. Keeps an installed version, if the options ask for that and it is not yet kept.
+  virtual void keep(const Offer& /*offer*/, const Manifest& /*manifest*/) {}
+  // Parallel. Returns a part of a kept version's manifest.
+  virtual std::string kept_manifest(const std::string& content_hash, std::uint64_t offset,
+                                    std::size_t size) = 0;
 };
+
+// For a block that differs from its hash.
+[[noreturn]] inline void throw_corrupt(const Listing& listing, std::uint64_t block) {
+  throw FileError("'" + listing.path(listing.extent(block).entry) +
+                  "' has changed or is corrupt: a block differs from its checksum");
+}
 
 }  // namespace canopy::files

@@ -8,11 +8,12 @@
 #include <canopy/files.hpp>
 
 #include "io/operation.hpp"
+#include "overlay/files/dry_run.hpp"
 #include "overlay/files/host/disk.hpp"
 #include "overlay/files/host/loop_env.hpp"
 #include "overlay/files/receiver.hpp"
-#include "overlay/files/sender.hpp"
 #include "overlay/files/status_query.hpp"
+#include "overlay/files/version_jobs.hpp"
 
 namespace canopy::files {
 namespace {
@@ -23,9 +24,10 @@ Problem problem_from(const error_code& error) {
   return error ? Problem{static_cast<errc>(error.value()), error.message()} : Problem();
 }
 
-Payload owning(std::string bytes) {
-  const auto owner = std::make_shared<const std::string>(std::move(bytes));
-  return {owner, *owner};
+Payload payload_of(const Buffer& bytes) { return {bytes.slab(), bytes.view()}; }
+
+Buffer buffer_of(const Payload& bytes) {
+  return {std::shared_ptr<const char[]>(bytes.owner(), bytes.view().data()), 0, bytes.size()};
 }
 
 class NodeEnv final : public LoopEnv {
@@ -93,10 +95,14 @@ class NodeEnv final : public LoopEnv {
 
   void deliver(const Member& member, const Event& event) {
     if (const auto* message = std::get_if<Message>(&event)) {
-      auto reply = member.interest.on_message(message->payload.view());
-      if (reply) node_.async_reply(*message, owning(std::move(*reply)), {}, [](error_code) {});
+      const auto respond = [this, request = *message](const std::optional<Buffer>& reply) {
+        if (reply) node_.async_reply(request, payload_of(*reply), {}, [](error_code) {});
+      };
+      // Letting go of a request without a reply declines it.
+      member.interest.on_message(buffer_of(message->payload),
+                                 message->request ? Respond(respond) : nullptr);
     } else if (std::holds_alternative<NoLast>(event)) {
-      member.interest.on_message({});
+      member.interest.on_message({}, nullptr);
     } else if (const auto* detached = std::get_if<Detached>(&event)) {
       member.on_state(problem_from(detached->reason));
     } else if (member.interest.last) {
@@ -104,9 +110,9 @@ class NodeEnv final : public LoopEnv {
     }
   }
 
-  void publish(const std::string& group, std::string payload, bool count_members,
+  void publish(const std::string& group, Buffer payload, bool count_members,
                OnPublished done) override {
-    node_.async_publish({group, here.creator}, owning(std::move(payload)),
+    node_.async_publish({group, here.creator}, payload_of(payload),
                         {.ack = count_members ? Ack::members : Ack::root,
                          .members_time = members_time,
                          .token = token_},
@@ -115,15 +121,14 @@ class NodeEnv final : public LoopEnv {
                         }));
   }
 
-  void request(const std::string& group, std::string payload, bool to_all,
-               OnReplies done) override {
+  void request(const std::string& group, Buffer payload, bool to_all, OnReplies done) override {
     RequestOptions options{.to = to_all ? Audience::all : Audience::one, .token = token_};
     if (to_all) options.within = members_time;
-    node_.async_request({group, here.creator}, owning(std::move(payload)), options,
+    node_.async_request({group, here.creator}, payload_of(payload), options,
                         on_loop([done](const Problem& problem, const RequestResult& result) {
-                          std::vector<std::string> replies;
+                          std::vector<Buffer> replies;
                           for (const Reply& reply : result.replies)
-                            replies.emplace_back(reply.payload.view());
+                            replies.push_back(buffer_of(reply.payload));
                           done(problem, replies);
                         }));
   }
@@ -138,6 +143,14 @@ class NodeEnv final : public LoopEnv {
     node_.async_delete_group({group, here.creator}, token_, on_loop(std::move(done)));
   }
 
+  void ask_restriction(OnRestriction done) override {
+    node_.async_access(
+        {here.group, here.creator},
+        on_loop([done](const Problem& problem, const GroupDefinition& group) {
+          done(problem, {group.created, group.access && !group.access->publish.everybody});
+        }));
+  }
+
   const std::weak_ptr<boost::asio::io_context> weak_loop_;
   Node& node_;
   const std::string token_;
@@ -148,7 +161,7 @@ using MakeJob = std::function<std::unique_ptr<Job>(Env&)>;
 
 struct JobResult {
   Problem problem;
-  std::vector<FileTransfer> transfers = {};
+  FileStatus found = {};
 };
 
 JobResult run_job(Node& node, const Locality& here, const std::string& token, const MakeJob& make,
@@ -164,10 +177,16 @@ JobResult run_job(Node& node, const Locality& here, const std::string& token, co
       job->tick();
       loop->run_for(Job::tick_interval);
     }
-    return {*job->outcome(), job->transfers()};
+    const auto* query = dynamic_cast<const StatusQuery*>(job.get());
+    return {*job->outcome(), query ? query->status() : FileStatus{.transfers = job->transfers()}};
   } catch (const std::exception& error) {
     return {{errc::unavailable, error.what()}};
   }
+}
+
+FileTransfer only_transfer(const JobResult& result) {
+  if (!result.found.transfers.empty()) return result.found.transfers.front();
+  return {.state = TransferState::failed, .problem = result.problem.text};
 }
 
 template <class Result>
@@ -208,19 +227,40 @@ namespace canopy::detail {
 void send_files(Node* node, const GroupName& group, const SendFilesOptions& options,
                 Completion<FileTransfer> done) {
   const auto make = [options](files::Env& env) {
-    return std::make_unique<files::Sender>(env, files::open_source(options.paths), options);
+    return files::make_send_job(env, files::open_source(options), options);
   };
-  const auto present = [](const files::JobResult& result) {
-    if (!result.transfers.empty()) return result.transfers.front();
-    return FileTransfer{.state = TransferState::failed, .problem = result.problem.text};
+  files::start_job(node, group, options.token, make, files::only_transfer, std::move(done));
+}
+
+void activate_files(Node* node, const GroupName& group, const ActivateFilesOptions& options,
+                    Completion<FileTransfer> done) {
+  const auto make = [options](files::Env& env) {
+    return std::make_unique<files::Activation>(env, options);
   };
+  files::start_job(node, group, options.token, make, files::only_transfer, std::move(done));
+}
+
+void withdraw_files(Node* node, const GroupName& group, const WithdrawFilesOptions& options,
+                    Completion<FileTransfer> done) {
+  const auto make = [options](files::Env& env) {
+    return std::make_unique<files::Withdrawal>(env, options);
+  };
+  files::start_job(node, group, options.token, make, files::only_transfer, std::move(done));
+}
+
+void check_files(Node* node, const GroupName& group, const CheckFilesOptions& options,
+                 Completion<FileStatus> done) {
+  const auto make = [verify = options.verify](files::Env& env) {
+    return std::make_unique<files::StatusQuery>(env, verify);
+  };
+  const auto present = [](const files::JobResult& result) { return result.found; };
   files::start_job(node, group, options.token, make, +present, std::move(done));
 }
 
 void receive_files(Node* node, const GroupName& group, const ReceiveFilesOptions& options,
                    Completion<std::string> done) {
   const auto make = [options](files::Env& env) {
-    return std::make_unique<files::Receiver>(env, files::open_destination(options.into, env.here),
+    return std::make_unique<files::Receiver>(env, files::open_destination(options, env.here),
                                              options);
   };
   const auto present = [](const files::JobResult& result) { return result.problem.text; };
@@ -230,7 +270,7 @@ void receive_files(Node* node, const GroupName& group, const ReceiveFilesOptions
 void file_status(Node* node, const GroupName& group, const std::string& secret,
                  Completion<std::vector<FileTransfer>> done) {
   const auto make = [](files::Env& env) { return std::make_unique<files::StatusQuery>(env); };
-  const auto present = [](const files::JobResult& result) { return result.transfers; };
+  const auto present = [](const files::JobResult& result) { return result.found.transfers; };
   files::start_job(node, group, secret, make, +present, std::move(done));
 }
 

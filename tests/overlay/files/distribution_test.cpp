@@ -37,10 +37,10 @@ struct Fleet : SimulatedRing {
     process.job = std::make_unique<Receiver>(process, host.disk,
                                              ReceiveFilesOptions{"", count, 0, "", note, note});
   }
-  SimulatedProcess& send(const FileSet& set) {
+  SimulatedProcess& send(const FileSet& set, SendFilesOptions options = {}) {
     SimulatedProcess& process = senders.emplace_back(*this, "sender");
     source = std::make_shared<MemorySource>(set);
-    process.job = std::make_unique<Sender>(process, source, SendFilesOptions{});
+    process.job = std::make_unique<Sender>(process, Content{source}, std::move(options));
     return process;
   }
   FileTransfer finish(const SimulatedProcess& sender) {
@@ -199,7 +199,10 @@ TEST(Distribution, StatusNamesAHostThatHasNotHeardOfTheNewestTransfer) {
   fleet.finish(fleet.send({{"a", "x"}}));
   Inventory nothing;
   nothing.set_host("deaf");
-  const auto reply = [&](std::string_view) { return nothing.SerializeAsString(); };
+  const auto reply = [&](const Buffer&, const Respond& respond) {
+    respond(Buffer::copy_of(nothing.SerializeAsString()));
+    return true;
+  };
   SimulatedProcess asking(fleet, "asking");
   fleet.members[0] = {status_group(asking.here), reply, 1};
   asking.job = std::make_unique<StatusQuery>(asking);

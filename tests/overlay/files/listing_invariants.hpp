@@ -21,7 +21,8 @@ inline bool is_safe(const Listing& listing) {
     if (entry.parent != Entry::top && !listing.entries.at(entry.parent).is_directory())
       return false;
     const std::string target = (normal.parent_path() / entry.target / "x").lexically_normal();
-    if (entry.kind == ListedEntry::LINK && !target.starts_with("/into/")) return false;
+    if (entry.is_link() && !listing.options.unsafe_links && !target.starts_with("/into/"))
+      return false;
     if (std::exchange(blocks, entry.end_block) != entry.first_block) return false;
     if (entry.size == 0) continue;
     const Extent last = listing.extent(entry.end_block - 1);

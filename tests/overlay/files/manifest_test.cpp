@@ -5,6 +5,7 @@
 #include "overlay/files/memory_disk.hpp"
 #include "overlay/files/parcels.hpp"
 #include "overlay/files/signed_manifest.hpp"
+#include "overlay/files/simulated_ring.hpp"
 #include "support/seeds.hpp"
 
 namespace canopy::files {
@@ -65,14 +66,25 @@ TEST(FileManifest, OnlyTheSendersPagesAndBlocksAreStored) {
     Random random(seed);
     MemorySource source({{"a", noise(random, random.below(90'000))}, {"b", noise(random, seed)}});
     const SignedManifest sent(source);
-    Assembly assembly(sent.offer);
+    SimulatedRing ring(seed);
+    SimulatedProcess process(ring, "host");
+    int complaints = 0;
+    Assembly assembly(process, sent.offer,
+                      [&](const Problem& problem) { complaints += problem ? 1 : 0; });
+    const auto is_accepted = [&](const Parcel& parcel) {
+      bool done = false;
+      complaints = 0;
+      assembly.take(encrypt(process, sent.offer.secret(), parcel),
+                    [&](const Parcel*) { done = true; });
+      return ring.run_until([&] { return done; }) && complaints == 0;
+    };
     const auto damaged_then_whole = [&](Parcel& parcel, std::string& bytes) {
       char& byte = bytes[random.below(bytes.size())];
       byte ^= 1;
-      EXPECT_NE(assembly.take(parcel), "");
+      EXPECT_FALSE(is_accepted(parcel));
       EXPECT_FALSE(assembly.has_all());
       byte ^= 1;
-      EXPECT_EQ(assembly.take(parcel), "");
+      EXPECT_TRUE(is_accepted(parcel));
     };
     for (std::uint64_t index = 0; index < sent.manifest->pages(); ++index) {
       Parcel parcel;
@@ -80,16 +92,17 @@ TEST(FileManifest, OnlyTheSendersPagesAndBlocksAreStored) {
       damaged_then_whole(parcel, *(seed % 2 == 0 ? page.mutable_data() : page.mutable_signature()));
     }
     MemoryDestination disk;
-    const auto staging = disk.stage(assembly.manifest(), {});
+    const auto staging = disk.stage({assembly.manifest()});
     staging->prepare();
     assembly.attach(staging);
     for (std::uint64_t block = sent.offer.blocks(); block-- > 0;) {
       Parcel parcel;
-      add_block(parcel, block, source.read(sent.manifest->listing(), block));
+      parcel.add_blocks()->set_index(block);
+      parcel.mutable_blocks(0)->set_data(sent.blocks[block]);
       damaged_then_whole(parcel, *parcel.mutable_blocks(0)->mutable_data());
     }
     assembly.check_some();
-    ASSERT_TRUE(assembly.has_all());
+    ASSERT_TRUE(ring.run_until([&] { return assembly.is_finished(); }));
     staging->install({});
     ASSERT_TRUE(disk.installed == source.set);
   }

@@ -37,8 +37,10 @@ struct MemorySource final : Source {
     }
     return encoded;
   }
-  std::string read(const Listing& listing, std::uint64_t block) override {
-    return block_in(set, listing, block);
+  BlockReader reader(const Listing& listing) const override {
+    return [this, &listing](std::uint64_t block, std::string& data) {
+      data = block_in(set, listing, block);
+    };
   }
   void confirm_unchanged(const Listing& /*listing*/) const override {
     if (changed) throw FileError("changed");
@@ -56,38 +58,47 @@ struct MemoryDestination final : Destination {
     void prepare() override {
       for (const Entry& entry : listing.entries) partial[entry.name].resize(entry.size);
     }
-    bool check(std::uint64_t& checked, const std::function<void(std::uint64_t)>& found) override {
-      for (; checked < manifest->hashed(); ++checked) {
-        const std::string old = block_in(disk.installed, listing, checked);
-        if (manifest->matches(checked, old)) write(checked, old);
-        if (skipped.contains(listing.path(listing.extent(checked).entry)) ||
-            manifest->matches(checked, block_in(partial, listing, checked)))
-          found(checked);
+    void check(std::uint64_t first, std::uint64_t end, const Found& found) override {
+      for (std::uint64_t block = first; block < end; ++block) {
+        std::vector<FileSet*> places{&disk.installed};
+        for (auto& [hash, version] : disk.versions) places.push_back(&version.files);
+        for (const FileSet* place : places)
+          if (const std::string old = block_in(*place, listing, block);
+              manifest->matches(block, old))
+            write(block, old);
+        if (skipped.contains(listing.path(listing.extent(block).entry)) ||
+            manifest->matches(block, block_in(partial, listing, block)))
+          found(block);
       }
-      return false;
     }
+    void cancel() noexcept override { cancelled = true; }
     void write(std::uint64_t block, std::string_view data) override {
+      if (cancelled) throw FileError("cancelled");
       const Extent extent = listing.extent(block);
       partial.at(listing.path(extent.entry)).replace(extent.offset, extent.size, data);
     }
-    void install(const Receipt& receipt) override {
+    std::vector<std::string> install(const Receipt& receipt) override {
+      if (disk.keeps)
+        disk.versions[receipt.offer().content_hash()] = {receipt.offer(),
+                                                         std::string(manifest->bytes()), partial};
       for (const auto& [name, data] : std::exchange(partial, {}))
         if (!skipped.contains(name)) disk.installed[name] = data;
       disk.stored[listing.names_hash()] = receipt;
+      return {};
     }
     void discard() override { partial.clear(); }
 
     MemoryDestination& disk;
     std::shared_ptr<const Manifest> manifest;
     Names skipped;
+    bool cancelled = false;
     const Listing& listing = manifest->listing();
     FileSet& partial = disk.partials[listing.names_hash()];
   };
 
   std::string identity() const override { return "memory"; }
-  std::shared_ptr<Staging> stage(std::shared_ptr<const Manifest> manifest,
-                                 const Names& skipped) override {
-    return std::make_shared<Area>(*this, std::move(manifest), skipped);
+  std::shared_ptr<Staging> stage(const StagingRequest& request) override {
+    return std::make_shared<Area>(*this, request.manifest, request.skipped);
   }
   std::vector<Receipt> receipts() override {
     std::vector<Receipt> all;
@@ -95,15 +106,39 @@ struct MemoryDestination final : Destination {
     return all;
   }
   void forget(const Offer& offer) override { stored.erase(offer.names_hash()); }
-  Names pending() override { return {}; }
-  void set_pending(const std::string& /*id*/, bool /*is_pending*/) override {}
-  bool holds(const Listing& listing, const Names& /*skipped*/) override {
-    return installed.contains(listing.path(0));
+  Names marks(Marks kind) override { return marked[kind]; }
+  void set_mark(Marks kind, const std::string& name, bool is_set) override {
+    is_set ? void(marked[kind].insert(name)) : void(marked[kind].erase(name));
   }
-  BlockReader reader(const Listing& listing) override {
-    return [this, &listing](std::uint64_t block) { return block_in(installed, listing, block); };
+  void check_entries(const Listing& listing, const Names& /*skipped*/,
+                     bool /*links_too*/) override {
+    if (!installed.contains(listing.path(0))) throw FileError("missing");
+  }
+  BlockReader reader(const Manifest& manifest, bool /*installed_only*/) override {
+    return [this, &manifest](std::uint64_t block, std::string& data) {
+      data = block_in(installed, manifest.listing(), block);
+      if (!manifest.matches(block, data)) throw_corrupt(manifest.listing(), block);
+    };
+  }
+  std::vector<Offer> kept() override {
+    std::vector<Offer> all;
+    for (const auto& [hash, version] : versions) all.push_back(version.offer);
+    return all;
+  }
+  std::string kept_manifest(const std::string& content_hash, std::uint64_t offset,
+                            std::size_t size) override {
+    return versions.at(content_hash).manifest.substr(offset, size);
   }
 
+  struct Version {
+    Offer offer;
+    std::string manifest;
+    FileSet files;
+  };
+
+  bool keeps = false;
+  std::map<std::string, Version> versions;  // by content hash
+  std::map<Marks, Names> marked;
   FileSet installed;
   std::map<std::string, FileSet> partials;
   std::map<std::string, Receipt> stored;

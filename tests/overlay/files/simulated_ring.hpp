@@ -41,7 +41,8 @@ struct SimulatedRing {
   MonoTime now{std::chrono::hours(1)};
   std::multimap<MonoTime, Env::Task> tasks;
   std::map<std::uint64_t, Interest> members;
-  std::map<std::string, std::string> last;
+  std::map<std::string, Buffer> last;
+  Restriction restriction;
 };
 
 // Destroying it is like killing the process.
@@ -60,16 +61,15 @@ class SimulatedProcess final : public Env {
   std::string random_bytes(std::size_t count) override { return noise(ring_.random, count); }
   void post(Task task) override { later({}, task); }
   void offload(Task work, Done done) override {
-    later(std::chrono::milliseconds(30), [work, done] {
-      Problem problem;
-      try {
-        work();
-      } catch (const FileError& error) {
-        problem = {errc::unavailable, error.what()};
-      }
-      done(problem);
+    later(std::chrono::milliseconds(30), [work, done] { done(attempt(work)); });
+  }
+  // Jobs overtake each other, and so do their completions.
+  void parallel(Task work, Done done) override {
+    later(Duration(ring_.random.below(2000)), [=, this] {
+      later(Duration(ring_.random.below(2000)), [done, problem = attempt(work)] { done(problem); });
     });
   }
+  std::size_t threads() const override { return 2; }
 
   Task join(const Interest& interest, Done on_state) override {
     const std::uint64_t id = ring_.random.next();
@@ -78,12 +78,12 @@ class SimulatedProcess final : public Env {
       if (!ring_.members.contains(id)) return;
       ring_.members[id] = interest;
       on_state({});
-      if (interest.last) interest.on_message(ring_.last[interest.group]);
+      if (interest.last) interest.on_message(ring_.last[interest.group], nullptr);
     });
     return [&ring = ring_, id] { ring.members.erase(id); };
   }
 
-  void publish(const std::string& group, std::string payload, bool /*count_members*/,
+  void publish(const std::string& group, Buffer payload, bool /*count_members*/,
                OnPublished done) override {
     CANOPY_ASSERT(payload.size() <= here.payload_bytes_max);
     MonoTime& free_at = free_at_[group];
@@ -93,7 +93,7 @@ class SimulatedProcess final : public Env {
       ring_.last[group] = payload;
       const auto deliver = [&ring = ring_, group, payload] {
         for (const Interest& member : ring.members_of(group))
-          if (member.last || !ring.random.chance(ring.loss)) member.on_message(payload);
+          if (member.last || !ring.random.chance(ring.loss)) member.on_message(payload, nullptr);
       };
       const std::size_t members = ring_.members_of(group).size();
       ring_.backlog == Duration::zero() ? deliver() : ring_.after(ring_.backlog, deliver);
@@ -101,22 +101,16 @@ class SimulatedProcess final : public Env {
     });
   }
 
-  void request(const std::string& group, std::string payload, bool to_all,
-               OnReplies done) override {
+  void request(const std::string& group, Buffer payload, bool to_all, OnReplies done) override {
     CANOPY_ASSERT(payload.size() <= here.payload_bytes_max);
-    later(ring_.latency(), [=, this, sent_at = now()] {
-      std::vector<std::string> replies;
-      for (const Interest& member : ring_.members_of(group)) {
-        if (!to_all && !replies.empty()) break;
-        const auto reply = member.on_message(payload);
-        CANOPY_ASSERT(!reply || reply->size() <= here.payload_bytes_max);
-        if (reply && !ring_.random.chance(ring_.loss)) replies.push_back(*reply);
-      }
-      later(ring_.latency(), [=, this] {
-        if (now() - sent_at > ring_.request_time_max) return done({errc::timed_out}, {});
-        done({replies.empty() ? errc::no_member : errc{}}, replies);
-      });
+    const auto round = std::make_shared<Round>(Round{std::move(payload), to_all, done, now()});
+    later(ring_.latency(), [=, this] {
+      round->members = ring_.members_of(group);
+      ask_next(round);
     });
+  }
+  void ask_restriction(OnRestriction done) override {
+    later(2 * ring_.latency(), [=, this] { done({}, ring_.restriction); });
   }
 
   // Every group exists here.
@@ -132,8 +126,41 @@ class SimulatedProcess final : public Env {
   std::vector<FileTransfer> result;
 
  private:
+  struct Round {
+    Buffer payload;
+    bool to_all;
+    OnReplies done;
+    MonoTime sent_at;
+    std::vector<Interest> members = {};
+    std::size_t asked = 0;
+    std::size_t answered = 0;
+    std::vector<Buffer> replies = {};
+  };
+
+  // A member that is killed while it has the request counts as declining it.
+  void ask_next(const std::shared_ptr<Round>& round) {
+    if (round->asked == round->members.size() || !(round->to_all || round->replies.empty()))
+      return later(ring_.latency(), [=, this] {
+        if (now() - round->sent_at > ring_.request_time_max)
+          return round->done({errc::timed_out}, {});
+        round->done({round->replies.empty() ? errc::no_member : errc{}}, round->replies);
+      });
+    const std::size_t number = round->asked++;
+    const Respond respond = lifetime_.guard([=, this](const std::optional<Buffer>& reply) {
+      CANOPY_ASSERT(!reply || reply->size() <= here.payload_bytes_max);
+      if (round->answered != number) return;
+      ++round->answered;
+      if (reply && !ring_.random.chance(ring_.loss)) round->replies.push_back(*reply);
+      post([=, this] { ask_next(round); });
+    });
+    if (!round->members[number].on_message(round->payload, respond)) return respond(std::nullopt);
+    if (round->answered == number)
+      later(std::chrono::seconds(2), [respond] { respond(std::nullopt); });
+  }
+
   void later(Duration delay, const Task& task) { ring_.after(delay, lifetime_.guard(task)); }
   void tick() {
+    if (!job) return;
     job->tick();
     outcome = job->outcome();
     if (!outcome) return later(Job::tick_interval, [this] { tick(); });

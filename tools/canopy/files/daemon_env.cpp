@@ -1,5 +1,6 @@
 #include "canopy/files/daemon_env.hpp"
 
+#include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "base/text.hpp"
@@ -99,7 +100,7 @@ files::Env::Task DaemonEnv::join(const files::Interest& interest, Done on_state)
     const control::Answer& event = answer.header;
     if (event.has_joined()) on_state({});
     if (event.has_message()) deliver(interest, answer);
-    if (event.has_no_last()) interest.on_message({});
+    if (event.has_no_last()) interest.on_message({}, nullptr);
     if (interest.last && (event.has_lost() || event.has_gap()))
       on_state({errc::not_joined, "messages were lost"});
     return true;
@@ -111,21 +112,25 @@ files::Env::Task DaemonEnv::join(const files::Interest& interest, Done on_state)
 }
 
 void DaemonEnv::deliver(const files::Interest& interest, const control::AnswerEnvelope& answer) {
-  const auto payload = interest.on_message(answer.content().payload.view());
-  if (!answer.header.message().has_reply_within_ms()) return;
-  control::Reply reply;
-  reply.set_join(answer.header.id());
-  *reply.mutable_request() = answer.header.message().id();
-  reply.set_decline(!payload || payload->size() > here.payload_bytes_max);
-  const Buffer body = content_body({}, reply.decline() ? std::string_view() : *payload);
-  call(control::request(&control::Request::mutable_reply, reply, body),
-       [](const files::Problem&) {});
+  if (!answer.header.message().has_reply_within_ms())
+    return void(interest.on_message(answer.content().payload, nullptr));
+  control::Reply addressed;
+  addressed.set_join(answer.header.id());
+  *addressed.mutable_request() = answer.header.message().id();
+  const files::Respond respond = [this, addressed](const std::optional<Buffer>& payload) {
+    control::Reply reply = addressed;
+    reply.set_decline(!payload || payload->size() > here.payload_bytes_max);
+    const Buffer body = content_body({}, reply.decline() ? std::string_view() : payload->view());
+    call(control::request(&control::Request::mutable_reply, reply, body),
+         [](const files::Problem&) {});
+  };
+  if (!interest.on_message(answer.content().payload, respond)) respond(std::nullopt);
 }
 
-void DaemonEnv::publish(const std::string& group, std::string payload, bool count_members,
+void DaemonEnv::publish(const std::string& group, Buffer payload, bool count_members,
                         OnPublished done) {
   auto envelope = control::group_request(&control::Request::mutable_publish, {group, here.creator},
-                                         token_, content_body({}, payload));
+                                         token_, content_body({}, payload.view()));
   const auto ack = count_members ? wire::AckMode::members : wire::AckMode::root;
   envelope.header.mutable_publish()->set_ack(static_cast<std::uint32_t>(ack));
   if (count_members)
@@ -138,18 +143,17 @@ void DaemonEnv::publish(const std::string& group, std::string payload, bool coun
       });
 }
 
-void DaemonEnv::request(const std::string& group, std::string payload, bool to_all,
-                        OnReplies done) {
+void DaemonEnv::request(const std::string& group, Buffer payload, bool to_all, OnReplies done) {
   auto envelope = control::group_request(&control::Request::mutable_ask, {group, here.creator},
-                                         token_, content_body({}, payload));
+                                         token_, content_body({}, payload.view()));
   envelope.header.mutable_ask()->set_to_all(to_all);
   if (to_all) envelope.header.mutable_ask()->set_within_ms(control::to_ms(members_time));
-  const auto replies = std::make_shared<std::vector<std::string>>();
+  const auto replies = std::make_shared<std::vector<Buffer>>();
   call(
       std::move(envelope), [done](const files::Problem& problem) { done(problem, {}); },
       [done, replies, to_all](const control::AnswerEnvelope& answer, bool more) {
         const control::Replied& part = answer.header.replied();
-        if (part.has_peer()) replies->emplace_back(answer.content().payload.view());
+        if (part.has_peer()) replies->push_back(answer.content().payload);
         const bool is_partial = to_all && !part.complete() && part.error() == 0;
         if (!more)
           done({is_partial ? errc::timed_out : static_cast<errc>(part.error()), part.text()},
@@ -169,7 +173,38 @@ void DaemonEnv::remove(const std::string& group, Done done) {
        done);
 }
 
-// This only feeds the console and the metrics, so the refusal of an older daemon is ignored.
+void DaemonEnv::ask_access_list(const OnRestriction& done) {
+  auto envelope = control::request(&control::Request::mutable_access,
+                                   control::to_proto(wire::GroupName{here.group, here.creator}));
+  envelope.header.set_group_token(token_);
+  call(
+      std::move(envelope), [done](const files::Problem& problem) { done(problem, {}); },
+      [done](const control::AnswerEnvelope& answer, bool) {
+        const control::Access& group = answer.header.access();
+        done({}, {group.created(), group.access().publish().listed()});
+        return false;
+      });
+}
+
+// An API token may lack the right to read the list. Daemons up to 97d2126f lack the verb.
+void DaemonEnv::ask_restriction(OnRestriction done) {
+  if (!context_.client.address().server) return ask_access_list(done);
+  auto envelope =
+      control::group_request(&control::Request::mutable_call, {here.group, here.creator});
+  envelope.header.mutable_call()->set_verb("restriction");
+  const auto fail = [this, done](const files::Problem& problem) {
+    const bool is_answer = problem.code == errc::no_such_group || problem.code == errc::timed_out ||
+                           problem.code == errc::shutting_down;
+    is_answer ? done(problem, {}) : ask_access_list(done);
+  };
+  call(std::move(envelope), fail, [done](const control::AnswerEnvelope& answer, bool) {
+    const boost::json::value group = boost::json::parse(answer.body.view());
+    done({}, {group.at("created").as_bool(), group.at("restricted").as_bool()});
+    return false;
+  });
+}
+
+// This feeds the console, the metrics and `doctor`, so the refusal of an older daemon is ignored.
 void DaemonEnv::report(const files::Job& job, const char* role) {
   auto earlier = std::exchange(reported_, {});
   for (const FileTransfer& transfer : job.transfers()) {

@@ -24,11 +24,13 @@ class DaemonEnv final : public files::LoopEnv {
   using OnAnswer = std::function<bool(const control::AnswerEnvelope& answer, bool more)>;
 
   Task join(const files::Interest& interest, Done on_state) override;
-  void publish(const std::string& group, std::string payload, bool count_members,
+  void publish(const std::string& group, Buffer payload, bool count_members,
                OnPublished done) override;
-  void request(const std::string& group, std::string payload, bool to_all, OnReplies done) override;
+  void request(const std::string& group, Buffer payload, bool to_all, OnReplies done) override;
   void create(const std::string& group, Done done) override;
   void remove(const std::string& group, Done done) override;
+  void ask_restriction(OnRestriction done) override;
+  void ask_access_list(const OnRestriction& done);
 
   // Returns the key in `calls_`. Without `on_answer`, `fail` is also told of success.
   std::uint64_t call(control::RequestEnvelope envelope, const Done& fail,

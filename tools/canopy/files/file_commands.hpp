@@ -9,12 +9,17 @@
 namespace canopy::tools {
 
 GroupCommand::Run declare_file_send(cli::Command command);
+GroupCommand::Run declare_file_activate(cli::Command command);
+GroupCommand::Run declare_file_withdraw(cli::Command command);
 GroupCommand::Run declare_file_receive(cli::Command command);
 GroupCommand::Run declare_file_status(cli::Command command);
 
-boost::json::object transfer_json(const FileTransfer& transfer);
+// Without `all_commands`, only a failed command is shown.
+boost::json::object transfer_json(const FileTransfer& transfer, bool all_commands = false);
 // Such as "weights (3 files, 1.5 GiB)", not yet escaped.
 std::string transfer_title(const FileTransfer& transfer);
+// Their peers' names, with their own host names where those tell them apart. Not yet escaped.
+std::string receiver_names(const std::vector<ReceiverStatus>& receivers);
 // From 0 to 1.
 double share_of(std::uint64_t done_bytes, const FileTransfer& transfer);
 

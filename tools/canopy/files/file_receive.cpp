@@ -1,5 +1,4 @@
 // file receive: installs a group's transfers in a directory, and runs a command after each.
-#include <deque>
 #include <filesystem>
 
 #include <unistd.h>
@@ -21,6 +20,8 @@ namespace {
 struct FileReceiveArguments {
   ReceiveFilesOptions options;
   std::optional<std::string> exec;
+  bool no_repair = false;
+  bool no_permissions = false;
 };
 
 class FileReceiving {
@@ -34,12 +35,10 @@ class FileReceiving {
     options.on_progress = [this](const FileTransfer& transfer) {
       bar_.show("receiving", share_of(transfer.done_bytes, transfer));
     };
-    destination_ = files::open_destination(options.into, env_.here);
-    files::Receiver receiver(env_, destination_, options);
-    for (const std::string& id : given_.exec ? destination_->pending() : files::Names()) {
-      auto installed = receiver.find_installed(id);
-      installed ? waiting_.push_back(std::move(*installed)) : destination_->set_pending(id, false);
-    }
+    if (given_.exec) options.command = std::bind_front(&FileReceiving::start_command, this);
+    options.repair = !given_.no_repair;
+    options.permissions = !given_.no_permissions;
+    files::Receiver receiver(env_, files::open_destination(options, env_.here), options);
     MonoTime overdue_at = env_.now() + std::chrono::seconds(5);
     const files::Problem problem = env_.run(receiver, "receive", [&] {
       if (receiver.joined()) announce_joined();
@@ -47,23 +46,26 @@ class FileReceiving {
         overdue_at = never;
         complain(fmt::format("still waiting to join {}: `canopy doctor` may say why", group_));
       }
-      run_commands();
+      reap_command();
     });
-    while (run_commands() && !stop_overdue()) context_.reconnector.pause();
+    for (reap_command(); !stop_overdue() && receiver.run_commands(); reap_command())
+      context_.reconnector.pause();
     if (running_) complain("--exec has not finished, and runs again when this receiver restarts");
-    if (!problem) return command_failed_ ? 1 : 0;
+    if (!problem || (receiver.has_enough() && problem.code == errc::timed_out))
+      return command_failed_ ? 1 : 0;
     const auto code = static_cast<unsigned>(problem.code);
     if (problem.code != errc::cancelled && problem.code != errc::timed_out)
       throw Failure(problem.text, code);
     if (!joined_) throw Failure(fmt::format("could not join {}: {}", group_, problem.text), code);
-    if (receiver.installed_count() >= options.count) return 0;
+    if (options.until_current && !receiver.has_enough())
+      throw Failure("the directory is not yet current: " + problem.text, code);
+    if (receiver.installed_count() >= options.count || receiver.has_enough()) return 0;
     throw Failure(fmt::format("{} of {} transfers were received: {}", receiver.installed_count(),
                               options.count, problem.text),
                   code);
   }
 
  private:
-  static constexpr std::size_t waiting_commands_max = 1024;
   static constexpr std::size_t variable_bytes_max = 100'000;
 
   void print_event(const char* name, const boost::json::object& details) const {
@@ -81,7 +83,7 @@ class FileReceiving {
   }
 
   void on_change(const FileTransfer& transfer) {
-    announce_joined();
+    if (transfer.state != TransferState::complete) announce_joined();
     bar_.clear();
     const bool received = transfer.state == TransferState::complete && transfer.problem.empty();
     const bool failed = transfer.state == TransferState::failed;
@@ -94,29 +96,13 @@ class FileReceiving {
     }
     if (context_.json) print_event(event, transfer_json(transfer));
     if (received && !context_.json) print_line(escaped("received " + title));
-    // The mark precedes the files, so no way of stopping can leave them without their command.
-    if (given_.exec && transfer.state == TransferState::running && transfer.problem.empty())
-      destination_->set_pending(transfer.id, true);
-    if (!received || !given_.exec) return;
-    if (waiting_.size() == waiting_commands_max)
-      throw Failure(fmt::format("--exec is {} transfers behind", waiting_.size()));
-    waiting_.push_back(transfer);
   }
 
-  void forget_pending(const std::string& id) {
-    try {
-      destination_->set_pending(id, false);
-    } catch (const files::FileError& error) {
-      complain(error.what());
-    }
-  }
-
-  // Runs one command at a time. Returns whether one is running.
-  bool run_commands() {
+  void reap_command() {
     if (running_ && running_->reap()) running_.reset();
-    if (running_ || waiting_.empty()) return running_.has_value();
-    const FileTransfer transfer = std::move(waiting_.front());
-    waiting_.pop_front();
+  }
+
+  void start_command(const FileTransfer& transfer, const CommandDone& done) {
     const auto into = std::filesystem::absolute(given_.options.into);
     ShellCommand::Variables variables{{"CANOPY_GROUP", group_},
                                       {"CANOPY_TRANSFER", transfer.id},
@@ -125,25 +111,23 @@ class FileReceiving {
                                       {"CANOPY_NAMES", std::nullopt}};
     const std::string names = fmt::to_string(fmt::join(transfer.names, "\n"));
     if (names.size() <= variable_bytes_max) variables["CANOPY_NAMES"] = names;
-    const auto done = [this, id = transfer.id,
-                       label = transfer.label](const ShellCommand::Result& result) {
-      if (result.status == 0) return forget_pending(id);
+    const auto on_exit = [this, done, label = transfer.label](const ShellCommand::Result& result) {
+      if (result.status == 0) return done({});
       command_failed_ = true;
-      complain(fmt::format("{}: --exec exited with status {}", label, result.status));
+      const std::string problem = fmt::format("--exec exited with status {}", result.status);
+      complain(label + ": " + problem);
+      done(problem);
     };
     running_.emplace(context_.client.io(), (context_.json ? "exec >&2\n" : "") + *given_.exec,
                      fmt::format("CANOPY_RUN={}-{}", ::getpid(), transfer.id), "", std::nullopt,
-                     done, variables);
-    return true;
+                     on_exit, variables);
   }
 
   Context& context_;
   const std::string group_;
   const FileReceiveArguments& given_;
   DaemonEnv env_;
-  std::shared_ptr<files::Destination> destination_;
   ProgressBar bar_;
-  std::deque<FileTransfer> waiting_;
   std::optional<ShellCommand> running_;
   bool joined_ = false;
   bool command_failed_ = false;
@@ -159,6 +143,20 @@ GroupCommand::Run declare_file_receive(cli::Command command) {
   command.option("--count", given->options.count, "Exit after this many transfers")
       .check(counting_number)
       .value_name("N");
+  command.flag("--until-current", given->options.until_current,
+               "Exit once the directory has the latest transfers");
+  command.flag("--allow-replace", given->options.allow_replace,
+               "Accept `send --replace`, which deletes files");
+  command.flag("--allow-unsafe-links", given->options.allow_unsafe_links,
+               "Accept links that lead outside DIR");
+  command
+      .option("--keep", given->options.keep,
+              "Keep the last N versions untouched, with the current one")
+      .range(std::size_t{1}, std::size_t{files::kept_versions_max})
+      .value_name("N");
+  command.flag("--no-repair", given->no_repair,
+               "At the start, leave changed and deleted files alone");
+  command.flag("--no-perms", given->no_permissions, "Do not set permissions");
   const auto read_size = [given](const std::string& text) {
     given->options.bytes_max = parse_byte_size(text).value_or(0);
     return given->options.bytes_max != 0 ? "" : "give a size above 0, such as 500MiB or 20GiB";
@@ -170,8 +168,8 @@ GroupCommand::Run declare_file_receive(cli::Command command) {
       "Runs until it is stopped. It first catches up with the group's latest transfers, and "
       "serves\n"
       "what it has to other receivers. Files appear only when the whole transfer is verified and\n"
-      "synced. They replace files of the same name; nothing else is deleted. An interrupted\n"
-      "transfer resumes from DIR/.canopy-files.\n\n"
+      "synced. They replace files of the same name; nothing else is deleted without\n"
+      "--allow-replace. An interrupted transfer resumes from DIR/.canopy-files.\n\n"
       "COMMAND gets CANOPY_INTO, CANOPY_NAMES (one name per line), CANOPY_PATH (of the first),\n"
       "CANOPY_GROUP and CANOPY_TRANSFER in its environment.");
   return [given](Context& context, const GroupCommand& group) {

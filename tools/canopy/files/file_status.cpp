@@ -1,57 +1,97 @@
 // file status: shows each receiver's state for a group's latest transfers.
+#include <fmt/chrono.h>
+
 #include "canopy/files/daemon_env.hpp"
 #include "canopy/files/file_commands.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
+#include "common/progress_bar.hpp"
+#include "common/whole_number.hpp"
 #include "overlay/files/status_query.hpp"
 
 namespace canopy::tools {
 namespace {
 
+struct FileStatusArguments {
+  bool verify = false;
+  std::uint64_t require = 1;
+};
+
 void print_transfer(const FileTransfer& transfer) {
   const std::string title = transfer.label.empty()
                                 ? rounded_size(transfer.bytes)
                                 : transfer_title(transfer) + " from " + transfer.sender;
-  print_line(escaped(fmt::format("{}: {}, {}{}{}", transfer.id, title, to_string(transfer.state),
+  print_line(escaped(fmt::format("{}: {}, {}{}{}", transfer.id, title,
+                                 transfer.withdrawn ? "withdrawn" : to_string(transfer.state),
                                  transfer.problem.empty() ? "" : ": ", transfer.problem)));
+  if (transfer.withdrawn) return;
   std::vector<std::vector<std::string>> rows{{"  HOST", "STATE", "VERIFIED", "PROBLEM"}};
   for (const ReceiverStatus& each : transfer.receivers) {
+    std::string problem = each.command == CommandState::running ? "--exec has not ended" : "-";
+    if (!each.problem.empty()) problem = each.problem;
+    if (problem != "-" && !each.machine.empty() && each.machine != each.host)
+      problem += " (on " + each.machine + ")";
     rows.push_back(
         {"  " + escaped(each.host), to_string(each.state),
          fmt::format("{} %", static_cast<int>(100 * share_of(each.done_bytes, transfer))),
-         each.problem.empty() ? "-" : escaped(each.problem)});
+         escaped(problem)});
   }
   print(transfer.receivers.empty() ? "  no running receiver has it\n" : table(rows));
 }
 
-int show_file_status(Context& context, const GroupCommand& command) {
+void print_file_status(const FileStatus& found) {
+  print_line(escaped(fmt::format("{} running{}{}", counted(found.hosts.size(), "receiver"),
+                                 found.hosts.empty() ? "" : ": ", fmt::join(found.hosts, ", "))));
+  if (found.transfers.empty()) print_line("no transfers");
+  for (const FileTransfer& each : found.transfers) print_transfer(each);
+  for (const FileTransfer& each : found.versions)
+    print_line(
+        escaped(fmt::format("{}: {} of {:%F %T} UTC, {}kept by {}", each.id, transfer_title(each),
+                            fmt::gmtime(static_cast<std::time_t>(each.sent_at_ms / 1000)),
+                            each.withdrawn ? "withdrawn, " : "", receiver_names(each.receivers))));
+}
+
+int show_file_status(Context& context, const GroupCommand& command,
+                     const FileStatusArguments& given) {
   DaemonEnv env(context, command);
-  files::StatusQuery query(env);
-  if (const files::Problem problem = env.run(query, nullptr))
+  files::StatusQuery query(env, given.verify);
+  ProgressBar bar;
+  const files::Problem problem = env.run(query, nullptr, [&] {
+    if (query.progress() < 1) bar.show("checking", query.progress());
+  });
+  bar.clear();
+  if (problem)
     throw Failure(command.group + ": " + problem.text, static_cast<unsigned>(problem.code));
-  const std::vector<std::string> hosts = query.hosts();
+  const FileStatus found = query.status();
+  const bool is_current = found.current && found.hosts.size() >= given.require;
   if (context.json) {
     boost::json::object result;
     put_group(result, {env.here.group, env.here.creator});
-    result["complete"] = !query.is_partial();
+    result["complete"] = found.all_answered;
+    result["current"] = is_current;
     boost::json::array& names = result["hosts"].emplace_array();
-    for (const std::string& host : hosts) names.emplace_back(escaped(host));
-    boost::json::array& transfers = result["transfers"].emplace_array();
-    for (const FileTransfer& each : query.transfers()) transfers.push_back(transfer_json(each));
+    for (const std::string& host : found.hosts) names.emplace_back(escaped(host));
+    for (const auto& [name, list] :
+         {std::pair("transfers", &found.transfers), {"versions", &found.versions}}) {
+      boost::json::array& rows = result[name].emplace_array();
+      for (const FileTransfer& each : *list) rows.push_back(transfer_json(each, given.verify));
+    }
     print_json(result);
   } else {
-    print_line(escaped(fmt::format("{} running{}{}", counted(hosts.size(), "receiver"),
-                                   hosts.empty() ? "" : ": ", fmt::join(hosts, ", "))));
-    if (query.transfers().empty()) print_line("no transfers");
-    for (const FileTransfer& each : query.transfers()) print_transfer(each);
+    print_file_status(found);
+    if (given.verify && is_current) print_line("all running receivers are current");
   }
-  if (query.is_partial()) complain("some receivers may not have answered in time");
-  return 0;
+  if (!found.all_answered) complain("some receivers may not have answered in time");
+  if (!given.verify || is_current) return 0;
+  complain(found.hosts.size() < given.require ? fmt::format("only {} of {} receivers are running",
+                                                            found.hosts.size(), given.require)
+                                              : "not all receivers are current");
+  return 1;
 }
 
 }  // namespace
 
-boost::json::object transfer_json(const FileTransfer& transfer) {
+boost::json::object transfer_json(const FileTransfer& transfer, bool all_commands) {
   boost::json::object object{{"id", escaped(transfer.id)},
                              {"label", escaped(transfer.label)},
                              {"sender", escaped(transfer.sender)},
@@ -61,12 +101,18 @@ boost::json::object transfer_json(const FileTransfer& transfer) {
                              {"done_bytes", transfer.done_bytes},
                              {"moved_bytes", transfer.moved_bytes}};
   if (!transfer.problem.empty()) object["problem"] = escaped(transfer.problem);
+  if (transfer.sent_at_ms != 0) object["sent_at_ms"] = transfer.sent_at_ms;
+  if (transfer.withdrawn) object["withdrawn"] = true;
+  if (!transfer.version.empty()) object["version"] = transfer.version;
   boost::json::array& receivers = object["receivers"].emplace_array();
   for (const ReceiverStatus& each : transfer.receivers) {
     boost::json::object row{{"host", escaped(each.host)},
                             {"state", to_string(each.state)},
                             {"done_bytes", each.done_bytes}};
     if (!each.problem.empty()) row["problem"] = escaped(each.problem);
+    if (!each.machine.empty()) row["machine"] = escaped(each.machine);
+    if (all_commands || each.command == CommandState::failed)
+      row["command"] = to_string(each.command);
     receivers.push_back(std::move(row));
   }
   return object;
@@ -77,14 +123,36 @@ std::string transfer_title(const FileTransfer& transfer) {
                      rounded_size(transfer.bytes));
 }
 
+std::string receiver_names(const std::vector<ReceiverStatus>& receivers) {
+  std::vector<std::string> names;
+  for (const ReceiverStatus& each : receivers) {
+    const bool is_ambiguous = std::ranges::any_of(receivers, [&](const ReceiverStatus& other) {
+      return other.host == each.host && other.machine != each.machine;
+    });
+    names.push_back(is_ambiguous && !each.machine.empty() ? each.host + " (" + each.machine + ")"
+                                                          : each.host);
+  }
+  return fmt::to_string(fmt::join(names, ", "));
+}
+
 double share_of(std::uint64_t done_bytes, const FileTransfer& transfer) {
   if (done_bytes >= transfer.bytes) return 1;
   return static_cast<double>(done_bytes) / static_cast<double>(transfer.bytes);
 }
 
 GroupCommand::Run declare_file_status(cli::Command command) {
-  command.footer("Only receivers that are running answer. The newest transfer comes first.");
-  return show_file_status;
+  const auto given = std::make_shared<FileStatusArguments>();
+  command.flag("--verify", given->verify,
+               "Check the contents, and exit with 1 unless all are current");
+  command.option("--require", given->require, "Fewer running receivers than this are not current")
+      .check(counting_number)
+      .value_name("N");
+  command.footer(
+      "Only receivers that are running answer, after checking the names and sizes of their files.\n"
+      "The newest transfer comes first, and the kept earlier versions last.");
+  return [given](Context& context, const GroupCommand& group) {
+    return show_file_status(context, group, *given);
+  };
 }
 
 }  // namespace canopy::tools

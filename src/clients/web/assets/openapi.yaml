@@ -505,6 +505,23 @@ paths:
       x-right: publish
       parameters: [*group, {name: transfer, in: query, explode: true, schema: *transfer}]
       responses: *stored
+  /v1/groups/{name}/restriction:
+    get:
+      operationId: getRestriction
+      summary: Tell whether a group is created, and whether its access list restricts publishing
+      x-right: watch
+      parameters: [*group]
+      responses:
+        "200":
+          description: What `canopy file receive` checks before it accepts a transfer.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  created: {type: boolean}
+                  restricted: {type: boolean}
+        default: *error
   /v1/groups/{name}/tree:
     get:
       operationId: getTree

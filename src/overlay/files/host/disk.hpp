@@ -6,10 +6,11 @@
 
 namespace canopy::files {
 
-// A path that is itself a symbolic link is followed. Links below it are sent as links.
-std::shared_ptr<Source> open_source(std::vector<std::string> paths);
+// A path that is itself a symbolic link is followed. The options say what becomes of those below.
+std::shared_ptr<Source> open_source(const SendFilesOptions& options);
 
 // Creates the directory if necessary, and locks it for this group. Throws FileError.
-std::shared_ptr<Destination> open_destination(const std::string& directory, const Locality& here);
+std::shared_ptr<Destination> open_destination(const ReceiveFilesOptions& options,
+                                              const Locality& here);
 
 }  // namespace canopy::files

@@ -1,6 +1,6 @@
-// A receiver's directory. Its folder .canopy-files/GROUP_HASH holds partial trees and receipts.
-#include <sys/file.h>
-#include <sys/utsname.h>
+// A receiver's directory.
+#include <algorithm>
+#include <array>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -13,7 +13,8 @@
 namespace canopy::files {
 namespace {
 
-constexpr const char* pending_folder = "pending";
+constexpr std::array mark_folders{"pending", "withdrawn", "group"};  // by Destination::Marks
+constexpr const char* identity_file = "identity";
 
 std::string short_hash(std::string_view text) { return to_hex(view_of(sha256(text)).substr(0, 8)); }
 
@@ -27,100 +28,177 @@ std::filesystem::path created_directory(const std::filesystem::path& directory) 
   return real;
 }
 
+// Containers may share a host name and a path, and copies of a directory their stored token.
+std::string read_identity(const Workspace& workspace, const Locality& here) {
+  const OpenFile& state = workspace.state();
+  std::string token;
+  attempt([&] { token = state.read_file(identity_file); });
+  if (token.empty())
+    attempt([&] { state.write_file(identity_file, token = random_token(), false); });
+  return short_hash(fmt::format("{} {} {} {}", token, state.status().st_ino, here.machine,
+                                workspace.into.string()));
+}
+
 class DiskDestination final : public Destination {
  public:
-  DiskDestination(const std::string& directory, const Locality& here)
-      : into_(created_directory(directory)), folder_(short_hash(here.group + '@' + here.creator)) {
-    utsname machine{};
-    ::uname(&machine);
-    identity_ = short_hash(machine.nodename + into_.string());
-    lock();
-  }
+  DiskDestination(const ReceiveFilesOptions& options, const Locality& here)
+      : options_(options),
+        workspace_(std::make_shared<Workspace>(
+            created_directory(options.into), short_hash(here.group + '@' + here.creator), options)),
+        identity_(read_identity(*workspace_, here)) {}
 
   std::string identity() const override { return identity_; }
+  void confirm_sole_use() override { workspace()->confirm_sole_use(); }
 
-  std::shared_ptr<Staging> stage(std::shared_ptr<const Manifest> manifest,
-                                 const Names& skipped) override {
-    lock();
-    return std::make_shared<DiskStaging>(into_, open_state(), std::move(manifest), skipped);
+  std::shared_ptr<Staging> stage(const StagingRequest& request) override {
+    return make_staging(renewed_workspace(), request);
   }
 
   std::vector<Receipt> receipts() override {
+    const auto space = workspace();
     std::vector<Receipt> all;
-    for (const std::string& name : state_.list()) {
-      const bool is_draft = name.ends_with(draft_suffix);
-      if (!is_draft && !name.ends_with(receipt_suffix)) continue;
-      const OpenFile file(state_.fd(), name, O_RDONLY, into_ / state_folder / folder_ / name);
-      const auto size = std::min<std::size_t>(file.status().st_size, INT32_MAX);
-      auto receipt = parse_as<Receipt>(file.read(0, size));
-      if (receipt && is_draft) receipt->mutable_offer()->set_stage(Offer::SEALED);
-      if (receipt) all.push_back(std::move(*receipt));
+    for (const char* suffix : {receipt_suffix, draft_suffix}) {
+      for (const std::string& stem : space->stems_with(suffix)) {
+        auto receipt = parse_as<Receipt>(space->state().read_file(stem + suffix));
+        if (receipt && suffix == draft_suffix) receipt->mutable_offer()->set_stage(Offer::SEALED);
+        if (receipt) all.push_back(std::move(*receipt));
+      }
     }
     return all;
   }
 
   void forget(const Offer& offer) override {
-    ::unlinkat(state_.fd(), (to_hex(offer.names_hash()) + receipt_suffix).c_str(), 0);
+    ::unlinkat(workspace()->state().fd(), (to_hex(offer.names_hash()) + receipt_suffix).c_str(), 0);
   }
 
-  Names pending() override { return state_.ensure_directory(pending_folder).list(); }
-
-  void set_pending(const std::string& id, bool is_pending) override {
-    const OpenFile folder = open_state().ensure_directory(pending_folder);
-    if (!is_pending) return folder.remove(id);
-    const OpenFile mark(folder.fd(), id, O_WRONLY | O_CREAT, into_ / state_folder);
-    folder.sync();
+  Names marks(Marks kind) override {
+    const auto space = workspace();
+    const char* folder = mark_folders.at(static_cast<std::size_t>(kind));
+    return space->state().find(folder) ? space->state().open(folder, O_DIRECTORY).list() : Names();
   }
 
-  bool holds(const Listing& listing, const Names& skipped) override {
-    EntryTree tree(open_root(), listing);
-    for (const std::size_t top : listing.children(Entry::top)) {
-      if (skipped.contains(listing.entries[top].name)) continue;
-      for (std::size_t i = top; i < listing.entries[top].end; ++i) {
-        const Entry& entry = listing.entries[i];
-        const auto status = tree.find(i);
-        if (!status || !has_kind(*status, entry) ||
-            (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size)))
-          return false;
+  void set_mark(Marks kind, const std::string& name, bool is_set) override {
+    if (kind == Marks::group)
+      is_set ? void(group_marks_.insert(name)) : void(group_marks_.erase(name));
+    write_mark(*renewed_workspace(), kind, name, is_set);
+  }
+
+  void sweep(const SweepRequest& request) override {
+    const auto space = workspace();
+    const auto has = [](const Names& hashes, const std::string& stem) {
+      return std::ranges::count(hashes, stem,
+                                [](const std::string& hash) { return to_hex(hash); }) != 0;
+    };
+    Names abandoned = space->stems_with(partial_suffix);
+    abandoned.merge(space->stems_with(draft_suffix));
+    std::erase_if(abandoned, [&](const std::string& stem) {
+      return has(request.listed, stem) || !(request.lists_all || has(request.withdrawn, stem));
+    });
+    space->remove_unclaimed(abandoned);
+    Names present = space->stems_with(receipt_suffix);
+    present.merge(space->stems_with(draft_suffix));
+    attempt([&] {
+      space->kept.drop_if([&](const Offer& version, std::size_t) {
+        return !present.contains(to_hex(version.names_hash()));
+      });
+    });
+    space->remove_retired(request.is_last);
+  }
+
+  void check_entries(const Listing& listing, const Names& skipped, bool links_too) override {
+    EntryTree tree(workspace()->open_root(), listing);
+    for (std::size_t i = 0; i < listing.entries.size(); ++i) {
+      const Entry& entry = listing.entries[i];
+      if (entry.parent == Entry::top && skipped.contains(entry.name)) {
+        i = entry.end - 1;
+        continue;
       }
+      const auto status = tree.find(i);
+      if (!status) throw FileError(fmt::format("'{}' is missing", listing.path(i)));
+      if (!has_kind(*status, entry) ||
+          (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size)) ||
+          (entry.is_link() && links_too && tree.parent(i).link_target(entry.name) != entry.target))
+        throw FileError(fmt::format("'{}' differs from what was sent", listing.path(i)));
     }
-    return true;
   }
 
-  BlockReader reader(const Listing& listing) override {
-    return
-        [&listing, tree = std::make_shared<EntryTree>(open_root(), listing)](std::uint64_t block) {
-          const Extent extent = listing.extent(block);
-          return tree->file(extent.entry, O_RDONLY).read(extent.offset, extent.size);
-        };
+  BlockReader reader(const Manifest& manifest, bool installed_only) override {
+    const auto space = workspace();
+    const auto blocks = std::make_shared<StoredBlocks>(
+        manifest, installed_only ? std::nullopt : space->kept.open_files(), space->open_root());
+    return [blocks, &manifest](std::uint64_t block, std::string& data) {
+      if (!blocks->read(block, data)) throw_corrupt(manifest.listing(), block);
+    };
+  }
+
+  std::vector<Offer> kept() override { return workspace()->kept.list(); }
+
+  void keep(const Offer& offer, const Manifest& manifest) override {
+    const auto space = workspace();
+    if (std::ranges::count(space->kept.list(), offer.content_hash(), &Offer::content_hash) != 0)
+      return;
+    const Listing& listing = manifest.listing();
+    EntryTree installed(space->open_root(), listing);
+    std::string data;
+    // A file that has been changed since its installation is left out.
+    const auto copy = [&](std::size_t index, const OpenFile& kept) {
+      const Entry& entry = listing.entries[index];
+      if (std::cmp_not_equal(installed.file(index, O_RDONLY).status().st_size, entry.size))
+        return false;
+      kept.copy_from(installed.file(index, O_RDONLY));
+      for (std::uint64_t block = entry.first_block; block < entry.end_block; ++block) {
+        kept.read(listing.extent(block).offset, listing.extent(block).size, data);
+        if (!manifest.matches(block, data)) return false;
+      }
+      return true;
+    };
+    space->kept.add_files(manifest, copy, true);
+    space->kept.add_version(offer, manifest);
+  }
+
+  std::string kept_manifest(const std::string& content_hash, std::uint64_t offset,
+                            std::size_t size) override {
+    std::string data;
+    workspace()->kept.open_manifest(content_hash).read(offset, size, data);
+    return data;
   }
 
  private:
-  OpenFile open_root() const { return {AT_FDCWD, into_, O_DIRECTORY, into_}; }
-  OpenFile open_state() const {
-    return open_root().ensure_directory(state_folder).ensure_directory(folder_);
+  static void write_mark(const Workspace& space, Marks kind, const std::string& name, bool is_set) {
+    const OpenFile folder =
+        space.state().ensure_directory(mark_folders.at(static_cast<std::size_t>(kind)));
+    if (!is_set) return folder.remove(name);
+    folder.write_file(name, {}, false);
+    folder.sync();
   }
 
-  // Somebody may have deleted the directory since the last transfer.
-  void lock() {
-    created_directory(into_);
-    OpenFile current = open_state();
-    if (state_.fd() >= 0 && current.status().st_ino == state_.status().st_ino) return;
-    if (::flock(current.fd(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-      throw FileError(fmt::format("another receiver of this group is using '{}'", into_.string()));
-    state_ = std::move(current);
+  std::shared_ptr<Workspace> workspace() const {
+    const std::lock_guard lock(mutex_);
+    return workspace_;
   }
 
-  const std::filesystem::path into_;
-  const std::string folder_;
-  std::string identity_;
-  OpenFile state_;
+  // Somebody may have deleted the directory. What is known of the group must survive that.
+  std::shared_ptr<Workspace> renewed_workspace() {
+    const auto old = workspace();
+    if (old->is_in_place()) return old;
+    auto fresh = std::make_shared<Workspace>(created_directory(old->into), old->folder, options_);
+    for (const std::string& name : group_marks_) write_mark(*fresh, Marks::group, name, true);
+    const std::lock_guard lock(mutex_);
+    return workspace_ = fresh;
+  }
+
+  const ReceiveFilesOptions options_;
+  mutable std::mutex mutex_;
+  std::shared_ptr<Workspace> workspace_;
+  const std::string identity_;
+  Names group_marks_ = marks(Marks::group);
 };
 
 }  // namespace
 
-std::shared_ptr<Destination> open_destination(const std::string& directory, const Locality& here) {
-  return std::make_shared<DiskDestination>(directory, here);
+std::shared_ptr<Destination> open_destination(const ReceiveFilesOptions& options,
+                                              const Locality& here) {
+  return std::make_shared<DiskDestination>(options, here);
 }
 
 }  // namespace canopy::files

@@ -1,4 +1,5 @@
 // Reads the files of a sender, and notices when they change.
+#include <algorithm>
 #include <filesystem>
 #include <map>
 
@@ -6,6 +7,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "overlay/files/exclusion.hpp"
 #include "overlay/files/host/disk.hpp"
 #include "overlay/files/host/posix_file.hpp"
 
@@ -14,27 +16,33 @@ namespace {
 
 class DiskSource final : public Source {
  public:
-  explicit DiskSource(std::vector<std::string> paths) : paths_(std::move(paths)) {}
+  explicit DiskSource(SendFilesOptions options) : options_(std::move(options)) {}
 
   std::string scan() override {
-    if (paths_.empty()) throw FileError("there is no path to send");
-    for (const std::string& path : paths_) add_root(path);
-    std::string encoded;
-    for (const auto& [name, path] : roots_) list(encoded, name, path, 0);
-    return encoded;
+    check_patterns(options_.exclude);
+    if (options_.paths.empty()) throw FileError("there is no path to send");
+    for (const std::string& path : options_.paths) add_root(path);
+    for (const auto& [name, path] : roots_) list(name, path);
+    if (stamps_.empty()) throw FileError("every path is excluded");
+    const TreeOptions tree{options_.replace, has_unsafe_links_, options_.times, options_.sparse,
+                           options_.exclude};
+    return Listing::encode(tree) + std::exchange(encoded_, {});
   }
 
-  std::string read(const Listing& listing, std::uint64_t block) override {
-    const Extent extent = listing.extent(block);
-    if (extent.entry != open_entry_) {
-      const std::string path = path_of(listing, extent.entry);
-      open_ = OpenFile(AT_FDCWD, path, O_RDONLY, path);
-      open_entry_ = extent.entry;
-    }
-    std::string data = open_.read(extent.offset, extent.size);
-    if (data.size() != extent.size || stamp_of(open_.status()) != stamps_[extent.entry])
-      throw_changed(listing, extent.entry);
-    return data;
+  BlockReader reader(const Listing& listing) const override {
+    const auto open = std::make_shared<std::pair<std::size_t, OpenFile>>(Entry::top, OpenFile());
+    return [this, &listing, open](std::uint64_t block, std::string& data) {
+      auto& [entry, file] = *open;
+      const Extent extent = listing.extent(block);
+      if (extent.entry != entry) {
+        const std::string path = path_of(listing, extent.entry);
+        file = OpenFile(AT_FDCWD, path, O_RDONLY, path);
+        entry = extent.entry;
+      }
+      file.read(extent.offset, extent.size, data);
+      if (data.size() != extent.size || stamp_of(file.status()) != stamps_[entry])
+        throw_changed(listing, entry);
+    };
   }
 
   void confirm_unchanged(const Listing& listing) const override {
@@ -47,10 +55,15 @@ class DiskSource final : public Source {
   }
 
  private:
-  void add_root(const std::string& given) {
+  static std::string resolved(const std::string& path) {
     std::error_code error;
-    const std::filesystem::path real = std::filesystem::canonical(given, error);
-    if (error) throw FileError(fmt::format("cannot read '{}': {}", given, error.message()));
+    std::string real = std::filesystem::canonical(path, error);
+    if (error) throw FileError(fmt::format("cannot read '{}': {}", path, error.message()));
+    return real;
+  }
+
+  void add_root(const std::string& given) {
+    const std::filesystem::path real = resolved(given);
     std::string name =
         std::filesystem::path(given.substr(0, given.find_last_not_of('/') + 1)).filename();
     if (name == "." || name == "..") name = real.filename();
@@ -59,55 +72,80 @@ class DiskSource final : public Source {
       throw FileError(fmt::format("two of the paths would both arrive as '{}'", name));
   }
 
-  void list(std::string& encoded, const std::string& name, const std::string& path,
-            std::uint32_t depth) {
+  // `listed` is its path in the transfer, and `path` the one on this disk.
+  void list(const std::string& listed, std::string path) {
+    if (is_excluded(options_.exclude, listed, false)) return;
     struct stat status {};
     if (::lstat(path.c_str(), &status) != 0) throw_errno("read", path);
+    const bool is_followed = options_.copy_links && S_ISLNK(status.st_mode);
+    if (is_followed) path = resolved(path);
+    if (is_followed && ::lstat(path.c_str(), &status) != 0) throw_errno("read", path);
+    if (S_ISDIR(status.st_mode) && is_excluded(options_.exclude, listed, true)) return;
     if (stamps_.size() == entries_max)
       throw FileError(fmt::format("a transfer holds at most {} entries", entries_max));
+    if (is_followed || branch_.empty()) real_paths_[stamps_.size()] = path;
     stamps_.push_back(stamp_of(status));
+    Listing::append(encoded_, describe_entry(listed.substr(listed.rfind('/') + 1), path, status));
+    if (!S_ISDIR(status.st_mode) || branch_.size() == depth_max) return;
+    if (std::ranges::count(branch_, path) != 0)
+      throw FileError(fmt::format("'{}' is a link to a directory that contains it", listed));
+    branch_.push_back(path);
+    const Names children = OpenFile(AT_FDCWD, path, O_DIRECTORY, path).list();
+    for (const std::string& child : children)
+      if (child != state_folder)
+        list(fmt::format("{}/{}", listed, child), fmt::format("{}/{}", path, child));
+    branch_.pop_back();
+  }
+
+  ListedEntry describe_entry(const std::string& name, const std::string& path,
+                             const struct stat& status) {
     ListedEntry entry;
-    entry.set_depth(depth);
+    entry.set_depth(static_cast<std::uint32_t>(branch_.size()));
     entry.set_name(name);
     entry.set_mode(status.st_mode & 0777);
+    if (options_.times) {
+      entry.set_modified_s(status.st_mtim.tv_sec);
+      entry.set_modified_ns(static_cast<std::uint32_t>(status.st_mtim.tv_nsec));
+    }
     if (S_ISREG(status.st_mode)) {
       if (::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) != 0) throw_errno("read", path);
       entry.set_size(static_cast<std::uint64_t>(status.st_size));
     } else if (S_ISLNK(status.st_mode)) {
       entry.set_kind(ListedEntry::LINK);
       entry.set_target(std::filesystem::read_symlink(path).string());
+      has_unsafe_links_ |= options_.unsafe_links && !stays_inside(entry.target(), entry.depth());
     } else if (S_ISDIR(status.st_mode)) {
       entry.set_kind(ListedEntry::DIRECTORY);
     } else {
-      throw FileError(fmt::format("'{}' is a device, socket or pipe, which cannot be sent", path));
+      throw FileError(fmt::format(
+          "'{}' is a device, socket or pipe, which cannot be sent: use --exclude", path));
     }
-    Listing::append(encoded, entry);
-    if (!S_ISDIR(status.st_mode) || depth == depth_max) return;
-    for (const std::string& child : OpenFile(AT_FDCWD, path, O_DIRECTORY, path).list())
-      if (child != state_folder) list(encoded, child, fmt::format("{}/{}", path, child), depth + 1);
+    return entry;
   }
 
   std::string path_of(const Listing& listing, std::size_t index) const {
+    if (const auto real = real_paths_.find(index); real != real_paths_.end()) return real->second;
     const Entry& entry = listing.entries[index];
-    return entry.parent == Entry::top ? roots_.at(entry.name)
-                                      : path_of(listing, entry.parent) + '/' + entry.name;
+    return path_of(listing, entry.parent) + '/' + entry.name;
   }
 
   [[noreturn]] static void throw_changed(const Listing& listing, std::size_t index) {
     throw FileError(fmt::format("'{}' changed while it was being sent", listing.path(index)));
   }
 
-  const std::vector<std::string> paths_;
-  std::map<std::string, std::string> roots_;  // real paths, by top-level name
-  std::vector<std::uint64_t> stamps_;         // by entry
-  std::size_t open_entry_ = Entry::top;
-  OpenFile open_;
+  const SendFilesOptions options_;
+  std::map<std::string, std::string> roots_;       // real paths, by top-level name
+  std::map<std::size_t, std::string> real_paths_;  // of those and of followed links, by entry
+  std::vector<std::uint64_t> stamps_;              // by entry
+  std::vector<std::string> branch_;                // the directories that are being listed
+  std::string encoded_;
+  bool has_unsafe_links_ = false;
 };
 
 }  // namespace
 
-std::shared_ptr<Source> open_source(std::vector<std::string> paths) {
-  return std::make_shared<DiskSource>(std::move(paths));
+std::shared_ptr<Source> open_source(const SendFilesOptions& options) {
+  return std::make_shared<DiskSource>(options);
 }
 
 }  // namespace canopy::files

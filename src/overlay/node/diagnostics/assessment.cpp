@@ -316,6 +316,11 @@ Assessment assess(const NodeFacts& facts) {
     findings.push_back({"reload", Severity::warning, path + " has changed, and awaits a reload",
                         "Send SIGHUP, or use --auto-reload with regular files. The daemon still "
                         "uses what it loaded earlier."});
+  for (const std::string& problem : facts.daemon.transfer_problems)
+    findings.push_back(
+        {"transfer", Severity::warning, problem,
+         "`canopy file status GROUP` shows what each host has. Remove the cause, and "
+         "send the files again."});
   findings.push_back(assess_disk(facts.files));
   if (facts.gateway)
     for (Finding& finding : assess_gateway(*facts.gateway)) findings.push_back(std::move(finding));

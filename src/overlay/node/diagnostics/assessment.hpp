@@ -90,8 +90,9 @@ struct DaemonFacts {
   bool stopping = false;
   std::vector<ListenerCertificate> certificates = {};
   std::vector<std::string> reload_problems = {};
-  std::vector<Counter> counters = {};        // of its listeners
-  std::set<std::string> changed_files = {};  // since they were loaded
+  std::vector<Counter> counters = {};               // of its listeners
+  std::set<std::string> changed_files = {};         // since they were loaded
+  std::vector<std::string> transfer_problems = {};  // of its file receivers
 };
 
 struct NodeFacts {

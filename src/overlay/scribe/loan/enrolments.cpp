@@ -125,7 +125,7 @@ void Enrolments::on_last(const wire::LoanCall& call) {
     return;
   const wire::Multicast last = last_message_of(call, table_.peers());
   if (last.body.empty()) table_.last.heard_of(call.group, stamp_of(last));
-  if (!last.body.empty()) table_.passed(last);
+  if (!last.body.empty()) table_.passed_on_loan(last);
   finish_fetches();
 }
 

@@ -120,7 +120,8 @@ void Lender::take_back(Group& group, const wire::LoanCall& call) {
   const bool is_new = continues || (!is_repeat && !is_accounted_for(group, call.number));
   if (is_new && call.serial != 0 && is_lendable(group)) {
     const wire::Multicast last = last_message_of(call, table_.peers());
-    if (!last.body.empty() && !later(table_.last.newest(id), stamp_of(last))) table_.passed(last);
+    if (!last.body.empty() && !later(table_.last.newest(id), stamp_of(last)))
+      table_.passed_on_loan(last);
     table_.last.heard_of(id, stamp_of(last));
   }
   if (is_new && !continues) {

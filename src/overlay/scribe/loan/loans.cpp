@@ -72,7 +72,7 @@ void Loans::on_deposit(PeerRef from, const wire::LoanCall& call) {
       (from != core_.self && !group->children.contains(from)))
     return;
   const wire::Multicast last = loan::last_message_of(call, table.peers());
-  if (later(stamp_of(last), table.last.newest(call.group))) table.passed(last);
+  if (later(stamp_of(last), table.last.newest(call.group))) table.passed_on_loan(last);
   // On a slow link, deposits must not pile up.
   if (group->parent() && core_.pastry.group_backlog(group->parent(), call.group) == 0)
     pass_up(*group, call);

@@ -418,7 +418,7 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
       flow_.forward(group, child.peer, message);
     }
   }
-  if (fresh) table_.passed(message);
+  if (fresh) table_.passed(message, &group);
   if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {
     core_.counters.multicasts_delivered += message.count;
     core_.upcalls.multicast(message);

@@ -6,6 +6,7 @@
 
 #include "base/fifo.hpp"
 #include "base/find.hpp"
+#include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/group.hpp"
@@ -83,9 +84,19 @@ class GroupTable {
   }
 
   // A message of the group has come through the tree, or begins here.
-  void passed(const wire::Multicast& message) {
-    last.passed(message, env_.config, env_.now(), env_.counters);
+  void passed(const wire::Multicast& message) { passed(message, find(message.group)); }
+  void passed(const wire::Multicast& message, const Group* group) {
+    const bool checked = group != nullptr && group->access && group->access->list;
+    last.passed(message, env_.config, env_.now(), env_.counters, checked);
     env_.start_timer(last.settle_at());
+  }
+  // The holder of a loan reports its latest message, which may be from before the access list.
+  void passed_on_loan(const wire::Multicast& message) {
+    const Group* group = find(message.group);
+    const GroupAccess* access = group != nullptr ? group->access.get() : nullptr;
+    if (access == nullptr || env_.now() >= access->open_loans_until ||
+        grants(grant_of(access->list, wire::Right::publish), message.id.publisher))
+      passed(message, group);
   }
 
   // Whether the child gets the multicast through a relay plan instead of from this node.

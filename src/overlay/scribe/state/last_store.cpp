@@ -7,6 +7,7 @@
 
 #include "base/lazy.hpp"
 #include "base/prefetch.hpp"
+#include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
@@ -27,6 +28,7 @@ struct Kept {
   wire::Position newest;  // known of, perhaps elsewhere
   MonoTime came{};
   bool settled = true;
+  bool checked = true;  // against an access list
 };
 
 // What it occupies, with its place in the list and the map.
@@ -96,7 +98,7 @@ LastStore::~LastStore() = default;
 LastStore::State& LastStore::state() { return get_or_make(state_); }
 
 void LastStore::passed(const wire::Multicast& message, const Config& config, MonoTime now,
-                       Counters& counters) {
+                       Counters& counters, bool checked) {
   wire::LastReply reply = reply_of(message);
   State& all = state();
   const auto kept = all.entry(message.group);
@@ -106,6 +108,7 @@ void LastStore::passed(const wire::Multicast& message, const Config& config, Mon
   if (overtaken) return;
   all.put(kept, std::move(reply));
   kept->came = now;
+  kept->checked = checked;
   if (all.settle_at == never) all.settle_at = now + config.heartbeat_interval;
   while (all.bytes > config.last_bytes_max && !all.kept.empty()) {
     ++counters.last_dropped;
@@ -123,6 +126,14 @@ bool LastStore::wants(const wire::LastReply& reply) const {
 bool LastStore::heard_of(const Id& group, const wire::Position& stamp) {
   if (!later(stamp, newest(group))) return false;
   state().entry(group)->newest = stamp;
+  return true;
+}
+
+bool LastStore::forget_unchecked(const Id& group, const wire::Grant& publishers) {
+  if (!state_ || !state_->by_group.contains(group)) return false;
+  const auto kept = state_->entry(group);
+  if (std::exchange(kept->checked, true)) return false;
+  if (!grants(publishers, kept->message.id.publisher)) state_->drop(kept);
   return true;
 }
 

@@ -40,9 +40,10 @@ class LastStore {
   LastStore(const LastStore&) = delete;
   LastStore& operator=(const LastStore&) = delete;
 
-  // The tree's next message. What has to give way is counted.
+  // The tree's next message. What has to give way is counted. `checked` says that the group has an
+  // access list.
   void passed(const wire::Multicast& message, const Config& config, MonoTime now,
-              Counters& counters);
+              Counters& counters, bool checked = false);
   // Whether this is later than what is here, and than all that is known of.
   bool wants(const wire::LastReply& reply) const;
   // Somebody knows of a message with this stamp: true if none so late was heard of.
@@ -57,6 +58,9 @@ class LastStore {
 
   void prefetch(const Id& group) const;
   void forget(const Id& group);
+  // Forgets a message that passed while the group had no access list, unless the grant names its
+  // publisher. Returns whether there was such a message, whoever had published it.
+  bool forget_unchecked(const Id& group, const wire::Grant& publishers);
 
   // When settle() has something to copy.
   MonoTime settle_at() const noexcept;

@@ -158,6 +158,9 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
   }
   access.list = list;
   group.access->life = life;
+  // Anyone can publish while the list is lost, and later members must not be given that message.
+  if (list && table_.last.forget_unchecked(id, list->publish))
+    access.open_loans_until = core_.now() + core_.operation_time(core_.config.request_timeout);
   if (group.parent()) {
     table_.neighbors.change(group.parent(), Side::child_of, above, edge_above(group, id));
   }

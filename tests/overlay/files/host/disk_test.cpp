@@ -26,21 +26,19 @@ struct FileDisk : testing::Test {
   }
   // Stages all of "tree", and returns the number of blocks that had to be written.
   std::size_t stage() {
-    const auto source = open_source({root / "tree"});
+    const auto source = open_source({.paths = {root / "tree"}});
     const SignedManifest sent(*source);
-    staging = destination->stage(sent.manifest, {});
+    staging = destination->stage({sent.manifest});
     staging->prepare();
     std::set<std::uint64_t> found;
-    for (std::uint64_t checked = 0; checked < sent.offer.blocks();)
-      staging->check(checked, [&](std::uint64_t block) { found.insert(block); });
+    staging->check(0, sent.offer.blocks(), [&](std::uint64_t block) { found.insert(block); });
     for (std::uint64_t block = 0; block < sent.offer.blocks(); ++block)
-      if (!found.contains(block))
-        staging->write(block, source->read(sent.manifest->listing(), block));
+      if (!found.contains(block)) staging->write(block, sent.blocks[block]);
     return sent.offer.blocks() - found.size();
   }
 
   const fs::path root = fs::temp_directory_path() / ("canopy-files-" + std::to_string(::getpid()));
-  const std::shared_ptr<Destination> destination = open_destination(root / "into", {});
+  const std::shared_ptr<Destination> destination = open_destination({.into = root / "into"}, {});
   std::shared_ptr<Staging> staging;
 };
 

@@ -1,0 +1,114 @@
+#include "overlay/files/dry_run.hpp"
+
+#include <algorithm>
+
+#include "overlay/files/exclusion.hpp"
+#include "overlay/files/sender.hpp"
+
+namespace canopy::files {
+namespace {
+
+constexpr Duration dry_run_catalog_time = std::chrono::seconds(5);
+
+FileChange change_of(FileChange::Kind kind, const Listing& listing, std::size_t index) {
+  const Entry& entry = listing.entries[index];
+  return {kind, listing.path(index) + (entry.is_directory() ? "/" : ""), entry.size};
+}
+
+bool is_same(const Manifest& sent, std::size_t index, const Manifest& old, std::size_t old_index) {
+  const Entry& entry = sent.listing().entries[index];
+  const Entry& before = old.listing().entries[old_index];
+  const auto time_of = [](const Entry& each) {
+    return std::pair(each.modified.tv_sec, each.modified.tv_nsec);
+  };
+  return entry.kind == before.kind && entry.mode == before.mode && entry.target == before.target &&
+         sent.file_hash(index) == old.file_hash(old_index) &&
+         (!sent.listing().options.times || !entry.is_file() || time_of(entry) == time_of(before));
+}
+
+std::vector<FileChange> find_changes(const Manifest& sent, const Manifest* old) {
+  const Listing& listing = sent.listing();
+  std::map<std::string, std::size_t> unmatched;  // the old entries, by path
+  for (std::size_t i = 0; old != nullptr && i < old->listing().entries.size(); ++i)
+    unmatched.emplace(old->listing().path(i), i);
+  std::vector<FileChange> changes;
+  for (std::size_t i = 0; i < listing.entries.size(); ++i) {
+    const auto before = unmatched.extract(listing.path(i));
+    if (!before)
+      changes.push_back(change_of(FileChange::Kind::added, listing, i));
+    else if (!is_same(sent, i, *old, before.mapped()))
+      changes.push_back(change_of(FileChange::Kind::changed, listing, i));
+  }
+  for (std::size_t i = 0;
+       old != nullptr && listing.options.replace && i < old->listing().entries.size(); ++i) {
+    const Listing& before = old->listing();
+    const Entry& entry = before.entries[i];
+    if (!unmatched.contains(before.path(i))) continue;
+    if (entry.parent != Entry::top && !unmatched.contains(before.path(entry.parent)) &&
+        is_excluded(listing.options.excluded, before.path(i), entry.is_directory()))
+      i = entry.end - 1;
+    else
+      changes.push_back(change_of(FileChange::Kind::deleted, before, i));
+  }
+  std::ranges::stable_sort(changes, {}, &FileChange::path);
+  return changes;
+}
+
+}  // namespace
+
+DryRun::DryRun(Env& env, std::shared_ptr<Source> source, SendFilesOptions options)
+    : env_(env), options_(std::move(options)), named_(env, dry_run_catalog_time) {
+  if (const Problem problem = check_locality(env_.here)) {
+    outcome_ = problem;
+    return;
+  }
+  preparation_.emplace(env_, Content{std::move(source)}, options_,
+                       [this](const Problem& problem) { problem ? stop(problem) : advance(); });
+}
+
+void DryRun::tick() {
+  if (installed_) installed_->tick();
+  advance();
+  if (options_.on_progress && !outcome_) options_.on_progress(transfers().front());
+}
+
+void DryRun::advance() {
+  if (outcome_ || !preparation_->manifest()) return;
+  const Manifest& manifest = *preparation_->manifest();
+  preparation_->hash_some();
+  if (!named_.result()) return;
+  if (!std::exchange(has_chosen_, true)) {
+    for (const Offer& offer : named_.catalog.offers())
+      if (!installed_ && offer.names_hash() == manifest.offer().names_hash() &&
+          offer.stage() >= Offer::DELIVERED && !offer.content_hash().empty())
+        installed_.emplace(env_, named_.catalog, offer, Duration::zero());
+  }
+  if (!manifest.complete() || (installed_ && !installed_->result())) return;
+  const Manifest* old = installed_ ? installed_->manifest().get() : nullptr;
+  if (old != nullptr) version_ = transfer_id(old->offer());
+  changes_ = find_changes(manifest, old);
+  stop({});
+}
+
+std::vector<FileTransfer> DryRun::transfers() const {
+  FileTransfer transfer = preparation_ ? describe(preparation_->offer()) : FileTransfer();
+  transfer.id.clear();
+  if (const Manifest* manifest = preparation_ ? preparation_->manifest().get() : nullptr) {
+    transfer.state = TransferState::running;
+    transfer.done_bytes =
+        std::min(transfer.bytes, manifest->hashed() * manifest->listing().block_bytes);
+  }
+  if (outcome_) transfer.state = *outcome_ ? TransferState::failed : TransferState::complete;
+  if (outcome_) transfer.problem = outcome_->text;
+  transfer.version = version_;
+  transfer.changes = changes_;
+  return {transfer};
+}
+
+std::unique_ptr<Job> make_send_job(Env& env, std::shared_ptr<Source> source,
+                                   const SendFilesOptions& options) {
+  if (options.dry_run) return std::make_unique<DryRun>(env, std::move(source), options);
+  return std::make_unique<Sender>(env, Content{std::move(source)}, options);
+}
+
+}  // namespace canopy::files

@@ -1,0 +1,156 @@
+#include "overlay/files/host/block_search.hpp"
+
+#include <algorithm>
+#include <cstring>
+
+#include <fcntl.h>
+
+#include "base/text.hpp"
+
+namespace canopy::files {
+namespace {
+
+// In blocks; an entry of a listing counts as eight.
+constexpr std::size_t index_weight_max = std::size_t{2} << 20;
+// A smaller transfer is not worth an index of the versions of other names.
+constexpr std::uint64_t indexed_bytes_min = std::uint64_t{1} << 20;
+constexpr int candidates_max = 8;
+constexpr std::int64_t reach_min = 256 << 10;
+constexpr std::int64_t reach_max = 64 << 20;
+constexpr std::int64_t scan_bytes = 1 << 20;
+
+std::uint64_t key_of(const Sha256& hash) {
+  std::uint64_t key = 0;
+  std::memcpy(&key, hash.data(), sizeof(key));
+  return key;
+}
+
+// Returns the offset of the block, if it starts from `first` up to `end`.
+std::optional<std::int64_t> scan_for(const Manifest& manifest, std::uint64_t block,
+                                     const OpenFile& file, std::int64_t first, std::int64_t end,
+                                     std::string& data) {
+  const std::string hint = manifest.hint(block);
+  const std::size_t size = manifest.listing().extent(block).size;
+  constexpr std::size_t half = hint_bytes / 2;
+  std::string window;
+  int candidates = 0;
+  for (; !hint.empty() && first < end; first += scan_bytes) {
+    file.read(first, std::min(scan_bytes, end - first) + size, window);
+    if (window.size() < size) break;
+    const char* last = window.data() + window.size() - size;
+    for (const char* start = window.data(); start <= last; ++start) {
+      start = static_cast<const char*>(::memmem(start, last + half - start, hint.data(), half));
+      if (start == nullptr) break;
+      if (std::memcmp(start + size - half, &hint[half], half) != 0) continue;
+      data.assign(start, size);
+      if (manifest.matches(block, data)) return first + (start - window.data());
+      if (++candidates == candidates_max) return std::nullopt;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void BlockIndex::add(std::shared_ptr<const Manifest> version) {
+  const Listing& listing = version->listing();
+  weight_ += listing.blocks + 8 * listing.entries.size();
+  for (std::uint32_t block = 0; block < listing.blocks; ++block)
+    places_.push_back(
+        {key_of(version->hash(block)), static_cast<std::uint32_t>(versions_.size()), block});
+  versions_.push_back(std::move(version));
+}
+
+void BlockIndex::build() {
+  const Offer& own = request_.manifest->offer();
+  struct Candidate {
+    Offer offer;
+    std::shared_ptr<const Manifest> loaded;
+  };
+  std::vector<Candidate> candidates;
+  for (const auto& version : request_.installed) candidates.push_back({version->offer(), version});
+  for (const Offer& version : workspace_.kept.list())
+    if (std::ranges::count(request_.installed, version.content_hash(), &Manifest::content_hash) ==
+        0)
+      candidates.push_back({version, nullptr});
+  const auto distance = [&](const Candidate& each) {
+    if (each.offer.names_hash() != own.names_hash()) return 2;
+    return each.offer.bytes() == own.bytes() && each.offer.listing_bytes() == own.listing_bytes()
+               ? 0
+               : 1;
+  };
+  std::ranges::stable_sort(candidates, {}, distance);
+  for (const Candidate& each : candidates) {
+    if ((distance(each) != 0 && weight_ >= index_weight_max) ||
+        (distance(each) == 2 && own.bytes() < indexed_bytes_min))
+      break;
+    attempt([&] { add(each.loaded ? each.loaded : workspace_.kept.load(each.offer)); });
+  }
+  std::ranges::stable_sort(places_, {}, &Place::key);
+  const std::string stem = to_hex(own.names_hash());
+  if (!workspace_.state().find(stem + draft_suffix)) return;
+  for (const std::string& name : workspace_.retired().list())
+    if (name.starts_with(stem) && name.find(std::to_string(own.order())) != std::string::npos)
+      interrupted_.push_back(name);
+}
+
+bool BlockIndex::find(std::uint64_t block, std::string& data, Readers& readers) {
+  std::call_once(built_, [this] { build(); });
+  const Manifest& manifest = *request_.manifest;
+  for (std::size_t i = 0; i < interrupted_.size(); ++i) {
+    const std::size_t key = versions_.size() + i;
+    if (!readers.contains(key))
+      readers.try_emplace(key, manifest, std::nullopt,
+                          workspace_.retired().open(interrupted_[i], O_DIRECTORY));
+    if (readers.at(key).read(block, data)) return true;
+  }
+  if (places_.empty()) return false;
+  const Sha256 hash = manifest.hash(block);
+  auto [place, end] = std::ranges::equal_range(places_, key_of(hash), {}, &Place::key);
+  for (int tried = 0; place != end && tried < candidates_max; ++tried) {
+    const Manifest& version = *versions_[place->version];
+    if (!readers.contains(place->version))
+      readers.try_emplace(place->version, version, workspace_.kept.open_files(),
+                          workspace_.open_root());
+    if (version.hash(place->block) == hash && readers.at(place->version).read(place->block, data))
+      return true;
+    place = std::ranges::upper_bound(place, end, place->version, {}, &Place::version);
+  }
+  return false;
+}
+
+void ShiftSearch::note_hit() {
+  const std::lock_guard lock(mutex_);
+  missed_ = 0;
+  search_at_ = 2;
+}
+
+bool ShiftSearch::try_shift(const Manifest& manifest, std::uint64_t block, const OpenFile& file,
+                            std::string& data) {
+  std::unique_lock lock(mutex_);
+  const std::int64_t shift = shift_;
+  lock.unlock();
+  const auto offset = static_cast<std::int64_t>(manifest.listing().extent(block).offset) + shift;
+  return shift != 0 && offset >= 0 && scan_for(manifest, block, file, offset, offset + 1, data);
+}
+
+bool ShiftSearch::search(const Manifest& manifest, std::uint64_t block, const OpenFile& file,
+                         std::string& data) {
+  std::unique_lock lock(mutex_);
+  if (++missed_ < search_at_ || budget_ == 0) return false;
+  search_at_ *= 4;
+  const auto reach =
+      reach_min + static_cast<std::int64_t>(2 * missed_ * manifest.listing().block_bytes);
+  if (reach > 2 * reach_max) return false;
+  const auto own = static_cast<std::int64_t>(manifest.listing().extent(block).offset);
+  const std::int64_t expected = own + shift_;
+  lock.unlock();
+  const auto found = scan_for(manifest, block, file, std::max<std::int64_t>(expected - reach, 0),
+                              expected + reach, data);
+  lock.lock();
+  if (found) shift_ = *found - own;
+  if (!found) budget_ -= std::min<std::uint64_t>(budget_, 2 * reach);
+  return found.has_value();
+}
+
+}  // namespace canopy::files

@@ -1,0 +1,133 @@
+#include "overlay/files/host/kept_versions.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/text.hpp"
+#include "overlay/files/catalog.hpp"
+
+namespace canopy::files {
+namespace {
+
+constexpr const char* kept_folder = "kept";
+constexpr const char* kept_files_folder = "files";
+constexpr const char* offer_suffix = ".offer";
+constexpr const char* manifest_suffix = ".manifest";
+constexpr const char* unfinished_name = "unfinished";
+
+void commit_unfinished(const OpenFile& folder, const std::string& name) {
+  if (!folder.rename(unfinished_name, folder, name)) throw_errno("write to", folder.path());
+}
+
+}  // namespace
+
+std::vector<Offer> KeptVersions::list() const {
+  std::vector<Offer> all;
+  if (!state_.find(kept_folder)) return all;
+  const OpenFile folder = state_.open(kept_folder, O_DIRECTORY);
+  for (const std::string& name : folder.list()) {
+    std::optional<Offer> offer;
+    if (name.ends_with(offer_suffix))
+      attempt([&] { offer = parse_as<Offer>(folder.read_file(name)); });
+    if (offer && is_valid(*offer)) all.push_back(std::move(*offer));
+  }
+  std::ranges::sort(all, is_newer);
+  return all;
+}
+
+OpenFile KeptVersions::open_manifest(const std::string& content_hash) const {
+  return state_.open(kept_folder, O_DIRECTORY)
+      .open(to_hex(content_hash) + manifest_suffix, O_RDONLY);
+}
+
+std::shared_ptr<const Manifest> KeptVersions::load(const Offer& version) const {
+  return std::make_shared<Manifest>(
+      version, state_.open(kept_folder, O_DIRECTORY)
+                   .read_file(to_hex(version.content_hash()) + manifest_suffix));
+}
+
+std::optional<OpenFile> KeptVersions::open_files() const {
+  if (!state_.find(kept_folder)) return std::nullopt;
+  return state_.open(kept_folder, O_DIRECTORY).ensure_directory(kept_files_folder);
+}
+
+std::string KeptVersions::file_name(const Manifest& manifest, std::size_t entry) {
+  return to_hex(manifest.file_hash(entry));
+}
+
+void KeptVersions::add_files(const Manifest& manifest, const Copy& copy, bool sync) {
+  may_have_orphans_ = true;
+  const OpenFile files = state_.ensure_directory(kept_folder).ensure_directory(kept_files_folder);
+  const std::vector<Entry>& entries = manifest.listing().entries;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (entries[i].size == 0) continue;
+    const std::string name = file_name(manifest, i);
+    if (const auto stored = files.find(name);
+        stored && std::cmp_equal(stored->st_size, entries[i].size))
+      continue;
+    OpenFile file = files.open(unfinished_name, O_RDWR | O_CREAT | O_TRUNC);
+    if (!copy(i, file)) continue;
+    if (sync) file.sync();
+    file.close();
+    commit_unfinished(files, name);
+  }
+  if (sync) files.sync();
+}
+
+void KeptVersions::add_version(const Offer& offer, const Manifest& manifest) {
+  const OpenFile folder = state_.ensure_directory(kept_folder);
+  const std::string name = to_hex(offer.content_hash());
+  folder.write_file(unfinished_name, manifest.bytes(), true);
+  commit_unfinished(folder, name + manifest_suffix);
+  folder.write_file(unfinished_name, offer.SerializeAsString(), true);
+  commit_unfinished(folder, name + offer_suffix);
+  folder.sync();
+}
+
+void KeptVersions::drop_if(const std::function<bool(const Offer&, std::size_t)>& is_unwanted) {
+  const auto files = open_files();
+  if (!files) return;
+  const OpenFile folder = state_.open(kept_folder, O_DIRECTORY);
+  std::map<std::string, std::size_t> newer;
+  std::vector<Offer> remaining;
+  for (const Offer& version : list()) {
+    if (!is_unwanted(version, newer[version.names_hash()]++)) {
+      remaining.push_back(version);
+      continue;
+    }
+    may_have_orphans_ = true;
+    for (const char* suffix : {offer_suffix, manifest_suffix})
+      folder.remove(to_hex(version.content_hash()) + suffix);
+  }
+  if (!may_have_orphans_) return;
+  Names orphans = files->list();
+  for (const Offer& version : remaining) {
+    const auto manifest = load(version);
+    for (std::size_t i = 0; i < manifest->listing().entries.size(); ++i)
+      orphans.erase(file_name(*manifest, i));
+  }
+  for (const std::string& name : orphans) files->remove(name);
+  may_have_orphans_ = false;
+}
+
+bool StoredBlocks::read(std::uint64_t block, std::string& data) {
+  const Extent extent = manifest_.listing().extent(block);
+  const auto has_it = [&](const OpenFile& file) {
+    return !attempt([&] { file.read(extent.offset, extent.size, data); }) &&
+           manifest_.matches(block, data);
+  };
+  if (kept_files_) {
+    const std::string name = KeptVersions::file_name(manifest_, extent.entry);
+    if (std::exchange(kept_entry_, extent.entry) != extent.entry)
+      kept_ = kept_files_->find(name) ? kept_files_->open(name, O_RDONLY) : OpenFile();
+    if (kept_.fd() >= 0 && has_it(kept_)) return true;
+    // The next version with this file then stores it again.
+    if (kept_.fd() >= 0) ::unlinkat(kept_files_->fd(), name.c_str(), 0);
+  }
+  if (extent.entry == missing_entry_) return false;
+  const OpenFile* file = nullptr;
+  if (attempt([&] { file = &tree_.file(extent.entry, O_RDONLY); })) missing_entry_ = extent.entry;
+  return file != nullptr && has_it(*file);
+}
+
+}  // namespace canopy::files

@@ -1,0 +1,180 @@
+// Installs a staged tree by exchanging each top-level entry with the installed one, in one step.
+// The new tree gets hard links to the identical files, and takes over the excluded entries.
+#include <algorithm>
+#include <sys/xattr.h>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "overlay/files/exclusion.hpp"
+#include "overlay/files/host/staged_tree.hpp"
+
+namespace canopy::files {
+namespace {
+
+// Walks through an installed top-level entry, and throws if a mount would move with it.
+class Survey {
+ public:
+  Survey(const StagedTree& tree, std::size_t top) : index(top), tree_(tree) {
+    const std::string& name = tree.listing.entries[top].name;
+    const OpenFile root = tree.workspace->open_root();
+    exists = root.find(name).has_value();
+    visit(root, name, name, top, Entry::top);
+  }
+
+  std::size_t index;
+  bool exists = false;
+  bool differs = false;
+  std::vector<std::pair<std::size_t, std::string>> excluded;  // by directory and name
+
+ private:
+  // `listed` is the entry of this path, and `parent` the directory that will replace its own.
+  void visit(const OpenFile& directory, const std::string& name, const std::string& path,
+             std::optional<std::size_t> listed, std::optional<std::size_t> parent) {
+    const auto status = directory.find(name);
+    differs |= listed && !(status && is_same(directory, *status, *listed));
+    if (!status) return;
+    if (directory.has_mount_at(name))
+      throw FileError(
+          fmt::format("'{}' is a mount, so --replace cannot swap it or a directory above it",
+                      (tree_.workspace->into / path).string()));
+    const bool is_directory = S_ISDIR(status->st_mode);
+    if (!listed && parent && is_excluded(tree_.listing.options.excluded, path, is_directory))
+      excluded.emplace_back(*parent, name);
+    else if (!listed && parent)
+      differs = true;
+    if (!is_directory || ::faccessat(directory.fd(), name.c_str(), R_OK | X_OK, AT_EACCESS) != 0)
+      return;
+    if (std::cmp_greater(std::ranges::count(path, '/'), walk_depth_max))
+      throw FileError(fmt::format("'{}' lies too deep", path));
+    if (listed && !tree_.listing.entries[*listed].is_directory()) listed.reset();
+    const OpenFile inner = directory.open(name, O_DIRECTORY);
+    std::map<std::string, std::optional<std::size_t>> children;
+    for (const std::string& child : inner.list()) children[child];
+    for (const std::size_t child :
+         listed ? tree_.listing.children(*listed) : std::vector<std::size_t>())
+      children[tree_.listing.entries[child].name] = child;
+    for (const auto& [child, entry] : children)
+      visit(inner, child, fmt::format("{}/{}", path, child), entry, listed);
+  }
+
+  bool is_same(const OpenFile& directory, const struct stat& status, std::size_t listed) const {
+    const Entry& entry = tree_.listing.entries[listed];
+    if (entry.is_file()) return tree_.plans[listed].identical;
+    if (entry.is_link()) return directory.link_target(entry.name) == entry.target;
+    return S_ISDIR(status.st_mode) &&
+           (!tree_.workspace->sets_modes || (status.st_mode & 0777) == installed_mode(entry));
+  }
+
+  const StagedTree& tree_;
+};
+
+// Only a privileged receiver can give a directory away, so errors are ignored.
+void copy_ownership(const OpenFile& from, const OpenFile& to) {
+  constexpr const char* acl_name = "system.posix_acl_access";
+  const struct stat wanted = from.status();
+  if (::fchown(to.fd(), wanted.st_uid, wanted.st_gid) != 0)
+    std::ignore = ::fchown(to.fd(), static_cast<uid_t>(-1), wanted.st_gid);
+  if (const std::string acl = read_attribute(from, acl_name); acl != read_attribute(to, acl_name))
+    acl.empty() ? ::fremovexattr(to.fd(), acl_name)
+                : ::fsetxattr(to.fd(), acl_name, acl.data(), acl.size(), 0);
+  if (((to.status().st_mode ^ wanted.st_mode) & 07777) != 0)
+    ::fchmod(to.fd(), wanted.st_mode & 07777);
+}
+
+// With this twin in the new tree, no crash can lose an excluded entry, and it is never missing.
+void make_twin(const OpenFile& from, const std::string& name, const OpenFile& to, bool sync) {
+  const auto status = from.find(name);
+  if (!status) return;
+  if (!S_ISDIR(status->st_mode)) {
+    // The application may delete its own files at any time.
+    const Problem problem = attempt([&] { from.link_or_copy(name, to); });
+    if (problem && from.find(name)) throw FileError(problem.text);
+    return;
+  }
+  const OpenFile original = from.open(name, O_DIRECTORY);
+  const OpenFile twin = to.ensure_directory(name);
+  for (const std::string& child : original.list()) make_twin(original, child, twin, sync);
+  copy_ownership(original, twin);
+  if (sync) twin.sync();
+}
+
+void complete_tree(const StagedTree& tree, const Survey& survey) {
+  EntryTree installed = tree.open_installed();
+  EntryTree partial = tree.open_partial();
+  for (std::size_t i = survey.index; i < tree.listing.entries[survey.index].end; ++i) {
+    const Entry& entry = tree.listing.entries[i];
+    if (entry.is_directory() && tree.plans[i].exists && installed.find(i))
+      copy_ownership(installed.directory(i), partial.directory(i));
+    if (!tree.plans[i].identical) continue;
+    tree.confirm_identical(installed, i);
+    installed.parent(i).link_or_copy(entry.name, partial.parent(i));
+  }
+  for (const auto& [parent, name] : survey.excluded)
+    make_twin(installed.directory(parent), name, partial.directory(parent), tree.syncs_singly());
+}
+
+// Puts the originals in the place of their twins, for programs that have them open.
+void carry_over(const StagedTree& tree, const Survey& survey) {
+  EntryTree installed = tree.open_installed();
+  EntryTree replaced = tree.open_partial();
+  for (const auto& [parent, name] : survey.excluded) {
+    const OpenFile& from = replaced.directory(parent);
+    const OpenFile& to = installed.directory(parent);
+    if (!from.rename(name, to, name, RENAME_EXCHANGE) && errno == ENOENT)
+      from.find(name) ? void(from.rename(name, to, name, RENAME_NOREPLACE)) : to.remove(name);
+    tree.set_attributes(to, parent);
+  }
+}
+
+}  // namespace
+
+void check_swappable(const StagedTree& tree) {
+  for (const std::size_t top : tree.listing.children(Entry::top))
+    if (!tree.plans[top].skipped) Survey(tree, top);
+  const OpenFile probe = tree.workspace->state().ensure_directory("probe");
+  probe.ensure_directory("1");
+  probe.ensure_directory("2");
+  const bool can_swap = probe.rename("1", probe, "2", RENAME_EXCHANGE);
+  tree.workspace->state().remove("probe");
+  if (!can_swap)
+    throw FileError(
+        fmt::format("the file system of '{}' cannot swap directories, which --replace needs",
+                    tree.workspace->into.string()));
+}
+
+void swap_into_place(StagedTree& tree) {
+  tree.sync_all();  // the slow part, so that the survey is recent at the swap
+  std::vector<Survey> changed;
+  for (const std::size_t top : tree.listing.children(Entry::top)) {
+    if (tree.plans[top].skipped) continue;
+    Survey survey(tree, top);
+    if (survey.differs) complete_tree(tree, changed.emplace_back(std::move(survey)));
+  }
+  if (changed.empty()) return;
+  tree.finish_directories();
+  const std::string retired =
+      tree.workspace->retire_partial(tree.stem, tree.request.manifest->offer().order());
+  const OpenFile staged = tree.workspace->retired().open(retired, O_DIRECTORY);
+  const OpenFile root = tree.workspace->open_root();
+  std::size_t done = 0;
+  const auto swap = [&](const Survey& top, const OpenFile& from, const OpenFile& to) {
+    const std::string& name = tree.listing.entries[top.index].name;
+    return from.rename(name, to, name, top.exists ? RENAME_EXCHANGE : RENAME_NOREPLACE);
+  };
+  tree.sync_all();
+  for (; done < changed.size() && swap(changed[done], staged, root);) ++done;
+  if (done < changed.size()) {
+    const int error = errno;
+    const std::string path = tree.listing.path(changed[done].index);
+    while (done > 0 && swap(changed[done - 1], root, staged)) --done;
+    if (done == 0) attempt([&] { tree.workspace->retired().remove(retired); });
+    errno = error;
+    throw_errno("replace", path);
+  }
+  for (const Survey& survey : changed) attempt([&] { carry_over(tree, survey); });
+  root.sync();
+}
+
+}  // namespace canopy::files

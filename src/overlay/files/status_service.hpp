@@ -1,0 +1,28 @@
+// Answers `canopy file status` for a receiver, after checking its files.
+#pragma once
+
+#include "overlay/files/auditor.hpp"
+#include "overlay/files/downloads.hpp"
+
+namespace canopy::files {
+
+class StatusService {
+ public:
+  // The references must outlive this object. `on_state` is as in Env::join.
+  StatusService(const Download::Context& context, Downloads& downloads, Env::Done on_state);
+
+  void tick();
+
+ private:
+  Auditor::Handlers audit_handlers(bool of_contents);
+  bool on_inquiry(const Buffer& payload, const Respond& respond);
+  Buffer inventory(bool checking, bool verified) const;
+
+  const Download::Context& context_;
+  Downloads& downloads_;
+  Auditor sizes_;
+  Auditor contents_;
+  Attachment member_;
+};
+
+}  // namespace canopy::files

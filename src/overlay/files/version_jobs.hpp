@@ -1,0 +1,45 @@
+// The jobs that go back to an earlier version, and that withdraw a transfer.
+#pragma once
+
+#include "overlay/files/catalog_query.hpp"
+#include "overlay/files/sender.hpp"
+#include "overlay/files/version_query.hpp"
+
+namespace canopy::files {
+
+// Sends a kept version's manifest as a new transfer. Receivers find its blocks on their own disks,
+// and one that lacks them fetches from the others.
+class Activation final : public Job {
+ public:
+  Activation(Env& env, ActivateFilesOptions options);
+
+  void tick() override;
+  void stop(const Problem& reason) override;
+  // Has exactly one element.
+  std::vector<FileTransfer> transfers() const override;
+
+ private:
+  Env& env_;
+  const ActivateFilesOptions options_;
+  std::optional<CatalogQuery> named_;
+  std::optional<VersionQuery> version_;
+  std::optional<Sender> sender_;
+};
+
+class Withdrawal final : public Job {
+ public:
+  Withdrawal(Env& env, WithdrawFilesOptions options);
+
+  void tick() override;
+  // Has exactly one element: the newest that was withdrawn.
+  std::vector<FileTransfer> transfers() const override;
+
+ private:
+  Env& env_;
+  const WithdrawFilesOptions options_;
+  CatalogQuery named_;
+  std::optional<FileTransfer> withdrawn_;
+  Lifetime lifetime_;
+};
+
+}  // namespace canopy::files

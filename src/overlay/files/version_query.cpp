@@ -1,0 +1,69 @@
+#include "overlay/files/version_query.hpp"
+
+#include <algorithm>
+
+#include "overlay/files/cipher.hpp"
+
+namespace canopy::files {
+namespace {
+
+constexpr std::size_t asked_versions_max = 4;
+constexpr Duration version_retry = std::chrono::milliseconds(100);
+
+}  // namespace
+
+std::vector<Offer> all_versions(const Catalog& catalog) {
+  std::vector<Offer> all;
+  std::ranges::merge(catalog.offers(), catalog.earlier(), std::back_inserter(all), is_newer);
+  return all;
+}
+
+VersionQuery::VersionQuery(Env& env, const Catalog& catalog, Offer wanted, Duration patience)
+    : env_(env),
+      wanted_(std::move(wanted)),
+      patience_(patience),
+      gives_up_at_(env.now() + patience) {
+  for (const Offer& offer : all_versions(catalog))
+    if (offer.names_hash() == wanted_.names_hash() && offer.stage() >= Offer::DELIVERED &&
+        held_.size() < asked_versions_max)
+      held_.push_back(offer);
+  if (held_.empty()) held_.push_back(wanted_);
+}
+
+void VersionQuery::tick() {
+  if (env_.now() >= ask_at_) ask();
+}
+
+void VersionQuery::ask() {
+  ask_at_ = never;
+  VersionFetch fetch;
+  fetch.set_content_hash(wanted_.content_hash());
+  fetch.set_offset(bytes_.size());
+  const Offer& held = held_[failures_ % held_.size()];
+  const std::string secret = version_secret(held);
+  env_.request(repair_group(env_.here, held), encrypt(env_, secret, fetch), false,
+               lifetime_.guard([this, secret](const Problem&, const std::vector<Buffer>& replies) {
+                 on_piece(replies.empty() ? std::nullopt : decrypt_as<Piece>(secret, replies[0]));
+               }));
+}
+
+void VersionQuery::on_piece(const std::optional<Piece>& piece) {
+  if (!piece || piece->data().empty()) {
+    if (++failures_ >= held_.size() && env_.now() >= gives_up_at_)
+      result_ = {errc::unavailable, "no running receiver keeps version " + transfer_id(wanted_) +
+                                        ": see `canopy file status`, and --keep of `receive`"};
+    else
+      ask_at_ = env_.now() + version_retry;
+    return;
+  }
+  gives_up_at_ = env_.now() + patience_;
+  bytes_ += piece->data();
+  if (bytes_.size() < wanted_.listing_bytes() + wanted_.blocks() * sizeof(Sha256)) return ask();
+  result_ = attempt([this] {
+    if (view_of(sha256(bytes_)) != wanted_.content_hash())
+      throw FileError("a receiver has sent a damaged list of version " + transfer_id(wanted_));
+    manifest_ = std::make_shared<Manifest>(wanted_, std::move(bytes_));
+  });
+}
+
+}  // namespace canopy::files

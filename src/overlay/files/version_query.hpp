@@ -1,0 +1,40 @@
+// Fetches the manifest of a version from a host that has or keeps it. The content hash in the
+// catalog proves that it is the sender's.
+#pragma once
+
+#include "overlay/files/catalog.hpp"
+#include "overlay/files/manifest.hpp"
+
+namespace canopy::files {
+
+// The catalog's offers and earlier versions, newest first.
+std::vector<Offer> all_versions(const Catalog& catalog);
+
+class VersionQuery {
+ public:
+  // Gives up after `patience` without progress.
+  VersionQuery(Env& env, const Catalog& catalog, Offer wanted, Duration patience);
+
+  void tick();
+  // Nothing until it has ended.
+  const std::optional<Problem>& result() const noexcept { return result_; }
+  const std::shared_ptr<const Manifest>& manifest() const noexcept { return manifest_; }
+
+ private:
+  void ask();
+  void on_piece(const std::optional<Piece>& piece);
+
+  Env& env_;
+  const Offer wanted_;
+  const Duration patience_;
+  std::vector<Offer> held_;  // versions of the same names, whose holders are asked in turn
+  std::size_t failures_ = 0;
+  std::string bytes_;
+  MonoTime ask_at_{};
+  MonoTime gives_up_at_;
+  std::optional<Problem> result_;
+  std::shared_ptr<const Manifest> manifest_;
+  Lifetime lifetime_;
+};
+
+}  // namespace canopy::files
