@@ -58,8 +58,8 @@ void CatalogWatch::on_answer(const Problem& problem, const Restriction& answer,
   has_skipped_ = restricted_;
   ask_at_ = env_.now() + (restricted_ ? restriction_retry : restriction_interval);
   const bool is_gone = !problem || problem.code == errc::no_such_group;
-  if (!handlers_.refuse || !(is_gone || problem.is_final())) return;
-  for (const Buffer& payload : held)
+  if (!restricted_ || !handlers_.refuse || !(is_gone || problem.is_final())) return;
+  for (const Buffer& payload : held.empty() ? std::deque{Buffer()} : held)
     handlers_.refuse(payload.view(),
                      is_gone ? "the group has lost its access list, so anyone could have sent "
                                "this: run `canopy create` again, with --allow-publish"

@@ -46,6 +46,21 @@ def receive_copy(address: str, path: Path) -> None:
     answer_and_wait()
 
 
+def relay(address: str, path: Path, others: list[str]) -> None:
+    """One link of a chain that only passes the bytes on. The first reads the file."""
+    buffer = memoryview(bytearray(1 << 20))
+    with socket.create_server((address, PORT)) as server:
+        answer_and_wait()
+        onward = [socket.create_connection((other, PORT)) for other in others]
+        with path.open("rb") if path.exists() else server.accept()[0] as source:
+            while size := os.readv(source.fileno(), [buffer]):
+                for link in onward:
+                    link.sendall(buffer[:size])
+    for link in onward:
+        link.close()
+    answer_and_wait()
+
+
 def share_torrent(address: str, path: Path, torrent: Path, others: list[str]) -> None:
     """The seed makes the torrent before the clock starts. All means of discovery are off."""
     lt = importlib.import_module("libtorrent")
@@ -74,6 +89,8 @@ def share_torrent(address: str, path: Path, torrent: Path, others: list[str]) ->
 def main(role: str, address: str, path: str, torrent: str, *others: str) -> None:
     if role == "libtorrent":
         share_torrent(address, Path(path), Path(torrent), list(others))
+    elif role == "relay":
+        relay(address, Path(path), list(others))
     elif Path(path).exists():
         send_copies(Path(path), list(others), len(others) if role == "tcp-parallel" else 1)
     else:

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
+from harness.bench.files.costs import ThreadTimes
 from harness.bench.links.network import device_counters, on_host
 from harness.bench.links.systems import SETTLE_S, Deployment, start_daemons
 from harness.bench.workers import Worker, ask_all
@@ -54,6 +55,8 @@ class Trial:
         self.receivers: dict[int, Process] = {}
         self.started = 0.0
         self.memory_mib = 0.0
+        self.times: ThreadTimes | None = None
+        self.receive_flags: list[str] = []
 
     def share(self, seconds: float) -> dict[str, Any]:
         link = self.run.row.link_bytes_per_s()
@@ -76,7 +79,8 @@ class Trial:
         workers = []
         for host in (0, *self.hosts):
             self.into(host).mkdir()
-            others = range(host) if role == "libtorrent" else self.hosts
+            others = {"libtorrent": range(host), "relay": self.hosts[host:host + 1]}.get(
+                role, self.hosts)
             workers.append(self.run.add(host, Worker(self.run.logs / f"peer-{host}.log", [
                 SYSTEM_PYTHON, "-I", Path(__file__).with_name("peer.py"), role,
                 Network.address(host), self.into(host) / self.source.name if host else self.source,
@@ -85,9 +89,14 @@ class Trial:
                 workers[0].answer(TIMEOUT_S)
         for worker in workers[1:]:
             worker.answer()
+        times = ThreadTimes(workers)
         started = time.monotonic()
         ask_all(workers, "start", TIMEOUT_S)
         seconds = time.monotonic() - started
+        if role == "relay":
+            times.sample(workers)
+            roles: dict[str, list[Process]] = {"sender": [workers[0]], "member": [*workers[1:-1]]}
+            return self.share(seconds) | times.per_gb(roles, self.size)
         self.compare(self.hosts)
         return self.share(seconds)
 
@@ -100,7 +109,8 @@ class Trial:
         for host in hosts:
             self.receivers[host] = self.run.spawn(
                 host, f"receive-{host}", self.run.daemons[host].client(
-                    "file", "receive", GROUP, "--into", self.into(host), "--json"))
+                    "file", "receive", GROUP, "--into", self.into(host), "--json",
+                    *self.receive_flags))
         for receiver in self.receivers.values():
             receiver.wait_for_log("joined")
 
@@ -109,12 +119,12 @@ class Trial:
         self.receivers[host].kill()
         shutil.rmtree(self.into(host))
 
-    def start_send(self) -> Process:
+    def start_send(self, *flags: str, verb: str = "send") -> Process:
         for receiver in self.receivers.values():
             receiver.log.write_text("joined\n")
         self.started = time.monotonic()
         return self.run.spawn(0, "send", self.run.daemons[0].client(
-            "file", "send", GROUP, self.source, "--json"))
+            "file", verb, GROUP, *([self.source] if verb == "send" else []), "--json", *flags))
 
     def wait_for(self, hosts: Iterable[int], sender: Process | None = None) -> float:
         """Returns the time from the start until these hosts have installed their copies."""
@@ -126,6 +136,8 @@ class Trial:
             if sender:
                 with contextlib.suppress(Failure):
                     self.memory_mib = max(self.memory_mib, sender.memory_mib("VmHWM"))
+            if sender and self.times:
+                self.times.sample([sender])
             while waiting and '"received"' in waiting[-1].output():
                 waiting.pop()
             return not waiting
@@ -143,5 +155,5 @@ class Trial:
         return figures | {"sent_copies": moved / self.size,
                           "memory_max_mib": max(self.memory_mib, *peaks)}
 
-    def send(self) -> dict[str, Any]:
-        return self.finish(self.start_send())
+    def send(self, *flags: str) -> dict[str, Any]:
+        return self.finish(self.start_send(*flags))
