@@ -218,6 +218,7 @@ class Outage(FileCase):
     def restart_all(self):
         for daemon in self.ring.daemons:
             daemon.kill()
+            shutil.rmtree(self.ring.folder / daemon.name)
         for daemon in self.ring.daemons:
             daemon.command[daemon.command.index("--listen") + 1] = daemon.address
             daemon.start()

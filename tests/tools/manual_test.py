@@ -61,6 +61,9 @@ class Manual(unittest.TestCase):
     def test_getting_started(self):
         self.follow("docs/getting-started.md")
 
+    def test_releases(self):
+        self.follow("docs/releases.md")
+
     def test_no_command_of_the_readme_or_the_tour_is_untested(self):
         def other_commands(page):
             blocks = re.findall(r"```(\w*)\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
@@ -78,8 +81,8 @@ class Manual(unittest.TestCase):
         using, *others = (re.findall(r"\]\(([\w-]+\.md)\)", part)
                           for part in (SOURCE / "docs/README.md").read_text().split("\n## ")[1:])
         self.assertCountEqual(itertools.chain(["README.md"], using, *others), words)
-        self.assertLessEqual(sum(words[page] for page in using), 14_400)
-        self.assertLessEqual(sum(words.values()), 39_500)
+        self.assertLessEqual(sum(words[page] for page in using), 17_500)
+        self.assertLessEqual(sum(words.values()), 43_000)
 
     def test_embedding_example(self):
         result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,

@@ -5,6 +5,7 @@
 
 #include "common/command_line.hpp"
 #include "common/escaped.hpp"
+#include "common/large_buffers.hpp"
 #include "common/short_slices.hpp"
 #include "common/standard_files.hpp"
 #include "daemon/config_check.hpp"
@@ -86,5 +87,6 @@ int main(int argc, char** argv) {
   }
   // The overlay makes few allocations at a time: arenas would only cost memory.
   ::mallopt(M_ARENA_MAX, 1);
+  canopy::tools::reuse_large_buffers();
   return canopy::node::run_daemon(settings, modules);
 }

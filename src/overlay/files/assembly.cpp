@@ -1,14 +1,41 @@
 #include "overlay/files/assembly.hpp"
 
+#include "base/codec/bytes.hpp"
 #include "overlay/files/parcels.hpp"
 
 namespace canopy::files {
 namespace {
 
 constexpr std::size_t early_bytes_max = std::size_t{16} << 20;
-// Parcels that arrive together share a job, which saves wake-ups.
-constexpr std::size_t batch_parcels_max = 4;
 constexpr std::uint64_t blocks_per_check = 64;
+
+// Parses a parcel, but leaves its blocks where they are. Protobuf would copy them. A block in any
+// but the usual encoding stays in the result.
+std::optional<Parcel> parse_in_place(std::string_view plain, std::vector<Block>& blocks) {
+  constexpr std::uint64_t index_tag = Piece::kIndexFieldNumber << 3;
+  constexpr std::uint64_t data_tag = Piece::kDataFieldNumber << 3 | 2;
+  constexpr std::uint64_t page_tag = Parcel::kPagesFieldNumber << 3 | 2;
+  constexpr std::uint64_t block_tag = Parcel::kBlocksFieldNumber << 3 | 2;
+  std::string others;
+  while (!plain.empty()) {
+    queue::ByteReader in(plain);
+    const std::uint64_t tag = in.varint();
+    const std::string_view value = in.text();
+    if ((tag != page_tag && tag != block_tag) || !in.ok()) break;
+    const std::string_view field = plain.substr(0, value.data() + value.size() - plain.data());
+    plain.remove_prefix(field.size());
+    queue::ByteReader piece(value);
+    std::uint64_t next = piece.varint();
+    const std::uint64_t index = next == index_tag ? piece.varint() : 0;
+    if (next == index_tag) next = piece.varint();
+    const std::string_view data = piece.text();
+    if (tag == block_tag && next == data_tag && piece.ok() && piece.finished())
+      blocks.push_back({index, data});
+    else
+      others += field;
+  }
+  return parse_as<Parcel>(others.append(plain));
+}
 
 }  // namespace
 
@@ -16,31 +43,34 @@ void Assembly::Store::mark(std::uint64_t block) const {
   if (!tally->have[block].exchange(true)) tally->bytes += manifest->listing().extent(block).size;
 }
 
-bool Assembly::Store::put(std::uint64_t block, std::string_view data) const {
-  if (tally->have[block]) return true;
-  if (!manifest->matches(block, data)) return false;
-  staging->write(block, data);
-  mark(block);
-  return true;
+std::optional<std::uint64_t> Assembly::Store::put(std::vector<Block> blocks) const {
+  std::optional<std::uint64_t> corrupt;
+  std::erase_if(blocks, [&](const Block& block) {
+    if (tally->have[block.index]) return true;
+    if (manifest->matches(block.index, block.data)) return false;
+    corrupt = block.index;
+    return true;
+  });
+  if (!blocks.empty()) staging->write(blocks);
+  for (const Block& block : blocks) mark(block.index);
+  return corrupt;
 }
 
 void Assembly::Arrival::unpack(const Store& store) {
-  thread_local Parcel parcel;  // whose blocks keep their memory
   const auto plain = decrypt(store.manifest->offer().secret(), message.view());
-  if (!plain || !parcel.ParseFromArray(plain->data(), static_cast<int>(plain->size()))) return;
   message = {};
-  rest.emplace();
-  *rest->mutable_pages() = parcel.pages();
-  rest->set_sequence(parcel.sequence());
-  rest->set_pages_streamed(parcel.pages_streamed());
-  rest->set_sealed(parcel.sealed());
-  for (const Piece& block : parcel.blocks()) {
-    bytes += block.data().size();
-    if (!store.staging || block.index() >= store.manifest->hashed())
-      *rest->add_blocks() = block;
-    else if (!store.put(block.index(), block.data()))
-      corrupt = block.index();
-  }
+  std::vector<Block> blocks;
+  if (plain) rest = parse_in_place(*plain, blocks);
+  if (!rest) return;
+  std::erase_if(blocks, [&](const Block& block) {
+    bytes += block.data.size();
+    if (store.staging && block.index < store.manifest->hashed()) return false;
+    Piece& early = *rest->add_blocks();
+    early.set_index(block.index);
+    early.set_data(std::string(block.data));
+    return true;
+  });
+  corrupt = store.put(std::move(blocks));
 }
 
 Assembly::Assembly(Env& env, const Offer& offer, OnStep on_step)
@@ -52,13 +82,15 @@ Assembly::Assembly(Env& env, const Offer& offer, OnStep on_step)
 
 void Assembly::take(Buffer message, OnParcel done) {
   if (batch_.empty()) env_.post(lifetime_.guard([this] { start_batch(); }));
+  batch_bytes_ += message.size();
   batch_.push_back({std::move(message)});
   batch_handlers_.push_back(std::move(done));
-  if (batch_.size() == batch_parcels_max) start_batch();
+  if (batch_bytes_ >= job_bytes) start_batch();
 }
 
 void Assembly::start_batch() {
   if (batch_.empty()) return;
+  batch_bytes_ = 0;
   const auto arrivals = std::make_shared<std::vector<Arrival>>(std::exchange(batch_, {}));
   parcels_.run(
       [arrivals, store = Store{manifest_, staging_, tally_}] {
@@ -122,7 +154,7 @@ void Assembly::store_early_blocks() {
   if (blocks->empty()) return;
   parcels_.run(
       [blocks, store = Store{manifest_, staging_, tally_}] {
-        for (const auto& [block, data] : *blocks) store.put(block, data);
+        for (const auto& [block, data] : *blocks) store.put({{block, data}});
       },
       std::bind_front(&Assembly::end_step, this));
 }

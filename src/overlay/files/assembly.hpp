@@ -51,8 +51,8 @@ class Assembly {
   };
   struct Store {
     void mark(std::uint64_t block) const;
-    // Returns false if the data is corrupt.
-    bool put(std::uint64_t block, std::string_view data) const;
+    // Returns a block that is corrupt, if any.
+    std::optional<std::uint64_t> put(std::vector<Block> blocks) const;
 
     std::shared_ptr<const Manifest> manifest;
     std::shared_ptr<Staging> staging;
@@ -79,6 +79,7 @@ class Assembly {
   std::shared_ptr<Tally> tally_ = std::make_shared<Tally>();
   std::vector<Arrival> batch_;
   std::vector<OnParcel> batch_handlers_;
+  std::size_t batch_bytes_ = 0;
   std::map<std::uint64_t, std::string> early_;
   std::size_t early_bytes_ = 0;
   std::uint64_t checking_ = 0;  // the end of the started searches

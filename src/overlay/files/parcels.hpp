@@ -11,14 +11,19 @@ namespace canopy::files {
 // Upper bounds for the framing and encryption of a parcel, and for the framing of a piece.
 inline constexpr std::size_t parcel_overhead = 256;
 inline constexpr std::size_t piece_overhead = 96;
+// Small parcels share a job of the pool up to this size, which saves wake-ups.
+inline constexpr std::size_t job_bytes = std::size_t{500} << 10;
 // A holder takes this many fetches at once. Further ones go to the next nearest.
 inline constexpr std::uint32_t fetches_per_holder = 8;
 
 // The space in one parcel. The first piece always fits.
 class ParcelRoom {
  public:
-  explicit ParcelRoom(const Locality& here)
-      : bytes_max_(std::min(usual_bytes, here.payload_bytes_max - parcel_overhead)) {}
+  // Small parcels cross slow links sooner, and large ones cost less processor time. `wanted` is
+  // rounded down to a size that whole blocks fill.
+  explicit ParcelRoom(const Locality& here, std::size_t wanted = 0)
+      : bytes_max_(std::min(std::clamp<std::size_t>(wanted / usual_bytes, 1, 4) * usual_bytes,
+                            here.payload_bytes_max - parcel_overhead)) {}
 
   bool take(std::size_t bytes) noexcept {
     if (used_ != 0 && used_ + bytes + piece_overhead > bytes_max_) return false;

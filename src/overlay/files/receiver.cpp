@@ -102,8 +102,8 @@ void Receiver::restore(Receipt receipt, const Names& withdrawn) {
 void Receiver::plan_restoration(const Announcement& heard) {
   const bool is_first = std::exchange(awaits_last_, false);
   // A sender of release 97d2126f leaves out the earlier versions.
-  const bool lacks_earlier =
-      options_.keep != 0 && heard.earlier().empty() && !catalog_.earlier().empty();
+  const bool lacks_earlier = options_.keep != 0 && !catalog_.earlier().empty() &&
+                             !mentions(heard, catalog_.earlier().front());
   const bool is_whole =
       !lacks_earlier && std::ranges::all_of(catalog_.offers(), [&](const Offer& offer) {
         return offer.stage() < Offer::DELIVERED || mentions(heard, offer);

@@ -159,10 +159,9 @@ void Schedule::start_next_round(MonoTime now) {
   for (const auto& [need, follower] : by_need) enter_round(*follower, now);
 }
 
-std::optional<Parcel> Schedule::next_parcel(const Locality& here) {
+std::optional<Parcel> Schedule::next_parcel(ParcelRoom room) {
   if (!in_round_ || (next_page_ == manifest_.pages() && wanted_bytes_ == 0)) return std::nullopt;
   Parcel parcel;
-  ParcelRoom room(here);
   next_page_ = add_pages(parcel, room, manifest_, next_page_);
   for (; wanted_bytes_ != 0; ++next_block_) {
     if (needs_[next_block_] != Need::wanted) continue;

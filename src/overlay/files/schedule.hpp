@@ -25,7 +25,7 @@ class Schedule {
 
   // Returns the stream's next parcel, without the data of its blocks. The caller publishes it, and
   // passes it to on_published().
-  std::optional<Parcel> next_parcel(const Locality& here);
+  std::optional<Parcel> next_parcel(ParcelRoom room);
   void on_published(const Parcel& parcel, bool succeeded, MonoTime now);
 
   std::uint64_t wanted_bytes() const noexcept { return wanted_bytes_; }

@@ -11,7 +11,8 @@ using namespace std::chrono_literals;
 
 // Hashing stays close ahead of the stream, so that the second read finds the page cache.
 constexpr std::uint64_t hash_lead_bytes = std::uint64_t{64} << 20;
-constexpr std::size_t parcels_per_job = 4;
+// A parcel holds what the stream carries in a 16th of this time.
+constexpr Duration rate_interval = 250ms;
 constexpr std::uint32_t reports_at_once = 1024;
 constexpr Duration catalog_wait = 5s;
 constexpr Duration announce_interval = 5s;
@@ -209,6 +210,12 @@ void Sender::tick() {
     if (*attachment) (*attachment)->tick();
   if (reports_ && !reports_->joined()) schedule_->excuse_silence(env_.now());
   if (env_.now() >= announce_at_ && unanswered_ == 0) announce();
+  if (env_.now() >= measured_at_ + rate_interval) {
+    measured_at_ = env_.now();
+    // The first burst only fills buffers, so the rate must have lasted.
+    recent_bytes_ = std::min(acknowledged_bytes_, earlier_bytes_);
+    earlier_bytes_ = std::exchange(acknowledged_bytes_, 0);
+  }
   if (phase_ == Phase::sending) {
     schedule_->review(env_.now());
     finish_if_settled();
@@ -262,12 +269,13 @@ void Sender::stream_some() {
   const MonoTime now = env_.now();
   if (packing_.is_full() || now < publish_after_) return;
   const auto parcels = std::make_shared<std::vector<std::pair<Parcel, Buffer>>>();
-  while (parcels->size() < parcels_per_job && in_flight_ + packing_bytes_ < window_.size() &&
-         pacer_.allows(now)) {
-    auto outline = schedule_->next_parcel(env_.here);
+  for (std::size_t size = 0;
+       size < job_bytes && in_flight_ + packing_bytes_ < window_.size() && pacer_.allows(now);) {
+    auto outline = schedule_->next_parcel(ParcelRoom(env_.here, recent_bytes_ / 16));
     if (!outline) break;
     const std::size_t bytes = block_bytes_in(*outline, manifest_->listing());
     packing_bytes_ += bytes;
+    size += bytes + outline->ByteSizeLong();
     pacer_.spend(bytes + outline->ByteSizeLong(), now);
     parcels->emplace_back(std::move(*outline), Buffer());
   }
@@ -301,6 +309,7 @@ void Sender::publish(const Parcel& outline, const Buffer& message) {
                  if (problem.is_final()) stop(problem);
                  if (problem) publish_after_ = env_.now() + retry_pause;
                  if (!problem) window_.acknowledged(mark, size, env_.now());
+                 if (!problem) acknowledged_bytes_ += size;
                  wake();
                }));
 }

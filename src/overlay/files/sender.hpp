@@ -74,6 +74,10 @@ class Sender final : public Job {
   std::uint64_t moved_bytes_ = 0;
   std::size_t packing_bytes_ = 0;  // of the blocks that the pool is reading for the stream
   std::size_t in_flight_ = 0;
+  MonoTime measured_at_{};
+  std::size_t acknowledged_bytes_ = 0;  // since then
+  std::size_t earlier_bytes_ = 0;       // in the interval before
+  std::size_t recent_bytes_ = 0;        // in an interval at the present rate
   Pacer pacer_;
   Pipeline packing_;
   TransferWindow window_{std::size_t{2} << 20, std::size_t{16} << 20};

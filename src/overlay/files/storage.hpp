@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 
 #include "overlay/files/manifest.hpp"
 
@@ -12,6 +13,11 @@ namespace canopy::files {
 
 // Fills `data`, whose memory it reuses. For one thread, and not to be kept.
 using BlockReader = std::function<void(std::uint64_t block, std::string& data)>;
+
+struct Block {
+  std::uint64_t index = 0;
+  std::string_view data;
+};
 
 class Source {
  public:
@@ -39,8 +45,8 @@ class Staging {
   // Parallel. Looks on the disk for these hashed blocks, and calls `found` for those that need not
   // be written.
   virtual void check(std::uint64_t first, std::uint64_t end, const Found& found) = 0;
-  // Parallel. The block has been verified.
-  virtual void write(std::uint64_t block, std::string_view data) = 0;
+  // Parallel. The blocks have been verified.
+  virtual void write(std::span<const Block> blocks) = 0;
   // Blocks that were found, but have changed on the disk since. Not beside parallel calls.
   virtual std::vector<std::uint64_t> take_lost() { return {}; }
   // Makes parallel calls end soon.

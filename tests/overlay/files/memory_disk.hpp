@@ -72,7 +72,10 @@ struct MemoryDestination final : Destination {
       }
     }
     void cancel() noexcept override { cancelled = true; }
-    void write(std::uint64_t block, std::string_view data) override {
+    void write(std::span<const Block> blocks) override {
+      for (const Block& block : blocks) write(block.index, block.data);
+    }
+    void write(std::uint64_t block, std::string_view data) {
       if (cancelled) throw FileError("cancelled");
       const Extent extent = listing.extent(block);
       partial.at(listing.path(extent.entry)).replace(extent.offset, extent.size, data);

@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "common/escaped.hpp"
+#include "common/large_buffers.hpp"
 #include "overlay/files/catalog.hpp"
 
 namespace canopy::tools {
@@ -29,6 +30,7 @@ DaemonEnv::DaemonEnv(Context& context, const GroupCommand& command)
       instance_(to_hex(LoopEnv::random_bytes(8))),
       signals_(context.client.io()) {
   if (context.timeout) deadline_ = context.deadline();
+  reuse_large_buffers();
 }
 
 files::Problem DaemonEnv::run(files::Job& job, const char* role, const Task& on_tick) {
@@ -207,7 +209,9 @@ void DaemonEnv::ask_restriction(OnRestriction done) {
 // This feeds the console, the metrics and `doctor`, so the refusal of an older daemon is ignored.
 void DaemonEnv::report(const files::Job& job, const char* role) {
   auto earlier = std::exchange(reported_, {});
-  for (const FileTransfer& transfer : job.transfers()) {
+  auto current = std::exchange(failures_, {});
+  for (const FileTransfer& transfer : job.transfers()) current[transfer.id] = transfer;
+  for (const auto& [id, transfer] : current) {
     const FileTransfer& before = earlier[transfer.id];
     reported_[transfer.id] = transfer;
     if (transfer.state > TransferState::running && before.state == transfer.state) continue;

@@ -14,6 +14,8 @@ class DaemonEnv final : public files::LoopEnv {
   // Returns the job's outcome. A signal stops it with errc::cancelled, and --timeout with
   // errc::timed_out. The daemon is told of its transfers, unless `role` is null.
   files::Problem run(files::Job& job, const char* role, const Task& on_tick = nullptr);
+  // The daemon is told of it even if the job has forgotten it by the next report.
+  void note_failure(const FileTransfer& transfer) { failures_[transfer.id] = transfer; }
 
  private:
   struct Call {
@@ -48,6 +50,7 @@ class DaemonEnv final : public files::LoopEnv {
   std::uint64_t last_key_ = 0;
   bool connected_ = true;
   std::map<std::string, FileTransfer> reported_;  // by id
+  std::map<std::string, FileTransfer> failures_;
   std::size_t unanswered_reports_ = 0;
 };
 

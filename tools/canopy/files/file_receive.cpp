@@ -48,6 +48,7 @@ class FileReceiving {
       }
       reap_command();
     });
+    if (!problem) announce_joined();
     for (reap_command(); !stop_overdue() && receiver.run_commands(); reap_command())
       context_.reconnector.pause();
     if (running_) complain("--exec has not finished, and runs again when this receiver restarts");
@@ -87,6 +88,7 @@ class FileReceiving {
     bar_.clear();
     const bool received = transfer.state == TransferState::complete && transfer.problem.empty();
     const bool failed = transfer.state == TransferState::failed;
+    if (failed) env_.note_failure(transfer);
     const std::string title = transfer_title(transfer) + " from " + transfer.sender;
     const char* event = received ? "received" : "started";
     if (!transfer.problem.empty()) {

@@ -14,6 +14,11 @@ namespace {
 // Writing back early leaves little for the final sync.
 constexpr std::size_t flush_bytes = std::size_t{2} << 20;
 
+// Only the end of a file of this size stays in the page cache. Its pages are then used again, which
+// is cheaper than getting new ones, and the files of running programs are not displaced.
+constexpr std::uint64_t uncached_bytes_min = std::uint64_t{256} << 20;
+constexpr off_t cached_bytes = 16 << 20;
+
 bool is_zero(std::string_view data) {
   return data.front() == '\0' && data.substr(1) == data.substr(0, data.size() - 1);
 }
@@ -53,16 +58,24 @@ class DiskStaging final : public Staging {
     });
   }
 
-  void write(std::uint64_t block, std::string_view data) override {
-    const std::size_t entry = listing_.extent(block).entry;
-    if (tree_.plans[entry].skipped) return;
+  void write(std::span<const Block> blocks) override {
     with_cursor([&](Cursor& cursor) {
-      // Another receiver may have asked for a block that this one has not yet looked for.
-      if (is_identical(entry) && read_installed(cursor, block) && cursor.data == data &&
-          leave_in_place(block, entry))
-        return;
-      stage_file(cursor, entry);
-      put(cursor, block, data);
+      std::vector<std::string_view> run;  // of adjacent blocks in one file
+      for (std::size_t i = 0; i < blocks.size(); ++i) {
+        const auto& [block, data] = blocks[i];
+        const std::size_t entry = listing_.extent(block).entry;
+        // Another receiver may have asked for a block that this one has not yet looked for.
+        if (tree_.plans[entry].skipped || (is_identical(entry) && read_installed(cursor, block) &&
+                                           cursor.data == data && leave_in_place(block, entry)))
+          continue;
+        stage_file(cursor, entry);
+        run.push_back(data);
+        if (i + 1 < blocks.size() && blocks[i + 1].index == block + 1 &&
+            block + 1 < listing_.entries[entry].end_block && !listing_.options.sparse)
+          continue;
+        put(cursor, block + 1 - run.size(), run);
+        run.clear();
+      }
     });
   }
 
@@ -209,17 +222,27 @@ class DiskStaging final : public Staging {
   }
 
   void put(Cursor& cursor, std::uint64_t block, std::string_view data) {
-    const Extent extent = listing_.extent(block);
+    put(cursor, block, {&data, 1});
+  }
+
+  // A sparse file gets one block at a time.
+  void put(Cursor& cursor, std::uint64_t first, std::span<const std::string_view> blocks) {
+    const Extent extent = listing_.extent(first);
     const OpenFile& file = partial_file(cursor, extent.entry);
-    if (listing_.options.sparse && is_zero(data) &&
+    const auto offset = static_cast<off_t>(extent.offset);
+    if (listing_.options.sparse && is_zero(blocks.front()) &&
         (!tree_.plans[extent.entry].resumed ||
-         ::fallocate(file.fd(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                     static_cast<off_t>(extent.offset), static_cast<off_t>(extent.size)) == 0))
+         ::fallocate(file.fd(), FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
+                     static_cast<off_t>(extent.size)) == 0))
       return;
-    file.write(extent.offset, data);
-    if ((unflushed_bytes_ += data.size()) < flush_bytes) return;
+    file.write(extent.offset, blocks);
+    if ((unflushed_bytes_ += blocks.size() * extent.size) < flush_bytes) return;
     unflushed_bytes_ = 0;
     ::sync_file_range(file.fd(), 0, 0, SYNC_FILE_RANGE_WRITE);
+    // This drops only pages that have been written out. A kept copy would read them again.
+    if (listing_.entries[extent.entry].size >= uncached_bytes_min && offset > cached_bytes &&
+        tree_.workspace->keep == 0)
+      ::posix_fadvise(file.fd(), 0, offset - cached_bytes, POSIX_FADV_DONTNEED);
   }
 
   bool find(Cursor& cursor, BlockIndex::Readers& readers, std::uint64_t block) {

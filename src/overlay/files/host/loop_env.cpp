@@ -14,7 +14,7 @@ namespace canopy::files {
 
 namespace {
 
-constexpr std::size_t pool_jobs_max = 48;  // each holds about 512 KiB at most
+constexpr std::size_t pool_jobs_max = 32;  // each holds up to 1 MiB
 
 Locality with_machine(Locality here) {
   utsname machine{};

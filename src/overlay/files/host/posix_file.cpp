@@ -2,8 +2,10 @@
 
 #include <array>
 #include <cerrno>
+#include <climits>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
+#include <sys/uio.h>
 #include <sys/xattr.h>
 #include <system_error>
 
@@ -62,6 +64,28 @@ void OpenFile::write(std::uint64_t offset, std::string_view data) const {
         ::pwrite(fd_, &data[done], data.size() - done, static_cast<off_t>(offset + done));
     if (count < 0 && errno != EINTR) throw_errno("write", path_);
     if (count > 0) done += static_cast<std::size_t>(count);
+  }
+}
+
+// One large write costs the file system much less than several small ones.
+void OpenFile::write(std::uint64_t offset, std::span<const std::string_view> parts) const {
+  if (parts.size() == 1 || parts.size() > IOV_MAX) {
+    for (const std::string_view part : parts)
+      write(std::exchange(offset, offset + part.size()), part);
+    return;
+  }
+  std::vector<iovec> pieces;
+  for (const std::string_view part : parts)
+    pieces.push_back({const_cast<char*>(part.data()), part.size()});
+  auto done = static_cast<std::size_t>(std::max<ssize_t>(
+      ::pwritev(fd_, pieces.data(), static_cast<int>(pieces.size()), static_cast<off_t>(offset)),
+      0));
+  // The plain calls finish a short write, or report its error.
+  for (const std::string_view part : parts) {
+    const std::size_t written = std::min(done, part.size());
+    write(offset + written, part.substr(written));
+    done -= written;
+    offset += part.size();
   }
 }
 

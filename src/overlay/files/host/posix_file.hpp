@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <span>
 #include <sys/stat.h>
 #include <utility>
 
@@ -29,6 +30,7 @@ class OpenFile {
   // The result is shorter if the file ends early.
   void read(std::uint64_t offset, std::size_t size, std::string& data) const;
   void write(std::uint64_t offset, std::string_view data) const;
+  void write(std::uint64_t offset, std::span<const std::string_view> parts) const;
   // Fills an empty file, sharing the blocks if the file system can. It keeps holes.
   void copy_from(const OpenFile& source) const;
   void resize(std::uint64_t size) const;

@@ -33,7 +33,7 @@ struct FileDisk : testing::Test {
     std::set<std::uint64_t> found;
     staging->check(0, sent.offer.blocks(), [&](std::uint64_t block) { found.insert(block); });
     for (std::uint64_t block = 0; block < sent.offer.blocks(); ++block)
-      if (!found.contains(block)) staging->write(block, sent.blocks[block]);
+      if (!found.contains(block)) staging->write({{{block, sent.blocks[block]}}});
     return sent.offer.blocks() - found.size();
   }
 
