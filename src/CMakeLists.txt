@@ -29,8 +29,8 @@ target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/actions.cpp
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
-  clients/session/rights.cpp overlay/interest/syntax.cpp overlay/node/convert/replay_text.cpp
-  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  clients/session/rights.cpp clients/session/transfer_json.cpp overlay/interest/syntax.cpp
+  overlay/node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Programs that send no files need not link their code.
 set_source_files_properties(overlay/node/file_jobs.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -52,7 +52,7 @@ if(CANOPY_GROUPS_ONLY)
 endif()
 
 canopy_library(http FOLDERS io/http DEPENDS io)
-canopy_library(store FOLDERS storage/store DEPENDS io LIBS RocksDB::rocksdb ${CANOPY_LIBDEFLATE})
+canopy_library(store FOLDERS storage/store DEPENDS io LIBS ${CANOPY_ROCKSDB} ${CANOPY_LIBDEFLATE})
 canopy_library(queue
   FOLDERS storage/queue storage/queue/* storage/topic storage/topic/* storage/placement
   DEPENDS store)
@@ -79,7 +79,8 @@ file(GLOB assets CONFIGURE_DEPENDS clients/web/assets/*)
 set(embed ${PROJECT_SOURCE_DIR}/scripts/cmake/EmbedAssets.cmake)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cpp)
 add_custom_command(OUTPUT ${embedded}
-  COMMAND ${CMAKE_COMMAND} -DDIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/clients/web/assets -DOUTPUT=${embedded}
+  COMMAND ${CMAKE_COMMAND} -DDIRECTORY=${CMAKE_CURRENT_SOURCE_DIR}/clients/web/assets
+    -DOUTPUT=${embedded}
           -P ${embed}
   DEPENDS ${assets} ${embed} VERBATIM)
 target_sources(canopy_web PRIVATE ${embedded})

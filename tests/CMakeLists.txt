@@ -30,6 +30,14 @@ canopy_tests(system SERIAL_SCRIPTS chaos_test front_ends_test procedures_test re
   DEPENDS web PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_interest_test mixed_ring_test
   mixed_stream_test package_upgrade_test DEPENDS web)
+canopy_tests(embedding)
+if(TEST embedding.guest_test)
+  add_executable(guest embedding/programs/guest.cpp)
+  target_compile_options(guest PRIVATE ${CANOPY_TEST_OPTIONS})
+  target_link_libraries(guest PRIVATE canopy::canopy canopy_options)
+  # A full run makes two Debian roots, and builds the library again.
+  set_tests_properties(embedding.wheel_test PROPERTIES TIMEOUT 2400)
+endif()
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 

@@ -65,6 +65,9 @@ enum class ErrorCause {
   unchecked_condition = 15,  // conflict, limit: the log cannot tell whether the condition holds
   table_full = 16,           // limit: too many groups or subscriptions; message() names it
   option_conflict = 17,      // bad_name: two JoinOptions do not go together; message() names them
+  name_in_use = 18,          // name_conflict: another peer has this node's name
+  file_transfer = 19,        // an operation of files.hpp has failed; message() says why
+  forked = 20,               // shutting_down: the object was inherited through fork()
 };
 
 const boost::system::error_category& error_category() noexcept;

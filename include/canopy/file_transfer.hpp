@@ -48,6 +48,11 @@ struct FileChange {
   std::uint64_t bytes = 0;
 };
 
+constexpr const char* to_string(FileChange::Kind kind) noexcept {
+  constexpr const char* names[] = {"added", "changed", "deleted"};
+  return names[static_cast<std::size_t>(kind)];
+}
+
 // Names and problems may contain any bytes, so escape them for display.
 struct FileTransfer {
   std::string id = {};

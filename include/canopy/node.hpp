@@ -25,6 +25,8 @@
 // Lifetimes: destroying the Node stops it without a goodbye (async_stop says
 // it); operations under way complete with errc::shutting_down and
 // subscriptions end with Detached. The executor's context must outlive it.
+// After fork(): the child may destroy what it has inherited, which leaves the parent alone. Its
+// operations fail with ErrorCause::forked, and their handlers run within the call.
 #pragma once
 
 #include <cstdint>
@@ -417,6 +419,9 @@ class Node {
 
   // How this node begins, as its options and its data directory say.
   Beginning beginning() const;
+
+  // Whether this process is the child of a fork() by the one that made the node.
+  bool is_inherited() const noexcept;
 
   boost::asio::any_io_executor get_executor() const;
 

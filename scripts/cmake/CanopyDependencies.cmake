@@ -22,6 +22,18 @@ if(NOT CANOPY_GROUPS_ONLY)
   find_library(CANOPY_LIBDEFLATE deflate REQUIRED)  # for its hardware-accelerated CRC-32
 endif()
 
+# Lets <canopy/detail/boost_check.hpp> compare a program's Boost with this one.
+set(CANOPY_GENERATED_HEADERS ${PROJECT_BINARY_DIR}/include)
+math(EXPR boost_number "100000 + 100 * ${Boost_VERSION_MINOR} + ${Boost_VERSION_PATCH}")
+file(CONFIGURE OUTPUT ${CANOPY_GENERATED_HEADERS}/canopy/detail/boost_version.hpp CONTENT [[
+#pragma once
+#define CANOPY_BOOST_VERSION @boost_number@
+]])
+
+# Debian's static RocksDB cannot go into a shared object.
+set(CANOPY_ROCKSDB
+  $<IF:$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>,RocksDB::rocksdb,RocksDB::rocksdb-shared>)
+
 # Boost is used through its headers only. Asio and JSON are compiled once, in src/io/asio.cpp and
 # src/base/boost_json.cpp.
 add_library(canopy_boost INTERFACE)

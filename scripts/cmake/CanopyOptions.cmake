@@ -55,6 +55,10 @@ target_include_directories(canopy_options INTERFACE ${PROJECT_SOURCE_DIR}/src)
 target_compile_features(canopy_options INTERFACE cxx_std_20)
 # The simulator's trace must not depend on the compiler: no contraction of a*b+c.
 target_compile_options(canopy_options INTERFACE -ffp-contract=off)
+# The libraries also go into shared objects. Programs get the same flags, to share precompiled
+# headers with them, and the linker removes the indirections.
+target_compile_options(canopy_options INTERFACE -fPIC -fno-semantic-interposition
+  -fvisibility-inlines-hidden)
 target_compile_definitions(canopy_options INTERFACE CANOPY_VERSION="${PROJECT_VERSION}")
 find_package(Threads REQUIRED)
 target_link_libraries(canopy_options INTERFACE Threads::Threads)

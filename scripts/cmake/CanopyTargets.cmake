@@ -40,7 +40,7 @@ function(canopy_library name)
   # Each further unity unit would instantiate the same templates again.
   set_target_properties(canopy_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
   target_include_directories(canopy_${name} PUBLIC
-    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
+    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CANOPY_GENERATED_HEADERS}>)
   target_link_libraries(canopy_${name}
     PUBLIC canopy_boost ${below} ${arg_LIBS}
     PRIVATE $<BUILD_INTERFACE:canopy_options> $<BUILD_INTERFACE:canopy_warnings>)
@@ -131,7 +131,7 @@ endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
 set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients nats web tools
-  system compat)
+  system compat embedding)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])

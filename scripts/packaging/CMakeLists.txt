@@ -1,4 +1,5 @@
-# Install rules, in the components development, runtime and tools, and packages of the first two.
+# Install rules, in the components development, library, runtime and tools, and packages of the
+# first three.
 
 include(CMakePackageConfigHelpers)
 include(GNUInstallDirs)
@@ -12,12 +13,24 @@ write_basic_package_version_file(canopy-config-version.cmake COMPATIBILITY SameM
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/canopy TYPE INCLUDE)
+install(DIRECTORY ${CANOPY_GENERATED_HEADERS}/canopy TYPE INCLUDE)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/canopy-config.cmake
               ${CMAKE_CURRENT_BINARY_DIR}/canopy-config-version.cmake
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/canopy)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/examples/embedding/
   DESTINATION ${CMAKE_INSTALL_DATADIR}/canopy/examples)
 install(FILES copyright DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcanopy-dev)
+
+# A build of the programs alone can still be installed.
+install(TARGETS canopy_c EXPORT canopy-c OPTIONAL
+  LIBRARY COMPONENT library NAMELINK_COMPONENT development
+  INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(EXPORT canopy-c NAMESPACE canopy:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/canopy)
+install(FILES copyright DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libcanopy1 COMPONENT library)
+file(RELATIVE_PATH pkg_config_to_prefix /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
+string(REGEX REPLACE "/$" "" pkg_config_to_prefix ${pkg_config_to_prefix})
+configure_file(canopy.pc.in canopy.pc @ONLY)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/canopy.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 
 if(NOT CANOPY_TOOLS)
   return()
@@ -29,8 +42,10 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME runtime)
 install(TARGETS canopyd canopy)
 install(CODE "
   if(DEFINED ENV{CANOPY_BUNDLE_LIBRARIES})
-    execute_process(COMMAND [[${CMAKE_CURRENT_SOURCE_DIR}/bundle-libraries]]
-      \${CMAKE_INSTALL_PREFIX} COMMAND_ERROR_IS_FATAL ANY)
+    set(prefix \${CMAKE_INSTALL_PREFIX})
+    file(GLOB users \${prefix}/bin/* \${prefix}/${CMAKE_INSTALL_LIBDIR}/libcanopy.so.1.*)
+    execute_process(COMMAND [[${CMAKE_CURRENT_SOURCE_DIR}/bundle-libraries]] \${prefix}/lib/canopy
+      \${prefix}/share/doc/canopy/bundled \${users} COMMAND_ERROR_IS_FATAL ANY)
   endif()")
 install(FILES canopyd.service DESTINATION lib/systemd/system)
 install(FILES canopy.sysusers DESTINATION lib/sysusers.d RENAME canopy.conf)
@@ -62,7 +77,7 @@ endif()
 
 set(CPACK_VERBATIM_VARIABLES ON)
 set(CPACK_GENERATOR DEB TGZ)
-set(CPACK_COMPONENTS_ALL runtime development)
+set(CPACK_COMPONENTS_ALL library runtime development)
 set(CPACK_STRIP_FILES ON)
 # Debian requires an address. Whoever distributes the packages puts theirs here.
 set(CANOPY_MAINTAINER "Canopy maintainers <maintainers@canopy.invalid>"

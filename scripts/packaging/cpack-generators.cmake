@@ -24,12 +24,21 @@ set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS passwd)
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_RECOMMENDS ca-certificates)
 file(GLOB CPACK_DEBIAN_RUNTIME_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/debian/*)
 
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libcanopy1)
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_SECTION libs)
+set(CPACK_DEBIAN_LIBRARY_DESCRIPTION "The shared C library.")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_SHLIBDEPS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
+set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/debian-library/triggers)
+
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libcanopy-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
-set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Headers, static libraries and the CMake package.")
+set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION
+  "Headers, static libraries, and files for CMake and pkg-config.")
 # Boost is named separately, because scripts/setup may have unpacked it without installing it.
 execute_process(COMMAND dpkg-query --search ${CPACK_CANOPY_DEPENDENCY_FILES} OUTPUT_VARIABLE owners)
 string(REGEX REPLACE ":[^\n]*\n" ";" owners "${owners}")
-set(owners ${CPACK_CANOPY_BOOST_PACKAGE} ${owners})
+set(owners "libcanopy1 (= ${CPACK_PACKAGE_VERSION})" ${CPACK_CANOPY_BOOST_PACKAGE} ${owners})
 list(REMOVE_DUPLICATES owners)
 list(JOIN owners ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS)

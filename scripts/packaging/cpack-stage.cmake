@@ -10,7 +10,8 @@ file(COPY ${CMAKE_CURRENT_LIST_DIR}/canopyd.toml DESTINATION ${runtime}/etc/cano
 
 string(TIMESTAMP date "%a, %d %b %Y %H:%M:%S +0000" UTC)
 file(GLOB compressed ${runtime}/usr/share/man/*/*)
-foreach(folder IN ITEMS runtime/usr/share/doc/canopy development/usr/share/doc/libcanopy-dev)
+foreach(folder IN ITEMS runtime/usr/share/doc/canopy development/usr/share/doc/libcanopy-dev
+    library/usr/share/doc/libcanopy1)
   set(changelog ${CPACK_TEMPORARY_DIRECTORY}/${folder}/changelog)
   file(WRITE ${changelog}
     "canopy (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"

@@ -7,6 +7,7 @@
 #include <openssl/evp.h>
 
 #include "base/assert.hpp"
+#include "base/process.hpp"
 
 namespace canopy {
 
@@ -33,10 +34,7 @@ class Hasher {
     return digest;
   }
 
-  static Hasher& of_this_thread() {
-    thread_local Hasher hasher;
-    return hasher;
-  }
+  static Hasher& of_this_thread() { return per_thread<Hasher>(); }
 
  private:
   struct Free {
@@ -92,7 +90,10 @@ Sha256 hmac_sha256(std::string_view key, std::string_view bytes) {
 }
 
 std::uint64_t sip_hash(const std::array<char, 16>& key, std::string_view bytes) noexcept {
-  thread_local const auto context = new_sip_context();
+  struct SipContext {
+    decltype(new_sip_context()) value = new_sip_context();
+  };
+  const auto& context = per_thread<SipContext>().value;
   const auto raw = [](const char* data) { return reinterpret_cast<const unsigned char*>(data); };
   std::array<unsigned char, sizeof(std::uint64_t)> mac{};
   std::size_t size = 0;

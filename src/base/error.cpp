@@ -8,6 +8,7 @@
 #include <canopy/error.hpp>
 
 #include "base/error_cause.hpp"
+#include "base/process.hpp"
 
 namespace canopy {
 
@@ -116,6 +117,11 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
     case ErrorCause::table_full: return "a configured limit is reached: " + detail;
     case ErrorCause::option_conflict:
       return "the subscription's options conflict" + (detail.empty() ? "" : ": " + detail);
+    case ErrorCause::name_in_use:
+      return "another peer of the cluster has this node's name: give each node its own";
+    case ErrorCause::file_transfer: return detail.empty() ? "the file transfer has failed" : detail;
+    case ErrorCause::forked:
+      return "this object belongs to the parent process: create a new one after fork()";
     case ErrorCause::future_time:
       return "the time is in the future, by the gateway's clock: give an earlier one (the default "
              "time zone is UTC)";
@@ -168,7 +174,7 @@ class Category final : public boost::system::error_category {
 }  // namespace
 
 const boost::system::error_category& error_category() noexcept {
-  static const Category category;
+  static const Category& category = *immortal(std::make_unique<Category>());
   return category;
 }
 
@@ -178,7 +184,7 @@ boost::system::error_code make_error_code(errc error) noexcept {
 
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
   constexpr std::size_t categories_max = 1024;
-  if (cause <= ErrorCause::none || cause > ErrorCause::option_conflict) return error;
+  if (cause <= ErrorCause::none || cause > ErrorCause::forked) return error;
   // The list only grows, because error codes point into it. A race may add a harmless duplicate.
   struct Entry {
     Category category;
@@ -215,6 +221,9 @@ const char* to_string(ErrorCause cause) noexcept {
     case ErrorCause::old_gateway: return "old_gateway";
     case ErrorCause::table_full: return "table_full";
     case ErrorCause::option_conflict: return "option_conflict";
+    case ErrorCause::name_in_use: return "name_in_use";
+    case ErrorCause::file_transfer: return "file_transfer";
+    case ErrorCause::forked: return "forked";
     case ErrorCause::not_stored: return "not_stored";
     case ErrorCause::wrong_log: return "wrong_log";
     case ErrorCause::wrong_last_position: return "wrong_last_position";

@@ -14,4 +14,8 @@ namespace canopy {
 // different ones, and leaves further ones out. An unknown cause gives the plain error.
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail = {});
 
+inline boost::system::error_code forked_error() {
+  return explained(errc::shutting_down, ErrorCause::forked);
+}
+
 }  // namespace canopy

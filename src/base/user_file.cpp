@@ -2,8 +2,9 @@
 
 #include <array>
 #include <cerrno>
+#include <cstdio>
 #include <filesystem>
-#include <fstream>
+#include <memory>
 #include <stdexcept>
 #include <system_error>
 
@@ -20,16 +21,19 @@ std::string read_file(const std::string& path, std::size_t bytes_max, FileKind k
   if (std::filesystem::is_directory(path, error))
     throw std::runtime_error("it is a directory, not a regular file");
   if (!regular && kind == FileKind::regular) throw std::runtime_error("it is not a regular file");
-  std::ifstream file(path, std::ios::binary);
+  // A stream cannot be opened with close-on-exec.
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rbe"),
+                                                             std::fclose);
+  if (!file) throw std::runtime_error(std::generic_category().message(errno));
   std::string bytes;
   std::array<char, 4096> chunk{};
-  while (file) {
-    file.read(chunk.data(), chunk.size());
-    bytes.append(chunk.data(), static_cast<std::size_t>(file.gcount()));
+  while (const std::size_t count = std::fread(chunk.data(), 1, chunk.size(), file.get())) {
+    bytes.append(chunk.data(), count);
     if (bytes.size() > bytes_max)
       throw std::runtime_error(fmt::format("it has more than {} bytes", bytes_max));
   }
-  if (!file.eof()) throw std::runtime_error(std::generic_category().message(errno));
+  if (std::ferror(file.get()) != 0)
+    throw std::runtime_error(std::generic_category().message(errno));
   return bytes;
 }
 

@@ -2,6 +2,7 @@
 
 #include <random>
 
+#include "base/process.hpp"
 #include "gateway/durable/logs.hpp"
 #include "gateway/durable/shelf.hpp"
 #include "io/handoff.hpp"
@@ -126,7 +127,7 @@ durable::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
     const WallTime now = clock.at(net::mono_now(), net::wall_now());
     return static_cast<std::uint64_t>(now.time_since_epoch().count());
   };
-  static const auto id_budget = std::make_shared<durable::IdBudget>();
+  static const auto& id_budget = immortal(std::make_shared<durable::IdBudget>());
   partition.id_budget = id_budget;
   std::random_device entropy;
   partition.opening = std::uniform_int_distribution<std::uint64_t>()(entropy);

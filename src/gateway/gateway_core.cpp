@@ -13,6 +13,7 @@
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
 #include "gateway/gateway_options.hpp"
+#include "io/directories.hpp"
 #include "io/file_limit.hpp"
 #include "io/log.hpp"
 #include "io/signal_guard.hpp"
@@ -36,8 +37,22 @@ void warn_if_no_keys(const gateway::Credentials& credentials, const GatewayOptio
         "--allow-anonymous");
 }
 
+// RocksDB starts its background threads once in a process, and does not notice that a child of
+// fork() lacks them.
+void require_storage_threads() {
+  static const HomeProcess first_user;
+  if (first_user.is_parent())
+    throw StartError(
+        "a gateway with storage cannot start after fork() if the parent has had one: start this "
+        "process with exec, or fork before the first gateway");
+}
+
 GatewayOptions with_stored_settings(const NodeCore& node, GatewayOptions options) {
   options.storage = node::with_attached_storage(node.data_directory(), options.storage);
+  for (std::string* path : {&options.credentials_file, &options.certificate_file, &options.key_file,
+                            &options.storage.secret_file, &options.sns.http_ca_file})
+    files::make_absolute(*path);
+  for (BridgeTokenFile& token : options.bridge_token_files) files::make_absolute(token.file);
   return options;
 }
 
@@ -53,6 +68,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     throw StartError(problem);
   try {
     queue::Md5::require();
+    if (durable()) require_storage_threads();
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
     queues_ = std::make_unique<node::QueueBackend>(node_, executor_, options_);
@@ -82,6 +98,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
 }
 
 GatewayCore::~GatewayCore() {
+  const node::SignalGuard guard;
   health_->close();
   node_->mailbox().post_always([core = node_.get()] { core->overlay().set_gateway_probe({}); });
   announce_url({});
@@ -303,41 +320,3 @@ bool GatewayCore::drain(std::chrono::milliseconds time_max) {
 }
 
 }  // namespace canopy::detail
-
-namespace canopy {
-
-Gateway::Gateway(Node& node, GatewayOptions options)
-    : core_(std::make_unique<detail::GatewayCore>(node.core_, node.get_executor(),
-                                                  std::move(options))) {}
-
-Gateway::~Gateway() = default;
-
-std::string Gateway::url() const { return core_->url(); }
-bool Gateway::durable() const { return core_->durable(); }
-std::string Gateway::problem() const { return core_->problem(); }
-void Gateway::reload_credentials() { core_->reload_credentials(); }
-void Gateway::reload_certificate() { core_->reload_certificate(); }
-bool Gateway::drain(std::chrono::milliseconds time_max) { return core_->drain(time_max); }
-
-BridgeCounts Gateway::bridge_counts() const { return core_->bridges()->counted(); }
-std::vector<Counter> Gateway::counters() const { return core_->counters(); }
-std::shared_ptr<detail::BridgeSet> Gateway::bridges() const { return core_->bridges(); }
-
-void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, const std::string& filter,
-                        detail::Completion<BridgeInfo> done) {
-  bridges->add(detail::bridge_source(std::move(group), filter), queue, std::move(done));
-}
-
-void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                           const std::string& queue, const std::string& filter,
-                           detail::Completion<> done) {
-  bridges->remove(detail::bridge_source(std::move(group), filter), queue, std::move(done));
-}
-
-void Gateway::start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
-                         detail::Completion<std::vector<BridgeInfo>> done) {
-  bridges->list(std::move(done));
-}
-
-}  // namespace canopy

@@ -12,6 +12,7 @@
 
 #include <canopy/gateway.hpp>
 
+#include "base/process.hpp"
 #include "gateway/bridges/cluster_bridges.hpp"
 #include "gateway/cluster/storage_calls.hpp"
 #include "gateway/durable_storage.hpp"
@@ -59,6 +60,8 @@ class GatewayCore {
   // For what asks the queues from within the process.
   gateway::Shared& shared() noexcept;
   std::shared_ptr<BridgeSet> bridges() const;
+
+  const HomeProcess home;
 
  private:
   node::Extensions make_extensions(gateway::Service& local, const node::QueueBackend::Site& site);

@@ -13,6 +13,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/system/error_code.hpp>
 
+#include "io/descriptors.hpp"
+
 namespace canopy::net {
 
 template <class Protocol>
@@ -48,10 +50,12 @@ class AcceptLoop {
   struct State {
     State(Acceptor a, Accepted f, Failed e)
         : acceptor(std::move(a)),
+          protocol(acceptor.local_endpoint().protocol()),
           pause(acceptor.get_executor()),
           accepted(std::move(f)),
           failed(std::move(e)) {}
     Acceptor acceptor;
+    Protocol protocol;
     boost::asio::steady_timer pause;
     Accepted accepted;
     Failed failed;
@@ -59,12 +63,20 @@ class AcceptLoop {
   };
 
   static void accept(const std::shared_ptr<State>& state) {
-    state->acceptor.async_accept([state](boost::system::error_code error, Socket socket) {
+    // Asio's own accept does not set close-on-exec.
+    state->acceptor.async_wait(Acceptor::wait_read, [state](boost::system::error_code error) {
       if (state->stopped) return;
+      Socket socket(state->acceptor.get_executor());
+      if (!error)
+        adopt_socket(socket, state->protocol,
+                     ::accept4(state->acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC),
+                     error);
       if (!error) {
         state->accepted(std::move(socket));
         if (!state->stopped) accept(state);
-      } else if (error == boost::asio::error::connection_aborted) {
+      } else if (error == boost::asio::error::connection_aborted ||
+                 error == boost::asio::error::would_block ||
+                 error == boost::asio::error::interrupted || error.value() == EPROTO) {
         accept(state);  // the caller has given up
       } else {
         state->failed(error);

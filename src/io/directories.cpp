@@ -48,4 +48,11 @@ error_code restrict_to_owner(const std::string& path) {
   return {};
 }
 
+void make_absolute(std::string& path) {
+  if (path.empty() || path.starts_with('/')) return;
+  std::error_code error;
+  const std::filesystem::path whole = std::filesystem::absolute(path, error);
+  if (!error) path = whole.string();
+}
+
 }  // namespace canopy::files

@@ -18,4 +18,8 @@ boost::system::error_code make_private_directory(const std::string& path);
 // as /tmp, which has the sticky bit.
 boost::system::error_code restrict_to_owner(const std::string& path);
 
+// Resolves a relative path now, because the application may change its working directory. An empty
+// one stays empty.
+void make_absolute(std::string& path);
+
 }  // namespace canopy::files

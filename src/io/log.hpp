@@ -10,6 +10,12 @@ namespace canopy::log {
 
 void write(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args args);
 
+// From now on, lines of at least this level go to the handler, and spdlog's loggers are not used.
+using Handler = void (*)(spdlog::level::level_enum level, std::string_view text);
+void set_handler(Handler handler, spdlog::level::level_enum level) noexcept;
+// It takes no lock that a fork() could leave held.
+void write_to_standard_error(spdlog::level::level_enum level, std::string_view text);
+
 template <class... Args>
 void debug(fmt::format_string<Args...> format, Args&&... args) {
   write(spdlog::level::debug, format, fmt::make_format_args(args...));

@@ -116,4 +116,13 @@ class Operation final : public Promise<Results...>,
   Handler handler_;
 };
 
+// Fails an operation that cannot start. In the child of a fork(), no thread may be running the
+// executor, and waking it would wake the parent's. The handler then runs within this call.
+template <class... Results>
+void refuse(const boost::asio::any_io_executor& executor, detail::Completion<Results...> done,
+            boost::system::error_code error) {
+  if (error_cause(error) == ErrorCause::forked) return std::move(done)(error, Results{}...);
+  Operation<Results...>::start(executor, std::move(done))->fail(error);
+}
+
 }  // namespace canopy::node

@@ -2,10 +2,12 @@
 
 #include <ctime>
 #include <filesystem>
-#include <fstream>
+#include <sstream>
 #include <sys/stat.h>
 
 #include <unistd.h>
+
+#include "base/user_file.hpp"
 
 namespace canopy::node {
 namespace {
@@ -31,7 +33,14 @@ ProcessUsage process_usage() {
   usage.cpu_ms = static_cast<std::uint64_t>(std::clock() / (CLOCKS_PER_SEC / 1000));
   std::uint64_t mapped_pages = 0;
   std::uint64_t resident_pages = 0;
-  if (std::ifstream("/proc/self/statm") >> mapped_pages >> resident_pages)
+  std::istringstream pages;
+  pages.imbue(std::locale::classic());
+  try {
+    pages.str(read_file("/proc/self/statm", 4096, FileKind::regular));
+  } catch (const std::runtime_error&) {
+    pages.str({});  // there is no /proc, or no descriptor
+  }
+  if (pages >> mapped_pages >> resident_pages)
     usage.memory_bytes = resident_pages * static_cast<std::uint64_t>(::getpagesize());
   usage.open_files = count_open_files();
   return usage;

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/options/option_value.hpp"
+#include "io/descriptors.hpp"
 
 namespace canopy::net {
 
@@ -75,7 +76,7 @@ TcpListener::TcpListener(asio::io_context& io, const Endpoint& where, const Acce
 Tcp::acceptor TcpListener::open(asio::io_context& io, Tcp::endpoint address,
                                 error_code& error) const {
   Tcp::acceptor acceptor(io);
-  acceptor.open(address.protocol(), error);
+  open_socket(acceptor, address.protocol(), error);
   if (!error) acceptor.set_option(Tcp::acceptor::reuse_address(true), error);
   // "::" alone means every address, IPv4 too; the address of a name does not.
   if (!error && address.address().is_v6())

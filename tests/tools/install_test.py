@@ -134,16 +134,21 @@ class InstallTest(unittest.TestCase):
     def test_packages(self):
         said = run(SOURCE / "scripts/package", "--build", BIN.parent, "--output", self.folder,
                    "--json")
-        runtime, development, tarball = (self.folder / json.loads(line)["file"]
-                                         for line in said.splitlines() if line.startswith("{"))
+        files = [self.folder / json.loads(line)["file"]
+                 for line in said.splitlines() if line.startswith("{")]
+        runtime, library, development, _, tarball = (
+            next(file for file in files if file.match(pattern))
+            for pattern in ("canopy_*.deb", "libcanopy1_*", "libcanopy-dev_*", "*.whl", "*.tar.gz"))
         self.assertLess(runtime.stat().st_size, 15_000_000)
         self.assertIn("libssl3", run("dpkg-deb", "--field", runtime, "Depends"))
         for package in "librocksdb-dev", "libprotobuf-dev", "libssl-dev":
             self.assertIn(package, run("dpkg-deb", "--field", development, "Depends"))
-        run("lintian", "--fail-on", "error", runtime, development)
+        run("lintian", "--fail-on", "error", runtime, library, development)
         run("tar", "-xf", tarball, "-C", self.folder, "--strip-components=1")
         self.assertIn(", stripped", run("file", self.folder / "bin/canopyd"))
         self.assertTrue((self.folder / "include/canopy/node.hpp").exists())
+        self.assertIn(f"{self.folder}/lib/canopy/librocksdb",
+                      run("ldd", self.folder / "lib/libcanopy.so"))
         if os.geteuid() != 0:
             self.skipTest("installing the packages needs root")
         self.assertIn("\ngroup message\nqueue message\n",

@@ -68,9 +68,10 @@ class Manual(unittest.TestCase):
         def other_commands(page):
             blocks = re.findall(r"```(\w*)\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
             return [line.split("#")[0].strip() for language, block in blocks
-                    if language != "console" for line in block.splitlines()]
+                    if language not in ("console", "python") for line in block.splitlines()]
 
         # local_ring_test.py has the first, and release_test.py those of containers.md.
+        # embedding/python_test.py runs the Python example.
         self.assertEqual(other_commands("README.md"),
                          ["scripts/run", "scripts/test", *other_commands("docs/containers.md")[:2]])
         self.assertEqual(other_commands("docs/getting-started.md"), [])

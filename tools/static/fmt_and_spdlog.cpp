@@ -1,4 +1,4 @@
-// The compiled parts of fmt and spdlog, for canopyd and canopy. The names of their shared libraries
+// The compiled parts of fmt and spdlog, for the programs and libcanopy.so. Their libraries' names
 // change with each Debian release, and Debian has no static ones, but their headers contain the
 // code. If a later version needs more than this, the linker takes it from the shared library.
 #include <locale>

@@ -2,6 +2,11 @@
 // so that their bodies are compiled once, in the library. Not for users.
 #pragma once
 
+// Its diagnostic must come before the errors that another Boost causes.
+// clang-format off
+#include <canopy/detail/boost_check.hpp>
+// clang-format on
+
 #include <functional>
 #include <type_traits>
 #include <utility>

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/process.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "base/words.hpp"
@@ -32,8 +33,8 @@ struct Profile {
 };
 
 const std::vector<std::string>& setting_names() {
-  static const std::vector<std::string> names{"aws_access_key_id", "aws_secret_access_key",
-                                              "account", "aws_account_id", "user"};
+  static const auto& names = immortal(std::vector<std::string>{
+      "aws_access_key_id", "aws_secret_access_key", "account", "aws_account_id", "user"});
   return names;
 }
 

@@ -9,6 +9,7 @@
 #include <netdb.h>
 
 #include "base/assert.hpp"
+#include "io/descriptors.hpp"
 
 namespace canopy::topics {
 
@@ -93,7 +94,8 @@ curl_socket_t Transfer::open_socket(void* self, curlsocktype, curl_sockaddr* add
     return CURL_SOCKET_BAD;
   }
   transfer.had_permitted_address_ = true;
-  return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+  return net::keep_from_children(
+      ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol));
 }
 
 std::size_t Transfer::discard_response(char*, std::size_t, std::size_t count, void* self) {

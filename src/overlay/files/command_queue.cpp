@@ -39,11 +39,9 @@ void CommandQueue::drop(const std::string& id) {
 
 void CommandQueue::advance() {
   if (running_) {
-    const std::shared_ptr<Run> run = running_;
-    const std::lock_guard lock(run->mutex);
-    if (!run->result) return;
-    running_.reset();
-    if (!run->result->empty()) problems_[run->id] = *run->result;
+    if (!running_->has_ended) return;
+    const std::shared_ptr<Run> run = std::exchange(running_, nullptr);
+    if (!run->problem.empty()) problems_[run->id] = run->problem;
     if (state(run->id) == CommandState::succeeded) set_pending(run->id, false);
   }
   if (!waiting_.empty()) start_next();
@@ -65,8 +63,9 @@ void CommandQueue::start_next() {
   running_ = std::make_shared<Run>();
   running_->id = next.id;
   options_.command(next, [run = running_](const std::string& problem) {
-    const std::lock_guard lock(run->mutex);
-    run->result = problem;
+    if (run->is_reported.exchange(true)) return;
+    run->problem = problem;
+    run->has_ended = true;
   });
 }
 

@@ -3,8 +3,8 @@
 // activates its transfer always leaves the newest active.
 #pragma once
 
+#include <atomic>
 #include <map>
-#include <mutex>
 
 #include "overlay/files/env.hpp"
 #include "overlay/files/storage.hpp"
@@ -38,8 +38,9 @@ class CommandQueue {
   // A command may end on any thread, and after this object.
   struct Run {
     std::string id;
-    std::mutex mutex;
-    std::optional<std::string> result;
+    std::string problem;
+    std::atomic<bool> is_reported = false;
+    std::atomic<bool> has_ended = false;  // `problem` may be read
   };
 
   void set_pending(const std::string& id, bool is_pending);

@@ -9,7 +9,7 @@ namespace {
 
 constexpr std::size_t hash_bytes = sizeof(Sha256);
 constexpr std::size_t page_bytes_max = 4096;
-constexpr std::size_t remembered_range_min = 4096;
+constexpr std::uint64_t large_file_blocks = 128;
 
 std::string signed_text(std::uint64_t index, std::string_view data) {
   return (std::to_string(index) + ':').append(data);
@@ -35,82 +35,79 @@ Manifest::Manifest(Offer offer)
       size_(offer_.listing_bytes() + offer_.blocks() * hash_bytes),
       page_bytes_(std::min<std::size_t>(page_bytes_max, offer_.block_bytes())) {}
 
-Manifest::Manifest(Offer offer, std::string bytes) : Manifest(std::move(offer)) {
+Manifest::Manifest(Offer offer, std::string_view bytes) : Manifest(std::move(offer)) {
   if (bytes.size() != size_) throw FileError("the manifest has the wrong size");
-  bytes_ = std::move(bytes);
+  store(bytes);
   hashed_ = offer_.blocks();
-  parse_listing();
+}
+
+void Manifest::store(std::string_view bytes) {
+  CANOPY_ASSERT(bytes.size() <= size_ - filled_);
+  if (!bytes_) bytes_ = std::make_unique_for_overwrite<char[]>(size_);
+  filled_ += bytes.copy(&bytes_[filled_], bytes.size());
+  if (!has_listing() && filled_ >= offer_.listing_bytes()) {
+    Listing parsed = Listing::parse({bytes_.get(), offer_.listing_bytes()}, offer_.block_bytes());
+    if (parsed.bytes != offer_.bytes() || parsed.blocks != offer_.blocks() ||
+        parsed.names_hash() != offer_.names_hash())
+      throw FileError("the manifest differs from what the sender has announced");
+    listing_ = std::move(parsed);
+  }
+  if (!complete()) return;
+  content_hash_ = view_of(sha256(this->bytes()));
+  for (std::size_t i = 0; i < listing_.entries.size(); ++i) {
+    const Entry& file = listing_.entries[i];
+    if (file.end_block - file.first_block >= large_file_blocks)
+      large_file_hashes_[i] = hash_of_hashes(file);
+  }
+}
+
+// Hints that do not fit these blocks count as unknown.
+void Manifest::store_hints(std::string_view hints, std::uint64_t first, std::uint64_t end) {
+  if (first == end) return;
+  if (!hints_) hints_ = std::make_unique_for_overwrite<char[]>(offer_.blocks() * hint_bytes);
+  const std::size_t size = (end - first) * hint_bytes;
+  char* place = &hints_[first * hint_bytes];
+  hints.size() == size ? void(hints.copy(place, size)) : void(std::fill_n(place, size, '\0'));
 }
 
 void Manifest::append(std::string_view bytes, const SigningKey& key, std::string_view hints) {
-  const std::lock_guard lock(mutex_);
-  bytes_ += bytes;
-  // A page with its hints must not be larger than a block.
-  if (offer_.block_bytes() >= 2 * page_bytes_max) hints_ += hints;
-  const std::size_t page_bytes_min = bytes_.size() == size_ ? 1 : page_bytes_;
-  while (signatures_.size() * page_bytes_ + page_bytes_min <= bytes_.size())
-    signatures_.push_back(key.sign(signed_text(signatures_.size(), page_data(signatures_.size()))));
-  hashed_ = hashed_by(signatures_.size());
-  parse_listing();
+  store(bytes);
+  const std::uint64_t blocks = (filled_ - std::min(filled_, offer_.listing_bytes())) / hash_bytes;
+  store_hints(hints, std::exchange(hinted_, blocks), blocks);
+  while (pages() * page_bytes_ + (complete() ? 1 : page_bytes_) <= filled_)
+    signatures_.push_back(key.sign(signed_text(pages(), page_data(pages()))));
+  hashed_ = hashed_by(pages());
 }
 
 bool Manifest::add(const Piece& page) {
   if (page.index() != pages() || complete()) return true;
   const auto signature = array_from<Signature>(page.signature());
-  if (!verify(array_from<PublicKey>(offer_.public_key()), signed_text(page.index(), page.data()),
+  if (page.data().size() != std::min(page_bytes_, size_ - filled_) ||
+      !verify(array_from<PublicKey>(offer_.public_key()), signed_text(pages(), page.data()),
               signature))
     return false;
-  const std::lock_guard lock(mutex_);
-  if (page.data().size() != std::min(page_bytes_, size_ - bytes_.size())) return false;
-  bytes_ += page.data();
   signatures_.push_back(signature);
-  parse_listing();
-  const std::uint64_t before = std::exchange(hashed_, hashed_by(signatures_.size()));
-  if (!page.hints().empty() && page.hints().size() == (hashed_ - before) * hint_bytes) {
-    hints_.resize(before * hint_bytes);
-    hints_ += page.hints();
-  }
+  store(page.data());
+  store_hints(page.hints(), hashed_, hashed_by(pages()));
+  hashed_ = hashed_by(pages());
   return true;
 }
 
-void Manifest::parse_listing() {
-  if (!listing_.entries.empty() || bytes_.size() < offer_.listing_bytes()) return;
-  Listing parsed = Listing::parse({bytes_.data(), offer_.listing_bytes()}, offer_.block_bytes());
-  if (parsed.bytes != offer_.bytes() || parsed.blocks != offer_.blocks() ||
-      parsed.names_hash() != offer_.names_hash())
-    throw FileError("the manifest differs from what the sender has announced");
-  listing_ = std::move(parsed);
-}
-
 std::string_view Manifest::page_data(std::uint64_t index) const {
-  return std::string_view(bytes_).substr(index * page_bytes_, page_bytes_);
+  return bytes().substr(index * page_bytes_, page_bytes_);
 }
 
 Piece Manifest::page(std::uint64_t index) const {
-  const std::lock_guard lock(mutex_);
   Piece piece;
   piece.set_index(index);
   piece.set_data(std::string(page_data(index)));
   piece.set_signature(signatures_.at(index).data(), sizeof(Signature));
   const std::size_t first = hashed_by(index) * hint_bytes;
   const std::size_t end = hashed_by(index + 1) * hint_bytes;
-  if (end <= hints_.size()) piece.set_hints(hints_.substr(first, end - first));
+  // A page with its hints must not be larger than a block.
+  if (first != end && offer_.block_bytes() >= 2 * page_bytes_max)
+    piece.set_hints(&hints_[first], end - first);
   return piece;
-}
-
-std::uint64_t Manifest::pages() const {
-  const std::lock_guard lock(mutex_);
-  return signatures_.size();
-}
-
-bool Manifest::complete() const {
-  const std::lock_guard lock(mutex_);
-  return bytes_.size() == size_;
-}
-
-bool Manifest::has_listing() const {
-  const std::lock_guard lock(mutex_);
-  return !listing_.entries.empty();
 }
 
 std::uint64_t Manifest::hashed_by(std::uint64_t pages) const noexcept {
@@ -118,21 +115,14 @@ std::uint64_t Manifest::hashed_by(std::uint64_t pages) const noexcept {
   return (paged - std::min(paged, offer_.listing_bytes())) / hash_bytes;
 }
 
-std::uint64_t Manifest::hashed() const {
-  const std::lock_guard lock(mutex_);
-  return hashed_;
-}
-
 Sha256 Manifest::hash(std::uint64_t block) const {
-  const std::lock_guard lock(mutex_);
-  CANOPY_ASSERT(block < hashed_);
-  return array_from<Sha256>(
-      std::string_view(bytes_).substr(offer_.listing_bytes() + block * hash_bytes));
+  CANOPY_ASSERT(block < hashed());
+  return array_from<Sha256>({&bytes_[offer_.listing_bytes() + block * hash_bytes], hash_bytes});
 }
 
 std::string Manifest::hint(std::uint64_t block) const {
-  const std::lock_guard lock(mutex_);
-  std::string found = hints_.substr(std::min(block * hint_bytes, hints_.size()), hint_bytes);
+  if (block >= hashed() || !hints_) return {};
+  std::string found(&hints_[block * hint_bytes], hint_bytes);
   if (found.find_first_not_of('\0') == std::string::npos) found.clear();
   return found;
 }
@@ -142,22 +132,16 @@ bool Manifest::matches(std::uint64_t block, std::string_view data) const {
          hash(block) == sha256(data);
 }
 
-std::string Manifest::hash_of_range(std::size_t offset, std::size_t size) const {
-  CANOPY_ASSERT(complete());
-  const auto compute = [&] { return std::string(view_of(sha256(bytes().substr(offset, size)))); };
-  if (size < remembered_range_min) return compute();
-  const std::lock_guard lock(mutex_);
-  std::string& known = range_hashes_[offset];
-  if (known.empty()) known = compute();
-  return known;
+std::string Manifest::hash_of_hashes(const Entry& file) const {
+  return std::string(
+      view_of(sha256(bytes().substr(offer_.listing_bytes() + file.first_block * hash_bytes,
+                                    (file.end_block - file.first_block) * hash_bytes))));
 }
 
-std::string Manifest::content_hash() const { return hash_of_range(0, size_); }
-
 std::string Manifest::file_hash(std::size_t entry) const {
-  const Entry& file = listing_.entries[entry];
-  return hash_of_range(offer_.listing_bytes() + file.first_block * hash_bytes,
-                       (file.end_block - file.first_block) * hash_bytes);
+  const auto known = large_file_hashes_.find(entry);
+  return known != large_file_hashes_.end() ? known->second
+                                           : hash_of_hashes(listing_.entries[entry]);
 }
 
 }  // namespace canopy::files

@@ -1,11 +1,13 @@
 // A transfer's encoded listing, followed by the SHA-256 of each block. It travels in signed pages,
 // so any receiver can pass it on, and blocks can be verified before the sender has hashed the rest.
 //
-// Thread-safe. listing() never changes once it exists.
+// One thread adds to it. Others may meanwhile use listing() once it exists, and the blocks below
+// hashed(). A complete manifest never changes.
 #pragma once
 
+#include <atomic>
 #include <map>
-#include <mutex>
+#include <memory>
 
 #include "base/ed25519.hpp"
 #include "overlay/files/listing.hpp"
@@ -22,7 +24,7 @@ class Manifest {
   // The offer must be valid (catalog.hpp).
   explicit Manifest(Offer offer);
   // A complete one without pages, from trusted bytes. Throws FileError.
-  Manifest(Offer offer, std::string bytes);
+  Manifest(Offer offer, std::string_view bytes);
 
   // For the sender: adds bytes, and signs the pages that they complete.
   void append(std::string_view bytes, const SigningKey& key, std::string_view hints = {});
@@ -31,39 +33,43 @@ class Manifest {
   bool add(const Piece& page);
 
   Piece page(std::uint64_t index) const;
-  std::uint64_t pages() const;
-  bool complete() const;
-  bool has_listing() const;
+  std::uint64_t pages() const noexcept { return signatures_.size(); }
+  bool complete() const noexcept { return filled_ == size_; }
+  bool has_listing() const noexcept { return !listing_.entries.empty(); }
   const Listing& listing() const noexcept { return listing_; }
   const Offer& offer() const noexcept { return offer_; }  // as it was at first
 
   // The number of blocks whose hashes are in these pages.
-  std::uint64_t hashed() const;
+  std::uint64_t hashed() const noexcept { return hashed_; }
   Sha256 hash(std::uint64_t block) const;
   std::string hint(std::uint64_t block) const;
   bool matches(std::uint64_t block, std::string_view data) const;
 
   // These need a complete manifest.
-  std::string_view bytes() const noexcept { return bytes_; }
-  std::string content_hash() const;
+  std::string_view bytes() const noexcept { return {bytes_.get(), filled_}; }
+  std::string content_hash() const { return content_hash_; }
   std::string file_hash(std::size_t entry) const;  // equal for files with equal contents
 
  private:
   std::string_view page_data(std::uint64_t index) const;
   std::uint64_t hashed_by(std::uint64_t pages) const noexcept;
-  std::string hash_of_range(std::size_t offset, std::size_t size) const;
-  void parse_listing();
+  void store(std::string_view bytes);
+  void store_hints(std::string_view hints, std::uint64_t first, std::uint64_t end);
+  std::string hash_of_hashes(const Entry& file) const;
 
   const Offer offer_;
   const std::size_t size_;
   const std::size_t page_bytes_;
-  mutable std::mutex mutex_;
-  std::string bytes_;
-  std::string hints_;
+  // Both have their full size from the start, because other threads read them.
+  std::unique_ptr<char[]> bytes_;
+  std::unique_ptr<char[]> hints_;
+  std::size_t filled_ = 0;
+  std::uint64_t hinted_ = 0;
   std::vector<Signature> signatures_;
-  std::uint64_t hashed_ = 0;
+  std::atomic<std::uint64_t> hashed_ = 0;
   Listing listing_;
-  mutable std::map<std::size_t, std::string> range_hashes_;  // of long ranges, by offset
+  std::string content_hash_;
+  std::map<std::size_t, std::string> large_file_hashes_;  // by entry
 };
 
 }  // namespace canopy::files

@@ -3,12 +3,22 @@
 
 #include <algorithm>
 
+#include "base/options/option_value.hpp"
 #include "overlay/files/env.hpp"
 
 namespace canopy::files {
 
 // Below this rate, the pauses between parcels would look like a failure.
 inline constexpr std::uint64_t bytes_per_second_min = std::uint64_t{32} << 10;
+
+// As in rsync, a bare number means KiB, and K, M and G are binary.
+inline std::optional<std::uint64_t> parse_rate(std::string text) {
+  if (!text.empty() && text.back() >= '0' && text.back() <= '9') text += 'K';
+  if (const auto unit = std::string_view("KMGkmg").find(text.empty() ? ' ' : text.back());
+      unit != std::string_view::npos)
+    text = text.substr(0, text.size() - 1) + "KMG"[unit % 3] + "iB";
+  return parse_byte_size(text);
+}
 
 class Pacer {
  public:

@@ -318,7 +318,6 @@ void Sender::seal() {
   sealing_ = true;
   env_.offload(
       [source = content_.source, manifest = manifest_] {
-        manifest->content_hash();  // which it remembers
         if (source) source->confirm_unchanged(manifest->listing());
       },
       lifetime_.guard([this](const Problem& problem) {

@@ -62,7 +62,7 @@ void VersionQuery::on_piece(const std::optional<Piece>& piece) {
   result_ = attempt([this] {
     if (view_of(sha256(bytes_)) != wanted_.content_hash())
       throw FileError("a receiver has sent a damaged list of version " + transfer_id(wanted_));
-    manifest_ = std::make_shared<Manifest>(wanted_, std::move(bytes_));
+    manifest_ = std::make_shared<Manifest>(wanted_, std::exchange(bytes_, {}));
   });
 }
 

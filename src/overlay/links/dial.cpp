@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/options/option_value.hpp"
+#include "io/descriptors.hpp"
 
 namespace canopy::net {
 
@@ -117,6 +118,8 @@ bool Dial::granted() {
   auto attempt = std::make_shared<Attempt>(Attempt{untried_.front(), Tcp::socket(dialer_->io_)});
   untried_.pop_front();
   connecting_.push_back(attempt);
+  error_code repeated_by_connect;
+  open_socket(attempt->socket, attempt->address.protocol(), repeated_by_connect);
   attempt->socket.async_connect(
       attempt->address,
       [self = shared_from_this(), attempt](error_code error) { self->connected(attempt, error); });

@@ -7,7 +7,10 @@
 
 #include <canopy/files.hpp>
 
+#include "base/error_cause.hpp"
+#include "io/directories.hpp"
 #include "io/operation.hpp"
+#include "io/signal_guard.hpp"
 #include "overlay/files/dry_run.hpp"
 #include "overlay/files/host/disk.hpp"
 #include "overlay/files/host/loop_env.hpp"
@@ -22,6 +25,13 @@ using boost::system::error_code;
 
 Problem problem_from(const error_code& error) {
   return error ? Problem{static_cast<errc>(error.value()), error.message()} : Problem();
+}
+
+error_code error_from(const Problem& problem) {
+  if (!problem) return {};
+  if (problem.text.empty() || problem.text == make_error_code(problem.code).message())
+    return problem.code;
+  return explained(problem.code, ErrorCause::file_transfer, abridged(problem.text));
 }
 
 Payload payload_of(const Buffer& bytes) { return {bytes.slab(), bytes.view()}; }
@@ -193,6 +203,8 @@ template <class Result>
 void start_job(Node* host, const GroupName& group, const std::string& token, const MakeJob& make,
                Result (*present)(const JobResult&), detail::Completion<Result> done) {
   using boost::asio::cancellation_type;
+  if (host->is_inherited())
+    return std::move(done)(forked_error(), present({problem_from(forked_error())}));
   const auto cancelled = std::make_shared<std::atomic<bool>>(false);
   if (auto slot = boost::asio::get_associated_cancellation_slot(done); slot.is_connected()) {
     slot.assign([cancelled](cancellation_type type) {
@@ -209,11 +221,12 @@ void start_job(Node* host, const GroupName& group, const std::string& token, con
                         host->payload_bytes_max()};
     // The thread is joined before the completion, so the caller may then destroy everything.
     const auto thread = std::make_shared<std::promise<std::thread>>();
+    const node::SignalGuard guard;
     thread->set_value(std::thread([=] {
       const JobResult result = run_job(*host, here, token, make, *cancelled);
       boost::asio::post(host->get_executor(), [=] {
         thread->get_future().get().join();
-        operation->complete(result.problem ? result.problem.code : error_code(), present(result));
+        operation->complete(error_from(result.problem), present(result));
       });
     }));
   });
@@ -226,8 +239,10 @@ namespace canopy::detail {
 
 void send_files(Node* node, const GroupName& group, const SendFilesOptions& options,
                 Completion<FileTransfer> done) {
-  const auto make = [options](files::Env& env) {
-    return files::make_send_job(env, files::open_source(options), options);
+  SendFilesOptions resolved = options;
+  for (std::string& path : resolved.paths) files::make_absolute(path);
+  const auto make = [resolved](files::Env& env) {
+    return files::make_send_job(env, files::open_source(resolved), resolved);
   };
   files::start_job(node, group, options.token, make, files::only_transfer, std::move(done));
 }
@@ -259,9 +274,11 @@ void check_files(Node* node, const GroupName& group, const CheckFilesOptions& op
 
 void receive_files(Node* node, const GroupName& group, const ReceiveFilesOptions& options,
                    Completion<std::string> done) {
-  const auto make = [options](files::Env& env) {
-    return std::make_unique<files::Receiver>(env, files::open_destination(options, env.here),
-                                             options);
+  ReceiveFilesOptions resolved = options;
+  files::make_absolute(resolved.into);
+  const auto make = [resolved](files::Env& env) {
+    return std::make_unique<files::Receiver>(env, files::open_destination(resolved, env.here),
+                                             resolved);
   };
   const auto present = [](const files::JobResult& result) { return result.problem.text; };
   files::start_job(node, group, options.token, make, +present, std::move(done));

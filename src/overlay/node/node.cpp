@@ -88,19 +88,17 @@ void NodeRef::join(GroupName group, JoinOptions options, Completion<Subscription
 
 void NodeRef::publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                       Completion<PublishResult> done) const {
-  if (const std::shared_ptr<NodeCore> core = core_.lock()) {
-    core->intake().publish(std::move(group), payload, std::move(options), std::move(done));
-  } else {
-    node::Operation<PublishResult>::start(executor_, std::move(done))->fail(errc::shutting_down);
-  }
+  boost::system::error_code unusable;
+  const std::shared_ptr<NodeCore> core = usable(core_, unusable);
+  if (!core) return node::refuse(executor_, std::move(done), unusable);
+  core->intake().publish(std::move(group), payload, std::move(options), std::move(done));
 }
 
 void NodeRef::anycast(GroupName&& group, const Payload& payload, AnycastOptions&& options,
                       Completion<AnycastResult> done) const {
-  const std::shared_ptr<NodeCore> core = core_.lock();
-  if (!core)
-    return node::Operation<AnycastResult>::start(executor_, std::move(done))
-        ->fail(errc::shutting_down);
+  boost::system::error_code unusable;
+  const std::shared_ptr<NodeCore> core = usable(core_, unusable);
+  if (!core) return node::refuse(executor_, std::move(done), unusable);
   PublishOptions terms;
   terms.headers = std::move(options.headers);
   terms.members_time = options.within;
@@ -117,7 +115,7 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
   auto id = std::make_shared<wire::MessageId>();
   auto cancelled = [weak = core_, id] {
     const auto core = weak.lock();
-    if (!core) return;
+    if (!core || core->home.is_parent()) return;
     core->mailbox().post_always(
         [raw = core.get(), id] { raw->overlay().messaging().cancel_request(*id); });
   };
@@ -143,7 +141,7 @@ void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
   const std::shared_ptr<NodeCore> core = core_.lock();
   // The overlay's thread must not wait for the disk.
   node::NodeFacts known;
-  if (core) known.files = core->inspect_files(node::Effort::fresh);
+  if (core && !core->home.is_parent()) known.files = core->inspect_files(node::Effort::fresh);
   start_on(
       core_, executor_, std::move(done), 0, [known](node::Overlay& overlay, const auto& operation) {
         overlay.assess(node::Effort::fresh, known, [operation](auto error, node::Health health) {
@@ -185,6 +183,8 @@ void Subscription::start_receive(const std::shared_ptr<detail::SubscriptionState
   using Receive = node::SharedQueue::AsyncReceive;
   if (state) {
     auto& queue = static_cast<node::SharedQueue&>(*state);
+    if (state->home.is_parent())
+      return node::refuse(queue.executor(), std::move(done), forked_error());
     queue.receive(max_events, Receive::start(queue.executor(), std::move(done)));
   } else {
     Receive::start(boost::asio::system_executor(), std::move(done))->fail(errc::not_joined);
@@ -196,7 +196,7 @@ Node::Node(boost::asio::any_io_executor executor, NodeOptions options)
       ref_(core_, executor),
       executor_(std::move(executor)) {}
 
-Node::~Node() { core_->close(); }
+Node::~Node() { core_->home.is_parent() ? void(immortal(std::move(core_))) : core_->close(); }
 
 void Node::decline(const Message& request) noexcept {
   if (request.request && request.request->handle) request.request->handle->decline();
@@ -211,6 +211,8 @@ std::string Node::listen_address() const { return core_->listen_address(); }
 PeerInfo Node::self() const { return core_->self(); }
 
 std::string Node::failure() const { return core_->failure(); }
+
+bool Node::is_inherited() const noexcept { return core_->home.is_parent(); }
 
 Beginning Node::beginning() const { return core_->beginning(); }
 

@@ -7,6 +7,7 @@
 
 #include "base/options/option_value.hpp"
 #include "io/clock.hpp"
+#include "io/directories.hpp"
 #include "io/listen_error.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/peer/common/values.hpp"
@@ -47,6 +48,10 @@ Beginning to_beginning(node::FoundingStep step) {
 NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   std::string problem = node::problem_with(options);
   if (!problem.empty()) throw StartError(problem);
+  TlsOptions& tls = options.tls;
+  for (std::string* path :
+       {&options.data_directory, &tls.ca_file, &tls.certificate_file, &tls.key_file, &tls.crl_file})
+    files::make_absolute(*path);
   node::Identity identity = node::wanted_identity(options);
   tls_ = options.tls;
   payload_bytes_max_ = options.payload_bytes_max;
@@ -103,6 +108,7 @@ void NodeCore::close() {
 }
 
 void NodeCore::reload_certificates() {
+  if (home.is_parent()) throw StartError(forked_error().message());
   try {
     if (const auto credentials = node::load_valid_credentials(tls_, self_.name))
       mailbox_->post_always([this, credentials] { overlay_->tls().reloaded(credentials); });
@@ -168,6 +174,7 @@ void NodeCore::failed(const std::string& text) {
 }
 
 std::string NodeCore::failure() const {
+  if (home.is_parent()) return forked_error().message();
   std::lock_guard lock(mutex_);
   return failure_;
 }

@@ -13,6 +13,8 @@
 #include <canopy/node.hpp>
 #include <canopy/options.hpp>
 
+#include "base/error_cause.hpp"
+#include "base/process.hpp"
 #include "io/event_loop.hpp"
 #include "io/mailbox.hpp"
 #include "overlay/node/disk/data_directory.hpp"
@@ -51,6 +53,8 @@ class NodeCore {
   // Unless the effort is `fresh`, the result may be 5 s old.
   node::FileFacts inspect_files(node::Effort effort);
 
+  const HomeProcess home;
+
  private:
   using Kept = std::function<void(boost::system::error_code)>;
 
@@ -80,5 +84,14 @@ class NodeCore {
   node::FileFacts files_;
   MonoTime files_expire_{};
 };
+
+// The node, unless it is gone or belongs to the parent process. `error` then says which.
+inline std::shared_ptr<NodeCore> usable(const std::weak_ptr<NodeCore>& node,
+                                        boost::system::error_code& error) {
+  std::shared_ptr<NodeCore> core = node.lock();
+  if (core && !core->home.is_parent()) return core;
+  error = core ? forked_error() : make_error_code(errc::shutting_down);
+  return nullptr;
+}
 
 }  // namespace canopy::detail

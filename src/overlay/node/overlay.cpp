@@ -5,6 +5,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/error_cause.hpp"
 #include "base/options/option_value.hpp"
 #include "io/entropy.hpp"
 #include "io/file_limit.hpp"
@@ -327,6 +328,7 @@ void Overlay::activated() {
 
 void Overlay::give_up(boost::system::error_code error, const std::string& text) {
   if (state_ != NodeState::joining && state_ != NodeState::active) return;
+  if (error == errc::name_conflict) error = explained(errc::name_conflict, ErrorCause::name_in_use);
   hooks_.failed(text);
   if (start_done_) start_done_->fail(error);
   start_done_.reset();

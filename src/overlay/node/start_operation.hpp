@@ -14,13 +14,14 @@ node::Mailbox::Posted start_on(const std::weak_ptr<NodeCore>& node,
                                const boost::asio::any_io_executor& executor,
                                Completion<Results...> done, std::size_t bytes, Call call,
                                std::function<void()> cancelled = nullptr) {
-  auto operation =
-      node::Operation<Results...>::start(executor, std::move(done), std::move(cancelled));
-  const std::shared_ptr<NodeCore> core = node.lock();
+  boost::system::error_code unusable;
+  const std::shared_ptr<NodeCore> core = usable(node, unusable);
   if (!core) {
-    operation->fail(errc::shutting_down);
+    node::refuse(executor, std::move(done), unusable);
     return node::Mailbox::Posted::closed;
   }
+  auto operation =
+      node::Operation<Results...>::start(executor, std::move(done), std::move(cancelled));
   core->intake().seal();
   // The mailbox is closed before the core goes.
   const auto posted = core->mailbox().post(

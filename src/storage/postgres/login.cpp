@@ -16,6 +16,7 @@
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
 #include "io/clock.hpp"
+#include "io/descriptors.hpp"
 
 namespace canopy::postgres {
 
@@ -144,7 +145,7 @@ Handle log_in(const Settings& settings, const std::atomic<bool>& closed) {
   for (auto step = PGRES_POLLING_WRITING; step != PGRES_POLLING_OK;) {
     if (step == PGRES_POLLING_FAILED) throw_refusal(connection);
     if (closed) throw NotConnected("the gateway is shutting down");
-    pollfd socket{PQsocket(connection),
+    pollfd socket{net::keep_from_children(PQsocket(connection)),
                   static_cast<short>(step == PGRES_POLLING_READING ? POLLIN : POLLOUT), 0};
     if (::poll(&socket, 1, login_check_ms) > 0)
       step = PQconnectPoll(connection);

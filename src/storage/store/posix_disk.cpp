@@ -13,6 +13,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/process.hpp"
+#include "io/descriptors.hpp"
 #include "io/directories.hpp"
 #include "storage/store/damage.hpp"
 
@@ -114,7 +116,7 @@ class PosixFile final : public File {
     if (end <= used_) return {};
     used_ = end;
     if (end >= reserved_) return {};
-    static const std::string zeros(zeros_ahead, '\0');
+    static const std::string& zeros = immortal(std::string(zeros_ahead, '\0'));
     used_ = std::min(reserved_, end + zeros_ahead);
     std::array<iovec, 1> vectors{{{const_cast<char*>(zeros.data()), used_ - end}}};
     return write_all(end, vectors);
@@ -155,7 +157,7 @@ PosixDisk::PosixDisk(std::string directory) : directory_path_(std::move(director
 }
 
 void PosixDisk::lock() {
-  lock_ = ::openat(directory_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  lock_ = net::keep_from_children(::openat(directory_, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0600));
   if (lock_ < 0) throw Damage(path("lock"), "cannot be created: " + last_error().message());
   if (::flock(lock_, LOCK_EX | LOCK_NB) == 0) return;
   ::close(lock_);

@@ -18,6 +18,7 @@
 #include <rocksdb/write_buffer_manager.h>
 
 #include "base/assert.hpp"
+#include "base/process.hpp"
 #include "io/directories.hpp"
 #include "storage/store/damage.hpp"
 #include "storage/store/rocks_batch.hpp"
@@ -82,7 +83,7 @@ void expect_deletes(rocksdb::Options& options) {
 }
 
 rocksdb::Env* retrying_env() {
-  static const std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(retrying_files());
+  static const auto& env = immortal(rocksdb::NewCompositeEnv(retrying_files()));
   return env.get();
 }
 

@@ -122,5 +122,6 @@ class FileCase(CanopyCase):
         library = self.ring.folder / "disk_faults.so"
         if not library.exists():
             subprocess.run(["g++", "-std=c++20", "-shared", "-fPIC", "-o", library,
-                            pathlib.Path(__file__).with_name("disk_faults.cpp")], check=True)
+                            pathlib.Path(__file__).parents[1] / "preload/disk_faults.cpp"],
+                           check=True)
         return ["env", f"LD_PRELOAD={library}", "ASAN_OPTIONS=verify_asan_link_order=0", *settings]

@@ -4,7 +4,9 @@
 #include <canopy/file_transfer.hpp>
 
 #include "canopy/commands.hpp"
+#include "clients/session/transfer_json.hpp"
 #include "common/cli.hpp"
+#include "common/escaped.hpp"
 
 namespace canopy::tools {
 
@@ -14,8 +16,10 @@ GroupCommand::Run declare_file_withdraw(cli::Command command);
 GroupCommand::Run declare_file_receive(cli::Command command);
 GroupCommand::Run declare_file_status(cli::Command command);
 
-// Without `all_commands`, only a failed command is shown.
-boost::json::object transfer_json(const FileTransfer& transfer, bool all_commands = false);
+inline std::string escape_text(std::string_view text) { return escaped(text); }
+inline boost::json::object transfer_json(const FileTransfer& transfer, bool all_commands = false) {
+  return clients::transfer_json(transfer, escape_text, all_commands);
+}
 // Such as "weights (3 files, 1.5 GiB)", not yet escaped.
 std::string transfer_title(const FileTransfer& transfer);
 // Their peers' names, with their own host names where those tell them apart. Not yet escaped.

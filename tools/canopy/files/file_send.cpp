@@ -1,5 +1,4 @@
 // file send, activate and withdraw: change what a group's receivers have, and say who has it.
-#include "base/options/option_value.hpp"
 #include "canopy/files/daemon_env.hpp"
 #include "canopy/files/file_commands.hpp"
 #include "canopy/output.hpp"
@@ -13,15 +12,9 @@
 namespace canopy::tools {
 namespace {
 
-constexpr std::array change_names{"added", "changed", "deleted"};  // by FileChange::Kind
-
-const char* change_name(const FileChange& change) {
-  return change_names.at(static_cast<std::size_t>(change.kind));
-}
-
 void print_changes(const FileTransfer& transfer) {
   for (const FileChange& change : transfer.changes)
-    print_line(escaped(fmt::format("{:8}{}", change_name(change), change.path)));
+    print_line(escaped(fmt::format("{:8}{}", to_string(change.kind), change.path)));
   print_line(escaped(fmt::format(
       "would send {}: {}", transfer_title(transfer),
       transfer.version.empty()
@@ -105,11 +98,7 @@ int run_sender(Context& context, const GroupCommand& command, const SendFilesOpt
   if (context.json) {
     boost::json::object result = result_json(env, transfer, problem, options.wait_for_commands);
     result["seconds"] = seconds;
-    if (options.dry_run) result["changes"].emplace_array();
-    for (const FileChange& change : transfer.changes)
-      result["changes"].as_array().push_back(boost::json::object{{"change", change_name(change)},
-                                                                 {"path", escaped(change.path)},
-                                                                 {"bytes", change.bytes}});
+    if (options.dry_run) result.emplace("changes", boost::json::array());
     print_json(result);
   } else if (options.dry_run && !problem) {
     print_changes(transfer);
@@ -127,15 +116,6 @@ void declare_waiting(cli::Command& command, SendFilesOptions& options) {
       .value_name("N");
   command.flag("--wait-exec", options.wait_for_commands,
                "Also wait for each receiver's --exec, and fail if it does");
-}
-
-// As in rsync, a bare number means KiB, and K, M and G are binary.
-std::optional<std::uint64_t> parse_rate(std::string text) {
-  if (!text.empty() && text.back() >= '0' && text.back() <= '9') text += 'K';
-  if (const auto unit = std::string_view("KMGkmg").find(text.empty() ? ' ' : text.back());
-      unit != std::string_view::npos)
-    text = text.substr(0, text.size() - 1) + "KMG"[unit % 3] + "iB";
-  return parse_byte_size(text);
 }
 
 }  // namespace
@@ -157,7 +137,7 @@ GroupCommand::Run declare_file_send(cli::Command command) {
                "Turn blocks of zeros into holes, and do not send them");
   command.flag("--dry-run", options->dry_run, "Only list the differences from the latest version");
   const auto read_rate = [options](const std::string& text) {
-    const auto rate = parse_rate(text);
+    const auto rate = files::parse_rate(text);
     options->bytes_per_second = rate.value_or(0);
     return rate && (*rate == 0 || *rate >= files::bytes_per_second_min)
                ? ""

@@ -67,15 +67,9 @@ int show_file_status(Context& context, const GroupCommand& command,
   if (context.json) {
     boost::json::object result;
     put_group(result, {env.here.group, env.here.creator});
-    result["complete"] = found.all_answered;
+    for (auto& field : clients::file_status_json(found, escape_text, given.verify))
+      result[field.key()] = std::move(field.value());
     result["current"] = is_current;
-    boost::json::array& names = result["hosts"].emplace_array();
-    for (const std::string& host : found.hosts) names.emplace_back(escaped(host));
-    for (const auto& [name, list] :
-         {std::pair("transfers", &found.transfers), {"versions", &found.versions}}) {
-      boost::json::array& rows = result[name].emplace_array();
-      for (const FileTransfer& each : *list) rows.push_back(transfer_json(each, given.verify));
-    }
     print_json(result);
   } else {
     print_file_status(found);
@@ -90,33 +84,6 @@ int show_file_status(Context& context, const GroupCommand& command,
 }
 
 }  // namespace
-
-boost::json::object transfer_json(const FileTransfer& transfer, bool all_commands) {
-  boost::json::object object{{"id", escaped(transfer.id)},
-                             {"label", escaped(transfer.label)},
-                             {"sender", escaped(transfer.sender)},
-                             {"state", to_string(transfer.state)},
-                             {"files", transfer.files},
-                             {"bytes", transfer.bytes},
-                             {"done_bytes", transfer.done_bytes},
-                             {"moved_bytes", transfer.moved_bytes}};
-  if (!transfer.problem.empty()) object["problem"] = escaped(transfer.problem);
-  if (transfer.sent_at_ms != 0) object["sent_at_ms"] = transfer.sent_at_ms;
-  if (transfer.withdrawn) object["withdrawn"] = true;
-  if (!transfer.version.empty()) object["version"] = transfer.version;
-  boost::json::array& receivers = object["receivers"].emplace_array();
-  for (const ReceiverStatus& each : transfer.receivers) {
-    boost::json::object row{{"host", escaped(each.host)},
-                            {"state", to_string(each.state)},
-                            {"done_bytes", each.done_bytes}};
-    if (!each.problem.empty()) row["problem"] = escaped(each.problem);
-    if (!each.machine.empty()) row["machine"] = escaped(each.machine);
-    if (all_commands || each.command == CommandState::failed)
-      row["command"] = to_string(each.command);
-    receivers.push_back(std::move(row));
-  }
-  return object;
-}
 
 std::string transfer_title(const FileTransfer& transfer) {
   return fmt::format("{} ({}, {})", transfer.label, counted(transfer.files, "file"),

@@ -9,6 +9,7 @@
 #include <sched.h>
 
 #include "io/clock.hpp"
+#include "io/signal_guard.hpp"
 
 namespace canopy::files {
 
@@ -32,15 +33,16 @@ std::size_t pool_threads() {
 }  // namespace
 
 LoopEnv::LoopEnv(boost::asio::io_context& loop, Locality locality)
-    : Env(with_machine(std::move(locality))),
-      loop_(loop),
-      threads_(pool_threads()),
-      pool_(threads_) {}
+    : Env(with_machine(std::move(locality))), loop_(loop), threads_(pool_threads()) {
+  const node::SignalGuard guard;
+  worker_.emplace(1);
+  pool_.emplace(threads_);
+}
 
 LoopEnv::~LoopEnv() {
-  pool_.stop();
-  pool_.join();
-  worker_.join();
+  pool_->stop();
+  pool_->join();
+  worker_->join();
 }
 
 MonoTime LoopEnv::now() const { return net::mono_now(); }
@@ -67,7 +69,7 @@ void LoopEnv::run_job(const char* thread_name, Task work, Done done) {
 }
 
 void LoopEnv::offload(Task work, Done done) {
-  boost::asio::post(worker_, [this, work = std::move(work), done = std::move(done)]() mutable {
+  boost::asio::post(*worker_, [this, work = std::move(work), done = std::move(done)]() mutable {
     run_job("canopy-disk", std::move(work), std::move(done));
   });
 }
@@ -78,7 +80,7 @@ void LoopEnv::parallel(Task work, Done done) {
     has_room_.wait(lock, [this] { return pool_jobs_ < pool_jobs_max; });
     ++pool_jobs_;
   }
-  boost::asio::post(pool_, [this, work = std::move(work), done = std::move(done)]() mutable {
+  boost::asio::post(*pool_, [this, work = std::move(work), done = std::move(done)]() mutable {
     run_job("canopy-pool", std::move(work), std::move(done));
     const std::lock_guard lock(mutex_);
     --pool_jobs_;

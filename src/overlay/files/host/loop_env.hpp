@@ -34,8 +34,8 @@ class LoopEnv : public Env {
   std::mutex mutex_;
   std::condition_variable has_room_;
   std::size_t pool_jobs_ = 0;
-  boost::asio::thread_pool worker_{1};
-  boost::asio::thread_pool pool_;
+  std::optional<boost::asio::thread_pool> worker_;
+  std::optional<boost::asio::thread_pool> pool_;
 };
 
 }  // namespace canopy::files

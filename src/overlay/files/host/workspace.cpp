@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/text.hpp"
+#include "io/descriptors.hpp"
 
 namespace canopy::files {
 namespace {
@@ -48,7 +49,7 @@ Workspace::Workspace(std::filesystem::path directory, std::string group_folder,
       keep(options.keep),
       state_(open_root().ensure_directory(state_folder).ensure_directory(folder)),
       token_(random_token()) {
-  if (::flock(state_.fd(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+  if (::flock(net::keep_from_children(state_.fd()), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
     throw FileError(fmt::format("another receiver of this group is using '{}'", into.string()));
   // A receiver must be able to start on a full disk.
   if (attempt([this] { state_.open(owner_file, O_WRONLY | O_CREAT).write(0, token_); }))
@@ -143,7 +144,9 @@ void Workspace::remove_retired(bool at_once) {
     std::string stem;
     std::uint64_t order = 0;
     std::int64_t retired_at = 0;
-    std::istringstream(fields) >> stem >> order >> retired_at;
+    std::istringstream text(fields);
+    text.imbue(std::locale::classic());
+    text >> stem >> order >> retired_at;
     std::vector<std::uint64_t> orders;  // newest first
     for (const Offer& version : versions)
       if (to_hex(version.names_hash()) == stem) orders.push_back(version.order());

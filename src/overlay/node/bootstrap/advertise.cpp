@@ -14,6 +14,7 @@
 #include <ifaddrs.h>
 
 #include "base/options/option_value.hpp"
+#include "io/descriptors.hpp"
 #include "overlay/links/resolver.hpp"
 
 namespace canopy::node {
@@ -31,7 +32,7 @@ std::optional<std::string> source_towards(const ip::address& target) {
   boost::asio::io_context context;
   ip::udp::socket socket(context);
   const ip::udp::endpoint remote(target, 9);
-  socket.open(remote.protocol(), error);
+  net::open_socket(socket, remote.protocol(), error);
   if (!error) socket.connect(remote, error);
   if (error) return std::nullopt;
   const ip::address source = socket.local_endpoint(error).address();

@@ -18,6 +18,7 @@
 
 #include "base/json_text.hpp"
 #include "base/user_file.hpp"
+#include "io/descriptors.hpp"
 #include "io/directories.hpp"
 #include "io/durable_file.hpp"
 #include "io/entropy.hpp"
@@ -130,7 +131,7 @@ int lock_directory(const std::string& path) {
         "the data directory {} is in use by {}: stop that process, or choose another --data", path,
         holder));
   }
-  return lock;
+  return net::keep_from_children(lock);
 }
 
 // A volume may belong to another user, as in Kubernetes, so a failure does not stop the start.
@@ -168,7 +169,7 @@ DirectoryHold::DirectoryHold(const std::string& path)
     : lock_(::open((path + "/lock").c_str(), O_RDWR | O_CLOEXEC)) {
   if (lock_ < 0) return;
   if (::flock(lock_, LOCK_EX | LOCK_NB) == 0) {
-    leave_pid(lock_);
+    leave_pid(net::keep_from_children(lock_));
   } else {
     other_ = holder_of(lock_);
   }

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstdio>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 
 #include <fmt/format.h>
@@ -15,6 +14,7 @@
 
 #include "base/codec/big_endian.hpp"
 #include "base/ed25519.hpp"
+#include "base/user_file.hpp"
 #include "io/directories.hpp"
 #include "io/durable_file.hpp"
 #include "overlay/wire/state_codec.hpp"
@@ -87,9 +87,11 @@ Kept from_bytes(const fs::path& file, std::string_view bytes, WallTime now) {
 
 std::string contents_of(const fs::path& file) {
   if (!fs::is_regular_file(file)) damaged("it is not a regular file");
-  std::ifstream stream(file, std::ios::binary);
-  if (!stream) throw Problem{fmt::format("cannot be read: {}", last_error().message())};
-  return {std::istreambuf_iterator<char>(stream), {}};
+  try {
+    return read_file(file, SIZE_MAX, FileKind::regular);
+  } catch (const std::runtime_error& error) {
+    throw Problem{fmt::format("cannot be read: {}", error.what())};
+  }
 }
 
 std::string directory_of(const std::string& data_directory) { return data_directory + "/groups"; }

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/options/option_value.hpp"
+#include "base/process.hpp"
 #include "base/sha1.hpp"
 
 namespace canopy {
@@ -108,7 +109,7 @@ scribe::TokenKey token_key(std::string_view token) {
   if (token.empty()) return nullptr;
   // Deriving a key takes far longer than publishing a batch with it.
   constexpr std::size_t cached_keys_max = 1024;
-  thread_local std::map<Sha256, scribe::TokenKey> cached;
+  auto& cached = per_thread<std::map<Sha256, scribe::TokenKey>>();
   const Sha256 seed = sha256(token);
   if (const auto found = cached.find(seed); found != cached.end()) return found->second;
   if (cached.size() == cached_keys_max) cached.clear();

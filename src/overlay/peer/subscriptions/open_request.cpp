@@ -15,7 +15,7 @@ OpenRequest::OpenRequest(const wire::MessageId& id,
 }
 
 void OpenRequest::decline() noexcept {
-  if (!claim()) return;
+  if (home_.is_parent() || !claim()) return;
   settle();
   if (over_) return;
   const auto subscription = subscription_.lock();

@@ -47,6 +47,7 @@ class OpenRequest {
  private:
   void settle() noexcept;
 
+  const HomeProcess home_;
   const wire::MessageId id_;
   const std::weak_ptr<SubscriptionState> subscription_;
   const std::shared_ptr<const peer::HostHandle> mailbox_;

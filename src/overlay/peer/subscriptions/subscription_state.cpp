@@ -93,6 +93,17 @@ void SubscriptionState::prefetch_receive() const noexcept {
     prefetch_bytes(receive, receive_bytes);
 }
 
+SubscriptionState::Polled SubscriptionState::poll(std::size_t max_events,
+                                                  std::function<void()> ready) {
+  const std::lock_guard lock(*this);
+  Polled polled;
+  if (max_events != 0 && deliverable()) polled.events = take(max_events);
+  polled.has_more = deliverable();
+  polled.is_over = over_ && !polled.has_more;
+  if (!polled.has_more && !over_) ready_ = std::move(ready);
+  return polled;
+}
+
 void SubscriptionState::leave() {
   std::vector<Delivery> work = withdraw_work();
   std::function<void()> ended;
@@ -676,11 +687,11 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 Subscription::~Subscription() { leave(); }
 
 void Subscription::leave() noexcept {
-  if (state_) state_->leave();
+  if (state_) state_->home.is_parent() ? void(immortal(state_)) : state_->leave();
 }
 
 void Subscription::drain() {
-  if (state_) state_->drain();
+  if (state_ && !state_->home.is_parent()) state_->drain();
 }
 
 GroupName Subscription::group() const { return state_ ? state_->group() : GroupName{}; }
@@ -692,7 +703,7 @@ GroupMode Subscription::mode() const noexcept {
 std::uint64_t Subscription::lost() const noexcept { return state_ ? state_->lost() : 0; }
 
 StreamPosition Subscription::position() const {
-  return state_ ? state_->position() : StreamPosition{};
+  return state_ && !state_->home.is_parent() ? state_->position() : StreamPosition{};
 }
 
 }  // namespace canopy

@@ -28,6 +28,7 @@
 #include <canopy/subscription.hpp>
 
 #include "base/fifo.hpp"
+#include "base/process.hpp"
 #include "base/promise.hpp"
 #include "overlay/peer/subscriptions/arrival_order.hpp"
 #include "overlay/peer/subscriptions/client_progress.hpp"
@@ -82,6 +83,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
     room.client_ = std::move(client);
   }
+  const HomeProcess home;
   KnownTo known_to = KnownTo::all;  // when its join completed
   bool resumed_alone = false;       // on a peer that has never had others, which could publish
   ArrivalOrder* order() const noexcept { return order_; }
@@ -126,6 +128,15 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void leave();
   void drain();
   StreamPosition position();
+
+  // Takes events without waiting. If it leaves none, `ready` is called once there are some again,
+  // as in take_runs().
+  struct Polled {
+    std::vector<Event> events;
+    bool has_more = false;
+    bool is_over = false;
+  };
+  Polled poll(std::size_t max_events, std::function<void()> ready);
 
   // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
   // are, on any thread. It must not block or call back.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/process.hpp"
 #include "storage/queue/format/keys.hpp"
 
 namespace canopy::queue {
@@ -19,12 +20,12 @@ constexpr Millis freeze_time_max = 3 * second_ms;
 // In key order. The machine scans bridges and running tasks when it starts, so the target must
 // not have them before the queue is active.
 const std::set<keys::Table>& copied_tables() {
-  static const std::set<keys::Table> tables = [] {
+  static const std::set<keys::Table>& tables = immortal([] {
     std::set<keys::Table> all(std::begin(keys::queue_tables), std::end(keys::queue_tables));
     all.erase(keys::bridge);
     all.erase(keys::running_task);
     return all;
-  }();
+  }());
   return tables;
 }
 

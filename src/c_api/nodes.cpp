@@ -1,0 +1,158 @@
+// Opens, inspects and closes nodes.
+#include <filesystem>
+
+#include <boost/json/object.hpp>
+#include <boost/json/parse.hpp>
+#include <fmt/format.h>
+
+#include "base/user_file.hpp"
+#include "c_api/node_state.hpp"
+#include "c_api/options.hpp"
+#include "daemon/daemon_settings.hpp"
+#include "io/entropy.hpp"
+#include "io/log.hpp"
+#include "overlay/node/bootstrap/advertise.hpp"
+
+namespace canopy::c_api {
+namespace {
+
+namespace json = boost::json;
+
+constexpr int implicit_close_ms = 5000;
+
+// A data directory belongs to one name.
+std::string default_name(const node::DaemonSettings& settings) {
+  const std::string identity = settings.data + "/node.json";
+  std::error_code ignored;
+  if (!settings.data.empty() && std::filesystem::exists(identity, ignored)) {
+    boost::system::error_code damaged;
+    const json::value stored = json::parse(read_file(identity, 1 << 20), damaged);
+    const json::value* name = stored.is_object() ? stored.as_object().if_contains("name") : nullptr;
+    if (name != nullptr && name->is_string()) return std::string(name->as_string());
+  }
+  return fmt::format("{}-{:012x}", node::node_name(settings).substr(0, 200),
+                     node::system_entropy() >> 16);
+}
+
+// Other hosts can reach the node only if it has joined one of them, or if it is told to listen.
+Endpoint default_listen_address(const std::vector<Endpoint>& seeds) {
+  const auto is_remote = [](const Endpoint& seed) {
+    return seed.host != "localhost" && !node::is_loopback(seed);
+  };
+  const bool has_ipv6 = std::ranges::any_of(
+      seeds, [](const Endpoint& seed) { return seed.host.find(':') != std::string::npos; });
+  if (std::ranges::any_of(seeds, is_remote)) return {has_ipv6 ? "::" : "0.0.0.0", 0};
+  return {has_ipv6 ? "::1" : "127.0.0.1", 0};
+}
+
+NodeOptions node_options_from(const Options& options) {
+  for (const char* name : {"auto-reload", "check-config", "check-store", "config", "control",
+                           "control-group", "json", "limit-clients", "log-level"})
+    if (options.has(name)) Options::refuse(name, "only canopyd takes it");
+  node::DaemonSettings settings;
+  OptionTable table("canopyd");
+  node::declare_options(table, settings);
+  options.apply_to(table);
+  if (settings.name.empty()) settings.name = default_name(settings);
+  if (!options.has("listen")) settings.listen = default_listen_address(settings.join);
+  NodeOptions chosen = node::to_node_options(settings);
+  if (!options.has("transient")) chosen.transient.reset();
+  return chosen;
+}
+
+json::object status_json(NodeState& state, const Deadline& deadline) {
+  std::string listen;
+  const auto [error, values] = state.await<NodeStatus>(deadline, [&](Node& node, auto done) {
+    listen = node.listen_address();
+    node.async_status(std::move(done));
+  });
+  if (error) throw CallError(error);
+  const NodeStatus& status = std::get<0>(values);
+  json::array neighbors;
+  for (const PeerInfo& peer : status.leaves) neighbors.emplace_back(printable(peer.name));
+  json::object counters;
+  for (const Counter& counter : status.counters) counters[counter.name] = counter.value;
+  return {{"name", status.self.name},
+          {"id", status.self.id.to_hex()},
+          {"state", to_string(status.state)},
+          {"cluster", status.cluster},
+          {"listen", listen},
+          {"addresses", json::array(status.self.addresses.begin(), status.self.addresses.end())},
+          {"leaves", std::move(neighbors)},
+          {"links", status.links},
+          {"groups", status.groups},
+          {"subscriptions", status.subscriptions},
+          {"counters", std::move(counters)}};
+}
+
+json::object doctor_json(NodeState& state, const Deadline& deadline) {
+  const auto [error, values] = state.await<std::vector<Finding>>(
+      deadline, [](Node& node, auto done) { node.async_diagnose(std::move(done)); });
+  if (error) throw CallError(error);
+  json::array findings;
+  for (const Finding& finding : std::get<0>(values))
+    findings.push_back(json::object{{"check", finding.check},
+                                    {"severity", to_string(finding.severity)},
+                                    {"message", printable(finding.message)},
+                                    {"remedy", printable(finding.remedy)}});
+  return {{"ok", std::ranges::count(std::get<0>(values), Finding::Severity::error,
+                                    &Finding::severity) == 0},
+          {"findings", std::move(findings)}};
+}
+
+void join_cluster(NodeState& state, const NodeOptions& options, const Deadline& deadline) {
+  const auto error =
+      state.await<>(deadline, [](Node& node, auto done) { node.async_start(std::move(done)); })
+          .error;
+  if (error == errc::timed_out)
+    throw CallError(
+        CANOPY_TIMED_OUT,
+        fmt::format("the node has not joined its cluster in time: check that a peer is "
+                    "running at {}; the log has the details",
+                    options.join.empty() ? "its earlier addresses"
+                                         : fmt::to_string(fmt::join(options.join, ", "))));
+  if (!error) return;
+  std::string details;
+  state.with_node([&](Node& node) { details = node.failure(); });
+  throw details.empty() ? CallError(error) : CallError(error.value(), details);
+}
+
+}  // namespace
+}  // namespace canopy::c_api
+
+int canopy_open(const char* const* options, int timeout_ms, canopy_node** node) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    const Deadline deadline(timeout_ms);
+    canopy_node*& result = result_place(node, "node");
+    const canopy::NodeOptions chosen = node_options_from(Options(options));
+    auto state = std::make_shared<NodeState>(chosen);
+    join_cluster(*state, chosen, deadline);
+    result = new canopy_node{std::move(state)};
+  });
+}
+
+int canopy_close(canopy_node* node, int timeout_ms) {
+  using namespace canopy::c_api;
+  return guarded([&] { return required(node, "node")->node->close(Deadline(timeout_ms)); });
+}
+
+void canopy_node_free(canopy_node* node) {
+  using namespace canopy::c_api;
+  if (node != nullptr && node->node->is_open() &&
+      canopy_close(node, implicit_close_ms) != CANOPY_OK)
+    canopy::log::warn("a node was freed without being closed: {}", canopy_error_message());
+  free_handle(node);
+}
+
+int canopy_inspect(canopy_node* node, const char* what, int timeout_ms, char** json) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    char*& result = result_place(json, "json");
+    NodeState& state = *required(node, "node")->node;
+    const std::string_view wanted = required(what, "what");
+    if (wanted != "status" && wanted != "doctor")
+      throw CallError(CANOPY_INVALID, "`what` must be status or doctor");
+    result = c_text((wanted == "status" ? status_json : doctor_json)(state, Deadline(timeout_ms)));
+  });
+}

@@ -1,0 +1,66 @@
+#include "c_api/publish_window.hpp"
+
+#include <fmt/format.h>
+
+#include <canopy/error.hpp>
+
+namespace canopy::c_api {
+namespace {
+
+constexpr std::size_t window_messages_max = 16'384;
+
+}  // namespace
+
+std::optional<PublishWindow::Ticket> PublishWindow::enter(std::size_t bytes, int timeout_ms) {
+  std::unique_lock lock(mutex_);
+  const auto may_go_on = [&] {
+    return closed_ || messages_ == 0 ||
+           (messages_ < window_messages_max && bytes_ + bytes <= bytes_max_);
+  };
+  if (!may_go_on() && !Deadline(timeout_ms).wait(changed_, lock, may_go_on)) return std::nullopt;
+  if (closed_) throw CallError(errc::shutting_down);
+  ++messages_;
+  bytes_ += bytes;
+  ++rounds_[round_];
+  return Ticket{round_, bytes};
+}
+
+void PublishWindow::leave(const Ticket& ticket, const boost::system::error_code& error,
+                          std::string_view group) {
+  const std::lock_guard lock(mutex_);
+  if (error && failures_++ == 0) first_failure_.emplace(error, std::string(group));
+  const bool ends_round = --rounds_[ticket.round] == 0;
+  if (ends_round) rounds_.erase(ticket.round);
+  --messages_;
+  bytes_ -= ticket.bytes;
+  // A publisher that is woken for every small message would send them one by one.
+  if (ends_round || messages_ % 256 == 0 || ticket.bytes * 256 > bytes_max_ / 16)
+    changed_.notify_all();
+}
+
+int PublishWindow::flush(const Deadline& deadline, std::uint64_t* mark, std::uint64_t* failures) {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t last = mark != nullptr && *mark != 0 ? *mark : round_++;
+  if (mark != nullptr) *mark = last;
+  const bool is_flushed = deadline.wait(
+      changed_, lock, [&] { return rounds_.empty() || rounds_.begin()->first > last; });
+  // While the flush goes on, its failures stay for the next attempt.
+  if (!is_flushed && !closed_)
+    return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", messages_));
+  const std::uint64_t count = std::exchange(failures_, 0) + (is_flushed ? 0 : messages_);
+  if (failures != nullptr) *failures = count;
+  if (count == 0) return CANOPY_OK;
+  const CallError first =
+      std::exchange(first_failure_, std::nullopt)
+          .value_or(CallError(CANOPY_TIMED_OUT, "it was not acknowledged in time"));
+  return fail(first.code, fmt::format("{} {} failed; the first: {}", count,
+                                      count == 1 ? "publish has" : "publishes have", first.what()));
+}
+
+void PublishWindow::close() {
+  const std::lock_guard lock(mutex_);
+  closed_ = true;
+  changed_.notify_all();
+}
+
+}  // namespace canopy::c_api

@@ -1,0 +1,99 @@
+// A node's gateway and its bridges. A build for groups only has neither.
+#include "c_api/node_state.hpp"
+#include "c_api/options.hpp"
+
+#ifdef CANOPY_GROUPS_ONLY
+
+int canopy_gateway_open(canopy_node* /*node*/, const char* const* /*options*/, char** url) {
+  if (url != nullptr) *url = nullptr;
+  return canopy::c_api::fail(CANOPY_UNSUPPORTED, "this library was built without queues");
+}
+
+int canopy_bridge_add(canopy_node* node, const char* /*group*/, const char* /*queue*/,
+                      const char* const* options, int /*timeout_ms*/) {
+  return canopy_gateway_open(node, options, nullptr);
+}
+
+#else
+
+#include "gateway/gateway_settings.hpp"
+#include "io/log.hpp"
+
+namespace canopy::c_api {
+namespace {
+
+constexpr int gateway_drain_ms_max = 5000;
+
+struct OpenGateway final : Part {
+  // Its bridges keep running while the node flushes its own publishes.
+  void interrupt() override {}
+  void finish(const Deadline& deadline) override {
+    const int left_ms = deadline.left_ms();
+    gateway->drain(std::chrono::milliseconds(
+        left_ms < 0 ? gateway_drain_ms_max : std::min(left_ms, gateway_drain_ms_max)));
+    gateway.reset();
+  }
+
+  std::optional<Gateway> gateway;
+};
+
+GatewayOptions gateway_options_from(const Options& options) {
+  node::GatewaySettings settings;
+  settings.listen = parse_endpoint(GatewayOptions().listen);
+  OptionTable table("canopyd");
+  table.heading("limit", "Limits");
+  node::declare_gateway(table, settings);
+  node::declare_queue_limits(table, settings);
+  options.apply_to(table);
+  return node::to_gateway_options(settings);
+}
+
+}  // namespace
+}  // namespace canopy::c_api
+
+int canopy_gateway_open(canopy_node* node, const char* const* options, char** url) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    if (url != nullptr) *url = nullptr;
+    NodeState& state = *required(node, "node")->node;
+    const canopy::GatewayOptions chosen = gateway_options_from(Options(options));
+    state.with_node([&](canopy::Node& peer) {
+      const std::lock_guard lock(state.gateway_mutex);
+      if (!state.gateway.expired()) throw CallError(CANOPY_BUSY, "this node already has a gateway");
+      const auto opened = std::make_shared<OpenGateway>();
+      opened->gateway.emplace(peer, chosen);
+      if (!opened->gateway->durable())
+        canopy::log::warn(
+            "queues are kept in memory and will be lost on exit: open the node with `data`");
+      state.attach(opened, true);
+      state.gateway = opened;
+      if (url != nullptr) *url = c_text(opened->gateway->url());
+    });
+  });
+}
+
+int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
+                      const char* const* options, int timeout_ms) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    NodeState& state = *required(node, "node")->node;
+    const canopy::GroupName name = group_named(group);
+    const std::string target = required(queue, "queue");
+    Options given(options);
+    const std::string filter = given.text("filter").value_or("");
+    given.finish();
+    const auto [error, values] =
+        state.await<canopy::BridgeInfo>(Deadline(timeout_ms), [&](canopy::Node&, auto done) {
+          const std::lock_guard lock(state.gateway_mutex);
+          const auto opened = std::static_pointer_cast<OpenGateway>(state.gateway.lock());
+          if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
+          opened->gateway->async_add_bridge(name, target, filter, std::move(done));
+        });
+    if (error) throw CallError(error, printable(target));
+    if (const canopy::BridgeInfo& bridge = std::get<0>(values); !bridge.joined)
+      canopy::log::warn("the bridge from {} is stored, but has not joined it yet: {}", group,
+                        bridge.problem);
+  });
+}
+
+#endif

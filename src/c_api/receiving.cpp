@@ -1,0 +1,180 @@
+// Subscriptions. Events stay in the node's queue until the application takes them, so that those of
+// a queue group can still go to another member.
+#include <sys/eventfd.h>
+
+#include <poll.h>
+#include <unistd.h>
+
+#include "c_api/events.hpp"
+#include "c_api/options.hpp"
+#include "overlay/node/convert/replay_text.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
+
+namespace canopy::c_api {
+namespace {
+
+// A descriptor that is readable while a flag is set. Thread-safe.
+class ReadyFlag {
+ public:
+  ReadyFlag() : fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+    if (fd_ < 0)
+      throw CallError(CANOPY_LIMIT,
+                      "a subscription needs a descriptor: raise the limit on open files");
+  }
+  ~ReadyFlag() { ::close(fd_); }
+  ReadyFlag(const ReadyFlag&) = delete;
+  ReadyFlag& operator=(const ReadyFlag&) = delete;
+
+  int fd() const noexcept { return fd_; }
+  void set() const noexcept { ::eventfd_write(fd_, 1); }
+  void clear() const noexcept {
+    eventfd_t count = 0;
+    ::eventfd_read(fd_, &count);
+  }
+
+ private:
+  const int fd_;
+};
+
+struct Inbox final : Part {
+  void interrupt() override {
+    has_ended = true;
+    subscription.leave();
+    ready->set();
+  }
+
+  // The flag is cleared first, so no event can come unnoticed.
+  detail::SubscriptionState::Polled poll(std::size_t max_events) const {
+    ready->clear();
+    auto polled = detail::SubscriptionState::of(subscription).poll(max_events, [flag = ready] {
+      flag->set();
+    });
+    if (polled.has_more || polled.is_over || has_ended) ready->set();
+    return polled;
+  }
+
+  const std::shared_ptr<const ReadyFlag> ready = std::make_shared<ReadyFlag>();
+  Subscription subscription;
+  GroupName group;
+  JoinOptions options;
+  std::atomic<bool> has_ended = false;
+};
+
+JoinOptions join_options_from(Options options) {
+  JoinOptions chosen;
+  chosen.pattern = options.flag("pattern");
+  options.read("queue-group", chosen.queue_group);
+  options.read("prefetch", chosen.queue_messages_max);
+  if (chosen.queue_messages_max == 0) Options::refuse("prefetch", "give at least 1");
+  chosen.positions = !options.flag("no-positions");
+  chosen.from = options.parsed("from", ReplayStart::parse, node::replay_start_forms);
+  options.read("consumer", chosen.consumer);
+  options.read("filter", chosen.filter);
+  chosen.until_end = options.flag("until-end");
+  chosen.last = options.flag("last");
+  chosen.presence = options.flag("presence");
+  chosen.accept_anycast = !options.flag("no-anycast");
+  options.read("requests", chosen.requests);
+  // A short queue must not make it lose messages, as it would by default.
+  chosen.flow =
+      static_cast<FlowPolicy>(1 + options.choice("flow", {"auto", "wait", "drop"}).value_or(0));
+  options.read("name", chosen.name);
+  if (!chosen.queue_group.empty()) chosen.identity = chosen.name;
+  chosen.token = options.token();
+  options.finish();
+  return chosen;
+}
+
+}  // namespace
+}  // namespace canopy::c_api
+
+struct canopy_subscription {
+  std::shared_ptr<canopy::c_api::NodeState> node;
+  std::shared_ptr<canopy::c_api::Inbox> inbox;
+};
+
+int canopy_subscribe(canopy_node* node, const char* group, const char* const* options,
+                     int timeout_ms, canopy_subscription** subscription) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    canopy_subscription*& result = result_place(subscription, "subscription");
+    NodeState& state = *required(node, "node")->node;
+    const auto inbox = std::make_shared<Inbox>();
+    inbox->group = canopy::GroupName::parse(required(group, "group"));
+    inbox->options = join_options_from(Options(options));
+    auto [error, values] =
+        state.await<canopy::Subscription>(Deadline(timeout_ms), [&](canopy::Node& peer, auto done) {
+          peer.async_join(inbox->group, inbox->options, std::move(done));
+        });
+    if (error) throw CallError(error, printable(group));
+    inbox->subscription = std::move(std::get<0>(values));
+    inbox->poll(0);
+    state.with_node([&](canopy::Node&) { state.attach(inbox); });
+    result = new canopy_subscription{node->node, inbox};
+  });
+}
+
+int canopy_receive(canopy_subscription* subscription, size_t max_events, int timeout_ms,
+                   canopy_events** events) {
+  using namespace canopy::c_api;
+  return guarded([&]() -> int {
+    canopy_events*& result = result_place(events, "events");
+    const auto& [state, inbox] = *required(subscription, "subscription");
+    if (max_events == 0) throw CallError(CANOPY_INVALID, "max_events must be at least 1");
+    for (const Deadline deadline(timeout_ms);;) {
+      state->require_open();
+      auto polled = inbox->poll(max_events);
+      if (!polled.events.empty()) {
+        auto batch = std::make_unique<EventBatch>(state, inbox->group, std::move(polled.events));
+        if (batch->count == 0) continue;
+        result = batch.release();
+        return CANOPY_OK;
+      }
+      state->require_open();
+      if (polled.is_over) return fail(CANOPY_NOT_JOINED, "the subscription has ended");
+      const int left_ms = deadline.left_ms();
+      if (left_ms == 0 && !polled.has_more)
+        return fail(CANOPY_TIMED_OUT, "no event has come in time");
+      pollfd readable{inbox->ready->fd(), POLLIN, 0};
+      ::poll(&readable, 1, left_ms);
+    }
+  });
+}
+
+int canopy_subscription_fd(canopy_subscription* subscription, int* fd) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    *required(fd, "fd") = -1;
+    required(subscription, "subscription")->node->require_open();
+    *fd = subscription->inbox->ready->fd();
+  });
+}
+
+int canopy_commit(canopy_subscription* subscription, uint64_t epoch, uint64_t position,
+                  int timeout_ms) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    const Inbox& inbox = *required(subscription, "subscription")->inbox;
+    if (inbox.options.consumer.empty())
+      throw CallError(CANOPY_INVALID, "the subscription has no consumer");
+    const auto outcome =
+        subscription->node->await<>(Deadline(timeout_ms), [&](canopy::Node& peer, auto done) {
+          peer.async_commit(inbox.group, inbox.options.consumer,
+                            canopy::StreamPosition{epoch, position}, inbox.options.token,
+                            std::move(done));
+        });
+    if (outcome.error) throw CallError(outcome.error, inbox.group.name);
+  });
+}
+
+int canopy_unsubscribe(canopy_subscription* subscription) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    required(subscription, "subscription")->node->require_open();
+    subscription->inbox->interrupt();
+  });
+}
+
+void canopy_subscription_free(canopy_subscription* subscription) {
+  canopy::c_api::free_handle(subscription);
+}

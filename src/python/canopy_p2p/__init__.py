@@ -1,0 +1,23 @@
+"""A Canopy peer, an SQS gateway and file transfers inside a Python program.
+
+    import canopy_p2p as canopy
+
+    with canopy.Node(join="host1:7400") as node, node.subscribe("prices") as prices:
+        node.publish("prices", "ACME 12.50")
+        print(prices.receive().data)
+
+Keyword arguments are the options of the `canopyd` and `canopy` commands, with underscores for
+dashes. A list repeats an option, and None leaves it out. Timeouts are in seconds, and None sets no
+limit. The log goes to the logger "canopy_p2p".
+"""
+
+from ._library import VERSION as __version__
+from .async_node import AsyncNode
+from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout
+from .job import Job
+from .message import Message, Reply
+from .node import Node
+from .subscription import Subscription
+
+__all__ = ["AsyncNode", "Closed", "Code", "Error", "InvalidArgument", "Job", "Lost", "Message",
+           "Node", "Reply", "Subscription", "Timeout", "__version__"]

@@ -1,0 +1,109 @@
+"""Messages and replies, and how they are read from the library's events."""
+
+from __future__ import annotations
+
+import ctypes
+import struct
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from ._library import Data, Handle, Headers, c_data, c_options, check, lib, milliseconds
+from ._waiting import interruptible, on_thread
+from .errors import Code, InvalidArgument
+
+MESSAGE, LOST, NO_LAST, PRESENCE, END, REPLY = range(1, 7)
+REQUEST, LAST = 1, 2
+# kind, flags, group, data, size, headers, header_count, epoch, position, count, code, text
+_EVENT = "iIPPNPNQQQqP"
+_HEADER = struct.Struct("PNPN")
+_LIST = struct.Struct("NP")
+
+
+def events_in(batch: Handle) -> Iterator[tuple[int, tuple[Any, ...]]]:
+    """Yields each event's address and fields."""
+    count, items = _LIST.unpack(ctypes.string_at(batch.pointer, _LIST.size))
+    addresses = struct.unpack(f"{count}P", ctypes.string_at(items, count * struct.calcsize("P")))
+    # Copying them at once is much faster than reading each field. The library keeps them together.
+    size = struct.calcsize(_EVENT)
+    stride = addresses[1] - addresses[0] if count > 1 else size
+    events = ctypes.string_at(addresses[0], stride * count)
+    return zip(addresses, struct.iter_unpack(f"{_EVENT}{stride - size}x", events))
+
+
+def text_at(address: int, size: int = -1) -> str:
+    return ctypes.string_at(address, size).decode(errors="surrogateescape")
+
+
+def headers_at(address: int, count: int) -> list[tuple[str, str]]:
+    return [(text_at(name, name_size), text_at(value, value_size))
+            for name, name_size, value, value_size
+            in _HEADER.iter_unpack(ctypes.string_at(address, count * _HEADER.size))]
+
+
+class Reply(NamedTuple):
+    """The answer of one member to a request."""
+
+    data: bytes
+    status: int
+    """The member's own number. 0 means that all went well."""
+    peer: str
+    headers: dict[str, str]
+
+
+class Message:
+    """What a subscription receives."""
+
+    __slots__ = ("group", "data", "epoch", "position", "_flags", "_headers", "_request")
+
+    def __init__(self, group: str, data: bytes, epoch: int, position: int, flags: int) -> None:
+        self.group = group
+        self.data = data
+        self.epoch = epoch
+        self.position = position
+        """With `epoch`, its place in an ordered or durable group, and otherwise 0."""
+        self._flags = flags
+        self._headers: list[tuple[str, str]] | None = None
+        self._request: tuple[Handle, int] | None = None
+
+    def __repr__(self) -> str:
+        return f"Message(group={self.group!r}, data={self.data[:80]!r})"
+
+    @property
+    def headers(self) -> dict[str, str]:
+        """Of a name that is repeated, this has the last value."""
+        return dict(self._headers or ())
+
+    @property
+    def all_headers(self) -> list[tuple[str, str]]:
+        """All names and values, in the publisher's order."""
+        return list(self._headers or ())
+
+    @property
+    def is_last(self) -> bool:
+        """Whether it was published before the subscription began, and came by `last=True`."""
+        return bool(self._flags & LAST)
+
+    @property
+    def is_request(self) -> bool:
+        """Whether the sender waits for `reply`."""
+        return bool(self._flags & REQUEST)
+
+    def reply(self, data: Data = b"", *, status: int = 0, headers: Headers | None = None,
+              timeout: float | None = 10) -> None:
+        """Answers a request, and waits until the sender has the answer."""
+        request = self._request
+        if not request:
+            raise InvalidArgument("this message is no request, or has been answered", Code.INVALID)
+        payload, options = c_data(data), c_options({"status": status}, headers)
+        interruptible(lambda: check(lib.canopy_reply(
+            request[1], payload, len(payload), options, milliseconds(timeout))))
+        self._request = None
+
+    async def reply_async(self, data: Data = b"", *, status: int = 0,
+                          headers: Headers | None = None, timeout: float | None = 10) -> None:
+        """Like `reply`."""
+        await on_thread(lambda: self.reply(data, status=status, headers=headers, timeout=timeout))
+
+    def decline(self) -> None:
+        """Lets another member answer a request. So does dropping the message without a reply."""
+        self._request = None

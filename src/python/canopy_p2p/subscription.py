@@ -1,0 +1,181 @@
+"""Receives the messages of a group, a pattern or a queue group."""
+
+from __future__ import annotations
+
+import asyncio
+import ctypes
+import select
+import threading
+from collections import deque
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ._library import Handle, c_options, c_text, check, failure, lib, milliseconds, quick
+from ._waiting import interruptible, on_thread, slices
+from .errors import Closed, Code, Error, Lost, Timeout, error_for
+from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
+
+BATCH_EVENTS = 512
+
+
+class Subscription:
+    """Iterate over it with `for` or `async for`. Both end when it or its node is closed.
+
+    A loss raises `Lost`, unless it has `on_loss`. Iteration can continue afterwards.
+    """
+
+    def __init__(self, node: Handle, group: str, options: Mapping[str, Any],
+                 on_loss: Callable[[Lost], object] | None, timeout: float | None) -> None:
+        """Use `Node.subscribe`."""
+        self.group = group
+        self.members: int | None = None
+        """With `presence=True`, the number of members when the latest message was received."""
+        self._node = node
+        self._on_loss = on_loss
+        # What this object has taken cannot go to another member any more.
+        shares_work = options.get("queue_group") or options.get("requests")
+        self._batch_size = 1 if shares_work else BATCH_EVENTS
+        self._taken: deque[Message | Error] = deque()
+        self._taking = threading.RLock()
+        self._readable: asyncio.Future[None] | None = None
+        self._handle = Handle(quick.canopy_subscription_free)
+        check(lib.canopy_subscribe(node.pointer, c_text(group), c_options(options),
+                                   milliseconds(timeout), self._handle.place))
+
+    def __enter__(self) -> Subscription:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    async def __aenter__(self) -> Subscription:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+    def __iter__(self) -> Subscription:
+        return self
+
+    def __next__(self) -> Message:
+        try:
+            return self.receive()
+        except Closed:
+            raise StopIteration from None
+
+    def __aiter__(self) -> Subscription:
+        return self
+
+    async def __anext__(self) -> Message:
+        try:
+            return await self.receive_async()
+        except Closed:
+            raise StopAsyncIteration from None
+
+    def receive(self, timeout: float | None = None) -> Message:
+        """Returns the next message. It raises `Timeout`, `Lost`, or `Closed` after the last."""
+        if message := self._next(False):
+            return message
+        for wait_ms in slices(timeout):
+            if message := self._next(True) or (self._wait(wait_ms) and self._next(True)):
+                return message
+        raise Timeout(f"{self.group}: no message has come in time", Code.TIMED_OUT)
+
+    async def receive_async(self) -> Message:
+        """Like `receive`. Cancelling it, as `asyncio.wait_for` does, loses no message."""
+        if message := self._next(False):
+            return message
+        await asyncio.sleep(0)  # lets other tasks run while messages keep coming
+        while not (message := self._next(True)):
+            await self._wait_async()
+        return message
+
+    def commit(self, message: Message, timeout: float | None = 30) -> None:
+        """Stores that the `consumer` has processed this message and all before it."""
+        interruptible(lambda: check(lib.canopy_commit(
+            self._handle.pointer, message.epoch, message.position, milliseconds(timeout))))
+
+    async def commit_async(self, message: Message, timeout: float | None = 30) -> None:
+        """Like `commit`."""
+        await on_thread(lambda: self.commit(message, timeout))
+
+    def close(self) -> None:
+        """Leaves the group. A queue group's waiting messages go to other members."""
+        quick.canopy_unsubscribe(self._handle.pointer)
+        self._taken.clear()
+
+    def _descriptor(self) -> int:
+        descriptor = ctypes.c_int()
+        check(quick.canopy_subscription_fd(self._handle.pointer, ctypes.byref(descriptor)))
+        return descriptor.value
+
+    def _wait(self, wait_ms: int) -> bool:
+        watch = select.poll()
+        watch.register(self._descriptor(), select.POLLIN)
+        return bool(watch.poll(wait_ms))
+
+    async def _wait_async(self) -> None:
+        """A descriptor has only one reader in a loop, so all tasks share it."""
+        loop = asyncio.get_running_loop()
+        if not self._readable or self._readable.get_loop() is not loop:
+            descriptor = self._descriptor()
+            readable = self._readable = loop.create_future()
+
+            def wake() -> None:
+                loop.remove_reader(descriptor)
+                self._readable = None
+                readable.set_result(None)
+
+            loop.add_reader(descriptor, wake)
+        await asyncio.shield(self._readable)
+
+    def _next(self, takes: bool) -> Message | None:
+        """Does not wait. With `takes`, it asks the library if nothing is here."""
+        while True:
+            try:
+                item = self._taken.popleft()
+            except IndexError:
+                if takes and self._take():
+                    continue
+                return None
+            if type(item) is Message:
+                return item
+            assert isinstance(item, Error)
+            if not (self._on_loss and isinstance(item, Lost)):
+                raise item
+            self._on_loss(item)
+
+    def _take(self) -> bool:
+        self._descriptor()  # fails in a child process, where the lock may be held for ever
+        with self._taking:
+            batch = Handle(quick.canopy_events_free)
+            code = quick.canopy_receive(self._handle.pointer, self._batch_size, 0, batch.place)
+            if code == Code.TIMED_OUT:
+                return False
+            if code:
+                raise failure(code)
+            self._taken.extend(self._convert(batch))
+        return True
+
+    def _convert(self, batch: Handle) -> list[Message | Error]:
+        items: list[Message | Error] = []
+        groups: dict[int, str] = {}
+        bytes_at = ctypes.string_at
+        for address, (kind, flags, group, data, size, headers, header_count, epoch, position,
+                      count, code, text) in events_in(batch):
+            if kind == MESSAGE:
+                name = groups.get(group) or groups.setdefault(group, text_at(group))
+                message = Message(name, bytes_at(data, size), epoch, position, flags)
+                if header_count:
+                    message._headers = headers_at(headers, header_count)
+                if flags & REQUEST:
+                    message._request = batch, address
+                items.append(message)
+            elif kind == LOST:
+                what = f"messages were lost: {count}" if count else "messages may have been lost"
+                items.append(Lost(f"{self.group}: {what} ({text_at(text)})", count, text_at(text)))
+            elif kind == PRESENCE:
+                self.members = count
+            elif kind == END and code:
+                items.append(error_for(code, f"{self.group}: {text_at(text)}"))
+        return items

@@ -1,0 +1,275 @@
+#!/usr/bin/env python3
+"""The Python package, on the library of this build."""
+
+import asyncio
+import gc
+import multiprocessing
+import os
+import re
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCase, examples
+from harness.paths import SOURCE
+
+if os.environ.get("CANOPY_SANITIZE"):
+    sys.exit(77)
+os.environ["CANOPY_LIBRARY"] = FROM_SOURCE["CANOPY_LIBRARY"]
+sys.path.insert(0, FROM_SOURCE["PYTHONPATH"])
+import canopy_p2p as canopy  # noqa: E402
+
+WAIT = 30
+
+
+class TwoNodes(EmbeddingCase):
+    def setUp(self):
+        super().setUp()
+        self.first = self.enterContext(canopy.Node(data=self.folder / "first"))
+        self.second = self.enterContext(canopy.Node(join=[self.first.address]))
+
+    def assert_fails(self, code, text, call, *arguments, **options):
+        with self.assertRaisesRegex(canopy.Error, text) as raised:
+            call(*arguments, **options)
+        self.assertEqual(raised.exception.code, code)
+        return raised.exception
+
+
+class Messages(TwoNodes):
+    def test_many_arrive_in_order_although_the_window_fills(self):
+        count = 100_000
+        prices = self.first.subscribe("prices", flow="wait")
+        with ThreadPoolExecutor(1) as pool:
+            sent = pool.submit(lambda: [self.second.publish("prices", b"%d" % n)
+                                        for n in range(count)])
+            for number in range(count):
+                self.assertEqual(prices.receive(WAIT).data, b"%d" % number)
+            sent.result()
+        self.second.flush()
+        with self.assertRaises(TimeoutError):
+            prices.receive(0.01)
+
+    def test_data_and_headers_keep_their_bytes(self):
+        news = self.first.subscribe("news.>", pattern=True)
+        for data in (b"", b"a\0\xff", "é", bytearray(b"x"), memoryview(b"abc")[1:],
+                     b"x" * (1 << 20)):
+            headers = [("k", "a=b"), ("k", "")] if len(data) < 9 else []
+            self.second.publish("news.é", data, headers)
+            message = news.receive(WAIT)
+            self.assertEqual((message.group, message.data),
+                             ("news.é", data.encode() if data == "é" else bytes(data)))
+            self.assertEqual(message.all_headers, headers)
+
+    def test_mistakes_are_refused_at_once(self):
+        publish, code = self.first.publish, canopy.Code
+        self.assert_fails(code.INVALID, "null character", publish, "a\0b")
+        self.assert_fails(code.BAD_NAME, "printable", publish, "\n")
+        self.assert_fails(code.INVALID, "contains '='", publish, "g", b"", {"a=b": "c"})
+        self.assert_fails(code.INVALID, "unknown option 'kee'", publish, "g", kee="1")
+        self.assert_fails(code.TOO_LARGE, "too large", publish, "g", bytes(2 << 20))
+        self.assert_fails(code.CANNOT_START, "in use", canopy.Node, data=self.folder / "first")
+        self.assert_fails(code.NAME_CONFLICT, "name", canopy.Node, name=self.second.name,
+                          join=self.first.address)
+        for arguments in ((5,), ("g", 5), ("g", None), ("g", b"", {"k": 1.5})):
+            self.assertRaises(TypeError, publish, *arguments)
+
+    def test_flush_and_close_report_failed_publishes(self):
+        self.first.create("guarded", allow_publish=f"peer:{self.first.name}")
+        self.assert_fails(canopy.Code.CONFLICT, "another access list", self.first.create, "guarded",
+                          allow_publish="peer:other")
+        for _ in range(3):
+            self.second.publish("guarded")
+        self.assert_fails(canopy.Code.DENIED, "3 publishes have failed", self.second.flush)
+        self.second.publish("nobody")
+        self.assert_fails(canopy.Code.NO_SUCH_GROUP, "nobody", self.second.close)
+        self.assertRaises(canopy.Closed, self.second.publish, "g")
+
+    def test_a_loss_is_raised_or_passed_on_and_receiving_goes_on(self):
+        losses = []
+        raising = self.first.subscribe("g", prefetch=5, flow="drop")
+        calling = self.first.subscribe("g", prefetch=5, flow="drop", on_loss=losses.append)
+        for number in range(20):
+            self.first.publish("g", str(number), ack="members")
+        self.first.flush()
+        with self.assertRaises(canopy.Lost) as raised:
+            next(raising)
+        self.assertEqual((raised.exception.count, raised.exception.cause), (15, "slow_subscriber"))
+        self.assertEqual((next(raising).data, next(calling).data, losses[0].count),
+                         (b"15", b"15", 15))
+
+    def test_a_worker_that_leaves_loses_no_job(self):
+        leaving = self.first.subscribe("jobs", queue_group="workers")
+        staying = self.second.subscribe("jobs", queue_group="workers")
+        for number in range(100):
+            self.first.publish("jobs", str(number))
+        self.first.flush()
+        done = [leaving.receive(WAIT).data]
+        leaving.close()
+        self.assertEqual(list(leaving), [])
+        done += [staying.receive(WAIT).data for _ in range(99)]
+        self.assertEqual(sorted(map(int, done)), list(range(100)))
+
+    def test_requests_are_answered_or_passed_on(self):
+        def serve(requests, status):
+            for request in requests:
+                if status or request.data == b"all":
+                    request.reply(request.data.upper(), status=status, headers={"k": "v"})
+                request.decline()
+
+        for node, status in ((self.first, 0), (self.second, 7)):
+            threading.Thread(target=serve, args=(node.subscribe("s", requests=1), status)).start()
+        self.assertEqual(self.first.request("s", "one"), (b"ONE", 7, self.second.name, {"k": "v"}))
+        self.assertCountEqual([reply.status for reply in self.first.request_all("s", "all")],
+                              [0, 7])
+        self.assertRaises(canopy.Error, self.first.request, "nobody")
+
+    def test_a_consumer_continues_after_its_node_has_restarted(self):
+        self.first.open_gateway("127.0.0.1:0", allow_anonymous=True)
+        self.second.create("orders", mode="durable", max_age="1h")
+        for number in (1, 2, 2, 3):
+            self.second.publish("orders", str(number), id=number, require_storage=True)
+        self.second.close()
+        orders = self.first.subscribe("orders", consumer="c", from_="earliest")
+        orders.commit(orders.receive(WAIT))
+        self.first.close()
+        with canopy.Node(data=self.folder / "first") as again:
+            self.assertEqual(again.name, self.first.name)
+            again.open_gateway("127.0.0.1:0", allow_anonymous=True)
+            rest = again.subscribe("orders", consumer="c", until_end=True)
+            self.assertEqual([message.data for message in rest], [b"2", b"3"])
+
+    def test_a_subscription_keeps_its_node_and_dropping_both_ends_their_threads(self):
+        threads = len(os.listdir("/proc/self/task"))
+        prices = canopy.Node(join=self.first.address).subscribe("prices")
+        gc.collect()
+        self.first.publish("prices", "x")
+        self.assertEqual(prices.receive(WAIT).data, b"x")
+        del prices
+        while len(os.listdir("/proc/self/task")) > threads:
+            time.sleep(0.01)
+
+    def test_asyncio_shares_a_subscription_and_loses_nothing_by_cancelling(self):
+        async def main():
+            async with canopy.AsyncNode(join=self.first.address) as node:
+                prices = await node.subscribe("prices")
+                with self.assertRaises(asyncio.TimeoutError):
+                    await asyncio.wait_for(prices.receive_async(), 0.01)
+
+                async def collect():
+                    return [int(message.data) async for message in prices]
+
+                readers = asyncio.gather(collect(), collect())
+                witness = await node.subscribe("prices")
+                for number in range(30_000):
+                    await node.publish("prices", str(number))
+                await node.flush()
+                while int((await witness.receive_async()).data) != 29_999:
+                    pass
+                await asyncio.sleep(0.2)
+            return sum(await readers, [])
+
+        self.assertEqual(sorted(asyncio.run(main())), list(range(30_000)))
+
+
+class Files(TwoNodes):
+    def test_versions_are_sent_checked_activated_and_withdrawn(self):
+        app, copy = self.folder / "app", self.folder / "into/app/version"
+        app.mkdir()
+        with self.second.receive_files("g", self.folder / "into", allow_replace=True,
+                                       keep=2) as job:
+            for version in "12":
+                (app / "version").write_text(version)
+                sent = self.first.send_files("g", app, replace=True, exclude=["*.log", "tmp/"])
+                self.assertEqual(next(iter(job))["id"], sent["id"])
+            self.assertTrue(self.first.check_files("g", verify=True)["current"])
+            self.first.activate_files("g")
+            self.assertEqual(copy.read_text(), "1")
+            self.assertTrue(self.first.withdraw_files("g", "app")["withdrawn"])
+        with self.second.receive_files("g", self.folder / "into"):
+            error = self.assert_fails(canopy.Code.UNCONFIRMED, "1 of 1", self.first.send_files, "g",
+                                      [app], replace=True)
+        self.assertIn("--allow-replace", error.result["receivers"][0]["problem"])
+        self.assert_fails(canopy.Code.TIMED_OUT, "0 receivers", self.first.send_files, "g", app,
+                          timeout=0.5)
+
+    def test_asyncio(self):
+        async def main():
+            async with canopy.AsyncNode(join=self.first.address) as node:
+                job = await node.receive_files("g", self.folder / "into", count=1)
+                await node.send_files("g", __file__)
+                return [transfer["names"] async for transfer in job]
+
+        self.assertEqual(asyncio.run(main()), [["python_test.py"]])
+
+
+class Process(TwoNodes):
+    def run_python(self, script, *arguments):
+        return self.run_program(SYSTEM_PYTHON, "-c", script, *arguments, **FROM_SOURCE)
+
+    def test_the_examples_of_the_manual_print_what_they_say(self):
+        scripts = examples("docs/python.md", "python") + examples("README.md", "python")
+        self.assertEqual(len(scripts), 6)
+        for script in scripts:
+            self.assertEqual(self.run_python(script), re.search(r"print\(.*  # (.*\n)", script)[1])
+            self.assertEqual(self.errors, "")
+
+    def test_forked_workers_open_their_own_nodes_and_leave_this_one_alone(self):
+        def work(number):
+            self.assertRaises(canopy.Closed, self.first.publish, "results")
+            self.assertRaises(canopy.Closed, results.receive, 0)
+            self.first.close()
+            with canopy.Node(join=self.first.address) as node:
+                node.publish("results", str(number))
+
+        results = self.first.subscribe("results", on_loss=lambda _: None)
+        for number in range(4):
+            worker = multiprocessing.get_context("fork").Process(target=work, args=(number,))
+            worker.start()
+            worker.join()
+            self.assertEqual((worker.exitcode, results.receive(WAIT).data), (0, b"%d" % number))
+
+    def test_it_works_beside_libraries_with_their_own_boost_and_openssl(self):
+        others = "import ssl, subprocess, libtorrent\n"
+        ours = "import canopy_p2p\n"
+        use = (SOURCE / "tests/embedding/programs/beside_others.py").read_text()
+        for start in (others + ours, ours + others,
+                      "import os, sys; sys.setdlopenflags(os.RTLD_NOW | os.RTLD_GLOBAL)\n"
+                      + others):
+            self.assertEqual(self.run_python(start + use), "ok\n")
+
+    def test_messages_are_flushed_at_exit_and_failures_are_logged(self):
+        last_words = self.first.subscribe("g")
+        self.run_python("import sys, canopy_p2p as c; n = c.Node(join=sys.argv[1], data='d')\n"
+                        "n.open_gateway('127.0.0.1:0', allow_anonymous=True)\n"
+                        "n.publish('g', 'bye'); n.publish('nobody')", self.first.address)
+        self.assertEqual(last_words.receive(WAIT).data, b"bye")
+        self.assertIn("at exit: 1 publish has failed", self.errors)
+
+    def test_the_log_goes_to_logging(self):
+        with self.assertLogs("canopy_p2p", "INFO") as logs, canopy.Node(name="logged"):
+            while not any("logged: active in the ring" in line for line in logs.output):
+                time.sleep(0.01)
+
+    def test_ctrl_c_ends_every_blocking_call(self):
+        """scripts/bench-python measures how soon."""
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        script = SOURCE / "tests/embedding/programs/blocking_calls.py"
+        with subprocess.Popen([SYSTEM_PYTHON, script, str(silent.getsockname()[1])], text=True,
+                              cwd=self.folder, env=ENVIRONMENT | FROM_SOURCE,
+                              stdout=subprocess.PIPE) as child:
+            calls = []
+            while name := child.stdout.readline():
+                time.sleep(0.3)
+                child.send_signal(signal.SIGINT)
+                self.assertEqual(child.stdout.readline(), "interrupted\n", name)
+                calls.append(name)
+        self.assertEqual((child.returncode, len(calls)), (0, 9))
+
+
+if __name__ == "__main__":
+    unittest.main()
