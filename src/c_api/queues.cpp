@@ -1,4 +1,6 @@
 // A node's gateway and its bridges. A build for groups only has neither.
+#include <sys/resource.h>
+
 #include "c_api/node_state.hpp"
 #include "c_api/options.hpp"
 
@@ -45,7 +47,11 @@ GatewayOptions gateway_options_from(const Options& options) {
   node::declare_gateway(table, settings);
   node::declare_queue_limits(table, settings);
   options.apply_to(table);
-  return node::to_gateway_options(settings);
+  GatewayOptions chosen = node::to_gateway_options(settings);
+  // Most descriptors belong to the application.
+  if (rlimit files{}; !options.has("limit-connections") && ::getrlimit(RLIMIT_NOFILE, &files) == 0)
+    chosen.connections_max = std::min(chosen.connections_max, files.rlim_cur / 4);
+  return chosen;
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ class CLibrary(EmbeddingCase):
     def test_misuse_gives_errors_with_the_first_header_and_this_one(self):
         self.install()
         source = SOURCE / "tests/embedding/programs/misuse.c"
-        for flags in ([], ["-I", FIRST_HEADER.parents[1]]):
+        for flags in ([], ["-fno-sanitize=address", "-I", FIRST_HEADER.parents[1]]):
             self.assertRegex(self.build_and_run(source, "-pthread", *flags),
                              r"^ok \d+\.\d+\.\d+\n$")
 

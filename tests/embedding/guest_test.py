@@ -42,9 +42,9 @@ class Guest(EmbeddingCase):
             opened = re.findall(r"^\d+ +(\w+\(.*?)(?: <unfinished ...>|\) += \d+)$",
                                 (self.folder / "trace").read_text(), re.MULTILINE)
             self.assertGreater(len(opened), 50)
-            # OpenSSL reads its own configuration, and accept4 shows its flags when it has ended.
-            self.assertEqual([call for call in opened if "CLOEXEC" not in call
-                              and "openssl.cnf" not in call and not call.startswith("accept4")], [])
+            # OpenSSL and RocksDB briefly open these files. accept4 shows its flags at its end.
+            allowed = r"CLOEXEC|openssl[\w-]*\.cnf|/comm\b|random/uuid|^accept4"
+            self.assertEqual([call for call in opened if not re.search(allowed, call)], [])
             self.assertNotRegex((self.folder / "trace").read_text(), r"accept4.*, 0\) = \d")
 
 

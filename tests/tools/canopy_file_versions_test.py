@@ -1,10 +1,15 @@
 #!/usr/bin/env python3
 """`canopy file` replaces, keeps and activates versions, and chooses what it sends."""
 
+import contextlib
+import itertools
 import json
 import os
 import shutil
+import threading
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.daemon_case import eventually
 from lib.file_case import BLOCK, FileCase, snapshot
@@ -62,6 +67,50 @@ class Replacing(FileCase):
         self.assertEqual((self.work / "b/app/data").stat().st_ino, data)
         self.assertEqual(os.listdir(self.work / "b/app/data"), ["db"])
         self.assertCountEqual(os.listdir(self.work / "b/app/lib"), ["code", "x.log"])
+
+    def test_excluded_files_that_come_and_go_during_the_swaps_are_not_lost(self):
+        def work():
+            for number in itertools.takewhile(lambda _: not done.is_set(), itertools.count()):
+                path = self.work / "b/app" / f"{('', 'lib/', 'data/')[number % 3]}{number}.log"
+                path.touch()
+                # A rename can fail in the instant of a swap, but it must say so.
+                with contextlib.suppress(FileNotFoundError):
+                    path = path.rename(path.with_name(f"old-{path.name}")) if number % 2 else path
+                made.append(path.name)
+                time.sleep(0.001)
+
+        self.receiver(self.second, "b", "--allow-replace")
+        flags = ["--replace", "--exclude", "/data/", "--exclude", "*.log"]
+        self.send(self.make("app/lib/code").parent.parent, *flags)
+        (self.work / "b/app/data").mkdir()
+        made, done = [], threading.Event()
+        with ThreadPoolExecutor(1) as pool:
+            worker = pool.submit(work)
+            try:
+                for _ in range(8):
+                    self.send(self.make("app/lib/code").parent.parent, *flags)
+            finally:
+                done.set()
+            worker.result()
+        found = [path.name for path in (self.work / "b/app").rglob("*.log")]
+        self.assertGreater(len(made), 100)
+        self.assertEqual(set(made) - set(found), set())
+
+    def test_excluded_directories_are_moved_or_refused_but_never_copied(self):
+        plain = ["setpriv", "--bounding-set", "-all"] if os.geteuid() == 0 else []
+        self.receiver(self.second, "b", "--allow-replace", before=plain)
+        flags = ["--replace", "--exclude", "data"]
+        self.send(self.make("app/lib/code").parent.parent, *flags)
+        data = self.make("b/app/lib/data/db").parent
+        for folder in (data, data.parent):
+            folder.chmod(0o555)
+        before = data.stat().st_ino, snapshot(data)
+        self.send(self.make("app/lib/code").parent.parent, *flags)
+        self.assertEqual((data.stat().st_ino, snapshot(data)), before)
+        if plain:
+            os.chown(data, 1, 1)
+            self.send(self.make("app/lib/code").parent.parent, *flags, status=1)
+            self.assertIn("may not move it", self.complaint)
 
     def test_nothing_is_written_or_deleted_through_a_link(self):
         self.write("outside/file", "untouched")
@@ -141,15 +190,46 @@ class Versions(FileCase):
         for into in ("b", "plain", "away", "new"):
             self.assertTrue(snapshot(self.work / into / "app") == old, into)
 
-    def test_going_back_from_a_transfer_that_reached_nobody_changes_nothing(self):
+    def test_going_back_after_a_transfer_that_reached_nobody_needs_a_version(self):
         self.keeper("b", "2", "--max-size", "2MiB")
         self.assertIn("no transfer", self.activate(status=1)["error"]["message"])
-        self.deploy()
+        first, _ = self.deploy()
         self.assertIn("no earlier version", self.activate(status=1)["error"]["message"])
-        _, installed = self.deploy()
+        latest, installed = self.deploy()
         self.send(self.make("app/large", 3 << 20).parent, "--replace", status=1)
-        self.activate()
+        self.assertRegex(self.activate(status=1)["error"]["message"],
+                         f"{latest} was the last to be installed, and {first} came before")
         self.assertTrue(snapshot(self.work / "b/app") == installed)
+        withdrawn = self.ask(self.first, "file", "withdraw", self.group, "app")["withdrawn_ids"]
+        self.assertEqual(withdrawn[1:], [latest])
+
+    def test_a_second_attempt_to_go_back_does_so(self):
+        self.keeper("b")
+        _, good = self.deploy()
+        self.deploy()
+        self.activate("--require", "2", "--timeout", "2", status=1)
+        self.activate()
+        self.assertTrue(snapshot(self.work / "b/app") == good)
+
+    def test_going_back_deletes_and_protects_what_the_installed_version_does(self):
+        self.keeper("b")
+        self.write("app/uploads/seed", "was sent once")
+        self.write("app/conf", "a file")
+        self.send(self.make("app/version").parent)
+        old = (self.work / "app/version").read_bytes()
+        (self.work / "app/conf").unlink()
+        for name in ("conf/new", "plugin", "version"):
+            self.make(f"app/{name}")
+        self.send(self.work / "app", "--replace", "--exclude", "/uploads")
+        for name in ("seed", "photo"):
+            self.write(f"b/app/uploads/{name}", "the host's")
+        uploads = snapshot(self.work / "b/app/uploads")
+        self.canopy(self.first, "file", "withdraw", self.group, "app")
+        self.assertEqual(self.activate()["moved_bytes"], 0)
+        self.assertCountEqual(os.listdir(self.work / "b/app"), ["conf", "uploads", "version"])
+        self.assertEqual((self.work / "b/app/version").read_bytes(), old)
+        self.verify()
+        self.assertEqual(snapshot(self.work / "b/app/uploads"), uploads)
 
     def test_withdrawing_stops_a_running_sender(self):
         self.receiver(self.second, "b")
@@ -240,6 +320,8 @@ class Content(FileCase):
         self.assertEqual(changes(), [("added", "app/added"), ("changed", "app/changed")])
         self.assertEqual(changes("--replace", "--exclude", "*.log")[2:],
                          [("deleted", "app/gone/"), ("deleted", "app/gone/file")])
+        os.utime(self.work / "app/same", (0, 0))
+        self.assertIn(("changed", "app/same"), changes("--times"))
         self.assertTrue(snapshot(self.work / "b/app") == before)
         self.assertEqual([each["id"] for each in self.status()["transfers"]], [sent])
 

@@ -23,7 +23,8 @@ bool is_same(const Manifest& sent, std::size_t index, const Manifest& old, std::
   };
   return entry.kind == before.kind && entry.mode == before.mode && entry.target == before.target &&
          sent.file_hash(index) == old.file_hash(old_index) &&
-         (!sent.listing().options.times || !entry.is_file() || time_of(entry) == time_of(before));
+         (!sent.listing().options.times || !entry.is_file() ||
+          (old.listing().options.times && time_of(entry) == time_of(before)));
 }
 
 std::vector<FileChange> find_changes(const Manifest& sent, const Manifest* old) {

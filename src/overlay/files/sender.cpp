@@ -57,6 +57,8 @@ void Sender::on_prepared(const Problem& problem) {
   if (!manifest_) {
     offer_ = preparation_->offer();
     manifest_ = preparation_->manifest();
+    // A second attempt can then tell which version a failed activation was for.
+    if (content_.version) offer_.set_content_hash(manifest_->content_hash());
     schedule_.emplace(*manifest_, content_.source != nullptr);
     open_companions();
   }

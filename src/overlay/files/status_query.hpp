@@ -15,6 +15,8 @@ class StatusQuery final : public Job {
   // Newest first.
   std::vector<FileTransfer> transfers() const override;
   FileStatus status() const;
+  // Whether the receivers that have answered are current.
+  bool is_current(const std::vector<FileTransfer>& transfers) const;
   // The share of the receivers that have finished checking, from 0 to 1.
   double progress() const;
 
@@ -22,7 +24,6 @@ class StatusQuery final : public Job {
   void ask();
   ReceiverStatus describe_item(const Inventory& inventory, const Inventory::Item& item) const;
   std::vector<FileTransfer> kept_versions() const;
-  bool is_current(const std::vector<FileTransfer>& transfers) const;
 
   Env& env_;
   Inquiry inquiry_;

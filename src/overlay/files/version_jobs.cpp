@@ -4,13 +4,28 @@
 
 #include <fmt/format.h>
 
+#include "base/codec/bytes.hpp"
+#include "overlay/files/exclusion.hpp"
+
 namespace canopy::files {
 namespace {
 
 constexpr Duration lookup_time_max = std::chrono::seconds(10);
 constexpr Duration keeper_patience = std::chrono::seconds(3);
 
-// If the latest transfer has reached no host, the version before it is the installed one.
+// The newest delivered version of these names, or the newest with other contents before `after`.
+std::optional<Offer> find_delivered(const std::vector<Offer>& all, const std::string& names_hash,
+                                    const Offer* after) {
+  for (const Offer& each : all) {
+    if (each.names_hash() != names_hash || each.stage() < Offer::DELIVERED) continue;
+    if (after == nullptr) return each;
+    if (is_newer(*after, each) && each.stage() == Offer::DELIVERED &&
+        !each.content_hash().empty() && each.content_hash() != after->content_hash())
+      return each;
+  }
+  return std::nullopt;
+}
+
 Offer choose_version(const Catalog& catalog, const std::string& wanted) {
   const std::vector<Offer> all = all_versions(catalog);
   if (const auto named = std::ranges::find(all, wanted, transfer_id); named != all.end()) {
@@ -25,14 +40,53 @@ Offer choose_version(const Catalog& catalog, const std::string& wanted) {
                                    : fmt::format("the group lists no transfer with the id or name "
                                                  "'{}': see `canopy file status`",
                                                  wanted));
-  const auto before = std::find_if(std::next(latest), all.end(), [&](const Offer& each) {
-    return each.names_hash() == latest->names_hash() && each.stage() == Offer::DELIVERED &&
-           !each.content_hash().empty() &&
-           (latest->stage() < Offer::DELIVERED || each.content_hash() != latest->content_hash());
-  });
-  if (before == all.end())
+  const auto installed = find_delivered(all, latest->names_hash(), {});
+  const auto before =
+      installed ? find_delivered(all, latest->names_hash(), &*installed) : std::nullopt;
+  // After a failed transfer, one user wants the installed version and another the one before it.
+  const bool repeats_activation = before && before->content_hash() == latest->content_hash();
+  if (installed && latest->stage() < Offer::DELIVERED && !repeats_activation)
+    throw FileError(fmt::format(
+        "the latest transfer of '{}' has not been delivered, so give a version: {} was the last "
+        "to be installed{}",
+        latest->label(), transfer_id(*installed),
+        before ? fmt::format(", and {} came before it", transfer_id(*before)) : ""));
+  if (!before)
     throw FileError(fmt::format("the group lists no earlier version of '{}'", latest->label()));
   return *before;
+}
+
+// Going back must remove what the installed version has replaced things with, and must leave alone
+// what that version excludes. Returns the version with those options added.
+std::shared_ptr<const Manifest> with_options_of(const TreeOptions& installed,
+                                                std::shared_ptr<const Manifest> version) {
+  const Listing& listing = version->listing();
+  TreeOptions options = listing.options;
+  options.replace |= installed.replace;
+  for (const std::string& pattern : installed.excluded)
+    if (std::ranges::count(options.excluded, pattern) == 0) options.excluded.push_back(pattern);
+  std::string encoded = Listing::encode(options);
+  if (encoded == Listing::encode(listing.options)) return version;
+  std::string hashes;
+  Offer offer = version->offer();
+  queue::ByteReader in(version->bytes().substr(Listing::encode(listing.options).size()));
+  for (std::size_t i = 0, skipped_end = 0; i < listing.entries.size(); ++i) {
+    const Entry& entry = listing.entries[i];
+    const auto listed = parse_as<ListedEntry>(in.text());
+    if (i >= skipped_end && entry.parent != Entry::top &&
+        is_excluded(installed.excluded, listing.path(i), entry.is_directory()))
+      skipped_end = entry.end;
+    if (i < skipped_end || !listed) {
+      offer.set_bytes(offer.bytes() - entry.size);
+      continue;
+    }
+    Listing::append(encoded, *listed);
+    for (std::uint64_t block = entry.first_block; block < entry.end_block; ++block)
+      hashes += view_of(version->hash(block));
+  }
+  offer.set_listing_bytes(encoded.size());
+  offer.set_blocks(hashes.size() / sizeof(Sha256));
+  return std::make_shared<Manifest>(std::move(offer), encoded + hashes);
 }
 
 Problem about_group(const Env& env, const Problem& problem) {
@@ -57,9 +111,19 @@ void Activation::tick() {
     outcome_ = sender_->outcome();
   } else if (version_) {
     version_->tick();
-    if (!version_->result()) return;
+    if (installed_) installed_->tick();
+    if (!version_->result() || (installed_ && !installed_->result())) return;
     if (*version_->result()) return stop(*version_->result());
-    sender_.emplace(env_, Content{.version = version_->manifest()},
+    // If no receiver has the latest version, there is nothing of it to undo.
+    const bool is_known = installed_ && !*installed_->result();
+    Content content;
+    if (const Problem problem = attempt([&] {
+          content.version =
+              with_options_of(is_known ? installed_->manifest()->listing().options : TreeOptions(),
+                              version_->manifest());
+        }))
+      return stop(problem);
+    sender_.emplace(env_, std::move(content),
                     SendFilesOptions{.paths = {},
                                      .require = options_.require,
                                      .on_progress = options_.on_progress,
@@ -68,7 +132,11 @@ void Activation::tick() {
     if (*read) return stop(about_group(env_, *read));
     const Problem problem = attempt([this] {
       const Catalog& catalog = named_->catalog;
-      version_.emplace(env_, catalog, choose_version(catalog, options_.version), keeper_patience);
+      const Offer wanted = choose_version(catalog, options_.version);
+      version_.emplace(env_, catalog, wanted, keeper_patience);
+      const auto installed = find_delivered(all_versions(catalog), wanted.names_hash(), nullptr);
+      if (installed && !installed->content_hash().empty())
+        installed_.emplace(env_, catalog, *installed, keeper_patience);
     });
     named_.reset();
     if (problem) stop(problem);
@@ -88,7 +156,7 @@ Withdrawal::Withdrawal(Env& env, WithdrawFilesOptions options)
 
 void Withdrawal::tick() {
   const auto read = named_.result();
-  if (outcome_ || withdrawn_ || !read) return;
+  if (outcome_ || !withdrawn_.empty() || !read) return;
   if (*read) return stop(about_group(env_, *read));
   for (Offer offer : all_versions(named_.catalog)) {
     const bool is_listed = named_.catalog.find(transfer_id(offer)) != nullptr;
@@ -97,9 +165,9 @@ void Withdrawal::tick() {
       continue;
     offer.set_stage(Offer::WITHDRAWN);
     named_.catalog.merge(offer);
-    if (!withdrawn_) withdrawn_ = describe(offer);
+    withdrawn_.push_back(describe(offer));
   }
-  if (!withdrawn_)
+  if (withdrawn_.empty())
     return stop({errc::unavailable, fmt::format("the group lists no transfer with the id or name "
                                                 "'{}': see `canopy file status`",
                                                 options_.transfer)});
@@ -111,7 +179,9 @@ void Withdrawal::tick() {
 }
 
 std::vector<FileTransfer> Withdrawal::transfers() const {
-  return {with_outcome(withdrawn_.value_or(FileTransfer()), outcome_)};
+  std::vector<FileTransfer> all = withdrawn_.empty() ? std::vector<FileTransfer>(1) : withdrawn_;
+  for (FileTransfer& each : all) each = with_outcome(std::move(each), outcome_);
+  return all;
 }
 
 }  // namespace canopy::files

@@ -23,6 +23,7 @@ class Activation final : public Job {
   const ActivateFilesOptions options_;
   std::optional<CatalogQuery> named_;
   std::optional<VersionQuery> version_;
+  std::optional<VersionQuery> installed_;
   std::optional<Sender> sender_;
 };
 
@@ -31,14 +32,14 @@ class Withdrawal final : public Job {
   Withdrawal(Env& env, WithdrawFilesOptions options);
 
   void tick() override;
-  // Has exactly one element: the newest that was withdrawn.
+  // Those that were withdrawn, newest first. It is never empty.
   std::vector<FileTransfer> transfers() const override;
 
  private:
   Env& env_;
   const WithdrawFilesOptions options_;
   CatalogQuery named_;
-  std::optional<FileTransfer> withdrawn_;
+  std::vector<FileTransfer> withdrawn_;
   Lifetime lifetime_;
 };
 

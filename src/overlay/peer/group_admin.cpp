@@ -194,10 +194,13 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
     log.created_by = node_.options.name;
     if (log.first_store != 0)
       log.created_ms = static_cast<std::uint64_t>(node_.host.wall_now().time_since_epoch().count());
-    node_.scribe().create(name, static_cast<wire::GroupMode>(options.mode), access,
+    // async_create(group, {}, token) passes the mode 0.
+    const GroupMode mode = std::max(options.mode, GroupMode::best_effort);
+    node_.scribe().create(name, static_cast<wire::GroupMode>(mode), access,
                           token_key(options.token), after_rematching(name, access, defined),
                           options.flow == FlowPolicy::drop, log);
   };
+  if (options.mode > GroupMode::durable) return done(errc::unsupported, {});
   if (options.mode != GroupMode::durable) return define({}, done);
   if (options.retention.age.count() < 0) return done(errc::limit, {});
   durable::Call call = durable::make_call(durable::Call::CREATE, name);

@@ -19,6 +19,8 @@ Decoded<GroupState> decode_state(std::string_view bytes) {
   if (!proto.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Malformed{errc::protocol, "it is not valid Protobuf"};
   }
+  // Releases up to 0.3.0 stored no mode for async_create(group, {}, token).
+  if (proto.mode() == 0) proto.set_mode(static_cast<std::uint32_t>(GroupMode::best_effort));
   PeerTable nobody;
   detail::Reader reader(nobody, nullptr, {});
   GroupState state;

@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
+#include <cstdlib>
 #include <filesystem>
+#include <iostream>
 #include <utility>
 
 #include <rocksdb/cache.h>
@@ -87,6 +90,23 @@ rocksdb::Env* retrying_env() {
   return env.get();
 }
 
+// The destructors of RocksDB's statics join its threads, which a child of fork() lacks. They crash
+// or hang there and cannot be unregistered, so the child's exit() ends just before them.
+rocksdb::Status open_database(const rocksdb::Options& options, const std::string& directory,
+                              rocksdb::DB** opened) {
+  rocksdb::Status status = rocksdb::DB::Open(options, directory, opened);
+  static const HomeProcess first_user;
+  [[maybe_unused]] static const int registered = ::on_exit(
+      [](int exit_status, void*) {
+        if (!first_user.is_parent()) return;
+        std::cout.flush();
+        std::ignore = std::fflush(nullptr);
+        std::_Exit(exit_status);
+      },
+      nullptr);
+  return status;
+}
+
 rocksdb::Options options_for(const RocksOptions& wanted) {
   rocksdb::Options options;
   options.env = retrying_env();
@@ -157,7 +177,7 @@ void make_store(const std::string& directory, rocksdb::Options options, const Ow
   options.create_if_missing = true;
   options.listeners.clear();
   rocksdb::DB* opened = nullptr;
-  rocksdb::Status status = rocksdb::DB::Open(options, unfinished, &opened);
+  rocksdb::Status status = open_database(options, unfinished, &opened);
   std::unique_ptr<rocksdb::DB> db(opened);
   if (status.ok()) status = db->Put(write_options(), slice(owner_key), encode_owner(owner));
   if (status.ok()) status = db->Flush({});
@@ -275,7 +295,7 @@ void RocksStore::open(const std::string& directory, rocksdb::Options options) {
   const auto sweeper = std::make_shared<CacheSweeper>(options);
   options.listeners.push_back(sweeper);
   rocksdb::DB* opened = nullptr;
-  rocksdb::Status status = rocksdb::DB::Open(options, directory, &opened);
+  rocksdb::Status status = open_database(options, directory, &opened);
   if (!status.ok()) throw Damage(directory, "cannot be opened: " + status.ToString());
   db_.reset(opened);
   sweeper->opened(*db_);

@@ -9,7 +9,8 @@ import canopy_p2p as canopy
 
 node = canopy.Node(flow_wait_timeout="1h")
 quiet = node.subscribe("quiet")
-stuck = node.subscribe("stuck", flow="wait", prefetch=1)
+other = canopy.Node(join=node.address, flow_wait_timeout="1h")
+stuck = other.subscribe("stuck", flow="wait", prefetch=1)
 busy = node.subscribe("busy", requests=1)
 
 

@@ -86,8 +86,8 @@ struct Global {
 
 void await_child(pid_t child) {
   int status = -1;
-  require(::waitpid(child, &status, 0) == child && status == 0,
-          "the child has ended with " + std::to_string(status));
+  ::waitpid(child, &status, 0);
+  require(status == 0, "the child has ended with " + std::to_string(status));
 }
 
 void be_the_child(Application& inherited, canopy::Subscription& subscription) {
@@ -158,6 +158,7 @@ void restart_beside_children() {
 void exit_with_a_global() {
   global.application =
       std::make_unique<Application>(canopy::NodeOptions{.name = "a", .data_directory = "data"});
+  global.application->node.async_create({"orders", ""}, {}, use_future).get();
   global.application->bridge();
   global.application->publish("before exit");
   global.application->await_bridged(1);

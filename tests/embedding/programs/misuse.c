@@ -1,5 +1,5 @@
 /* Uses all of the C library, rightly and wrongly. c_library_test.py compiles it against the first
- * header and the present one, and runs it under AddressSanitizer. */
+ * header and the present one, and runs it with and without AddressSanitizer. */
 #define _POSIX_C_SOURCE 200809L
 #include <poll.h>
 #include <pthread.h>
@@ -11,6 +11,12 @@
 
 #include <canopy/canopy.h>
 
+/* AddressSanitizer's allocator can deadlock in the child of a program with threads. */
+#ifdef __SANITIZE_ADDRESS__
+#define MAY_FORK 0
+#else
+#define MAY_FORK 1
+#endif
 #define WAIT 30000
 #define OPTIONS(...) ((const char* const[]){__VA_ARGS__, NULL})
 #define EXPECT(code, call) expect(code, call, #call)
@@ -175,9 +181,9 @@ static void check_ending(int order) {
   pthread_create(&asker, NULL, ask, node);
   OK(canopy_receive(subscription, 1, WAIT, &events));
   TRUE(events->items[0]->flags & CANOPY_FLAG_REQUEST);
-  const pid_t child = fork();
+  const pid_t child = MAY_FORK ? fork() : 1;
   if (child != 0) {
-    TRUE(waitpid(child, &status, 0) == child && status == 0);
+    TRUE(!MAY_FORK || (waitpid(child, &status, 0) == child && status == 0));
     EXPECT(CANOPY_BUSY, canopy_job_wait(job, 0, NULL));
     pthread_create(&waiter, NULL, wait_for_ever, subscription);
     OK(canopy_close(node, WAIT));

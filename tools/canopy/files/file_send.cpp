@@ -195,11 +195,15 @@ GroupCommand::Run declare_file_withdraw(cli::Command command) {
     files::Withdrawal withdrawal(env, *options);
     const files::Problem problem = env.run(withdrawal, nullptr);
     if (problem) throw Failure(problem.text, static_cast<unsigned>(problem.code));
-    const FileTransfer transfer = withdrawal.transfers().front();
-    if (context.json)
-      print_json(result_json(env, transfer, problem, false));
-    else
-      print_line(escaped(fmt::format("withdrew {}: {}", transfer.id, transfer_title(transfer))));
+    const std::vector<FileTransfer> all = withdrawal.transfers();
+    boost::json::object result = result_json(env, all.front(), problem, false);
+    boost::json::array& ids = result["withdrawn_ids"].emplace_array();
+    for (const FileTransfer& each : all) {
+      ids.emplace_back(each.id);
+      if (!context.json)
+        print_line(escaped(fmt::format("withdrew {}: {}", each.id, transfer_title(each))));
+    }
+    if (context.json) print_json(result);
     return 0;
   };
 }

@@ -14,7 +14,7 @@ namespace {
 
 struct FileStatusArguments {
   bool verify = false;
-  std::uint64_t require = 1;
+  std::uint64_t require = 0;
 };
 
 void print_transfer(const FileTransfer& transfer) {
@@ -63,7 +63,10 @@ int show_file_status(Context& context, const GroupCommand& command,
   if (problem)
     throw Failure(command.group + ": " + problem.text, static_cast<unsigned>(problem.code));
   const FileStatus found = query.status();
-  const bool is_current = found.current && found.hosts.size() >= given.require;
+  // For a minute after a daemon has crashed, answers to all are reported as incomplete.
+  const bool is_current =
+      found.hosts.size() >= given.require &&
+      (found.current || (given.require != 0 && query.is_current(found.transfers)));
   if (context.json) {
     boost::json::object result;
     put_group(result, {env.here.group, env.here.creator});

@@ -257,6 +257,18 @@ std::string read_attribute(const OpenFile& file, const char* name) {
   return value;
 }
 
+void copy_ownership(const OpenFile& from, const OpenFile& to) {
+  constexpr const char* acl_name = "system.posix_acl_access";
+  const struct stat wanted = from.status();
+  if (::fchown(to.fd(), wanted.st_uid, wanted.st_gid) != 0)
+    std::ignore = ::fchown(to.fd(), static_cast<uid_t>(-1), wanted.st_gid);
+  if (const std::string acl = read_attribute(from, acl_name); acl != read_attribute(to, acl_name))
+    acl.empty() ? ::fremovexattr(to.fd(), acl_name)
+                : ::fsetxattr(to.fd(), acl_name, acl.data(), acl.size(), 0);
+  if (((to.status().st_mode ^ wanted.st_mode) & 07777) != 0)
+    ::fchmod(to.fd(), wanted.st_mode & 07777);
+}
+
 const OpenFile& EntryTree::directory(std::size_t index) {
   while (!branch_.empty() &&
          (index < branch_.back().first || index >= listing_.entries[branch_.back().first].end))

@@ -73,6 +73,8 @@ std::uint64_t stamp_of(const struct stat& status);
 bool has_kind(const struct stat& status, const Entry& entry);
 // Nothing if the file system or the file has no such extended attribute.
 std::string read_attribute(const OpenFile& file, const char* name);
+// Only a privileged receiver can give a directory away, so errors are ignored.
+void copy_ownership(const OpenFile& from, const OpenFile& to);
 
 // A listing's entries below a directory. It keeps the latest file and its ancestors open, so a
 // result is valid until the next call.

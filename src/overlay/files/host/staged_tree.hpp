@@ -77,6 +77,6 @@ std::vector<std::string> merge_into_place(StagedTree& tree);
 // Installs by swapping each top-level entry (swapping.cpp). check_swappable() throws if that is
 // impossible, and changes nothing.
 void check_swappable(const StagedTree& tree);
-void swap_into_place(StagedTree& tree);
+std::vector<std::string> swap_into_place(StagedTree& tree);
 
 }  // namespace canopy::files

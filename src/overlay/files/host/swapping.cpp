@@ -1,14 +1,13 @@
 // Installs a staged tree by exchanging each top-level entry with the installed one, in one step.
 // The new tree gets hard links to the identical files, and takes over the excluded entries.
 #include <algorithm>
-#include <sys/xattr.h>
 
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
 #include "overlay/files/exclusion.hpp"
-#include "overlay/files/host/staged_tree.hpp"
+#include "overlay/files/host/excluded_entries.hpp"
 
 namespace canopy::files {
 namespace {
@@ -16,7 +15,7 @@ namespace {
 // Walks through an installed top-level entry, and throws if a mount would move with it.
 class Survey {
  public:
-  Survey(const StagedTree& tree, std::size_t top) : index(top), tree_(tree) {
+  Survey(const StagedTree& tree, std::size_t top) : index(top), excluded(tree, top), tree_(tree) {
     const std::string& name = tree.listing.entries[top].name;
     const OpenFile root = tree.workspace->open_root();
     exists = root.find(name).has_value();
@@ -24,9 +23,9 @@ class Survey {
   }
 
   std::size_t index;
+  ExcludedEntries excluded;
   bool exists = false;
   bool differs = false;
-  std::vector<std::pair<std::size_t, std::string>> excluded;  // by directory and name
 
  private:
   // `listed` is the entry of this path, and `parent` the directory that will replace its own.
@@ -41,7 +40,7 @@ class Survey {
                       (tree_.workspace->into / path).string()));
     const bool is_directory = S_ISDIR(status->st_mode);
     if (!listed && parent && is_excluded(tree_.listing.options.excluded, path, is_directory))
-      excluded.emplace_back(*parent, name);
+      ExcludedEntries::check_movable(directory, name);
     else if (!listed && parent)
       differs = true;
     if (!is_directory || ::faccessat(directory.fd(), name.c_str(), R_OK | X_OK, AT_EACCESS) != 0)
@@ -70,62 +69,22 @@ class Survey {
   const StagedTree& tree_;
 };
 
-// Only a privileged receiver can give a directory away, so errors are ignored.
-void copy_ownership(const OpenFile& from, const OpenFile& to) {
-  constexpr const char* acl_name = "system.posix_acl_access";
-  const struct stat wanted = from.status();
-  if (::fchown(to.fd(), wanted.st_uid, wanted.st_gid) != 0)
-    std::ignore = ::fchown(to.fd(), static_cast<uid_t>(-1), wanted.st_gid);
-  if (const std::string acl = read_attribute(from, acl_name); acl != read_attribute(to, acl_name))
-    acl.empty() ? ::fremovexattr(to.fd(), acl_name)
-                : ::fsetxattr(to.fd(), acl_name, acl.data(), acl.size(), 0);
-  if (((to.status().st_mode ^ wanted.st_mode) & 07777) != 0)
-    ::fchmod(to.fd(), wanted.st_mode & 07777);
-}
-
-// With this twin in the new tree, no crash can lose an excluded entry, and it is never missing.
-void make_twin(const OpenFile& from, const std::string& name, const OpenFile& to, bool sync) {
-  const auto status = from.find(name);
-  if (!status) return;
-  if (!S_ISDIR(status->st_mode)) {
-    // The application may delete its own files at any time.
-    const Problem problem = attempt([&] { from.link_or_copy(name, to); });
-    if (problem && from.find(name)) throw FileError(problem.text);
-    return;
-  }
-  const OpenFile original = from.open(name, O_DIRECTORY);
-  const OpenFile twin = to.ensure_directory(name);
-  for (const std::string& child : original.list()) make_twin(original, child, twin, sync);
-  copy_ownership(original, twin);
-  if (sync) twin.sync();
-}
-
-void complete_tree(const StagedTree& tree, const Survey& survey) {
+void complete_tree(const StagedTree& tree, Survey& survey) {
   EntryTree installed = tree.open_installed();
   EntryTree partial = tree.open_partial();
   for (std::size_t i = survey.index; i < tree.listing.entries[survey.index].end; ++i) {
     const Entry& entry = tree.listing.entries[i];
-    if (entry.is_directory() && tree.plans[i].exists && installed.find(i))
-      copy_ownership(installed.directory(i), partial.directory(i));
+    if (entry.is_directory() && tree.plans[i].exists && installed.find(i)) {
+      const OpenFile& directory = partial.directory(i);
+      copy_ownership(installed.directory(i), directory);
+      if (const mode_t mode = directory.status().st_mode; (mode & 0700) != 0700)
+        ::fchmod(directory.fd(), (mode & 07777) | 0700);
+    }
     if (!tree.plans[i].identical) continue;
     tree.confirm_identical(installed, i);
     installed.parent(i).link_or_copy(entry.name, partial.parent(i));
   }
-  for (const auto& [parent, name] : survey.excluded)
-    make_twin(installed.directory(parent), name, partial.directory(parent), tree.syncs_singly());
-}
-
-// Puts the originals in the place of their twins, for programs that have them open.
-void carry_over(const StagedTree& tree, const Survey& survey) {
-  EntryTree installed = tree.open_installed();
-  EntryTree replaced = tree.open_partial();
-  for (const auto& [parent, name] : survey.excluded) {
-    const OpenFile& from = replaced.directory(parent);
-    const OpenFile& to = installed.directory(parent);
-    if (!from.rename(name, to, name, RENAME_EXCHANGE) && errno == ENOENT)
-      from.find(name) ? void(from.rename(name, to, name, RENAME_NOREPLACE)) : to.remove(name);
-    tree.set_attributes(to, parent);
-  }
+  survey.excluded.make_twins(tree.syncs_singly());
 }
 
 }  // namespace
@@ -144,7 +103,7 @@ void check_swappable(const StagedTree& tree) {
                     tree.workspace->into.string()));
 }
 
-void swap_into_place(StagedTree& tree) {
+std::vector<std::string> swap_into_place(StagedTree& tree) {
   tree.sync_all();  // the slow part, so that the survey is recent at the swap
   std::vector<Survey> changed;
   for (const std::size_t top : tree.listing.children(Entry::top)) {
@@ -152,7 +111,7 @@ void swap_into_place(StagedTree& tree) {
     Survey survey(tree, top);
     if (survey.differs) complete_tree(tree, changed.emplace_back(std::move(survey)));
   }
-  if (changed.empty()) return;
+  if (changed.empty()) return {};
   tree.finish_directories();
   const std::string retired =
       tree.workspace->retire_partial(tree.stem, tree.request.manifest->offer().order());
@@ -164,6 +123,12 @@ void swap_into_place(StagedTree& tree) {
     return from.rename(name, to, name, top.exists ? RENAME_EXCHANGE : RENAME_NOREPLACE);
   };
   tree.sync_all();
+  if (const Problem problem = attempt([&] {
+        for (Survey& survey : changed) survey.excluded.make_twins(false);
+      })) {
+    attempt([&] { tree.workspace->retired().remove(retired); });
+    throw FileError(problem.text);
+  }
   for (; done < changed.size() && swap(changed[done], staged, root);) ++done;
   if (done < changed.size()) {
     const int error = errno;
@@ -173,8 +138,10 @@ void swap_into_place(StagedTree& tree) {
     errno = error;
     throw_errno("replace", path);
   }
-  for (const Survey& survey : changed) attempt([&] { carry_over(tree, survey); });
+  std::vector<std::string> warnings;
+  for (Survey& survey : changed) survey.excluded.carry_over(warnings);
   root.sync();
+  return warnings;
 }
 
 }  // namespace canopy::files

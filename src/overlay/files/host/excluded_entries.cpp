@@ -1,0 +1,185 @@
+#include "overlay/files/host/excluded_entries.hpp"
+
+#include <algorithm>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "overlay/files/exclusion.hpp"
+
+namespace canopy::files {
+namespace {
+
+using Status = struct stat;
+
+ino_t inode_of(const std::optional<struct stat>& status) { return status ? status->st_ino : 0; }
+bool is_folder(const std::optional<struct stat>& status) {
+  return status && S_ISDIR(status->st_mode);
+}
+
+// Moving a directory, or anything in it, needs the right to write to it.
+class Writable {
+ public:
+  explicit Writable(OpenFile directory)
+      : directory_(std::move(directory)), mode_(directory_.status().st_mode & 07777) {
+    if ((mode_ & S_IWUSR) == 0) ::fchmod(directory_.fd(), mode_ | S_IWUSR);
+  }
+  ~Writable() {
+    if ((mode_ & S_IWUSR) == 0) ::fchmod(directory_.fd(), mode_);
+  }
+  Writable(const Writable&) = delete;
+  Writable& operator=(const Writable&) = delete;
+
+  const OpenFile& get() const noexcept { return directory_; }
+
+ private:
+  const OpenFile directory_;
+  const mode_t mode_;
+};
+
+}  // namespace
+
+void ExcludedEntries::check_movable(const OpenFile& directory, const std::string& name) {
+  for (const std::string& each : {std::string("."), name}) {
+    const auto status = directory.find(each);
+    if (is_folder(status) && status->st_uid != ::geteuid() &&
+        ::faccessat(directory.fd(), each.c_str(), R_OK | W_OK | X_OK, AT_EACCESS) != 0)
+      throw FileError(fmt::format(
+          "'{}/{}' is excluded, but this receiver may not move it into the new version: let it "
+          "write to that directory and its parent",
+          directory.path(), name));
+  }
+}
+
+Names ExcludedEntries::names_in(const OpenFile& directory, std::size_t index) const {
+  const Listing& listing = tree_.listing;
+  Names names = directory.list();
+  for (const std::size_t child : listing.children(index)) names.erase(listing.entries[child].name);
+  std::erase_if(names, [&](const std::string& name) {
+    return !is_excluded(listing.options.excluded, fmt::format("{}/{}", listing.path(index), name),
+                        is_folder(directory.find(name)));
+  });
+  return names;
+}
+
+void ExcludedEntries::make_twins(bool sync) {
+  if (tree_.listing.options.excluded.empty()) return;
+  EntryTree installed = tree_.open_installed();
+  EntryTree partial = tree_.open_partial();
+  for (std::size_t i = top_; i < tree_.listing.entries[top_].end; ++i) {
+    if (!tree_.listing.entries[i].is_directory()) continue;
+    if (!is_folder(installed.find(i)) ||
+        ::faccessat(installed.parent(i).fd(), tree_.listing.entries[i].name.c_str(), R_OK | X_OK,
+                    AT_EACCESS) != 0) {
+      i = tree_.listing.entries[i].end - 1;
+      continue;
+    }
+    const OpenFile& from = installed.directory(i);
+    const Names names = names_in(from, i);
+    Twins& twins = twins_[i];
+    if (names.empty() && twins.empty()) continue;
+    update_twins(from, names, Writable(partial.directory(i).reopen()).get(), twins, sync);
+  }
+}
+
+void ExcludedEntries::update_twins(const OpenFile& from, Names names, const OpenFile& to,
+                                   Twins& twins, bool sync) {
+  for (const auto& [name, twin] : twins) names.insert(name);
+  for (const std::string& name : names) {
+    const auto status = from.find(name);
+    Twin& twin = twins[name];
+    const Problem problem = attempt([&] {
+      if (twin.original != inode_of(status)) {
+        to.remove(name);
+        twin = {};
+        if (!status) return;
+        is_folder(status) ? void(to.ensure_directory(name)) : from.link_or_copy(name, to);
+        twin.original = status->st_ino;
+        twin.twin = inode_of(to.find(name));
+      }
+      if (!is_folder(status)) return;
+      const OpenFile original = from.open(name, O_DIRECTORY);
+      const OpenFile copy = to.open(name, O_DIRECTORY);
+      update_twins(original, original.list(), Writable(copy.reopen()).get(), twin.children, sync);
+      copy_ownership(original, copy);
+      if (sync) copy.sync();
+    });
+    // The application may delete or replace its own files at any time.
+    if (problem &&
+        stamp_of(from.find(name).value_or(Status{})) == stamp_of(status.value_or(Status{})))
+      throw FileError(problem.text);
+  }
+}
+
+void ExcludedEntries::carry_over(std::vector<std::string>& warnings) {
+  EntryTree installed = tree_.open_installed();
+  EntryTree replaced = tree_.open_partial();
+  // The application is most likely to need those that have twins.
+  for (const bool has_twins : {true, false}) {
+    for (const auto& [index, twins] : twins_) {
+      if (twins.empty() == has_twins) continue;
+      const Problem problem = attempt([this, &installed, &replaced, i = index, &known = twins] {
+        const Names names = names_in(replaced.directory(i), i);
+        if (names.empty() && known.empty()) return;
+        apply_changes(Writable(replaced.directory(i).reopen()).get(), names, installed.directory(i),
+                      known, false);
+        tree_.set_attributes(installed.directory(i), i);
+      });
+      if (problem) warnings_.push_back("cannot carry over excluded entries: " + problem.text);
+    }
+  }
+  warnings.insert(warnings.end(), warnings_.begin(), warnings_.end());
+}
+
+// The application has used `stale` since the twins were made, and now uses `live`. `is_twin` says
+// that `stale` is a twin, which was in use from the swap until its original came back.
+void ExcludedEntries::apply_changes(const OpenFile& stale, Names names, const OpenFile& live,
+                                    const Twins& twins, bool is_twin) {
+  for (const auto& [name, twin] : twins) names.insert(name);
+  const Twin none;
+  for (const std::string& name : names) {
+    const auto known = twins.find(name);
+    const Twin& twin = known == twins.end() ? none : known->second;
+    if (attempt([&] { apply_change(stale, name, live, twin, is_twin); }))
+      move_aside(stale, name, live);
+  }
+}
+
+void ExcludedEntries::apply_change(const OpenFile& stale, const std::string& name,
+                                   const OpenFile& live, const Twin& known, bool is_twin) {
+  const auto left = stale.find(name);
+  const auto present = live.find(name);
+  if (inode_of(left) == inode_of(present)) return;
+  const bool has_changed = inode_of(left) != (is_twin ? known.twin : known.original);
+  const bool is_untouched = inode_of(present) == (is_twin ? known.original : known.twin);
+  if (!has_changed && !is_untouched) return;
+  if (!left) return is_untouched ? live.remove(name) : void();
+  const bool are_folders = is_folder(left) && is_folder(present);
+  if (present && !is_untouched && !are_folders) return move_aside(stale, name, live);
+  const bool takes_place = !present || (is_untouched && (has_changed || !is_twin));
+  if (takes_place) {
+    std::optional<Writable> moved;
+    std::optional<Writable> displaced;
+    if (is_folder(left)) moved.emplace(stale.open(name, O_DIRECTORY));
+    if (is_folder(present)) displaced.emplace(live.open(name, O_DIRECTORY));
+    if (!stale.rename(name, live, name, present ? RENAME_EXCHANGE : RENAME_NOREPLACE))
+      throw_errno("move", name);
+  }
+  if (!are_folders) return;
+  const OpenFile inner = stale.open(name, O_DIRECTORY);
+  apply_changes(inner, inner.list(), live.open(name, O_DIRECTORY), known.children, true);
+}
+
+void ExcludedEntries::move_aside(const OpenFile& stale, const std::string& name,
+                                 const OpenFile& live) {
+  if (!stale.find(name)) return;
+  if (aside_.fd() < 0) aside_ = tree_.workspace->make_aside_folder();
+  const std::string place = fmt::format("{}-{}", warnings_.size(), name).substr(0, 255);
+  if (!stale.rename(name, aside_, place)) throw_errno("move", live.path() + '/' + name);
+  warnings_.push_back(
+      fmt::format("the excluded '{}/{}' changed during the swap; its earlier form is now '{}/{}'",
+                  live.path(), name, aside_.path(), place));
+}
+
+}  // namespace canopy::files

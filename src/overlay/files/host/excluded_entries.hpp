@@ -1,0 +1,50 @@
+// Takes the entries of `--exclude` from the installed tree into the one that replaces it, while the
+// application goes on creating, renaming and deleting them.
+//
+// Before the swap, the new tree gets a twin of each: a hard link, or a directory of twins. No crash
+// can then lose one. After the swap, what has changed since is applied to the new tree, and the
+// original directories take the place of their twins.
+#pragma once
+
+#include "overlay/files/host/staged_tree.hpp"
+
+namespace canopy::files {
+
+class ExcludedEntries {
+ public:
+  // For one top-level entry of the tree, which must outlive this object.
+  ExcludedEntries(const StagedTree& tree, std::size_t top) : tree_(tree), top_(top) {}
+
+  // Throws if this process may not move the entry to another directory.
+  static void check_movable(const OpenFile& directory, const std::string& name);
+  // Before the swap. A further call only brings the twins up to date.
+  void make_twins(bool sync);
+  // After the swap. What cannot be carried over is moved aside, with a warning.
+  void carry_over(std::vector<std::string>& warnings);
+
+ private:
+  struct Twin;
+  using Twins = std::map<std::string, Twin>;
+  struct Twin {
+    ino_t original = 0;
+    ino_t twin = 0;
+    Twins children;
+  };
+
+  Names names_in(const OpenFile& directory, std::size_t index) const;
+  static void update_twins(const OpenFile& from, Names names, const OpenFile& to, Twins& twins,
+                           bool sync);
+  void apply_changes(const OpenFile& stale, Names names, const OpenFile& live, const Twins& twins,
+                     bool is_twin);
+  void apply_change(const OpenFile& stale, const std::string& name, const OpenFile& live,
+                    const Twin& known, bool is_twin);
+  void move_aside(const OpenFile& stale, const std::string& name, const OpenFile& live);
+
+  const StagedTree& tree_;
+  std::size_t top_;
+  std::map<std::size_t, Twins> twins_;  // by the entry of their directory
+  OpenFile aside_;
+  std::vector<std::string> warnings_;
+};
+
+}  // namespace canopy::files
