@@ -52,6 +52,14 @@ class FourthReleaseTest(MixedCase, unittest.TestCase):
             with self.subTest(sender=name), ExitStack() as stack:
                 self.check_sender(sender, stack)
 
+    def test_an_old_receiver_refuses_to_replace(self):
+        into = self.folder / "refusing"
+        with receiver(self.ends["old-1"], "refusing", into):
+            result = self.ends["new-1"].run("--json", "file", "send", "refusing", self.tree,
+                                            "--replace", status=1)
+        self.assertIn("upgrade canopy on this host", result)
+        self.assertFalse((into / "tree").exists())
+
     def test_a_late_receiver_fetches_from_one_that_has_changed_its_version(self):
         for earlier, later in itertools.permutations(("old-1", "new-1")):
             group = f"files-{next(self.numbers)}"

@@ -21,6 +21,7 @@ struct Bridges::Bridge {
 
   Subscription subscription;
   bool joined = false;
+  bool retries_join = false;
   bool over = false;
   bool verbatim_token = false;  // the form to present next (see TokenText)
   std::string problem;

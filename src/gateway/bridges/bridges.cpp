@@ -205,7 +205,8 @@ void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operatio
   ask(queue::AddBridge{std::move(name)}, [operation](Bridges& self, const queue::Outcome& outcome) {
     if (outcome.has_error()) return operation->fail(to_errc(outcome.error().code));
     const BridgePtr bridge = self.ensure(std::get<queue::Bridge>(*outcome));
-    if (bridge->joined || !bridge->problem.empty()) {
+    // A stored bridge fails its first attempt if the gateway is opened before the node starts.
+    if (bridge->joined || (!bridge->problem.empty() && !bridge->retries_join)) {
       operation->complete({}, self.info(*bridge));
     } else {
       bridge->waiting.push_back(operation);
@@ -382,6 +383,7 @@ void Bridges::joined(const BridgePtr& bridge, error_code error, Subscription sub
     if (bridge->verbatim_token) return join(bridge);
   }
   bridge->joined = !error;
+  bridge->retries_join = error && error != errc::shutting_down;
   bridge->problem = problem_of(error);
   for (const auto& operation : std::exchange(bridge->waiting, {}))
     operation->complete({}, info(*bridge));

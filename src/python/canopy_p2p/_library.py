@@ -58,7 +58,7 @@ def check(code: int) -> None:
 
 
 def c_text(value: str | os.PathLike[str]) -> bytes:
-    text = os.fspath(value) if isinstance(value, os.PathLike) else value
+    text = value if isinstance(value, str) else os.fspath(value)
     if not isinstance(text, str):
         raise TypeError(f"expected a str, not {type(text).__name__}")
     if "\0" in text:

@@ -74,6 +74,13 @@ TEST_F(GroupFilesTest, WhatWasWrittenIsReadAgain) {
   EXPECT_EQ(read[0].access->ancestors, (std::vector<std::uint64_t>{5, 6}));
 }
 
+TEST_F(GroupFilesTest, AGroupThatWasStoredWithoutAModeIsBestEffort) {
+  wire::GroupState stored = state("a");
+  stored.mode = {};
+  ASSERT_FALSE(GroupFiles(directory_).write({{stored.group, stored}}, group_files_now));
+  EXPECT_EQ(GroupFiles(directory_).read(group_files_now).at(0).mode, wire::GroupMode::best_effort);
+}
+
 TEST_F(GroupFilesTest, ADeletedGroupIsRememberedUntilItsTimeIsUp) {
   wire::GroupState deleted = state("a");
   deleted.life = 1;
