@@ -65,7 +65,8 @@ class Mounts(FileCase):
 
 class FileSystems(FileCase):
     def traced(self, kind):
-        return [line.removeprefix(kind + " ") for line in (self.work / "trace").read_text().splitlines()
+        lines = (self.work / "trace").read_text().splitlines()
+        return [line.removeprefix(kind + " ") for line in lines
                 if line.startswith(kind)]
 
     def test_new_entries_come_first_then_changed_files_then_links(self):

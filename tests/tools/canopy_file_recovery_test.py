@@ -25,7 +25,8 @@ class Order(FileCase):
             self.send(self.make(f"rel-{number}/data", size).parent)
 
     def catch_up(self, into, *flags, command=LINK_CURRENT, status=0):
-        receiver = self.receiver(self.last, into, "--exec", command, *(flags or ["--until-current"]))
+        receiver = self.receiver(self.last, into, "--exec", command,
+                                 *(flags or ["--until-current"]))
         self.assert_exits(receiver, status)
         return commands_of(receiver)
 
@@ -53,7 +54,8 @@ class Order(FileCase):
     def test_the_newest_command_follows_one_that_had_failed(self):
         self.receiver(self.second, "b")
         self.send_releases(1, 1)
-        self.catch_up("c", command=f'test "$CANOPY_NAMES" = rel-2 || exit; {LINK_CURRENT}', status=1)
+        self.catch_up("c", command=f'test "$CANOPY_NAMES" = rel-2 || exit; {LINK_CURRENT}',
+                      status=1)
         self.assertEqual(self.catch_up("c"), ["rel-1", "rel-2"])
         self.assertEqual(self.catch_up("c"), [])
 
@@ -105,7 +107,8 @@ class LocalChanges(FileCase):
         return self.work / "app"
 
     def run_package(self, folder):
-        subprocess.run([sys.executable, "-E", "-c", "import module"], cwd=folder / "app", check=True)
+        subprocess.run([sys.executable, "-E", "-c", "import module"], cwd=folder / "app",
+                       check=True)
 
     def test_with_times_python_leaves_its_files_alone(self):
         self.receiver(self.second, "b")
@@ -149,7 +152,8 @@ class Status(FileCase):
         found = self.status()
         self.assertEqual((found["complete"], found["current"]), (True, False))
         self.assertEqual(self.problems(found)[0], "'app' is missing")
-        self.assertRegex(self.canopy(self.first, "file", "status", self.group), r"peer-2 +failed +0 %")
+        self.assertRegex(self.canopy(self.first, "file", "status", self.group),
+                         r"peer-2 +failed +0 %")
         (self.work / "away").rename(self.work / "b/app")
         self.assertIsNone(self.problems(self.status())[0])
         self.send(self.work / "app", "--require", "2")

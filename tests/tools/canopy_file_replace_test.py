@@ -103,7 +103,8 @@ class RandomVersions(FileCase):
                        check=True)
         self.versions.append(snapshot(self.work / "rsync/app"))
         sender = self.start_send(tree, "--replace", "--require", str(len(HOSTS)))
-        eventually(lambda: self.keep_hosts_running() or not sender.is_running(), "the sender to end")
+        eventually(lambda: self.keep_hosts_running() or not sender.is_running(),
+                   "the sender to end")
         self.assert_exits(sender)
         for into in HOSTS:
             self.assertTrue(snapshot(self.work / into / "app") == self.versions[-1], into)

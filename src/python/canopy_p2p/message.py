@@ -94,9 +94,10 @@ class Message:
         request = self._request
         if not request:
             raise InvalidArgument("this message is no request, or has been answered", Code.INVALID)
+        event = request[1]
         payload, options = c_data(data), c_options({"status": status}, headers)
         interruptible(lambda: check(lib.canopy_reply(
-            request[1], payload, len(payload), options, milliseconds(timeout))))
+            event, payload, len(payload), options, milliseconds(timeout))))
         self._request = None
 
     async def reply_async(self, data: Data = b"", *, status: int = 0,

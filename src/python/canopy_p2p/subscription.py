@@ -77,7 +77,7 @@ class Subscription:
         if message := self._next(False):
             return message
         for wait_ms in slices(timeout):
-            if message := self._next(True) or (self._wait(wait_ms) and self._next(True)):
+            if message := self._next(True) or (self._next(True) if self._wait(wait_ms) else None):
                 return message
         raise Timeout(f"{self.group}: no message has come in time", Code.TIMED_OUT)
 

@@ -5,7 +5,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
-#include <iostream>
 #include <utility>
 
 #include <rocksdb/cache.h>
@@ -99,7 +98,6 @@ rocksdb::Status open_database(const rocksdb::Options& options, const std::string
   [[maybe_unused]] static const int registered = ::on_exit(
       [](int exit_status, void*) {
         if (!first_user.is_parent()) return;
-        std::cout.flush();
         std::ignore = std::fflush(nullptr);
         std::_Exit(exit_status);
       },

@@ -8,10 +8,12 @@
 #include <locale>
 #include <map>
 #include <sys/wait.h>
+#include <thread>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <boost/asio/use_future.hpp>
+#include <poll.h>
 #include <spawn.h>
 #include <unistd.h>
 
@@ -65,7 +67,9 @@ struct Application {
   }
   void bridge() { gateway->async_add_bridge({"orders", ""}, "jobs", use_future).get(); }
   void await_bridged(std::uint64_t count) {
-    while (gateway->bridge_counts().sent < count) require(::usleep(1000) == 0, "usleep");
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    for (; gateway->bridge_counts().sent < count; std::this_thread::yield())
+      require(std::chrono::steady_clock::now() < deadline, "the bridged messages");
   }
 
   std::unique_ptr<boost::asio::thread_pool> pool = std::make_unique<boost::asio::thread_pool>(1);
@@ -148,7 +152,8 @@ void restart_beside_children() {
     require(::pipe(ready.data()) == 0, "pipe");
     char byte = 0;
     children[1] = ::fork();
-    if (children[1] == 0) ::_exit(::write(ready[1], &byte, 1) + ::sleep(60) != 0 ? 1 : 0);
+    if (children[1] == 0)
+      ::_exit(::write(ready[1], &byte, 1) + ::poll(nullptr, 0, 60'000) != 0 ? 1 : 0);
     require(::read(ready[0], &byte, 1) == 1, "the child's start");
   }
   const Application again(options, gateway_address);

@@ -45,5 +45,6 @@ class ThreadTimes:
         return {name: value for name, value in threads.items() if value >= 0.01} | {
             "busiest_thread": max(value for name, value in threads.items()
                                   if not name.endswith(POOL_THREAD)),
-            **{f"{side}_total": sum(value for role, value in totals.items() if role.startswith(side))
+            **{f"{side}_total": sum(value for role, value in totals.items()
+                                    if role.startswith(side))
                / size * 1e9 for side in ("sender", "member")}}
