@@ -315,8 +315,14 @@ void GatewayCore::reload_certificate() {
 std::uint64_t GatewayCore::certificate_expiry() const { return server_->certificate_expiry(); }
 
 bool GatewayCore::drain(std::chrono::milliseconds time_max) {
+  using std::chrono::milliseconds;
+  const auto start = std::chrono::steady_clock::now();
+  server_->drain({});
+  if (!bridges()->drain(start + std::min<milliseconds>(time_max, std::chrono::hours(1))))
+    return false;
   stop_bridges();
-  return server_->drain(time_max);
+  const auto used = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
+  return server_->drain(time_max - std::min(used, time_max));
 }
 
 }  // namespace canopy::detail

@@ -2,6 +2,7 @@
 """The Python package, on the library of this build."""
 
 import asyncio
+import contextlib
 import gc
 import multiprocessing
 import os
@@ -16,6 +17,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCase, examples
+from harness.clients.sqs import SqsClient
 from harness.paths import SOURCE
 
 if os.environ.get("CANOPY_SANITIZE"):
@@ -36,7 +38,7 @@ class TwoNodes(EmbeddingCase):
     def assert_fails(self, code, text, call, *arguments, **options):
         with self.assertRaisesRegex(canopy.Error, text) as raised:
             call(*arguments, **options)
-        self.assertEqual(raised.exception.code, code)
+        self.assertIs(raised.exception.code, code)
         return raised.exception
 
 
@@ -113,6 +115,88 @@ class Messages(TwoNodes):
         self.assertEqual(list(leaving), [])
         done += [staying.receive(WAIT).data for _ in range(99)]
         self.assertEqual(sorted(map(int, done)), list(range(100)))
+
+    def test_interrupts_cost_no_batch(self):
+        def interrupt(*_):
+            if is_receiving:
+                raise KeyboardInterrupt
+
+        messages = self.first.subscribe("g", prefetch=30_000)
+        for _ in range(20_000):
+            self.first.publish("g", b"x")
+        self.first.flush()
+        count = interrupts = is_receiving = 0
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, interrupt))
+        self.addCleanup(signal.setitimer, signal.ITIMER_REAL, 0)
+        while True:
+            try:
+                signal.setitimer(signal.ITIMER_REAL, 0.0002 * (1 + interrupts))
+                is_receiving = True
+                while messages.receive(0):
+                    count += 1
+            except KeyboardInterrupt:
+                is_receiving = False
+                interrupts += 1
+            except TimeoutError:
+                is_receiving = False
+                break
+        self.assertGreater(interrupts, 0)
+        self.assertTrue(20_000 - interrupts <= count <= 20_000, (count, interrupts))
+
+    def test_busy_coroutines_let_other_tasks_run(self):
+        async def steps_until_cancelled(step):
+            for count in range(100):
+                if count == 1:
+                    asyncio.current_task().cancel()
+                try:
+                    await step()
+                except asyncio.CancelledError:
+                    return count
+                time.sleep(0.01)
+
+        async def main():
+            async with canopy.AsyncNode(join=self.first.address) as node:
+                messages = await node.subscribe("g")
+                for _ in range(200):
+                    await node.publish("g", ack="members")
+                await node.flush()
+                return [await steps_until_cancelled(step)
+                        for step in (messages.receive_async, lambda: node.publish("g"))]
+
+        self.assertEqual(asyncio.run(main()), [1, 1])
+
+    def test_a_child_gets_none_of_the_messages_that_its_parent_has_taken(self):
+        messages = self.first.subscribe("g")
+        for _ in range(3):
+            self.first.publish("g")
+        self.first.flush()
+        messages.receive(WAIT)
+        child = multiprocessing.get_context("fork").Process(
+            target=self.assertRaises, args=(canopy.Closed, next, messages))
+        child.start()
+        child.join()
+        self.assertEqual(child.exitcode, 0)
+
+    def test_closing_stores_the_backlog_of_a_bridge(self):
+        self.first.open_gateway("127.0.0.1:0", queue="jobs", allow_anonymous=True)
+        self.first.add_bridge("orders", "jobs")
+        for _ in range(5000):
+            self.first.publish("orders", "x")
+        self.second.close()
+        self.first.close()
+        with canopy.Node(data=self.folder / "first", listen="127.0.0.1:0") as node:
+            url = node.open_gateway("127.0.0.1:0", allow_anonymous=True)
+            with contextlib.closing(SqsClient(url, WAIT)) as sqs:
+                found = sqs.call("GetQueueAttributes", "jobs", AttributeNames=["All"])
+        self.assertEqual(found["Attributes"]["ApproximateNumberOfMessages"], "5000")
+
+    def test_a_late_reply_is_no_error(self):
+        requests = self.first.subscribe("slow", requests=1)
+        with ThreadPoolExecutor(1) as pool:
+            asked = pool.submit(self.second.request, "slow", timeout=2)
+            request = requests.receive(WAIT)
+            self.assertRaises(TimeoutError, asked.result)
+        self.assertIs(request.reply("late"), False)
 
     def test_requests_are_answered_or_passed_on(self):
         def serve(requests, status):

@@ -1,5 +1,7 @@
-// What a Gateway needs of its bridges, wherever they run. Thread-safe; nothing blocks.
+// What a Gateway needs of its bridges, wherever they run. Thread-safe; only drain() blocks.
 #pragma once
+
+#include <chrono>
 
 #include <canopy/bridge.hpp>
 #include <canopy/detail/initiate.hpp>
@@ -26,6 +28,8 @@ class BridgeSet {
   // These concern the bridges that run in this process.
   virtual void set_tokens(node::BridgeTokens tokens) = 0;
   virtual BridgeCounts counted() const = 0;
+  // Takes no further messages. Blocks until those that were taken are stored, or returns false.
+  virtual bool drain(std::chrono::steady_clock::time_point deadline) = 0;
   virtual void stop() = 0;
 };
 

@@ -307,6 +307,7 @@ void Bridges::end(const queue::BridgeName& name) {
   const auto node = bridges_.extract(name);
   if (node.empty()) return;
   Bridge& bridge = *node.mapped();
+  progress_.notify_all();
   bridge.over = true;
   bridge.timer.cancel();
   bridge.subscription.leave();
@@ -339,6 +340,28 @@ BridgeCounts Bridges::counted() const {
   return counted_;
 }
 
+// A bridge from a durable group reads its backlog again after the next start.
+bool Bridges::has_backlog(const Bridge& bridge) {
+  if (bridge.subscription.mode() == GroupMode::durable) return false;
+  return !bridge.received.empty() ||
+         (bridge.joined && (SubscriptionState::of(bridge.subscription).poll(0, {}).has_more ||
+                            bridge.subscription.position() != bridge.position));
+}
+
+bool Bridges::drain(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  is_draining_ = true;
+  return progress_.wait_until(lock, deadline, [this] {
+    bool is_done = true;
+    for (const auto& [name, bridge] : bridges_) {
+      bridge->over = bridge->over || !has_backlog(*bridge);
+      bridge->over ? bridge->subscription.leave() : bridge->subscription.drain();
+      is_done &= bridge->over;
+    }
+    return is_done;
+  });
+}
+
 void Bridges::stop() {
   const std::lock_guard lock(mutex_);
   service_ = nullptr;
@@ -347,6 +370,9 @@ void Bridges::stop() {
     const BridgePtr bridge = bridges_.begin()->second;
     for (const auto& operation : std::exchange(bridge->waiting, {}))
       operation->fail(errc::shutting_down);
+    if (!forward_ && !bridge->over && has_backlog(*bridge))
+      log::warn("the bridge from {} to {} has stopped before storing all that it had received",
+                bridge->shown_group, bridge->name.queue.name);
     end(bridge->name);
   }
 }
@@ -363,6 +389,7 @@ void Bridges::later(const BridgePtr& bridge, std::chrono::milliseconds pause,
 }
 
 void Bridges::join(const BridgePtr& bridge) {
+  if (is_draining_) return;
   JoinOptions options = join_options();
   const std::string_view token = tokens_.of(bridge->group);
   options.token = bridge->verbatim_token ? token : trim_blanks(token);
@@ -428,7 +455,7 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
   if (error) {
     bridge->joined = false;
     bridge->problem = problem_of(error);
-    if (log_.allow())
+    if (!is_draining_ && log_.allow())
       log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
                 bridge->name.queue.name, bridge->problem);
   }
@@ -460,6 +487,7 @@ void Bridges::lose(Bridge& bridge, std::uint64_t count) {
 }
 
 void Bridges::go_on(const BridgePtr& bridge) {
+  progress_.notify_all();
   if (bridge->joined)
     receive(bridge);
   else

@@ -10,11 +10,12 @@
 // queue unavailable is sent again until it is taken: what a command has sent
 // already is left out. A group that cannot be joined is tried again, too.
 //
-// Thread-safe. Nothing blocks. Handlers run on the node's executor, which has to
+// Thread-safe. Only drain() blocks. Handlers run on the node's executor, which has to
 // outlive this, and count as its work.
 #pragma once
 
 #include <chrono>
+#include <condition_variable>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -63,6 +64,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   // By all, since construction.
   BridgeCounts counted() const override;
 
+  bool drain(std::chrono::steady_clock::time_point deadline) override;
   // The queues are not called from now on, and what waits for them is given up.
   void stop() override;
 
@@ -96,6 +98,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void end(const queue::BridgeName& name);
   BridgeInfo info(const Bridge& bridge) const;
 
+  static bool has_backlog(const Bridge& bridge);
   void check_logs();
   void join(const BridgePtr& bridge);
   void joined(const BridgePtr& bridge, boost::system::error_code error, Subscription subscription);
@@ -126,6 +129,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   boost::asio::steady_timer retirement_;
   Forward forward_;  // once retired
   bool follows_others_ = false;
+  bool is_draining_ = false;
+  std::condition_variable progress_;  // for drain()
   node::BridgeTokens tokens_;
   std::map<queue::BridgeName, BridgePtr> bridges_;
   std::weak_ptr<const std::uint64_t> log_checks_;  // alive while a round runs

@@ -186,6 +186,15 @@ BridgeCounts ClusterBridges::counted() const {
   return sum;
 }
 
+bool ClusterBridges::drain(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  const auto all = running_;
+  lock.unlock();
+  bool is_done = true;
+  for (const auto& bridges : all) is_done &= bridges->drain(deadline);
+  return is_done;
+}
+
 void ClusterBridges::stop() {
   const std::lock_guard lock(mutex_);
   router_ = nullptr;

@@ -34,6 +34,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   void list(Completion<std::vector<BridgeInfo>> done) override;
   void set_tokens(node::BridgeTokens tokens) override;
   BridgeCounts counted() const override;
+  bool drain(std::chrono::steady_clock::time_point deadline) override;
   void stop() override;
 
  private:

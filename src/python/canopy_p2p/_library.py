@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import atexit
 import ctypes
+import functools
 import logging
 import math
+import operator
 import os
 from collections.abc import Mapping, Sequence
 from ctypes import c_char_p, c_int, c_size_t, c_uint64, c_void_p
-from datetime import timedelta
+from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Any, Union
+from typing import Any, NoReturn, Union
 
 from .errors import Code, Error, InvalidArgument, error_for
 
@@ -79,11 +81,13 @@ def _option_text(name: str, value: object) -> str:
         return str(value).lower()
     if isinstance(value, timedelta):
         return f"{value // timedelta(milliseconds=1)}ms"
+    if isinstance(value, datetime):
+        return value.astimezone(timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
     if isinstance(value, (str, os.PathLike)):
         return str(os.fspath(value))
     if isinstance(value, int):
         return str(int(value))
-    raise TypeError(f"the option {name} cannot be a {type(value).__name__}")
+    raise TypeError(f"the value of {name} cannot be a {type(value).__name__}")
 
 
 def c_options(options: Mapping[str, Any], headers: Headers | None = None) -> Any:
@@ -111,16 +115,30 @@ def take_text(text: c_void_p) -> str:
         quick.canopy_free(text)
 
 
+class _Owner:
+    """Calls `free` when it is destroyed."""
+
+    free: Any
+    __del__ = property(operator.attrgetter("free"))
+
+
 class Handle:
     """Frees a pointer of the library once nothing can be using it."""
 
     def __init__(self, free: Any) -> None:
         self.pointer = c_void_p()
         self.place = ctypes.byref(self.pointer)
-        self._free = free
+        self._process = os.getpid()
+        # A __del__ in Python could swallow a KeyboardInterrupt, so this runs no Python code.
+        self._owner = _Owner()
+        self._owner.free = functools.partial(free, self.pointer)
 
-    def __del__(self) -> None:
-        self._free(self.pointer)
+    @property
+    def is_inherited(self) -> bool:
+        return self._process != os.getpid()
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("a node or subscription cannot be copied: open another in each process")
 
 
 def _write_log(_: object, level: int, text: bytes) -> None:

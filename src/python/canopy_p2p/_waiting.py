@@ -13,6 +13,7 @@ from ._library import milliseconds
 
 T = TypeVar("T")
 SLICE_S = 0.1
+TURN_S = 0.005
 
 
 def slices(timeout: float | None) -> Iterator[int]:
@@ -21,6 +22,20 @@ def slices(timeout: float | None) -> Iterator[int]:
     while end is None or (left := end - time.monotonic()) > SLICE_S:
         yield milliseconds(SLICE_S)
     yield milliseconds(left)
+
+
+class Turn:
+    """Lets other tasks and Ctrl-C in, while a coroutine finds that it never has to wait."""
+
+    def __init__(self) -> None:
+        self._end = 0.0
+
+    def is_over(self) -> bool:
+        return time.monotonic() > self._end
+
+    async def renew(self) -> None:
+        await asyncio.sleep(0)
+        self._end = time.monotonic() + TURN_S
 
 
 def _start(call: Callable[[], Any], done: Callable[[Any, BaseException | None], None]) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from ._library import Data, Headers, c_text, lib
-from ._waiting import on_thread
+from ._waiting import Turn, on_thread
 from .errors import Code, Error, Lost
 from .job import Job, OnProgress, Transfer
 from .message import Reply
@@ -33,6 +33,7 @@ class AsyncNode:
         """The node starts with `async with`, or with `open`."""
         self._options = options
         self._node: Node | None = None
+        self._turn = Turn()
 
     @property
     def node(self) -> Node:
@@ -72,6 +73,8 @@ class AsyncNode:
                       timeout: float | None = None, **options: Any) -> None:
         """See `Node.publish`. A cancelled call has published nothing."""
         end = None if timeout is None else time.monotonic() + timeout
+        if self._turn.is_over():
+            await self._turn.renew()
         while True:
             try:
                 return self.node.publish(group, data, headers, timeout=0, **options)

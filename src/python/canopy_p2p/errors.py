@@ -49,8 +49,8 @@ class Error(Exception):
 
     def __init__(self, message: str, code: int = 0) -> None:
         super().__init__(message)
-        self.code = code
-        """One of `Code`."""
+        self.code: int = next((known for known in Code if known == code), code)
+        """One of `Code`, or 0 for `Lost`."""
         self.result: dict[str, Any] = {}
         """Of a file transfer: what each receiver has."""
 

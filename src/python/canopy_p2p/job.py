@@ -105,9 +105,9 @@ class Job:
             on_progress(self.progress)
         return outcome
 
-    @staticmethod
-    def _has_ended(outcome: Transfer | Error | None) -> bool:
-        if isinstance(outcome, Error) and outcome.code not in (Code.CANCELLED, Code.SHUTTING_DOWN):
+    def _has_ended(self, outcome: Transfer | Error | None) -> bool:
+        usual = () if self._handle.is_inherited else (Code.CANCELLED, Code.SHUTTING_DOWN)
+        if isinstance(outcome, Error) and outcome.code not in usual:
             raise outcome
         return outcome is not None
 

@@ -89,21 +89,29 @@ class Message:
         return bool(self._flags & REQUEST)
 
     def reply(self, data: Data = b"", *, status: int = 0, headers: Headers | None = None,
-              timeout: float | None = 10) -> None:
-        """Answers a request, and waits until the sender has the answer."""
+              timeout: float | None = 10) -> bool:
+        """Answers a request. Returns whether the sender was still waiting, and has the answer."""
         request = self._request
         if not request:
             raise InvalidArgument("this message is no request, or has been answered", Code.INVALID)
         event = request[1]
         payload, options = c_data(data), c_options({"status": status}, headers)
-        interruptible(lambda: check(lib.canopy_reply(
-            event, payload, len(payload), options, milliseconds(timeout))))
+
+        def send(_batch: Handle = request[0]) -> bool:
+            code = lib.canopy_reply(event, payload, len(payload), options, milliseconds(timeout))
+            if code not in (Code.NOT_AWAITED, Code.UNREACHABLE, Code.TIMED_OUT):
+                check(code)
+            return not code
+
+        has_arrived = interruptible(send)
         self._request = None
+        return has_arrived
 
     async def reply_async(self, data: Data = b"", *, status: int = 0,
-                          headers: Headers | None = None, timeout: float | None = 10) -> None:
+                          headers: Headers | None = None, timeout: float | None = 10) -> bool:
         """Like `reply`."""
-        await on_thread(lambda: self.reply(data, status=status, headers=headers, timeout=timeout))
+        return await on_thread(
+            lambda: self.reply(data, status=status, headers=headers, timeout=timeout))
 
     def decline(self) -> None:
         """Lets another member answer a request. So does dropping the message without a reply."""

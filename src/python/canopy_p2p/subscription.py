@@ -4,18 +4,30 @@ from __future__ import annotations
 
 import asyncio
 import ctypes
+import os
 import select
 import threading
+import weakref
 from collections import deque
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ._library import Handle, c_options, c_text, check, failure, lib, milliseconds, quick
-from ._waiting import interruptible, on_thread, slices
+from ._library import Handle, c_options, c_text, check, lib, milliseconds, quick
+from ._waiting import Turn, interruptible, on_thread, slices
 from .errors import Closed, Code, Error, Lost, Timeout, error_for
 from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
 
 BATCH_EVENTS = 512
+
+_subscriptions: weakref.WeakSet[Subscription] = weakref.WeakSet()
+
+
+def _drop_inherited_messages() -> None:
+    for subscription in _subscriptions:
+        subscription._taken.clear()
+
+
+os.register_at_fork(after_in_child=_drop_inherited_messages)
 
 
 class Subscription:
@@ -27,6 +39,8 @@ class Subscription:
     def __init__(self, node: Handle, group: str, options: Mapping[str, Any],
                  on_loss: Callable[[Lost], object] | None, timeout: float | None) -> None:
         """Use `Node.subscribe`."""
+        if on_loss is not None and not callable(on_loss):
+            raise TypeError("on_loss must be a function")
         self.group = group
         self.members: int | None = None
         """With `presence=True`, the number of members when the latest message was received."""
@@ -36,11 +50,14 @@ class Subscription:
         shares_work = options.get("queue_group") or options.get("requests")
         self._batch_size = 1 if shares_work else BATCH_EVENTS
         self._taken: deque[Message | Error] = deque()
+        self._batch = Handle(quick.canopy_events_free)
         self._taking = threading.RLock()
+        self._turn = Turn()
         self._readable: asyncio.Future[None] | None = None
         self._handle = Handle(quick.canopy_subscription_free)
         check(lib.canopy_subscribe(node.pointer, c_text(group), c_options(options),
                                    milliseconds(timeout), self._handle.place))
+        _subscriptions.add(self)
 
     def __enter__(self) -> Subscription:
         return self
@@ -61,6 +78,8 @@ class Subscription:
         try:
             return self.receive()
         except Closed:
+            if self._handle.is_inherited:
+                raise
             raise StopIteration from None
 
     def __aiter__(self) -> Subscription:
@@ -70,6 +89,8 @@ class Subscription:
         try:
             return await self.receive_async()
         except Closed:
+            if self._handle.is_inherited:
+                raise
             raise StopAsyncIteration from None
 
     def receive(self, timeout: float | None = None) -> Message:
@@ -83,9 +104,8 @@ class Subscription:
 
     async def receive_async(self) -> Message:
         """Like `receive`. Cancelling it, as `asyncio.wait_for` does, loses no message."""
-        if message := self._next(False):
-            return message
-        await asyncio.sleep(0)  # lets other tasks run while messages keep coming
+        if self._turn.is_over():
+            await self._turn.renew()
         while not (message := self._next(True)):
             await self._wait_async()
         return message
@@ -103,6 +123,7 @@ class Subscription:
         """Leaves the group. A queue group's waiting messages go to other members."""
         quick.canopy_unsubscribe(self._handle.pointer)
         self._taken.clear()
+        self._batch = Handle(quick.canopy_events_free)
 
     def _descriptor(self) -> int:
         descriptor = ctypes.c_int()
@@ -146,19 +167,22 @@ class Subscription:
             self._on_loss(item)
 
     def _take(self) -> bool:
+        """KeyboardInterrupt can come between any two steps, so the batch stays until it is read."""
         self._descriptor()  # fails in a child process, where the lock may be held for ever
         with self._taking:
-            batch = Handle(quick.canopy_events_free)
-            code = quick.canopy_receive(self._handle.pointer, self._batch_size, 0, batch.place)
-            if code == Code.TIMED_OUT:
-                return False
-            if code:
-                raise failure(code)
-            self._taken.extend(self._convert(batch))
+            if self._taken:
+                return True
+            batch = self._batch
+            if not batch.pointer:
+                code = quick.canopy_receive(self._handle.pointer, self._batch_size, 0, batch.place)
+                if code == Code.TIMED_OUT:
+                    return False
+                check(code)
+            self._taken, self._batch = self._convert(batch), Handle(quick.canopy_events_free)
         return True
 
-    def _convert(self, batch: Handle) -> list[Message | Error]:
-        items: list[Message | Error] = []
+    def _convert(self, batch: Handle) -> deque[Message | Error]:
+        items: deque[Message | Error] = deque()
         groups: dict[int, str] = {}
         bytes_at = ctypes.string_at
         for address, (kind, flags, group, data, size, headers, header_count, epoch, position,

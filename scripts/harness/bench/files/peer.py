@@ -52,10 +52,11 @@ def relay(address: str, path: Path, others: list[str]) -> None:
     with socket.create_server((address, PORT)) as server:
         answer_and_wait()
         onward = [socket.create_connection((other, PORT)) for other in others]
-        with path.open("rb") if path.exists() else server.accept()[0] as source:
-            while size := os.readv(source.fileno(), [buffer]):
-                for link in onward:
-                    link.sendall(buffer[:size])
+        source = os.open(path, os.O_RDONLY) if path.exists() else server.accept()[0].detach()
+        while size := os.readv(source, [buffer]):
+            for link in onward:
+                link.sendall(buffer[:size])
+        os.close(source)
     for link in onward:
         link.close()
     answer_and_wait()
