@@ -44,6 +44,7 @@ class Options {
   void finish() const;
   // Instead of finish(), passes them to a table.
   void apply_to(OptionTable& table) const;
+  bool empty() const noexcept { return rest_.empty(); }
   bool has(std::string_view name) const;
   [[noreturn]] static void refuse(std::string_view name, const std::string& problem);
 

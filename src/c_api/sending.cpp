@@ -55,14 +55,17 @@ int publish(NodeState& state, const char* name, std::string_view payload, Option
   state.require_open();
   GroupName group = group_named(name);
   PublishOptions chosen;
-  chosen.headers = options.headers();
-  options.read("key", chosen.key);
-  options.read("id", chosen.id);
-  chosen.ack = static_cast<Ack>(options.choice("ack", {"none", "root", "members"}).value_or(1));
-  chosen.require_storage = options.flag("require-storage");
-  const bool allows_empty = options.flag("allow-empty");
-  chosen.token = options.token();
-  options.finish();
+  bool allows_empty = false;
+  if (!options.empty()) {
+    chosen.headers = options.headers();
+    options.read("key", chosen.key);
+    options.read("id", chosen.id);
+    chosen.ack = static_cast<Ack>(options.choice("ack", {"none", "root", "members"}).value_or(1));
+    chosen.require_storage = options.flag("require-storage");
+    allows_empty = options.flag("allow-empty");
+    chosen.token = options.token();
+    options.finish();
+  }
   const auto ticket = state.window.enter(checked_size(state, chosen.headers, payload), timeout_ms);
   if (!ticket)
     return fail(CANOPY_QUEUE_FULL,

@@ -45,7 +45,9 @@ print(json.dumps([count, start]))
 """
 SENDER = """
 with canopy.Node(join=sys.argv[1]) as node:
+    start = time.monotonic()
     node.send_files(sys.argv[2], sys.argv[3], require=1)
+    print(time.monotonic() - start)
 """
 
 
@@ -96,12 +98,13 @@ def files(options: Namespace) -> Figures:
                       Process(folder / "receiver.log",
                               first.client("file", "receive", "g", "--into", into))):
                     wait_until(lambda: second.succeeds("file", "status", "g"), "the receiver")
-                    start = time.monotonic()
                     if sender == "command":
+                        start = time.monotonic()
                         second.query("file", "send", "g", source, "--require", 1, timeout_s=3600)
+                        elapsed = time.monotonic() - start
                     else:
-                        program(options, SENDER, first.address, "g", source).communicate()
-                    elapsed = time.monotonic() - start
+                        with program(options, SENDER, first.address, "g", source) as child:
+                            elapsed = float(line_of(child.stdout))
             subprocess.run(["cmp", source, into / source.name], check=True)
             shutil.rmtree(into)
             os.sync()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import atexit
 import ctypes
+import functools
 import json
 import os
 import weakref
@@ -22,6 +23,7 @@ PathLike = Union[str, "os.PathLike[str]"]
 # After an exception or at exit, a node gets less time to flush.
 HASTY_CLOSE_S = 2
 
+_c_name = functools.lru_cache(1024)(c_text)
 _open_nodes: weakref.WeakSet[Handle] = weakref.WeakSet()
 
 
@@ -106,7 +108,7 @@ class Node:
         """
         if type(data) is not bytes:
             data = c_data(data)
-        name = c_text(group)
+        name = _c_name(group)
         given = c_options(options, headers) if options or headers else None
         code = quick.canopy_publish(self._handle.pointer, name, data, len(data), given, 0)
         if not code:

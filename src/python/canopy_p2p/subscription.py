@@ -18,6 +18,8 @@ from .errors import Closed, Code, Error, Lost, Timeout, error_for
 from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
 
 BATCH_EVENTS = 512
+# It starts at the address 1. Slicing it is several times as fast as ctypes.string_at().
+_MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
 
 _subscriptions: weakref.WeakSet[Subscription] = weakref.WeakSet()
 
@@ -76,7 +78,7 @@ class Subscription:
 
     def __next__(self) -> Message:
         try:
-            return self.receive()
+            return self._next(False) or self.receive()
         except Closed:
             if self._handle.is_inherited:
                 raise
@@ -184,12 +186,11 @@ class Subscription:
     def _convert(self, batch: Handle) -> deque[Message | Error]:
         items: deque[Message | Error] = deque()
         groups: dict[int, str] = {}
-        bytes_at = ctypes.string_at
         for address, (kind, flags, group, data, size, headers, header_count, epoch, position,
                       count, code, text) in events_in(batch):
             if kind == MESSAGE:
                 name = groups.get(group) or groups.setdefault(group, text_at(group))
-                message = Message(name, bytes_at(data, size), epoch, position, flags)
+                message = Message(name, _MEMORY[data - 1:data - 1 + size], epoch, position, flags)
                 if header_count:
                     message._headers = headers_at(headers, header_count)
                 if flags & REQUEST:
