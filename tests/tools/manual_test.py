@@ -82,8 +82,8 @@ class Manual(unittest.TestCase):
         using, *others = (re.findall(r"\]\(([\w-]+\.md)\)", part)
                           for part in (SOURCE / "docs/README.md").read_text().split("\n## ")[1:])
         self.assertCountEqual(itertools.chain(["README.md"], using, *others), words)
-        self.assertLessEqual(sum(words[page] for page in using), 18_600)
-        self.assertLessEqual(sum(words.values()), 43_600)
+        self.assertLessEqual(sum(words[page] for page in using), 17_500)
+        self.assertLessEqual(sum(words.values()), 43_500)
 
     def test_embedding_example(self):
         result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,
