@@ -148,9 +148,10 @@ class Rights(RemoteCase):
             path, right = re.search(rf"^  (/v1/(?:groups/{{name}}/)?{verb}):$.*?x-right: (\w+)",
                                     described, re.MULTILINE | re.DOTALL).groups()
             words = f"call {verb}" + (" g" if "{name}" in path else "")
+            named = "subscribe or the read" if right == "subscribe" else right
             for token in TOKENS.keys() - HOLDERS[right] | {SCOPED}:
                 with self.subTest(verb=verb, token=token):
-                    self.refused(self.url, words, f"the {right} right", token)
+                    self.refused(self.url, words, f"the {named} right", token)
 
     def test_a_token_with_patterns_reaches_only_its_names(self):
         with self.joined(self.url, "join --pattern mine.* --count 1", SCOPED) as subscriber:

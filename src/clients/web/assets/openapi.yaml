@@ -509,7 +509,7 @@ paths:
     get:
       operationId: getRestriction
       summary: Tell whether a group is created, and whether its access list restricts publishing
-      x-right: watch
+      x-right: subscribe
       parameters: [*group]
       responses:
         "200":
