@@ -39,7 +39,7 @@ T& immortal(T value) {
 template <class T>
 T& per_process() {
   struct Owned {
-    const HomeProcess home;
+    HomeProcess home;
     T value;
   };
   static std::atomic<Owned*> current = nullptr;

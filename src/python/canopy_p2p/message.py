@@ -94,10 +94,11 @@ class Message:
         request = self._request
         if not request:
             raise InvalidArgument("this message is no request, or has been answered", Code.INVALID)
-        event = request[1]
+        batch, event = request
         payload, options = c_data(data), c_options({"status": status}, headers)
 
-        def send(_batch: Handle = request[0]) -> bool:
+        # The call keeps the event alive, also if Ctrl-C leaves it running.
+        def send(_batch: Handle = batch) -> bool:
             code = lib.canopy_reply(event, payload, len(payload), options, milliseconds(timeout))
             if code not in (Code.NOT_AWAITED, Code.UNREACHABLE, Code.TIMED_OUT):
                 check(code)

@@ -211,7 +211,8 @@ void DaemonEnv::report(const files::Job& job, const char* role) {
   auto earlier = std::exchange(reported_, {});
   auto current = std::exchange(failures_, {});
   for (const FileTransfer& transfer : job.transfers()) current[transfer.id] = transfer;
-  for (const auto& [id, transfer] : current) {
+  for (const auto& entry : current) {
+    const FileTransfer& transfer = entry.second;
     const FileTransfer& before = earlier[transfer.id];
     reported_[transfer.id] = transfer;
     if (transfer.state > TransferState::running && before.state == transfer.state) continue;

@@ -106,7 +106,8 @@ bool BlockIndex::find(std::uint64_t block, std::string& data, Readers& readers) 
   }
   if (places_.empty()) return false;
   const Sha256 hash = manifest.hash(block);
-  auto [place, end] = std::ranges::equal_range(places_, key_of(hash), {}, &Place::key);
+  auto place = std::ranges::lower_bound(places_, key_of(hash), {}, &Place::key);
+  const auto end = std::ranges::upper_bound(places_, key_of(hash), {}, &Place::key);
   for (int tried = 0; place != end && tried < candidates_max; ++tried) {
     const Manifest& version = *versions_[place->version];
     if (!readers.contains(place->version))

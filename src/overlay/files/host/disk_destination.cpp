@@ -179,7 +179,7 @@ class DiskDestination final : public Destination {
 
   // Somebody may have deleted the directory. What is known of the group must survive that.
   std::shared_ptr<Workspace> renewed_workspace() {
-    const auto old = workspace();
+    auto old = workspace();
     if (old->is_in_place()) return old;
     auto fresh = std::make_shared<Workspace>(created_directory(old->into), old->folder, options_);
     for (const std::string& name : group_marks_) write_mark(*fresh, Marks::group, name, true);
