@@ -131,6 +131,9 @@ class FileSystems(FileCase):
         receiver = self.receiver(self.second, "b", "--no-perms", before=self.isolated(
             "truncate -s 32M image; mkfs.exfat image >/dev/null; "
             "mount -o loop -t exfat-fuse image b >/dev/null"))
+        # A driver that is killed with its mount waits for itself, and blocks every sync().
+        self.addCleanup(subprocess.run, ["nsenter", "--mount", f"--target={receiver.process.pid}",
+                                         "umount", "--lazy", self.work / "b"], check=True)
         for name in ("tree/Readme", "other/Docs/a"):
             self.write(name, "first")
             self.send(self.work / name.split("/")[0])
