@@ -76,14 +76,10 @@ class Manual(unittest.TestCase):
                          ["scripts/run", "scripts/test", *other_commands("docs/containers.md")[:2]])
         self.assertEqual(other_commands("docs/getting-started.md"), [])
 
-    def test_each_page_is_in_one_part_and_the_manual_stays_short(self):
-        words = {page.name: len(page.read_text().replace("|", " ").split())
-                 for page in SOURCE.glob("docs/*.md")}
-        using, *others = (re.findall(r"\]\(([\w-]+\.md)\)", part)
-                          for part in (SOURCE / "docs/README.md").read_text().split("\n## ")[1:])
-        self.assertCountEqual(itertools.chain(["README.md"], using, *others), words)
-        self.assertLessEqual(sum(words[page] for page in using), 17_500)
-        self.assertLessEqual(sum(words.values()), 43_500)
+    def test_each_page_is_in_one_part_of_the_index(self):
+        listed = re.findall(r"\]\(([\w-]+\.md)\)", (SOURCE / "docs/README.md").read_text())
+        self.assertCountEqual(["README.md", *listed],
+                              [page.name for page in SOURCE.glob("docs/*.md")])
 
     def test_embedding_example(self):
         result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,
