@@ -156,6 +156,14 @@ class Process:
                 found[int(task.name), name] = int((task / "schedstat").read_text().split()[0])
         return found
 
+    def context_switches(self) -> int:
+        """How often the running threads have been given a processor."""
+        total = 0
+        for task in Path(f"/proc/{self.process.pid}/task").glob("*"):
+            with contextlib.suppress(OSError, IndexError):  # it has ended
+                total += int((task / "schedstat").read_text().split()[2])
+        return total
+
     def memory_mib(self, field: str = "VmRSS") -> float:
         self.check_running()
         return memory_mib(self.process.pid, field)

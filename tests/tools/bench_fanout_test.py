@@ -18,9 +18,15 @@ def verdicts(row, **rounds):
 
 
 class ReportTest(unittest.TestCase):
-    def test_compares_the_median_with_the_faster_competitor(self):
-        self.assertEqual(verdicts("small-10", nats=[run(10)], zenoh=[run(20)], tcp=[run(99)],
+    def test_takes_the_median_of_each_rounds_ratio_to_the_faster_competitor(self):
+        self.assertEqual(verdicts("small-10", nats=[run(10)] * 3, tcp=[run(99)] * 3,
+                                  zenoh=[run(20), run(60), run(10)],
                                   ordered=[run(1), run(90), run(30)]), [(1.5, True)])
+
+    def test_compares_nats_clients_with_one_server_and_with_a_cluster(self):
+        rounds = {"nats": [run(10)], "nats-3": [run(9)], "libnats": [run(8)]}
+        self.assertIn("ratio 0.80 (target >= 0.75) met; of the cluster 0.89 (target >= 1.0) MISSED",
+                      format_summary(summarize(ROWS["nats-requests-1"], rounds, {})))
 
     def test_a_fault_in_one_round_misses_the_target(self):
         for fault in FAULTS:
@@ -37,8 +43,10 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(verdicts("latency", **rounds), [(2, True)])
 
     def test_latency_and_shares_have_upper_bounds(self):
-        self.assertEqual(verdicts("latency", nats=[run()], ordered=[run(p99_ms=2)]),
-                         [(1, True), (2, False)])
+        self.assertEqual(verdicts("latency", nats=[run()], ordered=[run(p50_ms=3)]), [(3, False)])
+        summary = summarize(ROWS["latency"], {"nats": [run()], "best-effort": [run(p99_ms=2)]}, {})
+        self.assertIn("p50/nats 1.00 (target <= 1.2) met; p99/nats 2.00 (target <= 1.5) MISSED",
+                      format_summary(summary))
         rounds = [run(shares=[0.5, 0.5]), run(shares=[0.25, 0.75])]
         self.assertEqual(verdicts("publishers", ordered=rounds), [(3, False)])
 

@@ -9,19 +9,19 @@
 
 namespace canopy::fanout {
 
-MessageSource::MessageSource(const Settings& settings, bool probe)
+MessageSource::MessageSource(const Settings& settings, std::size_t probes)
     : message_(settings.message_bytes, 'x'),
       deadline_ns_(now_ns() + settings.duration_ms * 1'000'000),
-      count_max_(settings.messages),
-      probe_(probe) {
+      count_max_(probes != 0 ? probes : settings.messages),
+      probe_(probes != 0) {
   if (settings.lines) {
     input_.emplace(*settings.lines);
     return;
   }
   if (message_.size() < header_bytes) throw std::runtime_error("the message size is too small");
-  message_[0] = probe ? kind_probe : kind_data;
+  message_[0] = probe_ ? kind_probe : kind_data;
   write_number(&message_[publisher_offset], settings.index);
-  if (probe || settings.rate == 0) return;
+  if (probe_ || settings.rate == 0) return;
   const timespec period{0, static_cast<long>(1'000'000'000 / settings.rate)};
   const itimerspec schedule{period, period};
   timer_ = timerfd_create(CLOCK_MONOTONIC, 0);
@@ -50,7 +50,7 @@ std::string_view MessageSource::next() {
                         ? count_ == count_max_
                         : count_ % messages_per_clock_read == 0 && now_ns() >= deadline_ns_;
   if (last && !probe_) message_[0] = kind_last;
-  done_ = message_[0] != kind_data;
+  done_ = last;
   return message_;
 }
 

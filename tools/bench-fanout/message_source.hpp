@@ -14,8 +14,8 @@ namespace canopy::fanout {
 
 class MessageSource {
  public:
-  // With `probe`, the source yields a single probe message.
-  MessageSource(const Settings& settings, bool probe);
+  // Unless `probes` is 0, the source yields only so many probe messages.
+  MessageSource(const Settings& settings, std::size_t probes);
   ~MessageSource();
   MessageSource(const MessageSource&) = delete;
   MessageSource& operator=(const MessageSource&) = delete;

@@ -1,5 +1,6 @@
 #include "bench-fanout/worker.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
@@ -58,9 +59,11 @@ Settings parse_settings(int argc, char** argv) {
 
 std::string execute(const std::string& command, const Settings& settings, Transport& transport,
                     Tally& tally) {
-  if (command == "probe" || command == "publish") {
+  if (command == "probe" || command == "probe-all" || command == "publish") {
     const std::uint64_t start_ns = now_ns();
-    MessageSource source(settings, command == "probe");
+    const std::size_t probes =
+        command == "probe-all" ? std::max<std::size_t>(settings.names, 1) : 1;
+    MessageSource source(settings, command == "publish" ? 0 : probes);
     const std::uint64_t failed = transport.publish(source);
     return fmt::format(R"({{"start_ns":{},"end_ns":{},"published":{},"failed":{}}})", start_ns,
                        now_ns(), source.count() - failed, failed);

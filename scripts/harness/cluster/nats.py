@@ -19,10 +19,10 @@ class Nats(Process):
     """Keeps its configuration and its log in `folder`, and chooses its own port."""
 
     def __init__(self, folder: Path, settings: str = RAISED_LIMITS,
-                 address: str = "127.0.0.1") -> None:
+                 address: str = "127.0.0.1", name: str = "nats-server") -> None:
         config = folder / "nats.conf"
         config.write_text(settings)
-        super().__init__(folder / "nats-server.log", [
+        super().__init__(folder / f"{name}.log", [
             str(nats_server()), "--config", config, "--addr", address, "--port", "-1"])
 
     def port(self, listener: str = "client connections") -> int:

@@ -12,6 +12,8 @@ from harness.waiting import wait_until
 
 FIXED_COUNT_TIMEOUT_S = 1200
 SILENCE_S = 4  # after which missing messages count as lost
+WARM_UP_ROUNDS = 6
+WARM_UP_PAUSE_S = 0.25
 
 
 def connect(run: Deployment) -> None:
@@ -23,6 +25,9 @@ def connect(run: Deployment) -> None:
     ask_all(run.publishers, "prepare")
     ask_all(run.subscribers, "prepare")
     wait_until(probe, "a probe to reach every subscriber", interval_s=0.01)
+    for _ in range(WARM_UP_ROUNDS if run.row.warm else 0):
+        time.sleep(WARM_UP_PAUSE_S)
+        ask_all(run.publishers, "probe-all")
 
 
 def wait_for_shared(run: Deployment, published: int) -> None:
@@ -47,6 +52,7 @@ def count_distinct(bitmaps: list[str]) -> int:
 def measure(run: Deployment) -> dict[str, Any]:
     connect(run)
     cpu_before = Counter({process.name: process.cpu_ns() for process in run.processes})
+    switches_before = sum(process.context_switches() for process in run.processes)
     shared = run.row.delivery != Delivery.ALL
     sent = ask_all(run.publishers, "publish",
                    FIXED_COUNT_TIMEOUT_S if run.row.messages else run.seconds + ANSWER_TIMEOUT_S)
@@ -56,6 +62,7 @@ def measure(run: Deployment) -> dict[str, Any]:
     else:
         ask_all(run.subscribers, f"wait {published}")
     cpu_ns = Counter({process.name: process.cpu_ns() for process in run.processes}) - cpu_before
+    switches = sum(process.context_switches() for process in run.processes) - switches_before
     memory = {process.name: process.memory_mib("VmHWM") for process in run.processes}
     reports = ask_all(run.subscribers, "report")
 
@@ -70,6 +77,7 @@ def measure(run: Deployment) -> dict[str, Any]:
         "seconds": seconds,
         "deliveries_per_s": deliveries / seconds,
         "cpu_ns_per_delivery": cpu_ns.total() / deliveries,
+        "switches_per_message": switches / published,
         "cores": cpu_ns.total() / 1e9 / seconds,
         "cpu_ns_by_process": cpu_ns,
         "memory_max_mib": max(memory.values()),

@@ -1,12 +1,14 @@
 """Combines the rounds of scripts/bench-fanout, checks the targets and formats the result."""
 
-from harness.bench.fanout.rows import (BURST_RATIO_MAX, CANOPY, COMPETITORS, IN_TURN,
-                                       LATENCY_RATIO_MAX, LIBNATS, OLD, OLD_RATIO_MIN,
-                                       SHARE_SPREAD_MAX, TLS, Row)
+from statistics import median
+
+from harness.bench.fanout.rows import (BURST_RATIO_MAX, CANOPY, CLUSTER_RATIO_MIN, COMPETITORS,
+                                       IN_TURN, LATENCY_RATIO_MAX, LIBNATS, NATS_CLUSTER, OLD,
+                                       OLD_RATIO_MIN, SHARE_SPREAD_MAX, TLS, Row)
 from harness.bench.rounds import Figures, medians, target
 
 MEDIANS = ("deliveries_per_s", "cpu_ns_per_delivery", "memory_max_mib", "memory_total_mib",
-           "cores", "p50_ms", "p99_ms")
+           "cores", "switches_per_message", "p50_ms", "p99_ms")
 FAULTS = ("lost", "duplicates", "reordered", "malformed", "failed")
 
 
@@ -19,6 +21,12 @@ def combine(rounds: list[Figures]) -> Figures:
     return result | {"shares": shares, "rounds": rounds}
 
 
+def ratio(one: Figures, other: Figures, figure: str = "deliveries_per_s") -> float:
+    """The median of the ratios within each round."""
+    return float(median(own[figure] / theirs[figure]
+                        for own, theirs in zip(one["rounds"], other["rounds"])))
+
+
 def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[Figures]:
     """A target counts as met only if no round had a fault."""
     own = measured[system]
@@ -28,21 +36,21 @@ def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[F
         targets.append(target(name, value, relation, bound, not any(own[key] for key in FAULTS)))
 
     if old := measured.get(OLD + system):
-        add("speed/old", old["p50_ms"] / own["p50_ms"] if row.rate
-            else own["deliveries_per_s"] / old["deliveries_per_s"], ">=", OLD_RATIO_MIN)
+        add("speed/old", ratio(old, own, "p50_ms") if row.rate else ratio(own, old), ">=",
+            OLD_RATIO_MIN)
     if system == TLS:
         if row.tls_ratio_min and "best-effort" in measured:
-            plain = measured["best-effort"]["deliveries_per_s"]
-            add("TLS/plain", own["deliveries_per_s"] / plain, ">=", row.tls_ratio_min)
+            add("TLS/plain", ratio(own, measured["best-effort"]), ">=", row.tls_ratio_min)
         return targets
     if system in row.targets and "ratio" in own:
         add("ratio", own["ratio"], ">=", row.targets[system])
+    if NATS_CLUSTER in measured:
+        add("of the cluster", ratio(own, measured[NATS_CLUSTER]), ">=", CLUSTER_RATIO_MIN)
     if IN_TURN in measured:
-        add("burst/in turn", measured[IN_TURN]["deliveries_per_s"] / own["deliveries_per_s"], "<=",
-            BURST_RATIO_MAX)
+        add("burst/in turn", ratio(measured[IN_TURN], own), "<=", BURST_RATIO_MAX)
     if row.rate and "nats" in measured:
-        for key, bound in LATENCY_RATIO_MAX.items():
-            add(key.replace("_ms", "/nats"), own[key] / measured["nats"][key], "<=", bound)
+        for key, bound in LATENCY_RATIO_MAX[system].items():
+            add(key.replace("_ms", "/nats"), ratio(own, measured["nats"], key), "<=", bound)
     if row.publishers > row.groups:
         spread = max(own["shares"]) / max(min(own["shares"]), 1e-9)
         add("share spread", spread, "<=", SHARE_SPREAD_MAX)
@@ -56,7 +64,7 @@ def summarize(row: Row, rounds: dict[str, list[Figures]], skipped: dict[str, str
     baseline = max(rivals, key=lambda name: measured[name]["deliveries_per_s"]) if rivals else None
     for system, result in measured.items():
         if baseline:
-            result["ratio"] = result["deliveries_per_s"] / measured[baseline]["deliveries_per_s"]
+            result["ratio"] = ratio(result, measured[baseline])
         has_targets = system in (*CANOPY, TLS, LIBNATS)
         result["targets"] = check_targets(row, system, measured) if has_targets else []
     return {"row": row.name, "title": row.title, "baseline": baseline, "systems": systems,
@@ -81,11 +89,11 @@ def format_memory(rounds: list[Figures]) -> str:
 
 
 def format_summary(summary: Figures, memory: bool = False) -> str:
-    columns = "  {:<15}{:>13}{:>7}{:>7}{:>9}{:>7}{:>9}{:>11}{:>8}  {}".format
+    columns = "  {:<15}{:>13}{:>7}{:>7}{:>9}{:>7}{:>10}{:>9}{:>11}{:>8}  {}".format
     baseline = f" (ratios to {summary['baseline']})" if summary["baseline"] else ""
     lines = [f"{summary['row']}: {summary['title']}{baseline}",
-             columns("", "deliveries/s", "range", "ratio", "CPU ns", "cores", "max MiB", "lost",
-                     "dup.", "")]
+             columns("", "deliveries/s", "range", "ratio", "CPU ns", "cores", "switches",
+                     "max MiB", "lost", "dup.", "")]
     for system, result in summary["systems"].items():
         if "error" in result:
             lines.append(f"  {system:<15} error: {result['error']}")
@@ -96,7 +104,7 @@ def format_summary(summary: Figures, memory: bool = False) -> str:
             f"{(max(rates) - min(rates)) / result['deliveries_per_s']:.0%}",
             f"{result['ratio']:.2f}" if "ratio" in result else "-",
             f"{result['cpu_ns_per_delivery']:,.0f}", f"{result['cores']:.1f}",
-            f"{result['memory_max_mib']:.0f}",
+            f"{result['switches_per_message']:.3g}", f"{result['memory_max_mib']:.0f}",
             f"{result['lost']:,}", f"{result['duplicates']:,}", "; ".join(notes(result))))
         if memory:
             lines.append(format_memory(result["rounds"]))

@@ -9,14 +9,17 @@ COMPETITORS = ("nats", "zenoh")
 TLS = "tls"  # best-effort over TLS links
 IN_TURN = "in-turn"  # best-effort with one request at a time
 LIBNATS = "libnats"  # the workers of the system nats, spread over daemons with --nats
+NATS_CLUSTER = "nats-3"  # the same workers, spread in the same way over three nats-servers
 FAN_OUT_SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
-SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN, LIBNATS)
+SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN, LIBNATS, NATS_CLUSTER)
 OLD = "old-"  # before the name of a system that runs the programs of --baseline
 
 # Lower bound for the speed, as a multiple of that of --baseline.
 OLD_RATIO_MIN = 0.95
 # Upper bounds for Canopy's latency, as multiples of NATS's.
-LATENCY_RATIO_MAX = {"p50_ms": 1.25, "p99_ms": 1.5}
+LATENCY_RATIO_MAX = {"best-effort": {"p50_ms": 1.2, "p99_ms": 1.5}, "ordered": {"p50_ms": 2}}
+# Lower bound for the speed of NATS clients, as a multiple of that with clustered nats-servers.
+CLUSTER_RATIO_MIN = 1.0
 # Upper bound for the largest publisher's share of a group divided by the smallest.
 SHARE_SPREAD_MAX = 2.0
 # Upper bound for the time of a burst of requests, as a multiple of the same requests in turn.
@@ -54,6 +57,7 @@ class Row:
     messages: int = 0  # if not 0, a run sends this many, however long it takes
     in_flight_max: int = 0  # 0 means 4,000 publishes or 16 MiB
     requests_max: int = 0  # that a responder takes at a time
+    warm: bool = False  # every name is used a few times before the clock starts
 
     def order_lanes(self) -> int:
         """Order is checked among messages whose numbers are equal modulo this, unless it is 0."""
@@ -100,6 +104,8 @@ ROWS = {row.name: row for row in [
         groups=8, systems=(*COMPETITORS, *CANOPY)),
     nats_row("many-groups", "100 B, groups in turn, each joined by 4 subscribers", 0.5,
              names=1000, systems=("nats", *CANOPY)),
+    nats_row("running-groups", "the same with 10,000 groups, each of which has been used", 0.5,
+             names=10_000, warm=True, systems=("nats", *CANOPY)),
     nats_row("pattern", "100 B, names in turn, 4 subscribers of orders.>", 1.0, names=1000,
              wildcard=True),
     nats_row("new-names", "100 B, a new name for each message, 4 subscribers of orders.>", 1.0,
@@ -115,13 +121,17 @@ ROWS = {row.name: row for row in [
     nats_row("burst", "100 B, 1,000 requests at once, a responder that takes one at a time", 0,
              delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1, messages=1000,
              subscribers=1, systems=("nats", "best-effort", IN_TURN)),
+    nats_row("burst-accepted", "the same with a responder that accepts all 1,000", 0,
+             delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1000, subscribers=1),
     libnats_row("subject", "one subject, 10 subscribers", 1.0, subscribers=10),
     libnats_row("subjects", "subjects in turn, 4 subscribers of orders.>", 1.0, names=1000,
                 wildcard=True),
     libnats_row("subscriptions", "subjects in turn, each with 4 subscriptions", 0.5, names=1000),
-    libnats_row("queue", "a queue group of 4", 0.5, delivery=Delivery.QUEUE_GROUP),
-    libnats_row("requests-1", "one request at a time, 4 responders", 0.8,
-                delivery=Delivery.REQUEST, in_flight_max=1),
-    libnats_row("requests-64", "64 requests at a time, 4 responders", 1.0,
-                delivery=Delivery.REQUEST, in_flight_max=64),
+    libnats_row("queue", "a queue group of 4", 1.0, delivery=Delivery.QUEUE_GROUP),
+    libnats_row("requests-1", "one request at a time, 4 responders", 0.75,
+                delivery=Delivery.REQUEST, in_flight_max=1,
+                systems=("nats", NATS_CLUSTER, LIBNATS)),
+    libnats_row("requests-64", "64 requests at a time, 4 responders", 0.75,
+                delivery=Delivery.REQUEST, in_flight_max=64,
+                systems=("nats", NATS_CLUSTER, LIBNATS)),
 ]}

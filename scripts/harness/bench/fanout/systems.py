@@ -2,24 +2,23 @@
 
 import os
 import socket
-import subprocess
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from harness.bench.fanout.rows import CANOPY, IN_TURN, LIBNATS, TLS, Row
+from harness.bench.fanout.rows import CANOPY, IN_TURN, LIBNATS, NATS_CLUSTER, TLS, Row
 from harness.bench.workers import Worker
+from harness.cluster.certificates import issue_certificate
 from harness.cluster.daemon import ANY_PORT, Daemon
-from harness.cluster.nats import Nats, nats_server
-from harness.errors import Failure
+from harness.cluster.nats import RAISED_LIMITS, Nats, nats_server
 from harness.process import AnyProcess, Process, Words, free_port
 from harness.waiting import wait_until
 
 
 def worker_program(row: Row, system: str) -> str:
-    if system == LIBNATS:
+    if system in (LIBNATS, NATS_CLUSTER):
         return "fanout-nats"
     if system in (*CANOPY, TLS, IN_TURN):
         return "fanout-stream" if row.daemons else "fanout-canopy"
@@ -27,7 +26,7 @@ def worker_program(row: Row, system: str) -> str:
 
 
 def missing_program(row: Row, system: str, programs: Path) -> str | None:
-    if system == "nats" and not nats_server():
+    if system in ("nats", NATS_CLUSTER) and not nats_server():
         return "nats-server"
     worker = worker_program(row, system)
     return None if (programs / worker).exists() else worker
@@ -49,8 +48,8 @@ class Deployment:
 
     def start(self) -> None:
         canopy = start_attached if self.row.daemons else start_embedded
-        {"nats": start_nats, LIBNATS: start_libnats, "zenoh": start_zenoh,
-         "tcp": start_tcp}.get(self.system, canopy)(self)
+        {"nats": start_nats, LIBNATS: start_libnats, NATS_CLUSTER: start_nats_cluster,
+         "zenoh": start_zenoh, "tcp": start_tcp}.get(self.system, canopy)(self)
 
     def add(self, process: AnyProcess) -> AnyProcess:
         process.start()
@@ -80,18 +79,11 @@ class Deployment:
                    *(f"endpoint={endpoint}" for endpoint in endpoints)]
         name = f"{role}-{len(workers)}"
         if self.system == TLS:
-            command += [f"tls_file={path}" for path in self.issue_certificate(name)]
+            command += [f"tls_file={path}"
+                        for path in issue_certificate(self.programs, self.scratch / "pki", name)]
         descriptors = [endpoint for endpoint in endpoints if isinstance(endpoint, int)]
         workers.append(self.add(Worker(self.logs / f"{name}.log", command, settings, descriptors)))
         return str(workers[-1].answer())
-
-    def issue_certificate(self, name: str) -> list[Path]:
-        folder = self.scratch / "pki"
-        ca = [str(self.programs / "canopy"), "ca"]
-        has_ca = folder.exists() or succeeds([*ca, "init", str(folder)])
-        if not (has_ca and succeeds([*ca, "issue", str(folder), name])):
-            raise Failure(f"cannot issue a certificate for {name}")
-        return [folder / file for file in ("ca.pem", f"{name}.pem", f"{name}.key")]
 
     def add_remaining_workers(self, endpoints: Sequence[str]) -> None:
         while len(self.publishers) < self.row.publishers:
@@ -115,10 +107,6 @@ def start_daemons(run: Deployment, *flags: str) -> list[Daemon]:
         wait_until(lambda: daemon.succeeds("ring"), f"{daemon.name} to join")
         daemons.append(daemon)
     return daemons
-
-
-def succeeds(command: list[str]) -> bool:
-    return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
 def start_attached(run: Deployment) -> None:
@@ -150,11 +138,27 @@ def start_nats(run: Deployment) -> None:
     run.add_remaining_workers([f"nats://127.0.0.1:{run.add(Nats(run.logs)).port()}"])
 
 
+def spread_workers(run: Deployment, urls: list[str]) -> None:
+    run.add_worker("publisher", urls[:1])
+    for number in range(run.row.subscribers):
+        run.add_worker("subscriber", [urls[(number + 1) % len(urls)]])
+
+
 def start_libnats(run: Deployment) -> None:
     daemons = start_daemons(run, "--nats", ANY_PORT, "--nats-allow-anonymous")
-    run.add_worker("publisher", [daemons[0].nats_url()])
-    for number in range(run.row.subscribers):
-        run.add_worker("subscriber", [daemons[(number + 1) % len(daemons)].nats_url()])
+    spread_workers(run, [daemon.nats_url() for daemon in daemons])
+
+
+def start_nats_cluster(run: Deployment) -> None:
+    servers: list[Nats] = []
+    routes = ""
+    for number in range(run.row.daemons):
+        folder = run.logs / f"server-{number}"
+        folder.mkdir()
+        cluster = f'cluster {{ name: bench, listen: "127.0.0.1:-1", routes: [{routes}] }}\n'
+        servers.append(run.add(Nats(folder, RAISED_LIMITS + cluster, name=folder.name)))
+        routes = f"nats://127.0.0.1:{servers[0].port('route connections')}"
+    spread_workers(run, [f"nats://127.0.0.1:{server.port()}" for server in servers])
 
 
 def start_zenoh(run: Deployment) -> None:

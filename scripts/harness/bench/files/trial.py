@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
-from harness.bench.files.costs import ThreadTimes
+from harness.bench.costs import ThreadTimes
 from harness.bench.links.network import device_counters, on_host
 from harness.bench.links.systems import SETTLE_S, Deployment, start_daemons
 from harness.bench.workers import Worker, ask_all

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from statistics import median
 
-from harness.bench.files.costs import ThreadTimes
+from harness.bench.costs import ThreadTimes
 from harness.bench.files.trial import GROUP, TIMEOUT_S, Trial, bytes_received_by, make_input
 from harness.bench.links.network import batch, shaping
 from harness.bench.links.rows import Row

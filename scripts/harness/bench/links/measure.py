@@ -10,10 +10,12 @@ from dataclasses import replace
 from statistics import mean
 from typing import Any
 
+from harness.bench.costs import ThreadTimes
+from harness.bench.links.costs import costs_per_gb
 from harness.bench.links.failures import (busiest_relays, count_live_evictions, longest_pause_s,
                                           recovery_s, silence_root)
 from harness.bench.links.network import SCRATCH, ByteCounters
-from harness.bench.links.rows import COMPETITORS, host_name, root_of
+from harness.bench.links.rows import COMPETITORS, RELAY, host_name, root_of
 from harness.bench.links.systems import COMMAND_TIMEOUT_S, Deployment, start_joins
 from harness.bench.links.traffic import Traffic
 from harness.bench.rounds import Figures
@@ -22,6 +24,7 @@ from harness.process import Process, machine_cpu_seconds
 
 KILL_AT = 0.4  # of the feeding time
 COMMANDS_AT = 0.5
+COST_INTERVAL_S = 0.5
 
 
 def longest(times: list[float | None]) -> float | None:
@@ -75,6 +78,9 @@ class Measurement:
         for number in range(self.row.busy_loops):
             run.spawn(0, f"busy-loop-{number}", ["sh", "-c", "while :; do :; done"])
         self.counters = ByteCounters(self.row)
+        self.times = ThreadTimes(run.processes) if RELAY in self.row.systems else None
+        self.sampled_at = 0.0
+        self.costs: Figures = {}
         self.traffic = Traffic(self.row, run.busy, run.quiet, paced=run.system in COMPETITORS)
 
     def measure(self, drain_s: float) -> Figures:
@@ -89,7 +95,7 @@ class Measurement:
             "cores": (machine_cpu_seconds() - machine_s) / elapsed,
             "harness_cores": (time.process_time() - own_s) / elapsed,
             **self.rates(), **self.faults(), **self.latencies(), **self.recovery(),
-            **self.detour_recovery()}
+            **self.detour_recovery(), **self.costs}
         self.write_timeline()
         for command in self.commands:
             with suppress(subprocess.TimeoutExpired):
@@ -103,6 +109,13 @@ class Measurement:
             self.sent_by_second.append(self.counters.sent_by_hosts())
             delivered = sum(each.at(now) for each in self.traffic.slowest.values())
             self.report(f"{now:.0f} s, {delivered / 1e6:.1f} MB at the slowest subscriber")
+        # The clients exit with the end of the stream, so their times are read before that.
+        if self.times and now >= self.sampled_at + COST_INTERVAL_S and all(
+                not stream.pipe.closed for stream in self.run.busy):
+            self.sampled_at = now
+            self.times.sample(self.run.processes)
+            if size := int(mean(self.run.busy[0].delivered_bytes())):
+                self.costs = costs_per_gb(self.run, self.times, size)
         if self.row.kill and self.killed_at is None and now >= KILL_AT * self.row.seconds:
             self.killed_at = now
             spared = {*self.roots, *range(self.row.groups), *self.row.gateway_hosts()}

@@ -27,6 +27,8 @@ FIGURES = """figures:
   added     the p99 of that latency, after subtracting each subscriber's latency in the idle ring
   MiB       peak resident memory of the largest peer
   cores     processor use of the whole machine; near the number of cores, it limits the share
+  of relay  in the cost rows, processor time per GB as a multiple of that of a bare TCP relay in
+            the same round: of the members' busiest thread, and of all threads on host 0
   clean run every output equals the input, no process fails and no live peer is evicted
   back at speed
             time from the kill to the first delivery after which the slowest survivor receives,
@@ -80,6 +82,7 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         add(option, type=between(kind, low, high), metavar="N", help=text)
     add("--delay", type=between(float, 0, 1000), metavar="MS", help="half of --round-trip")
     add("--unnamed-zones", action="store_true", default=None, help="give the peers no --zone")
+    add("--tls", action="store_true", default=None, help="use TLS between the daemons")
     add("--congestion", type=plain_name, metavar="NAME",
         help="the only TCP congestion control that hosts may use, such as cubic or bbr")
     add("--mode", choices=("best-effort", "ordered", "durable"), help="mode of Canopy's groups")
@@ -97,8 +100,8 @@ def links_parser(description: str) -> argparse.ArgumentParser:
     add("--systems", type=list_of(SYSTEMS), default=["canopy", *COMPETITORS, "tcp"], metavar="A,B",
         help="any of canopy (daemons), embedded (nodes in one process per host; no quiet group), "
         "libnats (a daemon and a NATS client per host), nats (a server on host 0, and one in each "
-        "distant zone), zenoh, and tcp (one connection over the longest path) "
-        "(default: canopy, nats, zenoh and tcp)")
+        "distant zone), zenoh, and tcp (one connection over the longest path); the cost rows "
+        "add relay (default: canopy, nats, zenoh and tcp)")
     add("--root", type=lambda text: text.split(","), default=["subscriber"], metavar="A,B",
         help="where the root is, with one run for each: subscriber (not a weak one; the default), "
         "publisher, weak, remote (in another zone than the publisher), any, or a host number")

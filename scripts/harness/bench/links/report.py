@@ -66,6 +66,12 @@ def notes(run: Figures) -> list[str]:
                      f"longest pause {number(run['pause_s'])} s")
     if "detour_recovery_s" in run:
         lines.append(f"back at speed {number(run['detour_recovery_s'])} s after a change of route")
+    if "relay_s_per_gb" in run:
+        lines.append(f"a relay takes {run['relay_s_per_gb']:.2f} s per GB")
+    if "member_of_relay" in run:
+        lines.append(f"a member's busiest thread takes {run['member_s_per_gb']:.2f} s per GB "
+                     f"({run['member_of_relay']:.2f} of a relay), and the sender "
+                     f"{run['sender_s_per_gb']:.2f} s ({run['sender_of_relay']:.2f})")
     if "replaced_s" in run:
         lines.append(f"evicted after {run['evicted_s']:.2f} s, "
                      f"replaced after {run['replaced_s']:.2f} s")

@@ -9,7 +9,9 @@ from harness.errors import Failure
 
 CANOPY = ("canopy", "embedded", "libnats")
 COMPETITORS = ("nats", "zenoh")
-SYSTEMS = (*CANOPY, *COMPETITORS, "tcp")
+STREAM_SYSTEMS = (*CANOPY, *COMPETITORS, "tcp")
+RELAY = "relay"  # a chain of bare TCP relays, the measure of processor time
+SYSTEMS = (*STREAM_SYSTEMS, RELAY)
 ROOTS = ("subscriber", "publisher", "weak", "remote", "any")
 WEAK_UPLINK = 0.1
 GROUP_NAMES_MAX = 1_000_000
@@ -49,7 +51,8 @@ class Row:
     busy_loops: int = 0  # if there are any, they share one core with all hosts
     silence: str = ""  # how a peer of an idle ring fails; such a row has no stream
     gateways: tuple[int, ...] = (1,)
-    systems: tuple[str, ...] = SYSTEMS
+    tls: bool = False
+    systems: tuple[str, ...] = STREAM_SYSTEMS
     at_least: dict[str, float] = field(default_factory=dict)
     at_most: dict[str, float] = field(default_factory=dict)
 
@@ -126,6 +129,12 @@ def transfer(name: str, title: str, **changes: Any) -> Row:
                    round_trip=100, quiet_rate=0, systems=("canopy", "tcp"), **changes)
 
 
+def cost(name: str, title: str, at_most: dict[str, float], **changes: Any) -> Row:
+    return replace(Row(name, f"processor time per GB on 5 hosts at 600 Mbit/s: {title}", hosts=5,
+                       rate=600, message_bytes=64_000, seconds=5, quiet_rate=0,
+                       systems=(RELAY, "canopy"), at_most=at_most), **changes)
+
+
 ROWS = {row.name: row for row in [
     Row("8-hosts", "8 hosts at 50 Mbit/s", hosts=8, at_least={"share": 0.75}),
     Row("16-hosts", "16 hosts at 50 Mbit/s", at_least={"share": 0.75}),
@@ -159,7 +168,7 @@ ROWS = {row.name: row for row in [
             continents=True),
     distant("no-zones", "the same without --zone", 0.7, zones=3, continents=True,
             unnamed_zones=True),
-    distant("fast", "6 hosts at 300 Mbit/s, 80 ms, MTU 9000, 20 kB messages", 0.7, hosts=6,
+    distant("fast", "6 hosts at 300 Mbit/s, 80 ms, MTU 9000, 20 kB messages", 0.75, hosts=6,
             rate=300, round_trip=80, mtu=9000, message_bytes=20_000),
     Row("detour", "12 hosts at 20 Mbit/s; the round trip changes from 10 to 200 ms and back",
         hosts=12, rate=20, round_trip=10, detour=200, seconds=27, at_most={"detour_recovery_s": 5}),
@@ -169,6 +178,9 @@ ROWS = {row.name: row for row in [
     Row("500-groups", "500 busy groups towards one member, 100 ms away at 10 Mbit/s", hosts=3,
         rate=10, round_trip=100, groups=500, far_member=True, members=1, seconds=100,
         systems=("canopy",), at_most={"memory_max_mib": 256}),
+    cost("cost", "64 kB messages", {"member_of_relay": 1.25, "sender_of_relay": 2}),
+    cost("cost-1kb", "1 kB messages", {"member_of_relay": 1.5}, message_bytes=1000),
+    cost("cost-tls", "64 kB messages with TLS", {"member_of_relay": 2}, tls=True),
 ]}
 
 

@@ -12,9 +12,10 @@ from typing import Any
 
 from harness.bench.links.network import SCRATCH
 from harness.bench.links.router import Router
-from harness.bench.links.rows import Row, host_name
+from harness.bench.links.rows import RELAY, Row, host_name
 from harness.bench.links.streams import PROBE, START, Stream
 from harness.bench.workers import Worker, ask_all
+from harness.cluster.certificates import issue_certificate
 from harness.cluster.daemon import ANY_PORT, Daemon
 from harness.cluster.nats import RAISED_LIMITS, Nats, nats_server
 from harness.cluster.network import Network
@@ -74,7 +75,8 @@ class Deployment:
     def start(self) -> None:
         """Returns when every subscriber has received a probe from its publisher."""
         {"canopy": start_canopy, "embedded": start_embedded, "nats": start_nats,
-         "libnats": start_libnats, "zenoh": start_zenoh, "tcp": start_tcp}[self.system](self)
+         "libnats": start_libnats, "zenoh": start_zenoh, "tcp": start_tcp,
+         RELAY: start_tcp}[self.system](self)
         if self.row.replay and self.daemons:
             return self.fill_logs()
         for worker in self.publishing_workers:
@@ -167,6 +169,10 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
             flags += ["--zone", zone]
         if run.row.far_member:
             flags += ["--limit-clients", str(run.row.groups + 2 * CREATIONS_AT_ONCE)]
+        if run.row.tls:
+            files = issue_certificate(run.programs, SCRATCH / "pki", host_name(host))
+            flags += [f"--tls-{kind}={path}"
+                      for kind, path in zip(("ca", "certificate", "key"), files)]
         if run.system == "libnats":
             flags += ["--nats", f"127.0.0.1:{NATS_PORT}", "--nats-allow-anonymous"]
         if host in run.row.gateway_hosts():
@@ -271,10 +277,14 @@ def start_tcp(run: Deployment) -> None:
     (stream,) = run.streams
     (receiver,) = stream.subscribers
     program = [sys.executable, "-I", str(Path(__file__).with_name("tcp_pipe.py"))]
-    address = [Network.address(receiver.host), str(PORT)]
-    run.spawn(receiver.host, "receive", [*program, "receive", *address],
+    to = Network.address(receiver.host)
+    run.spawn(receiver.host, "receive", [*program, "receive", to, str(PORT)],
               stdout=receiver.child_end).wait_for_log("listening")
-    run.spawn(stream.publisher, "send", [*program, "send", *address], stdin=stream.child_end)
+    for host in reversed(range(1, receiver.host) if run.system == RELAY else []):
+        run.spawn(host, f"relay-{host}", [*program, "receive", Network.address(host), str(PORT), to]
+                  ).wait_for_log("listening")
+        to = Network.address(host)
+    run.spawn(stream.publisher, "send", [*program, "send", to, str(PORT)], stdin=stream.child_end)
 
 
 def start_libnats(run: Deployment) -> None:

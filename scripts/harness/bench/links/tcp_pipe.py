@@ -1,25 +1,31 @@
-"""One bare TCP connection: `send HOST PORT` copies its input to the output of `receive`."""
+"""Bare TCP: `send TO PORT` copies its input to the output of `receive ADDRESS PORT`.
+
+Between them may be any number of `receive ADDRESS PORT TO`, which only pass the bytes on.
+"""
 
 import os
 import socket
 import sys
+from contextlib import ExitStack
 
 
 def copy(source: int, target: int) -> None:
-    while data := memoryview(os.read(source, 1 << 20)):
+    buffer = memoryview(bytearray(1 << 20))
+    while data := buffer[:os.readv(source, [buffer])]:
         while data:
             data = data[os.write(target, data):]
 
 
-def main(role: str, host: str, port: str) -> None:
-    if role == "send":
-        with socket.create_connection((host, int(port))) as connection:
-            copy(sys.stdin.fileno(), connection.fileno())
-        return
-    with socket.create_server((host, int(port))) as server:
-        print("listening", file=sys.stderr, flush=True)
-        with server.accept()[0] as connection:
-            copy(connection.fileno(), sys.stdout.fileno())
+def main(role: str, host: str, port: str, onward: str = "") -> None:
+    with ExitStack() as sockets:
+        source, target = sys.stdin.fileno(), sys.stdout.fileno()
+        if to := host if role == "send" else onward:
+            target = sockets.enter_context(socket.create_connection((to, int(port)))).fileno()
+        if role == "receive":
+            server = sockets.enter_context(socket.create_server((host, int(port))))
+            print("listening", file=sys.stderr, flush=True)
+            source = sockets.enter_context(server.accept()[0]).fileno()
+        copy(source, target)
 
 
 if __name__ == "__main__":

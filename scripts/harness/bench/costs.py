@@ -1,4 +1,4 @@
-"""The processor time that each thread spends on a GB, for the row `cost` of scripts/bench-files."""
+"""The processor time that each thread spends on a GB, in scripts/bench-files and bench-links."""
 
 from collections import Counter
 from collections.abc import Iterable
