@@ -94,7 +94,6 @@ function(canopy_protobuf target)
     list(APPEND generated ${out}/${stem}.pb.cc ${out}/${stem}.pb.h)
   endforeach()
   add_library(${target} STATIC ${generated})
-  set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
   target_link_libraries(${target}
     PUBLIC protobuf::libprotobuf-lite PRIVATE $<BUILD_INTERFACE:canopy_options>)

@@ -4,6 +4,9 @@ add_library(fanout_harness STATIC line_pipe.cpp message_source.cpp tally.cpp wor
 target_include_directories(fanout_harness PUBLIC ${PROJECT_SOURCE_DIR}/tools)
 target_link_libraries(fanout_harness PUBLIC fmt::fmt canopy_options canopy_warnings)
 
+canopy_optimise_fully(canopy_worker.cpp line_pipe.cpp message_source.cpp nats_worker.cpp
+  stream_worker.cpp tally.cpp zenoh_worker.cpp)
+
 function(fanout_worker name)
   add_executable(fanout-${name} ${name}_worker.cpp)
   target_link_libraries(fanout-${name} PRIVATE fanout_harness ${ARGN})

@@ -28,7 +28,6 @@ struct OpaqueBody {
 // once, in message.cpp: inline they would fill every object file.
 struct RoutedBody : std::variant<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
                                  TreeRequest, GroupChange, LoanCall, OpaqueBody> {
-  using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(RoutedBody);
 };
 
@@ -100,7 +99,6 @@ struct Message
                    AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal,
                    // Loans
                    LoanCall, LoanData> {
-  using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
 };
 

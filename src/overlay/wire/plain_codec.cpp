@@ -368,7 +368,7 @@ template <class T>
 void read_if(std::optional<Message>& to, const Frame& frame, const PeerTable& peers,
              ReceiveDictionary& groups) {
   if (frame.kind != static_cast<std::uint8_t>(kind_info<T>.kind)) return;
-  if (!read(std::get<T>(to.emplace(std::in_place_type<T>)), frame, peers, groups)) to.reset();
+  if (!read(to.emplace().template emplace<T>(), frame, peers, groups)) to.reset();
 }
 
 }  // namespace

@@ -413,7 +413,6 @@ struct Action
                    CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge,
                    ListBridges, SendMulticasts, ExtensionCall, ReadRecords, WriteRecords,
                    ListHiddenQueues> {
-  using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Action);
 };
 
@@ -423,7 +422,6 @@ struct Result
                    ReceiveMessageResult, BatchResult, StartMessageMoveTaskResult,
                    CancelMessageMoveTaskResult, ListMessageMoveTasksResult, Bridge,
                    ListBridgesResult, ExtensionResult, Records> {
-  using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Result);
 };
 

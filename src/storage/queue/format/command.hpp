@@ -267,7 +267,6 @@ struct CommandBody
                    command::Housekeeping, command::StartTask, command::EndTask, command::AddBridge,
                    command::RemoveBridge, command::SendMulticasts, command::PartitionOp,
                    command::WriteRecords> {
-  using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(CommandBody);
 };
 

@@ -175,7 +175,6 @@ struct Any
     : std::variant<Describe, DescribeSources, Learn, LearnSources, ListNames, Poll, ReadExports,
                    Import, AcknowledgeExports, Mirror, BeginCopy, ReadCopy, Freeze, Commit, Resolve,
                    BeginArrival, Copy, EndArrival, Vacate, Forget, Seal, Conclude> {
-  using variant::variant;
   CANOPY_DECLARE_SPECIAL_MEMBERS(Any);
 };
 
