@@ -108,10 +108,12 @@ Option& Option::not_negative() {
 bool Option::given() const { return option_->count() > 0; }
 
 Command Command::command(const std::string& name, const std::string& help) {
-  return Command(app_->add_subcommand(name, help));
+  return Command(app_->add_subcommand(name, help)->group("Subcommands"));
 }
 
 void Command::also_called(const std::string& name) { app_->alias(name); }
+
+void Command::list_under(const std::string& heading) { app_->group(heading); }
 
 void Command::require_command() { app_->require_subcommand(1); }
 

@@ -57,6 +57,8 @@ class Command {
   Command command(const std::string& name, const std::string& help);
   // Another name by which it can be called.
   void also_called(const std::string& name);
+  // The heading under which --help lists it.
+  void list_under(const std::string& heading);
   void require_command();
   // Below its options. Commands that are added later have the same unless they set theirs.
   void footer(const std::string& text);

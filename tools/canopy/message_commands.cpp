@@ -1,0 +1,283 @@
+// The options of the commands that send and receive messages and files.
+#include <canopy/pattern.hpp>
+
+#include "base/list_text.hpp"
+#include "base/text.hpp"
+#include "canopy/command_set.hpp"
+#include "canopy/failure.hpp"
+#include "canopy/files/file_commands.hpp"
+#include "canopy/header_arguments.hpp"
+#include "canopy/output.hpp"
+#include "common/whole_number.hpp"
+#include "overlay/node/convert/replay_text.hpp"
+#include "overlay/wire/log_labels.hpp"
+
+namespace canopy::tools {
+namespace {
+
+std::string ack_mode(const std::string& text) {
+  return text == "none" || text == "root" || text == "members"
+             ? ""
+             : "'" + text + "' is not allowed: give none, root or members";
+}
+
+std::string subscriber_flow(const std::string& text) {
+  return parse_flow(text) ? "" : "'" + text + "' is not allowed: give auto, wait or drop";
+}
+
+std::string subscriber_name(const std::string& text) {
+  return is_valid_name(text) ? "" : "give 1 to 255 bytes of printable text";
+}
+
+class MessageCommands final : public CommandSet {
+ public:
+  MessageCommands(cli::Command line, Arguments& arguments) : CommandSet(line, arguments) {
+    section("Messages");
+    cli::Command command = add("join", "Subscribe to groups and print their messages until Ctrl-C",
+                               [this] { finish_join(); });
+    command.also_called("subscribe");
+    command.also_called("sub");
+    command.option("groups", join_.groups, "One or more groups, as NAME or NAME@CREATOR")
+        .required()
+        .value_name("GROUP");
+    command.flag("--pattern", join_.pattern, "Treat the names as patterns, such as 'orders.*'");
+    command
+        .option("--queue-group", join_.queue_group,
+                "Share the messages with the other subscribers that give this name")
+        .check(subscriber_name)
+        .value_name("NAME");
+    command.flag("--no-positions", join_.no_positions,
+                 "Get messages straight from their publishers; losses are then not counted");
+    command.option("--count", join_.count, "Exit after this many messages")
+        .check(counting_number)
+        .value_name("N");
+    add_raw_options(command, join_.raw);
+    command
+        .option_read_by("--from",
+                        parse_into(join_.from, ReplayStart::parse, node::replay_start_forms),
+                        "Replay a durable group from here, then continue live")
+        .value_name("earliest|POSITION|TIME");
+    command
+        .option("--consumer", join_.consumer,
+                "Store the position in a durable group under this name, and resume from it")
+        .check(subscriber_name)
+        .value_name("NAME");
+    command
+        .option("--filter", join_.filter,
+                "Of a durable group with --subjects, take only the names that match")
+        .check([](const std::string& text) { return std::string(pattern_error(text)); })
+        .value_name("PATTERN");
+    command.flag("--until-end", join_.until_end,
+                 "Exit after the last message that a durable group has stored now");
+    command
+        .option_read_by(
+            "--exec",
+            [this](const std::string& text) -> std::string {
+              join_.exec = text;
+              return text.empty() ? "give a shell command" : "";
+            },
+            "Run this for each message, and commit --consumer after it has succeeded")
+        .value_name("COMMAND");
+    command.flag("--last", join_.last, "Print the group's most recent message first");
+    command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
+    add_token_option(command, token_file_);
+    command.flag("--no-anycast", join_.no_anycast, "Do not accept --to-one messages");
+    command
+        .option("--prefetch", join_.prefetch,
+                "Hold at most this many unread --to-one or --queue-group messages")
+        .check(counting_number)
+        .value_name("N");
+    command.option("--flow", flow_, "What happens when the output is read too slowly")
+        .check(subscriber_flow)
+        .value_name("auto|wait|drop");
+    command.flag("--fail-on-loss", join_.fail_on_loss,
+                 "Exit with status 1 if a message may have been lost");
+    command
+        .option("--name", join_.name,
+                "Name in logs and `canopy tree`; in a queue group, it keeps the worker's keys")
+        .check(subscriber_name)
+        .value_name("TEXT");
+    command.footer(
+        "Each message is printed as one line, with control characters and binary data escaped.\n"
+        "--raw and --json keep the exact bytes.\n\n"
+        "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
+        "Each line starts with the group's name and a tab.\n\n"
+        "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
+        "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n\n"
+        "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
+        "unless --reconnect DURATION|forever is given.\n\n"
+        "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
+        "             that it is lagging, and loses messages. This is the daemon's default.\n"
+        "--flow wait  Publishers wait unless it takes nothing for 30 s.\n"
+        "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n\n"
+        "\"joined\" on standard error means that the subscription is active. Missed messages are\n"
+        "reported as a gap in an ordered group, and as a count in a best-effort group. With\n"
+        "--json these are events; a gap whose \"last\" is null has no known end.\n\n"
+        "--presence prints lines such as \"3 members (+1: b)\", at most once a second.\n\n"
+        "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
+        "message yet\" (the event no_last) and waits for the first message.\n\n"
+        "The exit status is 1 if --timeout expires before --count messages have arrived.");
+
+    command =
+        add("publish", "Send a message to the members of a group", [this] { finish_publish(); });
+    command.also_called("pub");
+    add_group(command, publish_.group);
+    text_ = command.option("text", publish_.text, "The message, or - for standard input")
+                .value_name("TEXT");
+    command.flag("--lines", publish_.lines, "Send each line of standard input as a message");
+    command.flag("--allow-empty", publish_.allow_empty,
+                 "If the group has no subscribers, discard messages instead of failing");
+    command.flag("--require-storage", publish_.require_storage,
+                 "Fail unless a durable group has stored the message");
+    command.option("--header", headers_, "A header for each message; repeatable")
+        .value_name("KEY=VALUE")
+        .repeatable();
+    command
+        .option("--key", publish_.key,
+                "Messages with one key go to the same member of each queue group")
+        .check(subscriber_name)
+        .value_name("TEXT");
+    command.option("--id", publish_.id, "A durable group stores the message with this id only once")
+        .check([](const std::string& text) {
+          return text.empty() || text.size() > wire::publish_id_bytes_max ? "give 1 to 1024 bytes"
+                                                                          : "";
+        })
+        .value_name("ID");
+    command.option("--ack", ack_, "Acknowledgement to wait for (default root)")
+        .check(ack_mode)
+        .value_name("none|root|members");
+    command
+        .option("--require", publish_.require,
+                "Fail if fewer members confirm; implies --ack members")
+        .check(counting_number)
+        .value_name("N");
+    add_token_option(command, token_file_);
+    command.flag("--to-one", publish_.to_one, "Deliver to one subscriber and print its peer");
+    command.flag("--wait", publish_.wait, "With --to-one: wait for a free subscriber");
+    command.footer(
+        "--ack members waits until every member confirms the message, for at most 10 s (25 s with\n"
+        "canopyd --profile wan, or just under --timeout). It prints the number of confirmations\n"
+        "and names subtrees that did not answer or were lost in the last minute. The exit status\n"
+        "is 0 if the root has the message, unless fewer than --require members confirmed it.\n\n"
+        "--lines sends batches, and reads its input only as fast as the subscribers take them.\n"
+        "That wait does not count towards --timeout. Lines over the root's rate limit (canopyd\n"
+        "--limit-publish-messages) are retried in order, until none has been accepted for\n"
+        "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
+        "or unread, and exits with status 1. If the daemon restarts within --reconnect (10 s),\n"
+        "unconfirmed lines are sent again, and a durable group stores each of them once.\n\n"
+        "A durable group remembers an --id for 10 minutes. With --lines, the id names the whole\n"
+        "input, so running the command again stores only the lines that are missing.\n\n"
+        "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
+        "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
+        "until\n"
+        "--timeout (5 s). The message is lost if its receiver's daemon crashes, and may be\n"
+        "delivered twice if the acknowledgement is lost.");
+
+    request_.emplace(
+        add("request", "Send a request to one or all responders and print the replies",
+            [this] { finish_request(); }),
+        add("reply", "Join a group and reply to requests", [this] { finish_reply(); }));
+
+    section("Files");
+    command = add("file", "Send files and directories to many hosts", [] {});
+    command.require_command();
+    add_group_command("send", "Send files and directories to a group's receivers",
+                      declare_file_send, command);
+    add_group_command("receive", "Receive a group's files into a directory", declare_file_receive,
+                      command);
+    add_group_command("status", "Show which receivers have the latest transfers",
+                      declare_file_status, command);
+    add_group_command("activate", "Return all receivers to a version that they keep",
+                      declare_file_activate, command);
+    add_group_command("withdraw", "Stop receivers from fetching or repairing a transfer",
+                      declare_file_withdraw, command);
+  }
+
+ private:
+  void finish_join() {
+    for (const std::string& group : join_.groups) {
+      const std::string_view error = pattern_error(parse_group(group).name);
+      if (join_.pattern && !error.empty())
+        throw UsageError("join: invalid pattern '" + group + "': " + std::string(error));
+      if (group.find_first_of(",;") != std::string::npos)
+        warn_about("join", name_warning(group, "name", "give several as separate arguments"));
+    }
+    if (join_.no_positions && (join_.last || join_.from || !join_.consumer.empty()))
+      throw UsageError("join: --last, --from and --consumer cannot be used with --no-positions");
+    const bool shares = !join_.queue_group.empty();
+    if (shares && (join_.last || join_.presence || join_.from || !join_.consumer.empty()))
+      throw UsageError(
+          "join: --last, --presence, --from and --consumer cannot be used with --queue-group");
+    if (join_.pattern && (join_.last || join_.presence || (join_.prefetch != 0 && !shares)))
+      throw UsageError("join: --last, --presence and --prefetch cannot be used with --pattern");
+    if ((join_.from || !join_.consumer.empty()) && (join_.pattern || join_.last))
+      throw UsageError("join: --from and --consumer cannot be used with --pattern or --last");
+    if (!join_.filter.empty() && (join_.pattern || shares || join_.last))
+      throw UsageError("join: --filter cannot be used with --pattern, --queue-group or --last");
+    if (join_.until_end && (join_.pattern || shares))
+      throw UsageError("join: --until-end cannot be used with --pattern or --queue-group");
+    if (join_.exec && (join_.raw.raw || join_.raw.delimiter))
+      throw UsageError("join: --exec always passes the exact bytes: omit --raw and --delimiter");
+    join_.token = presented_token(token_file_);
+    join_.flow = parse_flow(flow_);
+    arguments_.command = join_;
+  }
+
+  void finish_publish() {
+    parse_group(publish_.group);
+    if (ack_.empty() && publish_.require != 0) ack_ = "members";
+    if (ack_ != "members" && publish_.require != 0)
+      throw UsageError("publish: --require counts members: give --ack members");
+    if (ack_ == "none") publish_.ack = wire::AckMode::none;
+    if (ack_ == "members") publish_.ack = wire::AckMode::members;
+    if (publish_.lines && publish_.text.empty()) publish_.text = "-";
+    if (publish_.lines && publish_.text != "-")
+      throw UsageError("publish: --lines reads standard input: give - instead of the text");
+    if (publish_.text.empty() && !text_->given())
+      throw UsageError("publish: no message: give its text, or - for standard input");
+    if (publish_.to_one && (!ack_.empty() || publish_.require != 0))
+      throw UsageError("publish: --to-one cannot be combined with --ack or --require");
+    if (publish_.to_one && !publish_.key.empty())
+      throw UsageError("publish: --key chooses the member of a queue group: leave out --to-one");
+    if (publish_.to_one && !publish_.id.empty())
+      throw UsageError("publish: --id is for messages that are stored: leave out --to-one");
+    if (publish_.allow_empty && (publish_.to_one || publish_.require != 0))
+      throw UsageError("publish: --allow-empty cannot be combined with --to-one or --require");
+    if (publish_.require_storage && (publish_.to_one || publish_.allow_empty || ack_ == "none"))
+      throw UsageError(
+          "publish: --require-storage cannot be combined with --to-one, --allow-empty or --ack "
+          "none");
+    if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
+    publish_.headers = parse_headers("publish", headers_);
+    publish_.token = presented_token(token_file_);
+    arguments_.command = publish_;
+  }
+
+  void finish_request() {
+    const RequestCommand command = request_->request();
+    parse_group(command.group);
+    arguments_.command = command;
+  }
+
+  void finish_reply() {
+    const ReplyCommand command = request_->reply();
+    parse_group(command.group);
+    arguments_.command = command;
+  }
+
+  std::vector<std::string> headers_;
+  std::string ack_;
+  std::string flow_;
+  std::optional<cli::Option> text_;
+  JoinCommand join_;
+  PublishCommand publish_;
+  std::optional<RequestParser> request_;
+};
+
+}  // namespace
+
+std::unique_ptr<CommandSet> message_commands(cli::Command line, Arguments& arguments) {
+  return std::make_unique<MessageCommands>(line, arguments);
+}
+
+}  // namespace canopy::tools
