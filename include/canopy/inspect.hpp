@@ -109,7 +109,8 @@ enum class RouteState : std::uint8_t {
   created,
   disabled,
   too_many_members,
-  sole_publisher
+  sole_publisher,
+  no_group  // only patterns, queue groups or logs get the name; never the state of a Tree
 };
 
 struct Tree {

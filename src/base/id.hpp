@@ -74,7 +74,7 @@ class Id {
     return Id(a.high64() - b.high64() - borrow, middle - low_borrow, a.words_[4] - b.words_[4]);
   }
 
-  friend constexpr bool operator==(const Id& a, const Id& b) noexcept {
+  [[gnu::always_inline]] friend constexpr bool operator==(const Id& a, const Id& b) noexcept {
     return a.high64() == b.high64() && a.middle64() == b.middle64() && a.words_[4] == b.words_[4];
   }
   friend constexpr std::strong_ordering operator<=>(const Id& a, const Id& b) noexcept {

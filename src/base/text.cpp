@@ -61,6 +61,7 @@ bool is_control(std::string_view character) noexcept {
 }
 
 bool is_printable(std::string_view text) noexcept {
+  while (!text.empty() && text.front() >= ' ' && text.front() <= '~') text.remove_prefix(1);
   while (!text.empty()) {
     const std::size_t size = utf8_size(text);
     if (size == 0 || is_control(text.substr(0, size))) return false;

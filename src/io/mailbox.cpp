@@ -50,7 +50,7 @@ void Mailbox::close() {
 }
 
 void Mailbox::wake() {
-  boost::asio::post(*loop_, [self = shared_from_this()] { self->run_turn(); });
+  boost::asio::post(*loop_, turn_memory_.bind([self = shared_from_this()] { self->run_turn(); }));
 }
 
 void Mailbox::continue_later(Call rest) {

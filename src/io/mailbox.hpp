@@ -19,6 +19,8 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "io/handler_memory.hpp"
+
 namespace canopy::node {
 
 class Mailbox : public std::enable_shared_from_this<Mailbox> {
@@ -83,6 +85,7 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   std::size_t next_ = 0;      // in batch_
   std::size_t batch_bytes_ = 0;
   bool yielding_ = false;
+  net::HandlerMemory turn_memory_;
 };
 
 }  // namespace canopy::node

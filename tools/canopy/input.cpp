@@ -1,5 +1,6 @@
 #include "canopy/input.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <iostream>
@@ -22,15 +23,16 @@ namespace asio = boost::asio;
 namespace {
 
 constexpr std::size_t chunk_bytes = std::size_t{64} << 10;
+constexpr std::size_t large_chunk_bytes = std::size_t{512} << 10;
 constexpr std::size_t line_framing_bytes = 4;  // a byte order mark and a CR
 
 // Appends what there is; false at the end of the input.
-bool read_chunk(std::string& to) {
+bool read_chunk(std::string& to, std::size_t bytes_max = chunk_bytes) {
   const std::size_t size = to.size();
-  to.resize(size + chunk_bytes);
+  to.resize(size + bytes_max);
   ssize_t got = -1;
   do {
-    got = ::read(STDIN_FILENO, to.data() + size, chunk_bytes);
+    got = ::read(STDIN_FILENO, to.data() + size, bytes_max);
   } while (got < 0 && errno == EINTR);
   to.resize(size + static_cast<std::size_t>(got > 0 ? got : 0));
   if (got < 0 && errno != EAGAIN)
@@ -94,7 +96,9 @@ void LineReader::wait() {
 
 void LineReader::read() {
   pending_ = false;
-  ended_ = !read_chunk(buffer_);
+  const std::size_t before = buffer_.size();
+  ended_ = !read_chunk(buffer_, std::clamp(2 * latest_read_, chunk_bytes, large_chunk_bytes));
+  latest_read_ = buffer_.size() - before;
   resume();
 }
 

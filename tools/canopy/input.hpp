@@ -54,7 +54,8 @@ class LineReader {
   InputLimit limit_;
   std::size_t number_ = 1;  // of the next line
   std::string buffer_;
-  std::size_t begin_ = 0;  // of what was not handed over
+  std::size_t latest_read_ = 0;  // bytes; reads grow while the input keeps up
+  std::size_t begin_ = 0;        // of what was not handed over
   std::function<bool(std::string_view)> line_;
   std::function<void()> end_;
 };

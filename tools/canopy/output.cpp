@@ -39,7 +39,10 @@ void complain(std::string_view text) { std::cerr << fmt::format("canopy: {}\n", 
 
 void complain(const Failure& failure, bool json) {
   complain(failure.what());
-  if (!json) return;
+  if (json) print_json(error_json(failure));
+}
+
+boost::json::object error_json(const Failure& failure) {
   boost::json::object error;
   if (failure.code() != 0) error["code"] = failure.code();
   if (!failure.queue_code().empty()) error["code"] = failure.queue_code();
@@ -47,7 +50,7 @@ void complain(const Failure& failure, bool json) {
   put_bytes(error, "message", failure.what());
   boost::json::object object;
   object["error"] = std::move(error);
-  print_json(object);
+  return object;
 }
 
 std::string rounded_size(std::uint64_t bytes) {

@@ -34,6 +34,8 @@ inline void warn_about(const std::string& option, const std::string& warning) {
 // A failure, and with --json an object {"error": {"code": C, "message": TEXT}} on
 // standard output as well; C, a number or AWS's name, only if a daemon gave it.
 void complain(const Failure& failure, bool json);
+// What that prints with --json.
+boost::json::object error_json(const Failure& failure);
 
 // Such as "1.5 GiB".
 std::string rounded_size(std::uint64_t bytes);

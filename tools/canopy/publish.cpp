@@ -332,7 +332,7 @@ class Publishing {
     // were followed by one more line.
     const bool gathers = batches_ && !command_.to_one && window_ == window_min &&
                          backlog_.lines_in_flight() > window_min * 3 / 4;
-    if (lines_ && has_room() && !gathers) lines_->resume();
+    if (lines_ && has_room() && requests_.has_room_for_burst() && !gathers) lines_->resume();
   }
 
   std::size_t widest_window() const { return command_.to_one ? to_one_lines_.size() : window_max; }

@@ -21,6 +21,10 @@ class RequestWindow {
   bool has_room() const {
     return in_flight_ < requests_.size() && bytes_in_flight_ < bytes_.size();
   }
+  // A full window that is refilled in bursts costs fewer system calls and wake-ups.
+  bool has_room_for_burst() const {
+    return in_flight_ <= requests_.size() * 7 / 8 && bytes_in_flight_ <= bytes_.size() / 8 * 7;
+  }
   std::size_t in_flight() const { return in_flight_; }
   std::size_t bytes_in_flight() const { return bytes_in_flight_; }
 

@@ -12,9 +12,10 @@
 
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
+#include "canopy/path_view.hpp"
 #include "canopy/relay_plan_view.hpp"
 #include "canopy/values.hpp"
-#include "overlay/node/convert/route_text.hpp"
+#include "clients/session/route_text.hpp"
 
 namespace canopy::tools {
 
@@ -221,6 +222,21 @@ control::Tree ask_for_tree(Context& context, const TreeCommand& command) {
                [&] { return context.client.ask<control::Tree>(question, context.deadline()); });
 }
 
+// Scripts test for a group with the exit status, so this remains a failure.
+int show_path_without_tree(const Context& context, const TreeCommand& command, const PathView& path,
+                           const Failure& cause) {
+  const Failure failure(command.group + ": no such group, so there is no tree to draw", cause);
+  if (context.json) {
+    json::object object = error_json(failure);
+    path.add_to(object);
+    print_json(object);
+  } else {
+    print(fmt::format("{}routes: {}\n", path.text(), path.routes_text()));
+  }
+  complain(failure.what());
+  return 1;
+}
+
 // Peers of which no more than their place is known, for one reason.
 struct Unknown {
   static constexpr std::size_t named_max = 5;
@@ -267,11 +283,22 @@ std::vector<std::string> what_is_missing(const control::Tree& tree) {
 
 int run(Context& context, const TreeCommand& command) {
   const std::string cluster = cluster_name(context);
-  const control::Tree tree = ask_for_tree(context, command);
+  const PathView path(context, command.group);
+  control::Tree tree;
+  try {
+    tree = ask_for_tree(context, command);
+  } catch (const Failure& failure) {
+    if (failure.code() != static_cast<unsigned>(errc::no_such_group) || !path.has_matches() ||
+        command.dot)
+      throw;
+    return show_path_without_tree(context, command, path, failure);
+  }
   const TreeView view(tree);
   const RelayPlanView plan(tree);
   if (context.json) {
-    print_json(view.to_json(plan));
+    json::object object = view.to_json(plan);
+    path.add_to(object);
+    print_json(object);
   } else if (command.dot) {
     print(view.dot(plan));
   } else {
@@ -281,6 +308,7 @@ int run(Context& context, const TreeCommand& command) {
     print(view.drawing());
     print(plan.text());
     print(view.route_drawing());
+    if (path.has_matches() && ::isatty(STDOUT_FILENO) != 0) print("\n" + path.text());
   }
   if (tree.complete()) return 0;
   for (const std::string& line : what_is_missing(tree)) complain(line);

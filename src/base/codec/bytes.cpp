@@ -1,5 +1,6 @@
 #include "base/codec/bytes.hpp"
 
+#include <algorithm>
 #include <array>
 
 #include "base/codec/big_endian.hpp"
@@ -49,11 +50,15 @@ std::uint64_t ByteReader::u64() noexcept {
 
 std::uint64_t ByteReader::varint() noexcept {
   std::uint64_t value = 0;
-  for (unsigned shift = 0; shift < 64; shift += 7) {
-    const std::uint8_t byte = u8();
-    value |= std::uint64_t{byte & 0x7fU} << shift;
-    if ((byte & 0x80) == 0) return value;
+  const std::size_t size = ok_ ? std::min<std::size_t>(rest_.size(), 10) : 0;
+  for (std::size_t index = 0; index < size; ++index) {
+    const auto byte = static_cast<std::uint8_t>(rest_[index]);
+    value |= std::uint64_t{byte & 0x7fU} << 7 * index;
+    if ((byte & 0x80) != 0) continue;
+    rest_.remove_prefix(index + 1);
+    return value;
   }
+  rest_ = {};
   ok_ = false;
   return 0;
 }

@@ -24,6 +24,7 @@ class ByteWriter {
   void reserve(std::size_t bytes) { out_.reserve(bytes); }
   std::size_t size() const noexcept { return out_.size(); }
   const std::string& view() const noexcept { return out_; }
+  void clear() noexcept { out_.clear(); }
   std::string take() { return std::move(out_); }
 
  private:

@@ -73,13 +73,16 @@ struct PublishBatcher::Flight {
 
 PublishBatcher::Route PublishBatcher::route_of(const GroupName& subject) const {
   if (group_places_.contains(subject.name)) return Route::open_group;
-  const auto is_ascii = [](char byte) { return byte > ' ' && byte <= '~'; };
-  if (subject.name.size() > max_name_size || !std::ranges::all_of(subject.name, is_ascii) ||
-      node::OperationContext::is_reserved(subject.name, hub_.cluster))
-    return Route::none;
-  const node::PublishIntake& intake = node::PublishIntake::of(hub_.node);
-  if (intake.is_open(subject)) return Route::named;
-  return intake.is_wanted(subject) ? Route::wanted : Route::group;
+  if (subject.name.size() > max_name_size) return Route::none;
+  switch (node::PublishIntake::of(hub_.node).classify(subject)) {
+    case node::NameClass::open: return Route::named;
+    case node::NameClass::wanted: return Route::wanted;
+    case node::NameClass::group: break;
+  }
+  return is_valid_name(subject.name) &&
+                 !node::OperationContext::is_reserved(subject.name, hub_.cluster)
+             ? Route::group
+             : Route::none;
 }
 
 bool PublishBatcher::add(Route route, const std::string& subject, const Headers& headers,

@@ -51,7 +51,7 @@ void GroupAccess::check(const GroupName& group, GroupRight right, const std::str
   // A check must not overtake earlier ones of the group.
   const auto known = entries_.find(group);
   if (right == GroupRight::publish && (known == entries_.end() || !known->second.fetching) &&
-      node::PublishIntake::of(node_).is_open(group))
+      node::PublishIntake::of(node_).classify(group, true) == node::NameClass::open)
     return done({});
   Entry& entry = known == entries_.end() ? entries_[group] : known->second;
   if (freshness == Freshness::recent && net::mono_now() < entry.expires &&

@@ -5,10 +5,10 @@
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/health.hpp"
 #include "clients/session/ring_probe.hpp"
+#include "clients/session/route_text.hpp"
 #include "clients/session/session.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/convert/route_text.hpp"
 
 namespace canopy::clients {
 namespace {

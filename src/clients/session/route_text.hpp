@@ -24,11 +24,15 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
               "none, because the subscribers use positions and there is no sole publisher"};
     case RouteState::created: return {"created", "none, because the group was created"};
     case RouteState::disabled:
-      return {"disabled", "none, because a peer is of an earlier release or limits publish rates"};
+      return {"disabled",
+              "none, because a peer is of an earlier release, or limits publish rates or who may "
+              "create groups"};
     case RouteState::too_many_members:
       return {"too_many_members", "none, because the group has too many members"};
     case RouteState::sole_publisher:
       return {"sole_publisher", "the only publishing peer sends straight to the members"};
+    case RouteState::no_group:
+      return {"no_group", "none, because nobody has joined the name itself"};
     case RouteState::unknown: break;
   }
   return {"unknown", "unknown"};

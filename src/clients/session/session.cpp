@@ -89,8 +89,8 @@ void Session::check(const GroupDemand& demand, GroupAccess::Handler done) const 
 void Session::check_sender(const GroupName& group, const std::string& token,
                            GroupAccess::Handler done) const {
   if (!permissions_.may_publish(group)) return done(errc::denied);
-  if (client().is_local ||
-      (senders_->empty() && !node::PublishIntake::of(hub_.node).is_wanted(group)))
+  if (client().is_local || (senders_->empty() && node::PublishIntake::of(hub_.node).classify(
+                                                     group) == node::NameClass::group))
     return check(group, GroupRight::publish, token, limits_.freshness, std::move(done));
   Sender& sender = senders_->emplace_back(Sender{std::move(done)});
   check(group, GroupRight::publish, token, limits_.freshness,

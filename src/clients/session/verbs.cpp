@@ -261,6 +261,7 @@ constexpr Verb verb_table[] = {
     {"rates", Verb::Kind::reads_daemon, Rights::inspect, {}, rates_verb},
     {"clients", Verb::Kind::reads_daemon, Rights::inspect, {}, clients_verb},
     {"tree", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, tree_verb},
+    {"path", Verb::Kind::reads_group, Rights::inspect, {}, path_verb},
     {"members", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, members_verb},
     {"access", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, access_verb},
     {"history", Verb::Kind::reads_group, Rights::inspect, GroupRight::join, history_verb},

@@ -74,6 +74,9 @@ VerbAction groups_verb(Fields& parameters);
 VerbAction clients_verb(Fields& parameters);
 VerbAction tree_verb(Fields& parameters);
 
+// path_verb.cpp
+VerbAction path_verb(Fields& parameters);
+
 // transfer_verbs.cpp
 VerbAction restriction_verb(Fields& parameters);
 VerbAction transfers_verb(Fields& parameters);

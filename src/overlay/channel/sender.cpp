@@ -8,8 +8,9 @@ namespace canopy::channel {
 namespace {
 
 constexpr std::size_t turn_bytes = std::size_t{16} << 10;
-constexpr std::size_t frame_copies_max = 4096;  // bounds the header
-constexpr std::size_t lookahead = 8;  // with thousands of destinations, they are not in the cache
+constexpr std::size_t frame_copies_max = 4096;        // bounds the header
+constexpr std::size_t cached_destinations_max = 256;  // more are prefetched
+constexpr std::size_t lookahead = 8;
 
 void append(const Sender::Copy& copy, wire::BatchWriter& writer, interest::pb::Delivery& delivery) {
   wire::NamedEntry entry = copy.entry();
@@ -181,8 +182,10 @@ void Sender::flush() {
 }
 
 bool Sender::may_send(const Channel& channel) const {
-  if (channel.sent == channel.copies.size()) return false;
-  const Copy& next = channel.copies[channel.sent];
+  return channel.sent < channel.copies.size() && may_send(channel, channel.copies[channel.sent]);
+}
+
+inline bool Sender::may_send(const Channel& channel, const Copy& next) const {
   return (channel.is_common() || next.destination->charged < next.destination->room) &&
          (next.place.load == 0 || carriers_.has_left(next.place.load));
 }
@@ -223,11 +226,13 @@ void Sender::send_frame(Channel& channel) {
   std::uint32_t count = 0;
   bool unhurried = channel.shared && !channel.is_common() && channel.receiver.peer != host_.self();
   const Copy* previous = nullptr;
-  for (const std::size_t end = channel.sent + frame_copies_max;
-       channel.sent < end && may_send(channel); ++channel.sent) {
-    const Copy& copy = channel.copies[channel.sent];
-    if (channel.copies.size() > channel.sent + lookahead)
-      __builtin_prefetch(channel.copies[channel.sent + lookahead].destination);
+  const std::size_t end = std::min(channel.sent + frame_copies_max, channel.copies.size());
+  if (first.load == 0) writer.reserve(channel.bytes - channel.sent_bytes, end - channel.sent);
+  for (auto next = channel.copies.begin() + static_cast<std::ptrdiff_t>(channel.sent);
+       channel.sent < end && may_send(channel, *next); ++channel.sent, ++next) {
+    const Copy& copy = *next;
+    if (destinations_.size() > cached_destinations_max && end > channel.sent + lookahead)
+      __builtin_prefetch(next[lookahead].destination);
     if (copy.place.load != first.load) break;
     if (!channel.shared || !previous || previous->pending != copy.pending ||
         previous->item != copy.item || previous->place.index != copy.place.index) {
@@ -319,7 +324,7 @@ void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {
   const std::size_t count = receipt.next() - channel.oldest;
   for (; channel.oldest < receipt.next(); ++channel.oldest, channel.copies.pop_front()) {
     const Copy& copy = channel.copies.front();
-    if (channel.copies.size() > lookahead)
+    if (destinations_.size() > cached_destinations_max && channel.copies.size() > lookahead)
       __builtin_prefetch(channel.copies[lookahead].destination);
     bytes += copy.cost();
     channel.receiver.confirmed_bytes += wire::flow_bytes(copy.size, 1);

@@ -192,6 +192,7 @@ class Sender {
   void send(Channel& channel);
   void send_frame(Channel& channel);
   bool may_send(const Channel& channel) const;
+  bool may_send(const Channel& channel, const Copy& next) const;
   void unblock(Remote& receiver);
   static interest::pb::Frame frame_of(const Channel& channel);
   void release(const Copy& copy) noexcept;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "overlay/channel/sender.hpp"
+#include "overlay/scribe/common/receiver_rules.hpp"
 
 namespace canopy::channel {
 namespace {
@@ -15,9 +16,6 @@ constexpr unsigned kept_ticks_max = 15 * ticks_per_heartbeat;
 constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
 constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 constexpr int asked_members_max = 1024;  // in one probe
-// A peer is overdue after these, and two round trips. Loans use the same.
-constexpr Duration receipt_time = std::chrono::milliseconds(50);
-constexpr Duration receipt_time_per_byte = std::chrono::microseconds(8);
 
 }  // namespace
 
@@ -116,8 +114,7 @@ void Sender::check_receipts() {
       is_carried |= channel.sent != 0 && channel.copies.front().place.load != 0;
     }
     if (bytes == 0 || is_carried) continue;
-    const Duration allowed = receipt_time + 2 * host_.pastry.link_status(peer).round_trip +
-                             receipt_time_per_byte * static_cast<Duration::rep>(bytes);
+    const Duration allowed = scribe::receipt_time(host_.pastry.link_status(peer).round_trip, bytes);
     if (check_interval * receiver.late_checks++ > allowed) {
       pass_over(receiver);
     } else {

@@ -55,15 +55,30 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, Ma
                earlier->queues().end();
       };
       if (std::any_of(matches.begin(), targets, has_queue)) continue;
-      pending.has_direct_copies = true;
-      ++pending.items[item].copies;
-      QueueGroup& queue_group = queue_group_of(matches, name);
-      const bool is_behind = !queue_group.waiting.empty() && copy.entry().number == 0;
-      if (!is_behind && assign(copy, queue_group)) continue;
-      queue_group.waiting.push_back(copy);
-      waiting_queue_groups_.insert(queue_group_key_);
+      offer(copy, queue_group_of(matches, name));
     }
   }
+}
+
+void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
+                          MatchSpan matches) {
+  const auto queues = matches.front()->queues();
+  QueueGroup* const only = matches.size() == 1 && queues.size() == 1 && !queues[0].name.empty()
+                               ? &queue_group_of(matches, queues[0].name)
+                               : nullptr;
+  for (std::uint32_t item = first; item < end; ++item) {
+    if (pending.items[item].sequence == 0) continue;
+    only ? offer({&pending, item}, *only) : dispatch(pending, item, matches);
+  }
+}
+
+void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
+  copy.pending->has_direct_copies = true;
+  ++copy.pending->items[copy.item].copies;
+  const bool is_behind = !queue_group.waiting.empty() && copy.entry().number == 0;
+  if (!is_behind && assign(copy, queue_group)) return;
+  queue_group.waiting.push_back(copy);
+  waiting_queue_groups_.insert(queue_group_key_);
 }
 
 void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {
@@ -114,6 +129,7 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_of(MatchSpan matches, const std:
       merged_.insert(merged_.end(), found->members.begin(), found->members.end());
     members_ = matches.size() == 1 ? found->members : merged_;
   }
+  destinations_.assign(members_.size(), nullptr);
   const auto [queue_group, is_new] = queue_groups_.try_emplace(queue_group_key_);
   if (is_new) queue_group->second.queue = queue;
   return queue_group->second;
@@ -145,14 +161,17 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   Destination* best = nullptr;
   std::uint64_t best_score = 0;
   std::size_t best_turn = 0;
-  for (std::size_t turn = queue_group.turn; turn < queue_group.turn + members_.size(); ++turn) {
-    const interest::Entry& member = *members_[turn % members_.size()];
+  std::size_t turn = queue_group.turn;
+  for (std::size_t left = members_.size(); left > 0; --left, ++turn) {
+    if (turn >= members_.size()) turn %= members_.size();
+    const interest::Entry& member = *members_[turn];
     if (!admits(copy, member)) continue;
     std::uint64_t points = key != 0 ? interest::key_score(member, key) : 0;
     if (key != 0 && best && points <= best_score &&
         (points < best_score || !interest::wins_tie(member, best->member, key)))
       continue;
-    Destination& destination = channels_.destination_of(member);
+    if (!destinations_[turn]) destinations_[turn] = &channels_.destination_of(member);
+    Destination& destination = *destinations_[turn];
     if (destination.is_down() || destination.gone) continue;
     if (key == 0) {
       points = turn_score(*copy.pending, member, destination);
@@ -177,7 +196,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
     return true;
   }
   if (key == 0 && best_score == score::full) return false;
-  if (key == 0) queue_group.turn = (best_turn + 1) % members_.size();
+  if (key == 0) queue_group.turn = best_turn + 1 == members_.size() ? 0 : best_turn + 1;
   channels_.add(*best, copy);
   return true;
 }

@@ -27,6 +27,9 @@ class Dispatcher final : private channel::Sender::Owner {
   // Adds a copy of the item for each queue and direct filter among the matches, as far as
   // PendingBatch::lists lets its members join.
   void dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches);
+  // The same for the items of one name that have ids, up to `end`. There must be a match.
+  void dispatch(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
+                MatchSpan matches);
   // The routes of one text.
   struct Fan {
     std::span<channel::Sender::Destination* const> destinations;
@@ -72,6 +75,7 @@ class Dispatcher final : private channel::Sender::Owner {
   QueueGroup& queue_group_again(Copy& copy, const std::string& queue);
   std::uint64_t turn_score(const channel::PendingBatch& pending, const interest::Entry& member,
                            const Destination& destination) const;
+  void offer(Copy copy, QueueGroup& queue_group);
   // Returns false if the copy has to wait.
   bool assign(Copy& copy, QueueGroup& queue_group);
   void send_copy(Destination& destination, const Copy& copy);
@@ -95,6 +99,7 @@ class Dispatcher final : private channel::Sender::Owner {
   std::uint64_t reassigned_ = 0;
   interest::Matches matches_;
   std::span<const interest::Entry* const> members_;
+  std::vector<Destination*> destinations_;  // of those, as far as they were needed
   std::vector<const interest::Entry*> merged_;
 };
 

@@ -4,7 +4,6 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
-#include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/reach.hpp"
 
@@ -87,35 +86,6 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   watch_progress(pending);
 }
 
-// `matches_` must be those of the name.
-Distributor::Way Distributor::way_of(const channel::PendingBatch& pending, std::string_view name) {
-  if (name.size() > max_name_size) return {};
-  const interest::Targets* literal =
-      !matches_.empty() && matches_.back()->literal ? matches_.back() : nullptr;
-  const interest::NameCounts* counts =
-      index_.has_names()
-          ? index_.find_name(literal ? literal->hash : interest::hash_name(pending.creator, name))
-          : nullptr;
-  if (counts && counts->created != 0) return {Path::created_group, literal};
-  if (index_.state() != interest::Index::State::current) return {Path::group, literal};
-  if (literal && !literal->routes.empty()) {
-    // Only the tree can tell which members have not confirmed.
-    const bool bypasses =
-        counts && pending.tallies.empty() && counts->may_bypass_root(pending.started);
-    // A root that is about to waive its copies is no reason to leave the routes.
-    const bool needs_tree =
-        !pending.tallies.empty() || (counts && counts->needs_count(pending.started));
-    const bool routed = routes_.takes_routes(*literal, needs_tree, pending);
-    if (!routed || !bypasses) return {Path::both, literal, routed};
-    return {Path::filters, literal, true, pending.terms.sender == 0 ? counts->root : host_.self()};
-  }
-  if (counts) return {Path::both};
-  if (interest::is_inbox(name) || std::ranges::any_of(matches_, &interest::Targets::skips_groups))
-    return {Path::filters};
-  // A provisional filter may match a group that the table still lacks.
-  return {std::ranges::any_of(matches_, &interest::Targets::active) ? Path::both : Path::group};
-}
-
 void Distributor::route(channel::PendingBatch& pending) {
   std::vector<std::pair<std::string_view, Part>> groups;
   boost::unordered_flat_map<std::string_view, std::size_t> group_places;
@@ -132,23 +102,28 @@ void Distributor::route(channel::PendingBatch& pending) {
       for (std::uint32_t index = first; index < end; ++index) part.items.push_back(index);
     };
     index_.match(pending.creator, name, matches_);
-    const Way way = way_of(pending, name);
+    Way way = choose_path(index_, pending.creator, name, matches_, !pending.tallies.empty(),
+                          pending.started);
+    if (way.routed && !routes_.takes_routes(*way.literal, way.needs_tree, pending))
+      way = {Path::both, way.reason, way.literal};
+    if (way.bypassed_root && pending.terms.sender != 0) way.bypassed_root = host_.self();
     missed_.published().note(pending.creator, name, pending.started, way.path == Path::filters);
     const bool to_filters = way.path == Path::filters || way.path == Path::both;
+    const bool has_logs =
+        std::ranges::any_of(matches_, [](const auto* one) { return !one->logs().empty(); });
     const bool gated = !to_filters && std::ranges::any_of(matches_, has_queues_or_logs);
     for (std::uint32_t index = first; index < end; ++index) {
       if (gated) pending.items[index].verdict = channel::PendingBatch::Verdict::awaited;
       pending.items[index].bypassed_root = way.bypassed_root;
-      logs_.add(pending, index, matches_);
+      if (has_logs) logs_.add(pending, index, matches_);
       if (!pending.tallies.empty()) expect_members(pending, index);
     }
     if (way.path != Path::filters) {
       const auto [place, added] = group_places.try_emplace(name, groups.size());
-      if (added)
-        groups.emplace_back(name, Part{{}, way.path, gated, {}, way.group_routed, way.literal});
+      if (added) groups.emplace_back(name, Part{{}, way.path, gated, {}, way.routed, way.literal});
       add_to(groups[place->second].second);
     }
-    if (way.group_routed) taken_.push_back(way.literal);
+    if (way.routed) taken_.push_back(way.literal);
     for (const interest::Targets* targets : matches_) {
       if (!to_filters) break;
       if (has_queues(targets)) direct_.push_back(targets);
@@ -210,10 +185,11 @@ void Distributor::send_direct_copies(channel::PendingBatch& pending) {
                        routes_.carrier_of(*taken_[text], bytes)});
       destinations = destinations.subspan(fans_.back().destinations.size());
     }
-    for (std::uint32_t index = start.end; index < stretch.end; ++index) {
+    if (fans_.empty() && !direct.empty())
+      dispatcher_.dispatch(pending, start.end, stretch.end, direct);
+    for (std::uint32_t index = start.end; index < stretch.end && !fans_.empty(); ++index) {
       if (pending.items[index].sequence == 0) continue;
       if (!direct.empty()) dispatcher_.dispatch(pending, index, direct);
-      if (fans_.empty()) continue;
       ++routed_;
       pending.items[index].accepted = true;  // as by a root, even if every subscriber has gone
       for (const Dispatcher::Fan& fan : fans_) dispatcher_.fan_out(pending, index, fan);
@@ -240,8 +216,7 @@ void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
       continue;
     }
     ++item.copies;
-    gates_[{name.creator, name.name}].waiting.emplace_back(&pending, Indices{index});
-    open_gate(name);
+    gates_.hold(pending, {index});
   }
 }
 
@@ -388,7 +363,7 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
     note_absent_subscribers(pending, part, outcome.only_stored || in_doubt, in_doubt);
   if (error == errc::no_such_group && !says_something && part.path == Path::both)
     missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));
-  if (passes_gate) pass_gate(pending, items, part.path);
+  if (passes_gate) gates_.pass(pending, items, part.path == Path::created_group);
   after_completion_();
 }
 
@@ -421,67 +396,9 @@ void Distributor::note_absent_subscribers(const channel::PendingBatch& pending, 
   }
 }
 
-// A new list is in the table before its change completes, or else that takes a heartbeat.
-void Distributor::pass_gate(channel::PendingBatch& pending, const Indices& items, Path path) {
-  const wire::GroupName name{std::string(pending.items[items.front()].entry.name), pending.creator};
-  Gate& gate = gates_[{name.creator, name.name}];
-  const interest::NameCounts* counts =
-      index_.find_name(interest::hash_name(name.creator, name.name));
-  if (path != Path::created_group || index_.state() != interest::Index::State::current || !counts ||
-      counts->restricted != 0 || !gate.waiting.empty() || host_.env.now() >= gate.open_until) {
-    gate.waiting.emplace_back(&pending, items);
-    return open_gate(name);
-  }
-  index_.match(name.creator, name.name, matches_);
-  for (const std::uint32_t item : items) {
-    dispatcher_.dispatch(pending, item, matches_);
-    pending.items[item].verdict = channel::PendingBatch::Verdict::allowed;
-    pending.finish(item, errc::no_such_group, false);
-  }
-  watch_progress(pending);
-}
-
 void Distributor::watch_progress(const channel::PendingBatch& pending) {
   if (pending.has_direct_copies && pending.terms.on_wait && notify_at_ == never)
     notify_at_ = host_.env.wake_after(host_.heartbeat() / 2);
-}
-
-// The list is fetched after the root has accepted the messages, so it is at least as new as they.
-void Distributor::open_gate(const wire::GroupName& name) {
-  Gate& gate = gates_.at({name.creator, name.name});
-  if (gate.waiting.empty() || std::exchange(gate.looking, true)) return;
-  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(host_.heartbeat());
-  host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(),
-                           asked_at = host_.env.now()](boost::system::error_code error,
-                                                       const wire::GroupState& state) {
-    // With a limit on creators, a name without a group may be used only as a log's subject.
-    const bool open = !error || (error == errc::no_such_group &&
-                                 (!host_.config.creators || index_.has_log_for(name)));
-    index_.match(name.creator, name.name, matches_);
-    for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
-      const auto& [pending, items] = gate.waiting.front();
-      const bool denied = !pending->terms.only_queue.empty() && !pending->terms.handed_back &&
-                          state.access && !state.access->publish.everybody;
-      for (const std::uint32_t item : items) {
-        if (denied) {
-          pending->finish(item, errc::denied, false);
-          continue;
-        }
-        pending->items[item].verdict = open ? channel::PendingBatch::Verdict::allowed
-                                            : channel::PendingBatch::Verdict::refused;
-        if (scribe::restricts_joining(state.access)) pending->lists[item] = state.access;
-        if (open) dispatcher_.dispatch(*pending, item, matches_);
-        pending->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
-      }
-      pending->touch(touched_);
-      watch_progress(*pending);
-    }
-    gate.looking = false;
-    const bool unlisted = !error && !scribe::restricts_joining(state.access);
-    gate.open_until = unlisted ? asked_at + host_.heartbeat() : MonoTime{};
-    open_gate(name);
-    after_completion_();
-  });
 }
 
 // --- Outcomes ---
@@ -531,14 +448,8 @@ void Distributor::tick() {
       notify_at_ = now + host_.heartbeat() / 2;
     }
   }
-  if (now >= sweep_at_) {
-    std::erase_if(gates_, [&](const auto& gate) {
-      return gate.second.waiting.empty() && now >= gate.second.open_until;
-    });
-    sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
-  }
   host_.env.wake_at(
-      std::min({notify_at_, sweep_at_, partial_.empty() ? never : partial_.begin()->first}));
+      std::min({notify_at_, gates_.tick(now), partial_.empty() ? never : partial_.begin()->first}));
 }
 
 void Distributor::collect_peers(std::vector<PeerRef>& in_use) const {

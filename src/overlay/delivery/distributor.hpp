@@ -2,7 +2,7 @@
 // matching routes, queue groups and logs. README.md has the rules.
 #pragma once
 
-#include "overlay/delivery/dispatcher.hpp"
+#include "overlay/delivery/access_gates.hpp"
 #include "overlay/delivery/log_copies.hpp"
 #include "overlay/delivery/route_choice.hpp"
 #include "overlay/interest/missed_entries.hpp"
@@ -44,12 +44,6 @@ class Distributor {
 
  private:
   using Indices = std::vector<std::uint32_t>;
-  enum class Path : std::uint8_t {
-    filters,       // the name has no group
-    both,          // the group of the name, and the filters
-    group,         // only the group; pattern subscribers are its members
-    created_group  // the same, and the table knows that it was created
-  };
   struct Part {
     Indices items;
     Path path = Path::filters;
@@ -59,29 +53,15 @@ class Distributor {
     const interest::Targets* targets = nullptr;       // of its text; valid until it is sent
     std::optional<std::uint64_t> diverted_from = {};  // for RouteChoice::completed()
   };
-  // Where the messages of one name go.
-  struct Way {
-    Path path = Path::filters;
-    const interest::Targets* literal = nullptr;
-    bool group_routed = false;
-    PeerRef bypassed_root = {};
-  };
   // Consecutive messages with one name, and where their entries in `direct_` and `taken_` end.
   struct Stretch {
     std::uint32_t end = 0;
     std::size_t direct_end = 0;
     std::size_t taken_end = 0;
   };
-  // Copies for queue members that wait for their group's access list.
-  struct Gate {
-    std::deque<std::pair<channel::PendingBatch*, Indices>> waiting;
-    bool looking = false;
-    MonoTime open_until = {};  // the group was found to have no list for joining
-  };
 
   void route(channel::PendingBatch& pending);
   void route_to_one_queue(channel::PendingBatch& pending);
-  Way way_of(const channel::PendingBatch& pending, std::string_view name);
   void assign_ids(channel::PendingBatch& pending);
   void send_direct_copies(channel::PendingBatch& pending);
   void find_destinations();
@@ -93,8 +73,6 @@ class Distributor {
   void note_absent_subscribers(const channel::PendingBatch& pending, const Part& part,
                                bool every_pattern, bool every_member);
   bool is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome);
-  void pass_gate(channel::PendingBatch& pending, const Indices& items, Path path);
-  void open_gate(const wire::GroupName& name);
   void watch_progress(const channel::PendingBatch& pending);
   void retire(channel::PendingBatch& pending);
 
@@ -106,6 +84,12 @@ class Distributor {
   Dispatcher dispatcher_;
   const std::function<void()> after_completion_;
   LogCopies logs_;
+  AccessGates gates_{host_,
+                     index_,
+                     dispatcher_,
+                     touched_,
+                     [this](const auto& pending) { watch_progress(pending); },
+                     after_completion_};
   RouteChoice routes_{host_, index_, dispatcher_.channels()};
 
   std::map<std::uint64_t, channel::PendingBatch> batches_;
@@ -115,9 +99,7 @@ class Distributor {
   std::size_t bytes_ = 0;
   bool has_older_peers_ = false;
   std::multimap<MonoTime, std::uint64_t> partial_;
-  std::map<std::pair<std::string, std::string>, Gate> gates_;
   boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;  // hashes of recent positions
-  MonoTime sweep_at_ = never;
   MonoTime notify_at_ = never;
   interest::Matches matches_;
   // Of the batch that is being routed: the texts with direct filters, and those whose routes it

@@ -1,5 +1,7 @@
 #include "overlay/delivery/last_names.hpp"
 
+#include <cstring>
+
 namespace canopy::delivery {
 namespace {
 
@@ -34,7 +36,9 @@ void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id, std::
   }
   slot->size = size;
   slot->arrived_at = now;
-  char* to = std::ranges::copy(id.publisher.to_bytes(), newer_.bytes.data() + slot->offset).out;
+  if (id.publisher != publisher_.first) publisher_ = {id.publisher, id.publisher.to_bytes()};
+  char* to = newer_.bytes.data() + slot->offset + Id::byte_count;
+  std::memcpy(to - Id::byte_count, publisher_.second.data(), Id::byte_count);
   wire::store_big_endian(to, id.incarnation);
   wire::store_big_endian(to + sizeof(id.incarnation), id.sequence);
   wire::copy_bytes(content, to + sizeof(id.incarnation) + sizeof(id.sequence));

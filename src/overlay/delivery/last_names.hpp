@@ -42,6 +42,7 @@ class LastNames {
   const std::size_t generation_bytes_max_;
   Generation newer_;
   Generation older_;
+  std::pair<Id, Id::Bytes> publisher_ = {};  // the latest
 };
 
 }  // namespace canopy::delivery

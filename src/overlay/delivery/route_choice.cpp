@@ -21,11 +21,8 @@ bool RouteChoice::has_calmed(const Crowding& crowding, MonoTime now) const {
 bool RouteChoice::takes_routes(const interest::Targets& targets, bool with_tree,
                                const channel::PendingBatch& pending) {
   const MonoTime now = pending.started;
-  // A treeless route has no other way, and its owner joins the tree when routes end.
+  if (route_state(index_, targets) != RouteState::direct) return false;
   const bool is_forced = targets.treeless != 0;
-  if (!is_forced &&
-      (targets.routes.empty() || targets.routes.size() > route_peers_max || !index_.uses_routes()))
-    return false;
   with_tree &= !is_forced;
   if (const auto found = crowded_.find(targets.hash); found != crowded_.end()) {
     if (!has_calmed(found->second, now)) return !(found->second.in_tree |= with_tree) || is_forced;

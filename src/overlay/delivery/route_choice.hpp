@@ -6,10 +6,9 @@
 #pragma once
 
 #include "overlay/channel/sender.hpp"
+#include "overlay/delivery/path_choice.hpp"
 
 namespace canopy::delivery {
-
-inline constexpr std::size_t route_peers_max = 64;  // of one text
 
 class RouteChoice {
  public:

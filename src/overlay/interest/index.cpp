@@ -27,7 +27,13 @@ std::uint64_t hash_text(std::string_view text, std::uint64_t seed) noexcept {
   for (; text.size() > sizeof(hash); text.remove_prefix(sizeof(hash)))
     hash = mix64(hash) ^ wire::load_big_endian<std::uint64_t>(text.data());
   std::uint64_t tail = 0;
-  for (const char byte : text) tail = tail << 8 | static_cast<std::uint8_t>(byte);
+  if (text.size() >= 4) {  // two loads that may overlap
+    tail = std::uint64_t{wire::load_big_endian<std::uint32_t>(text.data())}
+               << 8 * (text.size() - 4) |
+           wire::load_big_endian<std::uint32_t>(text.data() + text.size() - 4);
+  } else {
+    for (const char byte : text) tail = tail << 8 | static_cast<std::uint8_t>(byte);
+  }
   return mix64(mix64(hash) ^ tail);
 }
 

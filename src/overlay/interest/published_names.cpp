@@ -11,7 +11,9 @@ constexpr std::size_t published_names_max = 4096;
 // After an overflow. A publisher that puts identifiers into names then rarely pays for the map.
 constexpr Duration overflow_pause = std::chrono::seconds(1);
 
-void raise_to(PublishedNames::Time& time, PublishedNames::Time at) { time = std::max(time, at); }
+void raise_to(PublishedNames::Time& time, const PublishedNames::Time& at) {
+  if (time < at) time = *at;
+}
 
 }  // namespace
 

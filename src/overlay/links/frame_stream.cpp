@@ -205,9 +205,9 @@ void FrameStream::finish_writing() {
 
 void FrameStream::post_write_turn() {
   write_state_ = WriteState::writing;
-  asio::post(socket_.get_executor(), [this, self = shared_from_this()] {
+  asio::post(socket_.get_executor(), write_turn_memory_.bind([this, self = shared_from_this()] {
     if (open_) write_turn();
-  });
+  }));
 }
 
 void FrameStream::wait_writable() {

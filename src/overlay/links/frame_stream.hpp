@@ -23,6 +23,7 @@
 #include <boost/system/error_code.hpp>
 
 #include "base/time.hpp"
+#include "io/handler_memory.hpp"
 #include "overlay/links/counters.hpp"
 #include "overlay/links/write_batch.hpp"
 #include "overlay/wire/frame.hpp"
@@ -160,6 +161,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   std::unique_ptr<TlsSession> tls_;
   wire::FrameParser parser_;
   std::unique_ptr<WriteBatch> batch_;
+  HandlerMemory write_turn_memory_;
   WriteState write_state_ = WriteState::idle;
   bool open_ = true;
   bool started_ = false;

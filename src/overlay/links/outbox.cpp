@@ -1,7 +1,6 @@
 #include "overlay/links/outbox.hpp"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -73,8 +72,12 @@ void Outbox::push_bulk(wire::Message&& message, std::size_t bytes) {
   bulk_bytes_ += bytes;
   lane.bytes += bytes;
   lane.next_turn = next_turn + (bulk_bytes_ > in_order_bytes_max ? bytes : 0);
-  bulk_.emplace_hint(bulk_.end(), std::piecewise_construct, std::tuple(express ? 0 : turn),
-                     std::forward_as_tuple(std::move(message), bytes, id));
+  if (!spare_) spare_ = bulk_.extract(bulk_.emplace(0, Bulk()));
+  spare_.key() = express ? 0 : turn;
+  spare_.mapped().message = std::move(message);
+  spare_.mapped().bytes = bytes;
+  spare_.mapped().lane = id;
+  bulk_.insert(bulk_.end(), std::move(spare_));
 }
 
 std::optional<wire::Message> Outbox::take_bulk(Turns::iterator turn) {
@@ -85,7 +88,7 @@ std::optional<wire::Message> Outbox::take_bulk(Turns::iterator turn) {
   bulk_bytes_ -= bulk.bytes;
   lane->second.bytes -= bulk.bytes;
   if (lane->second.bytes == 0) lanes_.erase(lane);
-  bulk_.erase(turn);
+  spare_ = bulk_.extract(turn);
   return message;
 }
 

@@ -79,10 +79,8 @@ class Outbox {
   using Lanes = boost::unordered_flat_map<Id, Lane, std::hash<Id>>;  // looked up, never iterated
 
   struct Bulk {
-    Bulk(wire::Message&& given, std::size_t size, const Id& of)
-        : message(std::move(given)), bytes(size), lane(of) {}
     wire::Message message;
-    std::size_t bytes;
+    std::size_t bytes = 0;
     Id lane;
   };
   using Turns = std::multimap<std::uint64_t, Bulk>;
@@ -95,7 +93,8 @@ class Outbox {
   ClassCounts& dropped_full_;
   Queue control_;
   Turns bulk_;
-  Lanes lanes_;  // those with waiting messages
+  Turns::node_type spare_;  // saves a lone message an allocation
+  Lanes lanes_;             // those with waiting messages
   std::size_t bulk_bytes_ = 0;
   std::uint64_t turn_ = 0;  // of the latest message that left
 };

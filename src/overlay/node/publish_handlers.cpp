@@ -1,5 +1,7 @@
 #include "overlay/node/publish_handlers.hpp"
 
+#include "overlay/node/publish_intake.hpp"
+
 namespace canopy::node {
 namespace {
 
@@ -10,33 +12,32 @@ namespace {
   return result;
 }
 
+}  // namespace
+
 // Calls the plain handlers of one outcome in order.
-struct HandlerRun {
-  boost::asio::any_io_executor executor;
-  std::vector<detail::Completion<PublishResult>> handlers;
+struct PublishHandlers::Run {
+  std::shared_ptr<PublishHandlers> batch;
   BatchOutcome outcome;
-  std::function<void()> then;
   std::size_t next = 0;
 
   void operator()() {
     try {
-      while (next < handlers.size()) {
+      while (next < outcome.count) {
         const std::size_t index = next++;
-        if (!handlers[index]) continue;
-        handlers[index](outcome.error, handlers.size() == 1 ? std::move(outcome.first)
-                                                            : result_at(outcome.first, index));
+        if (auto& handler = batch->handlers_[outcome.offset + index])
+          handler(outcome.error,
+                  outcome.count == 1 ? std::move(outcome.first) : result_at(outcome.first, index));
       }
     } catch (...) {
       // The application may catch the exception and run its context again.
-      const auto target = executor;
+      const auto target = batch->executor_;
       boost::asio::post(target, std::move(*this));
       throw;
     }
-    if (then) then();
+    if (const auto owner = batch->intake.lock())
+      owner->completed(outcome.count, outcome.offset == 0 ? batch->wide_round : 0);
   }
 };
-
-}  // namespace
 
 PublishHandlers::PublishHandlers(const boost::asio::any_io_executor& executor)
     : executor_(boost::asio::require(
@@ -44,12 +45,15 @@ PublishHandlers::PublishHandlers(const boost::asio::any_io_executor& executor)
           boost::asio::execution::blocking.never)) {}
 
 PublishHandlers::~PublishHandlers() {
-  if (incomplete_ != 0)
-    complete({0, static_cast<std::uint32_t>(handlers_.size()), errc::shutting_down}, nullptr);
+  if (incomplete_ == 0) return;
+  const auto rest = std::make_shared<PublishHandlers>(executor_);
+  rest->handlers_.swap(handlers_);
+  rest->operations_.swap(operations_);
+  rest->report({0, static_cast<std::uint32_t>(rest->handlers_.size()), errc::shutting_down});
 }
 
 void PublishHandlers::add(Handler&& handler) {
-  if (handlers_.empty()) handlers_.reserve(4);
+  if (handlers_.size() == handlers_.capacity()) handlers_.reserve(4 * handlers_.size());
   handlers_.push_back(std::move(handler.plain));
   if (handler.operation) {
     operations_.resize(handlers_.size());
@@ -62,22 +66,14 @@ bool PublishHandlers::commit(std::uint32_t index) {
   return index >= operations_.size() || !operations_[index] || operations_[index]->commit();
 }
 
-void PublishHandlers::complete(BatchOutcome&& outcome, std::function<void()> then) {
-  std::vector<detail::Completion<PublishResult>> plain;
+void PublishHandlers::report(BatchOutcome&& outcome) {
   const std::size_t end = outcome.offset + outcome.count;
+  if (outcome.count == 0 || end > handlers_.size()) return;
   for (std::size_t i = outcome.offset; i < std::min(end, operations_.size()); ++i)
     if (operations_[i])
       operations_[i]->complete(outcome.error, result_at(outcome.first, i - outcome.offset));
-  if (outcome.count == handlers_.size()) {
-    plain.swap(handlers_);
-  } else if (end <= handlers_.size()) {
-    const auto first = std::make_move_iterator(handlers_.begin() + outcome.offset);
-    plain.assign(first, first + outcome.count);
-  }
   incomplete_ -= std::min<std::size_t>(incomplete_, outcome.count);
-  CompletionScope::post(
-      executor_, HandlerRun{executor_, std::move(plain), std::move(outcome), std::move(then)},
-      true);
+  CompletionScope::post(executor_, Run{shared_from_this(), std::move(outcome)}, true);
 }
 
 }  // namespace canopy::node

@@ -5,9 +5,10 @@
 // operation.hpp hold. One thread fills it; afterwards only the overlay's thread uses it.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <vector>
+
+#include <boost/container/small_vector.hpp>
 
 #include <canopy/publish.hpp>
 
@@ -20,7 +21,10 @@ namespace canopy::node {
 // `by_name` is for named batches.
 enum class Recipients : std::uint8_t { all, one, one_when_free, by_name };
 
-class PublishHandlers {
+class PublishIntake;
+
+class PublishHandlers final : public BatchObserver,
+                              public std::enable_shared_from_this<PublishHandlers> {
  public:
   // Exactly one of the two is set until it has completed.
   struct Handler {
@@ -29,21 +33,25 @@ class PublishHandlers {
   };
 
   explicit PublishHandlers(const boost::asio::any_io_executor& executor);
-  ~PublishHandlers();
+  ~PublishHandlers() override;
   PublishHandlers(const PublishHandlers&) = delete;
   PublishHandlers& operator=(const PublishHandlers&) = delete;
 
   void add(Handler&& handler);
-
   // Returns false if this message's publish was cancelled, and must not be sent.
   bool commit(std::uint32_t index);
+  void report(BatchOutcome&& outcome) override;
 
-  // `then` runs on the executor after the plain handlers.
-  void complete(BatchOutcome&& outcome, std::function<void()> then);
+  // If set, PublishIntake::completed() follows the plain handlers of each outcome.
+  std::weak_ptr<PublishIntake> intake;
+  std::uint64_t wide_round = 0;
 
  private:
+  struct Run;
+
   boost::asio::any_io_executor executor_;  // counts as work
-  std::vector<detail::Completion<PublishResult>> handlers_;
+  // Once a handler has been reported, only the executor touches it.
+  boost::container::small_vector<detail::Completion<PublishResult>, 1> handlers_;
   std::vector<std::shared_ptr<Operation<PublishResult>>> operations_;  // up to the last that is set
   std::size_t incomplete_ = 0;
 };

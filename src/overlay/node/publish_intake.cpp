@@ -11,6 +11,7 @@ namespace {
 constexpr std::size_t defer_from_messages = 16;
 constexpr Duration deferral_max = std::chrono::milliseconds(1);
 constexpr std::size_t slice_batches_max = 192;
+constexpr std::size_t kept_batches_max = 8192;
 // Publishes that are spread over many groups form batches only if many are handed over together.
 // After a round of this many batches, the next one therefore waits until nearly all have completed.
 constexpr std::size_t wide_round_batches = 64;
@@ -34,7 +35,7 @@ wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t
 // Publishes the runs of messages that `check` accepts, and fails the others in their places.
 template <class Check>
 void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batch& batch,
-                      const PublishOptions& options, const BatchCompletion& done, Check check,
+                      const PublishOptions& options, const BatchObserverRef& done, Check check,
                       Recipients recipients, const wire::LabelsRef& labels) {
   std::uint32_t first = 0;
   for (std::uint32_t i = 0; i <= batch.count; ++i) {
@@ -53,7 +54,7 @@ void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batc
     first = i + 1;
     if (error == errc{}) continue;
     overlay.messaging().break_chain(options.chain);
-    done({i, 1, error});
+    done->report({i, 1, error});
   }
 }
 
@@ -96,9 +97,9 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
     lock.unlock();
     if (full) mailbox_->count_refusal();
     break_chain(options.chain);
-    PublishHandlers refused(executor_);
-    refused.add(std::move(handler));
-    return refused.complete({0, 1, error}, nullptr);
+    const auto refused = std::make_shared<PublishHandlers>(executor_);
+    refused->add(std::move(handler));
+    return refused->report({0, 1, error});
   }
 
   std::string name;
@@ -111,7 +112,7 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
   options.key.clear();
   const wire::NamedEntry prefix{key, name, {}};
   if (!round_) {
-    round_ = std::make_shared<Round>();
+    round_ = spare_ ? std::move(spare_) : std::make_unique<Round>();
     round_->batches.reserve(awaited_batches_ + awaited_batches_ / 8);
   }
   const Headers headers = std::exchange(options.headers, {});
@@ -145,34 +146,34 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
     post_round(lock);
 }
 
-// An invalid name is left to its own batch, which fails.
-bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& options) {
-  if (round_ && !round_->batches.empty() && generation_ == index_->generation() &&
-      round_->batches.back().recipients == Recipients::all && round_->batches.back().group == group)
-    return false;
-  if (generation_ == index_->generation() && !group.name.empty() && group == wanted_) return true;
+NameClass PublishIntake::classify(const GroupName& group, bool may_be_long) const {
+  const std::string& name = group.name;
   const std::string& creator = group.creator.empty() ? cluster_ : group.creator;
-  const bool is_long = options.long_name && group.name.size() > max_name_size;
-  const bool wanted =
-      is_long || interest::is_inbox(group.name) || index_->wants(creator, group.name);
+  const NameClass found =
+      name.size() > max_name_size ? NameClass::open : index_->classify(creator, name);
+  const bool is_named = found != NameClass::group && !name.empty() &&
+                        name.size() <= (may_be_long ? wire::long_name_bytes_max : max_name_size) &&
+                        is_printable(name) &&
+                        (group.creator.empty() || is_valid_name(group.creator)) &&
+                        !OperationContext::is_reserved(name, creator);
+  return is_named ? found : NameClass::group;
+}
+
+bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& options) {
+  if (generation_ == index_->generation()) {
+    if (!group.name.empty() && group == wanted_) return true;
+    const OpenBatch* latest =
+        round_ && !round_->batches.empty() ? &round_->batches.back() : nullptr;
+    if (latest && latest->recipients == Recipients::all && latest->group == group) return false;
+  }
+  const bool by_name = classify(group, options.long_name) != NameClass::group;
   // Otherwise a name's messages could be in two open batches.
   if (const std::uint64_t now = index_->generation(); std::exchange(generation_, now) != now) {
     seal_round();
     wanted_ = {};
   }
-  const auto is_ascii = [](char byte) { return byte >= ' ' && byte <= '~'; };
-  const bool by_name = wanted && !group.name.empty() &&
-                       group.name.size() <= (is_long ? wire::long_name_bytes_max : max_name_size) &&
-                       (std::ranges::all_of(group.name, is_ascii) || is_printable(group.name)) &&
-                       (group.creator.empty() || is_valid_name(group.creator)) &&
-                       !OperationContext::is_reserved(group.name, creator);
-  if (by_name && !is_long && !round_) wanted_ = group;
+  if (by_name && group.name.size() <= max_name_size && !round_) wanted_ = group;
   return by_name;
-}
-
-bool PublishIntake::is_open(const GroupName& group) const {
-  return group.name.size() > max_name_size ||
-         index_->is_open(group.creator.empty() ? cluster_ : group.creator, group.name);
 }
 
 bool PublishIntake::is_direct(const GroupName& group) const {
@@ -215,10 +216,6 @@ bool PublishIntake::is_shared(const GroupName& group, bool literal, std::string_
                            queue);
 }
 
-bool PublishIntake::is_wanted(const GroupName& group) const {
-  return index_->wants(group.creator.empty() ? cluster_ : group.creator, group.name);
-}
-
 // Only a group's latest batch is open, which keeps its order. A chain may span groups.
 PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
                                                     const PublishOptions& options,
@@ -248,12 +245,13 @@ PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
 }
 
 void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions options,
-                            const BatchCompletion& done, Recipients recipients,
+                            BatchCompletion completion, Recipients recipients,
                             wire::LabelsRef labels) {
   seal();
   const std::uint64_t chain = options.chain;
   const std::uint32_t count = batch.count;
   const std::size_t bytes = batch.body.size();
+  const BatchObserverRef done = std::make_shared<CallingObserver>(std::move(completion));
   auto call = [this, group = std::move(group), batch = std::move(batch),
                options = std::move(options), done, recipients, labels = std::move(labels)] {
     wire::BatchReader reader(batch.body.view(), batch.count);
@@ -271,7 +269,8 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
       mailbox_->post(std::move(call), std::min(bytes, payload_bytes_max_));
   if (posted == Mailbox::Posted::taken) return;
   break_chain(chain);
-  done({0, count, posted == Mailbox::Posted::full ? errc::queue_full : errc::shutting_down});
+  done->report(
+      {0, count, posted == Mailbox::Posted::full ? errc::queue_full : errc::shutting_down});
 }
 
 void PublishIntake::break_chain(std::uint64_t chain) {
@@ -283,7 +282,7 @@ void PublishIntake::break_chain(std::uint64_t chain) {
 // Releases the lock before waking the overlay's thread, which needs it at once.
 void PublishIntake::post_round(std::unique_lock<std::mutex>& lock) {
   if (!round_ || std::exchange(round_->posted, true)) return;
-  const bool asleep = mailbox_->enqueue([this, round = round_] { run(*round); });
+  const bool asleep = mailbox_->enqueue([this] { run_next_round(); });
   lock.unlock();
   if (asleep) mailbox_->wake();
 }
@@ -294,24 +293,28 @@ void PublishIntake::seal() {
 }
 
 void PublishIntake::seal_round() {
-  const auto round = std::exchange(round_, nullptr);
-  if (round && !round->posted) mailbox_->post_always([this, round] { run(*round); });
+  if (!round_) return;
+  if (!round_->posted) mailbox_->post_always([this] { run_next_round(); });
+  sealed_.push(std::move(round_));
 }
 
 void PublishIntake::close() {
-  std::shared_ptr<Round> dropped;
-  const std::lock_guard lock(mutex_);
+  std::unique_lock lock(mutex_);
   closed_ = true;
-  dropped.swap(round_);
+  const std::tuple dropped(std::move(round_), std::exchange(sealed_, {}), std::move(running_));
+  lock.unlock();
 }
 
-void PublishIntake::run(Round& round) {
+// Each round is posted once, in their order.
+void PublishIntake::run_next_round() {
   bool deferring = false;
   bool awaiting = false;
   std::uint64_t wide_round = 0;
   {
     const std::lock_guard lock(mutex_);
-    if (round_.get() == &round) round_.reset();
+    if (!spare_) spare_ = std::move(running_);
+    running_ = sealed_.empty() ? std::move(round_) : sealed_.pop();
+    const Round& round = *running_;
     queued_messages_ -= round.messages;
     queued_bytes_ -= round.bytes;
     incomplete_ += round.messages;
@@ -323,26 +326,29 @@ void PublishIntake::run(Round& round) {
     deferring = deferring_ = awaiting || incomplete_ >= defer_from_messages;
   }
   if (wide_round != 0) {
-    const auto batches = static_cast<Duration::rep>(round.batches.size());
+    const auto batches = static_cast<Duration::rep>(running_->batches.size());
     end_deferral_after(std::min(batches * deferral_per_batch, wide_deferral_max));
   } else if (deferring && !awaiting && timer_.first > net::mono_now() + deferral_max) {
     end_deferral_after(deferral_max);
   }
-  submit_slice(round, 0, wide_round);
+  submit_slice(0, wide_round);
 }
 
 // Between slices the links are written, so the roots start while the rest is being submitted.
-void PublishIntake::submit_slice(Round& round, std::size_t first, std::uint64_t wide_round) {
+void PublishIntake::submit_slice(std::size_t first, std::uint64_t wide_round) {
+  Round& round = *running_;
   const CompletionScope completions;
   const std::size_t end = std::min(first + slice_batches_max, round.batches.size());
   for (std::size_t i = first; i < end; ++i) {
     if (i + 2 < end) prefetch_objects(round.batches[i + 2], *round.batches[i + 1].handlers);
     overlay_.at_one_time([&] { submit(round.batches[i], wide_round); });
   }
-  if (end == round.batches.size()) return;
-  mailbox_->continue_later([this, rest = round.shared_from_this(), end, wide_round] {
-    submit_slice(*rest, end, wide_round);
-  });
+  if (end < round.batches.size())
+    return mailbox_->continue_later([this, end, wide_round] { submit_slice(end, wide_round); });
+  // A later round uses its memory again.
+  if (round.batches.capacity() > kept_batches_max) round.batches = std::vector<OpenBatch>();
+  round.batches.clear();
+  round = {std::move(round.batches)};
 }
 
 void PublishIntake::end_deferral_after(Duration time) {
@@ -357,17 +363,10 @@ void PublishIntake::end_deferral_after(Duration time) {
 }
 
 void PublishIntake::submit(OpenBatch& open, std::uint64_t wide_round) {
-  const BatchCompletion done = [weak = weak_from_this(), wide_round,
-                                handlers = open.handlers](BatchOutcome outcome) {
-    const std::size_t count = outcome.count;
-    if (count == 0) return;
-    const std::uint64_t counts_for = outcome.offset == 0 ? wide_round : 0;
-    handlers->complete(std::move(outcome), [weak, count, counts_for] {
-      if (const auto self = weak.lock()) self->completed(count, counts_for);
-    });
-  };
+  open.handlers->intake = weak_from_this();
+  open.handlers->wide_round = wide_round;
   publish_accepted(
-      overlay_, open.group, open.writer.finish(), open.options, done,
+      overlay_, open.group, open.writer.finish(), open.options, open.handlers,
       [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; },
       open.recipients, open.labels);
 }
@@ -383,7 +382,7 @@ void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {
   // Sending a large share at once keeps batches from fragmenting.
   if (!round_ || round_->posted || (deferring_ && round_->messages < incomplete_ / 2)) return;
   round_->posted = true;
-  mailbox_->post_always([this, round = round_] { run(*round); });
+  mailbox_->post_always([this] { run_next_round(); });
 }
 
 }  // namespace canopy::node

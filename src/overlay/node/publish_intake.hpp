@@ -19,6 +19,7 @@
 
 #include <canopy/node.hpp>
 
+#include "base/fifo.hpp"
 #include "io/mailbox.hpp"
 #include "io/timer_queue.hpp"
 #include "overlay/node/publish_handlers.hpp"
@@ -42,16 +43,15 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
                detail::Completion<PublishResult> done, Recipients recipients = Recipients::all,
                std::string_view condition = {});
 
-  // Publishes a batch that is encoded already. `done` is called on any thread for each part of the
-  // outcome, and with a count of 0 while the batch waits for flow control.
+  // Publishes a batch that is encoded already. `completion` is called on any thread for each part
+  // of the outcome, and with a count of 0 while the batch waits for flow control.
   void publish(GroupName group, wire::Batch batch, PublishOptions options,
-               const BatchCompletion& done, Recipients recipients = Recipients::all,
+               BatchCompletion completion, Recipients recipients = Recipients::all,
                wire::LabelsRef labels = nullptr);
 
-  // Whether the group is known to have no access list.
-  bool is_open(const GroupName& group) const;
-  // Whether a pattern, queue group or log may want the name, and so its order among other names.
-  bool is_wanted(const GroupName& group) const;
+  // An invalid name is left to a batch of its own, which fails.
+  NameClass classify(const GroupName& group, bool may_be_long = false) const;
+  const SharedIndex& index() const noexcept { return *index_; }
   bool uses_routes() const noexcept { return index_->uses_routes(); }
   // Whether all subscribers get its messages over channels.
   bool is_direct(const GroupName& group) const;
@@ -70,6 +70,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void break_chain(std::uint64_t chain);
   // Fails what has not been handed over. The mailbox must be closed first.
   void close();
+  // For PublishHandlers.
+  void completed(std::size_t messages, std::uint64_t wide_round);
 
  private:
   std::function<void()> on_executor(std::function<void()> done) const;
@@ -83,26 +85,25 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   };
 
   // The batches that one mailbox call hands over.
-  struct Round : std::enable_shared_from_this<Round> {
+  struct Round {
     std::vector<OpenBatch> batches;
     // The latest batch by chain and by hash of the name. A collision only closes a batch early.
-    boost::unordered_flat_map<std::uint64_t, std::size_t> latest;
+    boost::unordered_flat_map<std::uint64_t, std::size_t> latest = {};
     std::size_t indexed = 0;  // batches that `latest` knows
     std::size_t messages = 0;
     std::size_t bytes = 0;
     bool posted = false;
   };
 
-  void completed(std::size_t messages, std::uint64_t wide_round);
   // With the lock held:
   bool goes_by_name(const GroupName& group, const PublishOptions& options);
   void seal_round();
   OpenBatch* find_batch(const GroupName& group, const PublishOptions& options, std::size_t size);
   void post_round(std::unique_lock<std::mutex>& lock);
   // On the overlay's thread:
-  void run(Round& round);
+  void run_next_round();
   // `wide_round` is the number of the batch's round if that has very many batches, and otherwise 0.
-  void submit_slice(Round& round, std::size_t first, std::uint64_t wide_round);
+  void submit_slice(std::size_t first, std::uint64_t wide_round);
   void submit(OpenBatch& open, std::uint64_t wide_round);
   void end_deferral_after(Duration time);
 
@@ -115,9 +116,12 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   const std::string cluster_;
   const std::shared_ptr<const SharedIndex> index_;
   TimerQueue::Entry timer_ = TimerQueue::none;  // of the overlay's thread
+  std::unique_ptr<Round> running_;              // likewise
 
   std::mutex mutex_;
-  std::shared_ptr<Round> round_;  // still open
+  std::unique_ptr<Round> round_;  // still open
+  Fifo<std::unique_ptr<Round>> sealed_;
+  std::unique_ptr<Round> spare_;
   std::uint64_t generation_ = 0;  // of the index, for the open round
   GroupName wanted_;              // the latest name that went by name in that generation
   std::size_t queued_messages_ = 0;

@@ -1,26 +1,20 @@
 #include "overlay/node/route_report.hpp"
 
-#include "overlay/delivery/route_choice.hpp"
+#include "overlay/delivery/path_choice.hpp"
 
 namespace canopy::node {
 
 RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
                          const wire::GroupName& group, MonoTime now) {
-  const interest::Targets* targets = index.find(group, true);
-  if (!index.uses_routes()) state_ = RouteState::disabled;
-  if (!targets || targets->routes.empty()) return;
-  const interest::NameCounts* counts = index.find_name(targets->hash);
-  if (counts && counts->created != 0) {
-    state_ = RouteState::created;
-  } else if (!index.uses_routes()) {
-    state_ = RouteState::disabled;
-  } else if (targets->routes.size() > delivery::route_peers_max) {
-    state_ = RouteState::too_many_members;
-  } else {
-    state_ = counts && counts->may_bypass_root(now) ? RouteState::direct : RouteState::mixed;
-    for (const interest::Entry* route : targets->routes)
-      members_.insert(to_key(peers.id(route->owner)));
-  }
+  interest::Matches matches;
+  index.match(group.creator, group.name, matches);
+  const delivery::Way way =
+      delivery::choose_path(index, group.creator, group.name, matches, false, now);
+  // A group that has a tree is about to enter the table.
+  state_ = way.reason == RouteState::no_group ? RouteState::needs_positions : way.reason;
+  if (!way.routed) return;
+  for (const interest::Entry* route : way.literal->routes)
+    members_.insert(to_key(peers.id(route->owner)));
 }
 
 void RouteReport::add_to(Tree& tree) const {

@@ -4,28 +4,39 @@
 #include <algorithm>
 #include <mutex>
 
-#include "overlay/delivery/route_choice.hpp"
+#include "overlay/delivery/path_choice.hpp"
 #include "overlay/interest/index.hpp"
 
 namespace canopy::node {
 
+// Which batch a name's messages go into.
+enum class NameClass : std::uint8_t {
+  group,   // its group's own
+  wanted,  // the named one, because a route, pattern, queue group or log may need their order
+  open,    // the same, and the name is known to have no access list
+};
+
 class SharedIndex final : public interest::Index {
  public:
-  // Whether messages with this name must keep their order among those with other such names.
-  bool wants(std::string_view creator, std::string_view name) const {
-    if (state() == State::loading) return true;
-    if (filters() == 0) return false;
+  NameClass classify(std::string_view creator, std::string_view name) const {
+    const bool is_inbox = interest::is_inbox(name);
+    if (state() == State::loading) return NameClass::wanted;
+    if (filters() == 0 && !is_inbox) return NameClass::group;
     const std::lock_guard lock(mutex_);
-    return has_active_match(creator, name);
+    match(creator, name, matches_);
+    if (!is_inbox && std::ranges::none_of(matches_, &interest::Targets::active))
+      return NameClass::group;
+    const interest::NameCounts* counts =
+        has_created_names() ? find_name(interest::hash_name(creator, name)) : nullptr;
+    const bool is_open = state() == State::current && (!counts || counts->created == 0);
+    return is_open ? NameClass::open : NameClass::wanted;
   }
 
-  // Whether the name is known to have no access list.
-  bool is_open(std::string_view creator, std::string_view name) const {
-    if (state() != State::current) return false;
+  // Calls `visit(matches)` while the index cannot change.
+  auto with_matches(std::string_view creator, std::string_view name, const auto& visit) const {
     const std::lock_guard lock(mutex_);
-    if (!interest::is_inbox(name) && !has_active_match(creator, name)) return false;
-    const interest::NameCounts* counts = find_name(interest::hash_name(creator, name));
-    return counts == nullptr || counts->created == 0;
+    match(creator, name, matches_);
+    return visit(matches_);
   }
 
   // Whether every subscriber of the name gets its messages over a channel.
@@ -66,11 +77,6 @@ class SharedIndex final : public interest::Index {
  private:
   void begin_change() override { mutex_.lock(); }
   void end_change() override { mutex_.unlock(); }
-
-  bool has_active_match(std::string_view creator, std::string_view name) const {
-    match(creator, name, matches_);
-    return std::ranges::any_of(matches_, &interest::Targets::active);
-  }
 
   mutable std::mutex mutex_;
   mutable interest::Matches matches_;  // of the lock's holder

@@ -59,25 +59,24 @@ void Messaging::join(const GroupName& group, JoinOptions options,
 }
 
 void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-                        const PublishOptions& options, const BatchCompletion& done, bool named,
+                        const PublishOptions& options, const BatchObserverRef& done, bool named,
                         wire::LabelsRef labels) {
   const wire::GroupName name = node_.full_name(group);
   if (const errc error = node_.refusal(named ? nullptr : &name); error != errc{}) {
     break_chain(options.chain);
-    return done({offset, batch.count, error});
+    return done->report({offset, batch.count, error});
   }
-  // Scribe calls `on_wait` only while it still has `finish`, so one copy serves both.
-  auto shared = std::make_shared<const BatchCompletion>(done);
-  const auto on_wait = [report = shared.get()] { (*report)({}); };
+  // Scribe calls `on_wait` only while it still has `finish`.
+  const auto on_wait = [observer = done.get()] { observer->report({}); };
   const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
-  auto finish = [this, shared = std::move(shared), offset, ack, chain = options.chain,
+  auto finish = [this, done, offset, ack, chain = options.chain,
                  required = options.require_storage](const scribe::PublishOutcome& outcome) {
     boost::system::error_code error = outcome.error;
     if (required && !error && !outcome.persisted) {
       error = explained(errc::no_storage, ErrorCause::not_stored);
       break_chain(chain);
     }
-    (*shared)({offset + outcome.offset, outcome.count, error, result_of(outcome, ack)});
+    done->report({offset + outcome.offset, outcome.count, error, result_of(outcome, ack)});
   };
   interest_.publish(name, interest::hash_key(options.key), to_wire(ack), std::move(batch.body),
                     std::move(finish),
@@ -126,15 +125,15 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
 
 void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
                         const PublishOptions& options, bool wait_for_member,
-                        const BatchCompletion& done) {
+                        const BatchObserverRef& done) {
   const wire::GroupName name = node_.full_name(group);
   if (const errc error = node_.refusal(&name); error != errc{})
-    return done({offset, batch.count, error});
+    return done->report({offset, batch.count, error});
   const auto finish = [this, done, offset](const scribe::AnycastOutcome& outcome) {
     PublishResult first;
     first.id = to_message_id(outcome.id);
     if (outcome.member) first.root = node_.info(outcome.member);
-    done({offset + outcome.offset, outcome.count, outcome.error, std::move(first)});
+    done->report({offset + outcome.offset, outcome.count, outcome.error, std::move(first)});
   };
   node_.scribe().anycast(
       name, std::move(batch.body), finish,

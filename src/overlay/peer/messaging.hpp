@@ -28,7 +28,7 @@ class Messaging {
   // `offset` is added to the offsets of the outcomes. The entries of a `named` batch must have
   // valid names, and the group's name must then be empty.
   void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-               const PublishOptions& options, const BatchCompletion& done, bool named,
+               const PublishOptions& options, const BatchObserverRef& done, bool named,
                wire::LabelsRef labels);
   HeadStarts& head_starts() noexcept { return memberships_.head_starts(); }
   // As interest::EarlyStart::when_not_created().
@@ -38,7 +38,7 @@ class Messaging {
   // As publish(). `options.members_time` is the time within which a member has to take them, and
   // the root of a result is that member.
   void anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
-               const PublishOptions& options, bool wait_for_member, const BatchCompletion& done);
+               const PublishOptions& options, bool wait_for_member, const BatchObserverRef& done);
   // Keeps the id for cancel_request() in `id`, which stays zero if the request cannot be sent.
   void request(const GroupName& group, const Payload& payload, const RequestOptions& options,
                const std::shared_ptr<wire::MessageId>& id,

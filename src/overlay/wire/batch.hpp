@@ -95,6 +95,11 @@ class BatchWriter {
            (count_ < batch_count_max && size_ + batch_prefix_size + size <= batch_bytes_max);
   }
 
+  // Makes room in an empty batch for messages of this total size, or for as many as fit.
+  void reserve(std::size_t bytes, std::size_t count) {
+    capacity_ = std::min(bytes + count * batch_prefix_size, batch_bytes_max);
+    slab_ = std::make_shared_for_overwrite<char[]>(capacity_);
+  }
   void append(const Headers& headers, std::string_view payload, std::size_t size);
   // Adds a message, and returns the place for its bytes.
   char* append(std::size_t size);

@@ -289,11 +289,12 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
                                .sender = setup.sender,
                                .unhurried = setup.sender > 1};
   node::Messaging& messaging = processes_[node]->peer().messaging();
+  const auto observer = std::make_shared<node::CallingObserver>(done);
   if (setup.kind == SendKind::to_one)
-    return messaging.anycast(group, writer.finish(), 0, options, setup.waits, done);
+    return messaging.anycast(group, writer.finish(), 0, options, setup.waits, observer);
   const auto labels = setup.id.empty() ? nullptr : std::make_shared<wire::LogLabels>();
   if (labels) labels->set_id(0, wire::hash_publish_id(setup.id));
-  messaging.publish(group, writer.finish(), 0, options, done, named, labels);
+  messaging.publish(group, writer.finish(), 0, options, observer, named, labels);
 }
 
 void PeerCluster::request(std::size_t number, const SendSetup& setup) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cstring>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -21,6 +22,13 @@ namespace {
 
 constexpr std::size_t output_buffer_max = std::size_t{256} << 10;
 constexpr std::chrono::milliseconds report_interval{50};
+
+// std::string_view::rfind calls memcmp at every position.
+std::size_t rfind(std::string_view text, std::string_view wanted) {
+  if (wanted.size() != 1) return text.rfind(wanted);
+  const auto* found = static_cast<const char*>(::memrchr(text.data(), wanted[0], text.size()));
+  return found ? static_cast<std::size_t>(found - text.data()) : std::string_view::npos;
+}
 
 }  // namespace
 
@@ -118,7 +126,7 @@ void SubscriberOutput::write() {
 std::size_t SubscriberOutput::write_piece(std::string_view text) {
   if (!seekable_ && text.size() > PIPE_BUF) {
     text = text.substr(0, wire::batch_bytes_max);
-    std::size_t end = text.substr(0, PIPE_BUF).rfind(delimiter_);
+    std::size_t end = rfind(text.substr(0, PIPE_BUF), delimiter_);
     if (end == std::string_view::npos) end = text.find(delimiter_);
     if (end != std::string_view::npos) text = text.substr(0, end + delimiter_.size());
   }

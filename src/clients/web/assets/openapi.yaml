@@ -533,6 +533,32 @@ paths:
           description: The root, then the other nodes level by level.
           content: {application/json: {schema: {$ref: "#/components/schemas/Tree"}}}
         default: *error
+  /v1/groups/{name}/path:
+    get:
+      operationId: getPath
+      summary: Show which way this daemon would send a message with this name
+      x-right: read
+      parameters: [*group, *groupToken]
+      responses:
+        "200":
+          description: The name needs no group. Each list has at most 100 entries.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [path, routes, routed_patterns, tree_patterns, queue_groups, logs]
+                properties:
+                  path: {type: string, enum: [tree, tree_and_matches, matches]}
+                  path_text: {type: string}
+                  routes:
+                    type: string
+                    description: As in a tree, or `no_group` if nobody has joined the name itself.
+                  routes_text: {type: string}
+                  routed_patterns: {type: array, items: {type: string}}
+                  tree_patterns: {type: array, items: {type: string}}
+                  queue_groups: {type: array, items: {type: string}}
+                  logs: {type: array, items: {type: string}}
+        default: *error
   /v1/queues:
     get:
       operationId: listQueues

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 
 #include <canopy/error.hpp>
 #include <canopy/publish.hpp>
@@ -17,5 +18,19 @@ struct BatchOutcome {
 };
 
 using BatchCompletion = std::function<void(BatchOutcome)>;
+
+// Gets each part of a batch's outcome, and one with a count of 0 while it waits for flow control.
+class BatchObserver {
+ public:
+  virtual ~BatchObserver() = default;
+  virtual void report(BatchOutcome&& outcome) = 0;
+};
+using BatchObserverRef = std::shared_ptr<BatchObserver>;
+
+struct CallingObserver final : BatchObserver {
+  explicit CallingObserver(BatchCompletion given) : done(std::move(given)) {}
+  void report(BatchOutcome&& outcome) override { done(std::move(outcome)); }
+  BatchCompletion done;
+};
 
 }  // namespace canopy::node

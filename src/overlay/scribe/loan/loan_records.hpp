@@ -88,12 +88,27 @@ void for_each_serial(const Serials& serials, const auto& visit) {
       visit(first + offset);
 }
 
-inline Buffer encode(const Batch& batch) {
-  queue::Packer<Lists> packer;
-  packer.out.reserve(sizeof batch);
-  packer(Record(batch));
-  return Buffer::copy_of(packer.out.view());
-}
+// Encodes consecutive records into one slab. Most members get the same record.
+class BatchEncoder {
+ public:
+  const Buffer& encode(const Batch& batch) {
+    if (batch == std::exchange(latest_, batch)) return encoded_;
+    packer_.out.clear();
+    packer_(Record(batch));
+    const std::string_view bytes = packer_.out.view();
+    if (bytes.size() > left_) slab_ = std::make_shared_for_overwrite<char[]>(left_ = slab_bytes);
+    wire::copy_bytes(bytes, slab_.get() + (left_ -= bytes.size()));
+    return encoded_ = Buffer(slab_, left_, bytes.size());
+  }
+
+ private:
+  static constexpr std::size_t slab_bytes = 960;
+  queue::Packer<Lists> packer_;
+  std::shared_ptr<char[]> slab_;
+  std::size_t left_ = 0;
+  Batch latest_;
+  Buffer encoded_;
+};
 
 class RecordWriter {
  public:

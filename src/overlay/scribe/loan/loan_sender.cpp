@@ -1,5 +1,6 @@
 #include "overlay/scribe/loan/loan_sender.hpp"
 
+#include "overlay/scribe/common/receiver_rules.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 
 namespace canopy::scribe::loan {
@@ -10,10 +11,6 @@ constexpr std::size_t bundled_body_max = 4096;
 constexpr std::size_t bundled_from_streams = 16;
 constexpr std::size_t bundle_bytes = std::size_t{48} << 10;
 constexpr std::size_t window_bytes_per_microsecond = 125;  // 1 Gbit/s
-
-// A receipt is overdue after this, two round trips, and the time of the data on a slow link.
-constexpr Duration receipt_time = std::chrono::milliseconds(50);
-constexpr Duration receipt_time_per_byte = std::chrono::microseconds(8);
 
 }  // namespace
 
@@ -109,7 +106,7 @@ void Sender::send(Stream& stream, Outgoing&& message) {
     feed.contact->bytes += size;
     if (!feed.contact->silent) transmit(stream, feed);
   }
-  if (check_at_ == never) check_at_ = core_.start_timer(core_.now() + receipt_time);
+  if (check_at_ == never) check_at_ = core_.start_timer(core_.now() + receipt_time_min);
   settle(stream);
 }
 
@@ -127,16 +124,16 @@ void Sender::transmit(const Stream& stream, Feed& feed) {
                       .count = message.count,
                       .flags = stream.flags | message.flags | (is_awaited ? 0 : Batch::unhurried),
                       .size = message.body.size()};
-    if (batch != encoded_.first) encoded_ = {batch, encode(batch)};
+    const Buffer& record = encoder_.encode(batch);
     if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
     // A full link takes turns among groups, and all bundles together would get one group's share.
     if (batch.size > bundled_body_max ||
         (bundled_.empty() && busy_streams_ < bundled_from_streams) ||
         (member.remote && core_.pastry.backlog(member.peer) > bundle_bytes)) {
-      post_.send(member.peer, wire::LoanData{encoded_.second, message.body, stream.group});
+      post_.send(member.peer, wire::LoanData{record, message.body, stream.group});
       continue;
     }
-    member.bundle.add_encoded(encoded_.second.view(), message.body.view());
+    member.bundle.add_encoded(record.view(), message.body.view());
     if (member.bundle.size() >= bundle_bytes) send_bundle(member);
     if (bundled_.empty()) core_.events.request_end_of_turn();
     if (!std::exchange(member.bundled, true)) bundled_.push_back(&member);
@@ -230,7 +227,8 @@ void Sender::complete(const Stream& stream, Outgoing& message, errc result) {
 void Sender::report() {
   PublishOutcome outcome;
   outcome.id = core_.next_message_id(0);
-  for (const Finished& finished : std::exchange(finished_, {})) {
+  std::vector<Finished> reported = std::exchange(finished_, {});
+  for (const Finished& finished : reported) {
     outcome.error.clear();
     if (finished.result != errc{}) outcome.error = finished.result;
     outcome.id.sequence = finished.first_id;
@@ -239,6 +237,8 @@ void Sender::report() {
     outcome.count = finished.count;
     finished.done(outcome);
   }
+  reported.clear();
+  if (finished_.empty() && reported.capacity() <= 64) finished_.swap(reported);
 }
 
 // --- The end ---
@@ -291,8 +291,7 @@ void Sender::measure(Contact& contact) {
   const PeerTable& peers = core_.env.peers();
   contact.round_trip =
       std::max(link.round_trip, core_.pastry.round_trip(contact.peer).value_or(Duration::zero()));
-  contact.remote |= link.remote || core_.config.relay == RelayPolicy::always ||
-                    peers[contact.peer].zone != peers[core_.self].zone;
+  contact.remote |= is_remote(core_.config, link, peers[core_.self], peers[contact.peer]);
 }
 
 void Sender::heard_from(PeerRef peer) {
@@ -308,10 +307,9 @@ bool Sender::check_receipts() {
   check_at_ = never;
   for (auto& [peer, contact] : contacts_) {
     if (contact.batches == 0 || contact.overdue) continue;
-    const MonoTime due = contact.advanced_at + receipt_time + 2 * contact.round_trip +
-                         receipt_time_per_byte * static_cast<Duration::rep>(contact.bytes);
+    const MonoTime due = contact.advanced_at + receipt_time(contact.round_trip, contact.bytes);
     any |= contact.overdue = now >= due;
-    if (!contact.overdue) check_at_ = now + receipt_time / 2;
+    if (!contact.overdue) check_at_ = now + receipt_time_min / 2;
   }
   return any;
 }

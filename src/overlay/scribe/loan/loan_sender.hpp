@@ -150,7 +150,7 @@ class Sender {
   Post& post_;
   std::map<PeerRef, Contact> contacts_;
   std::vector<Contact*> bundled_;
-  std::pair<Batch, Buffer> encoded_;  // most members get the same record
+  BatchEncoder encoder_;
   std::vector<Finished> finished_;
   std::size_t kept_cost_ = 0;
   std::size_t last_bytes_ = 0;

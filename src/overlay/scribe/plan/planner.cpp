@@ -5,6 +5,7 @@
 #include "base/boot_mark.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/common/receiver_rules.hpp"
 #include "overlay/scribe/plan/sites.hpp"
 
 namespace canopy::scribe {
@@ -67,8 +68,8 @@ GroupLoad::Audience Planner::audience_of(const Group& group, const Id& id) const
   for (const Child& child : group.children) {
     const std::string& zone = peers[child.peer].zone;
     const bool foreign = zone != peers[core_.self].zone;
-    const bool remote = foreign || core_.config.relay == RelayPolicy::always ||
-                        core_.pastry.link_status(child.peer).remote;
+    const bool remote = is_remote(core_.config, core_.pastry.link_status(child.peer),
+                                  peers[core_.self], peers[child.peer]);
     if (!remote || !signalling_.may_invite(group, child)) continue;
     const std::size_t receivers = std::max<std::size_t>(child.below.members, 1);
     audience.receivers += receivers;

@@ -5,6 +5,7 @@
 // due and sends nothing. Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -20,7 +21,7 @@
 #include "base/time.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
-#include "overlay/wire/scribe_messages.hpp"
+#include "overlay/wire/split.hpp"
 
 namespace canopy::scribe {
 
@@ -52,6 +53,36 @@ struct PendingPublish {
   MonoTime stored_at{};
   PeerRef via = {};  // the holder through which it is on its way to `sent_to`
 };
+
+inline std::size_t memory_of(const PendingPublish& publish) {
+  return publish.message.body.size() + 512;
+}
+
+inline bool is_request(const PendingPublish& publish) {
+  return publish.replies_until != MonoTime{};
+}
+inline bool is_captured(const PendingPublish& copy) {
+  return copy.labels && !copy.labels->names.empty();
+}
+
+inline bool is_storable(const PendingPublish& publish) {
+  return !publish.message.stored && !is_request(publish);
+}
+
+// Splits off the first `count` messages, which must not be all.
+inline PendingPublish take_front(PendingPublish& publish, std::uint32_t count) {
+  PendingPublish front = publish;
+  front.message = wire::slice(publish.message, 0, count);
+  front.message.ack = publish.message.ack;
+  publish.message = wire::slice(publish.message, count, publish.message.count - count);
+  publish.offset += count;
+  return front;
+}
+
+// Waiting for a root that makes progress is not a timeout. A request keeps its own deadline.
+inline void restart_timeout(PendingPublish& publish, MonoTime from) {
+  if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
+}
 
 class PublishTable {
  public:

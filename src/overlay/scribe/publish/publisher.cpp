@@ -9,7 +9,6 @@
 #include "overlay/scribe/common/reach.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
-#include "overlay/wire/split.hpp"
 
 namespace canopy::scribe {
 namespace {
@@ -29,30 +28,6 @@ constexpr int retry_intervals_with_holder = 3;
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
 // A distant root gets a window that sustains this rate (1 Gbit/s).
 constexpr std::size_t bytes_per_microsecond = 125;
-
-std::size_t memory_of(const PendingPublish& publish) { return publish.message.body.size() + 512; }
-
-bool is_request(const PendingPublish& publish) { return publish.replies_until != MonoTime{}; }
-bool is_captured(const PendingPublish& copy) { return copy.labels && !copy.labels->names.empty(); }
-
-bool is_storable(const PendingPublish& publish) {
-  return !publish.message.stored && !is_request(publish);
-}
-
-// Splits off the first `count` messages, which must not be all.
-PendingPublish take_front(PendingPublish& publish, std::uint32_t count) {
-  PendingPublish front = publish;
-  front.message = wire::slice(publish.message, 0, count);
-  front.message.ack = publish.message.ack;
-  publish.message = wire::slice(publish.message, count, publish.message.count - count);
-  publish.offset += count;
-  return front;
-}
-
-// Waiting for a root that makes progress is not a timeout. A request keeps its own deadline.
-void restart_timeout(PendingPublish& publish, MonoTime from) {
-  if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
-}
 
 // A message that leaves before pattern subscribers have joined its group may not reach them.
 void put_in_doubt(PendingPublish& publish) {
@@ -159,98 +134,6 @@ errc Publisher::refusal(const wire::GroupName& name, const Buffer& body) const {
   if (!valid_name(name)) return errc::bad_name;
   if (body.size() > core_.config.body_max) return errc::too_large;
   return queued_bytes_ < core_.config.pending_bytes_max ? errc{} : errc::queue_full;
-}
-
-// --- Durable groups ---
-
-void Publisher::store(PendingPublish publish) {
-  const auto waiting = std::make_shared<PendingPublish>(std::move(publish));
-  if (!waiting->done) waiting->done = [](const PublishOutcome&) {};
-  queued_bytes_ += memory_of(*waiting);
-  const auto done = [this, waiting](boost::system::error_code error,
-                                    std::span<const StoredRun> runs) {
-    for (; runs.size() > 1; runs = runs.subspan(1)) {
-      queued_bytes_ -= memory_of(*waiting);
-      PendingPublish part = take_front(*waiting, runs.front().count);
-      queued_bytes_ += memory_of(part) + memory_of(*waiting);
-      stored(part, error, runs.front());
-    }
-    stored(*waiting, error, runs.empty() ? StoredRun{} : runs.front());
-  };
-  wire::LogLabels labels;
-  if (waiting->labels) labels = waiting->labels->slice(waiting->offset, waiting->message.count);
-  if (!core_.events.store(waiting->message, std::move(labels), done)) done(errc::no_storage, {});
-}
-
-void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
-                       const StoredRun& run) {
-  if (!error) {
-    publish.message.stored = run.last;
-    publish.message.holder = run.holder;
-    publish.stored_at = core_.now();
-    publish.chain = 0;  // it can no longer fail
-  }
-  if (run.repeated) {
-    queued_bytes_ -= memory_of(publish);
-    publish.duplicate = true;
-    return tell(publish, {});
-  }
-  if (error == errc::unsupported && is_captured(publish)) error = errc::no_such_group;
-  const bool proceeds = !error || error == errc::unsupported;
-  if (!proceeds || core_.departing) {
-    queued_bytes_ -= memory_of(publish);
-    chains_.break_at(publish.chain);
-    wire::PublishAck refusal;
-    refusal.count = publish.message.count;
-    refusal.sequence = run.last.sequence;  // what a false condition has found
-    return tell(publish, refusal, proceeds ? errc::shutting_down : error);
-  }
-  const Id group = publish.message.group;
-  restart_timeout(publish, core_.now());
-  lanes_[group].queued.push_back(std::move(publish));
-  send_queued(group);
-}
-
-// The root has said that the group is durable. Everything under way is stored in its order.
-void Publisher::store_all(const Id& group) {
-  for (const std::uint64_t sequence : pending_.after(group, 0)) {
-    if (!is_storable(*pending_.find(sequence))) continue;
-    auto sent = pending_.take(sequence);
-    leave_window(*sent);
-    leave_line(group, sequence);
-    store(std::move(*sent));
-  }
-  const auto lane = lanes_.find(group);
-  if (lane == lanes_.end()) return;
-  lane->second.queued.remove_if([this](const PendingPublish& queued) {
-    if (!is_storable(queued)) return false;
-    queued_bytes_ -= memory_of(queued);
-    store(queued);
-    return true;
-  });
-}
-
-// The gateway through which the publish can go to the root; empty if it has to carry its body.
-PeerRef Publisher::holder_of(const PendingPublish& publish) {
-  const wire::Publish& message = publish.message;
-  if (message.holder == 0 || is_local_root(message.group) || lines_.any(message.group)) return {};
-  const CachedRoot* cached = roots_known_.use(message.group);
-  if (!cached || core_.pastry.suspected(cached->root)) return {};
-  const PeerRef gateway = core_.events.log_gateway(message.group);
-  return gateway && is_holder(table_.peers()[gateway], message.holder) ? gateway : PeerRef{};
-}
-
-void Publisher::send_through(PeerRef holder, const wire::Publish& publish, PeerRef root) {
-  wire::Publish header = without_body(publish);
-  header.root = root;
-  core_.send(holder, std::move(header));
-}
-
-// The holder may be at fault, so the publishes that are queued do not rely on it either.
-void Publisher::bypass_holder(PendingPublish& pending) {
-  pending.message.holder = 0;
-  if (!std::exchange(pending.via, {})) return;
-  for (PendingPublish& queued : lanes_.at(pending.message.group).queued) queued.message.holder = 0;
 }
 
 // --- The queue and the window ---
@@ -702,52 +585,6 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
   if (ack.retry_after_ms != 0 && back_off(*pending, ack)) return;
   if (!ack.pending) return finish(ack.id.sequence, ack);
   if (pending->message.ack == wire::AckMode::members) wait_on(*pending, ack);
-}
-
-// Too fast for the root: the message waits here, as long as somebody waits for it, and
-// so do those after it.
-bool Publisher::back_off(PendingPublish& pending, const wire::PublishAck& ack) {
-  if (ack.error != static_cast<std::uint16_t>(errc::limit)) return false;
-  const Id group = pending.message.group;
-  const std::uint64_t sequence = ack.id.sequence;
-  const Duration wait = std::chrono::milliseconds(ack.retry_after_ms);
-  const MonoTime again = core_.due_after(wait + wait / 8, 0.1);
-  if (!pending.placed) {
-    if (again >= pending.line_until || pending.last_try) return false;
-    lines_.refuse(group, sequence, {ack.ordered, ack.retry_after_ms});
-  }
-  pending.sent_to = {};
-  const MonoTime end = pending.placed ? pending.deadline : pending.line_until;
-  const bool turn = pending.placed || lines_.is_next(group, sequence);
-  pending_.look_again(sequence, turn ? std::min(again, end) : end);
-  core_.wake_at(pending_.next_deadline());
-  return true;
-}
-
-// One that has its place makes room for two: what the root takes at a time is found
-// out like this.
-void Publisher::leave_line(const Id& group, std::uint64_t sequence) {
-  if (!lines_.leave(group, sequence)) return;
-  for (const std::uint64_t next : lines_.next(group, 2)) pending_.look_again(next, core_.now());
-  core_.wake_at(pending_.next_deadline());
-}
-
-// A publisher that is refused a message can send it again without later ones having
-// overtaken it: those have the same answer. What may be at the root of a best-effort
-// group waits for its word, and is not sent again.
-void Publisher::refuse_behind(const Id& group, std::uint64_t sequence,
-                              const wire::PublishAck& ack) {
-  for (const std::uint64_t later : pending_.after(group, sequence)) {
-    if (ack.ordered || lines_.waits(group, later)) {
-      lines_.leave(group, later);
-      conclude(later, ack);
-    } else {
-      pending_.find(later)->last_try = true;
-    }
-  }
-  fail_queued(group, ack, [](const PendingPublish& queued) {
-    return queued.message.ack != wire::AckMode::none;
-  });
 }
 
 // Those of its chain. Nobody knows whether one that has been sent arrives, but sent again

@@ -117,6 +117,7 @@ class Publisher final : public loan::TreePublishes {
                                    std::size_t bytes, const PublishTerms& terms);
   loan::Borrower::Way send_on_loan(const Id& group, Lane& lane);
 
+  // In publisher_logs.cpp:
   void store(PendingPublish publish);
   void stored(PendingPublish& publish, boost::system::error_code error, const StoredRun& run);
   void store_all(const Id& group);
@@ -124,15 +125,17 @@ class Publisher final : public loan::TreePublishes {
   void send_through(PeerRef holder, const wire::Publish& publish, PeerRef root);
   void bypass_holder(PendingPublish& pending);
 
+  // In publisher_limits.cpp:
+  bool back_off(PendingPublish& pending, const wire::PublishAck& ack);
+  void leave_line(const Id& group, std::uint64_t sequence);
+  void refuse_behind(const Id& group, std::uint64_t sequence, const wire::PublishAck& ack);
+
   bool is_local_root(const Id& group) const;
   bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
   void send(const wire::Publish& publish, PeerRef root);
   void send_again(std::uint64_t sequence);
   void mark_overtaken(std::uint64_t sequence);
   void wait_on(PendingPublish& pending, const wire::PublishAck& ack);
-  bool back_off(PendingPublish& pending, const wire::PublishAck& ack);
-  void leave_line(const Id& group, std::uint64_t sequence);
-  void refuse_behind(const Id& group, std::uint64_t sequence, const wire::PublishAck& ack);
   void fail_behind(const PendingPublish& failed, std::uint64_t sequence, errc error);
   bool is_over(const PendingPublish& pending, std::uint64_t sequence) const;
   void review(std::uint64_t sequence);

@@ -1,0 +1,77 @@
+#include "overlay/delivery/access_gates.hpp"
+
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::delivery {
+
+void AccessGates::hold(channel::PendingBatch& pending, const Indices& items) {
+  const wire::GroupName name{std::string(pending.items[items.front()].entry.name), pending.creator};
+  gates_[{name.creator, name.name}].waiting.emplace_back(&pending, items);
+  look(name);
+}
+
+// A new list is in the table before its change completes, or else that takes a heartbeat.
+void AccessGates::pass(channel::PendingBatch& pending, const Indices& items, bool is_created) {
+  const wire::GroupName name{std::string(pending.items[items.front()].entry.name), pending.creator};
+  Gate& gate = gates_[{name.creator, name.name}];
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(name.creator, name.name));
+  if (!is_created || index_.state() != interest::Index::State::current || !counts ||
+      counts->restricted != 0 || !gate.waiting.empty() || host_.env.now() >= gate.open_until)
+    return hold(pending, items);
+  index_.match(name.creator, name.name, matches_);
+  for (const std::uint32_t item : items) {
+    dispatcher_.dispatch(pending, item, matches_);
+    pending.items[item].verdict = channel::PendingBatch::Verdict::allowed;
+    pending.finish(item, errc::no_such_group, false);
+  }
+  on_dispatched_(pending);
+}
+
+// The list is fetched after the root has accepted the messages, so it is at least as new as they.
+void AccessGates::look(const wire::GroupName& name) {
+  Gate& gate = gates_.at({name.creator, name.name});
+  if (gate.waiting.empty() || std::exchange(gate.looking, true)) return;
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(host_.heartbeat());
+  host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(),
+                           asked_at = host_.env.now()](boost::system::error_code error,
+                                                       const wire::GroupState& state) {
+    // With a limit on creators, a name without a group may be used only as a log's subject.
+    const bool open = !error || (error == errc::no_such_group &&
+                                 (!host_.config.creators || index_.has_log_for(name)));
+    index_.match(name.creator, name.name, matches_);
+    for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
+      const auto& [pending, items] = gate.waiting.front();
+      const bool denied = !pending->terms.only_queue.empty() && !pending->terms.handed_back &&
+                          state.access && !state.access->publish.everybody;
+      for (const std::uint32_t item : items) {
+        if (denied) {
+          pending->finish(item, errc::denied, false);
+          continue;
+        }
+        pending->items[item].verdict = open ? channel::PendingBatch::Verdict::allowed
+                                            : channel::PendingBatch::Verdict::refused;
+        if (scribe::restricts_joining(state.access)) pending->lists[item] = state.access;
+        if (open) dispatcher_.dispatch(*pending, item, matches_);
+        pending->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
+      }
+      pending->touch(touched_);
+      on_dispatched_(*pending);
+    }
+    gate.looking = false;
+    const bool unlisted = !error && !scribe::restricts_joining(state.access);
+    gate.open_until = unlisted ? asked_at + host_.heartbeat() : MonoTime{};
+    look(name);
+    after_completion_();
+  });
+}
+
+MonoTime AccessGates::tick(MonoTime now) {
+  if (now < sweep_at_) return sweep_at_;
+  std::erase_if(gates_, [&](const auto& gate) {
+    return gate.second.waiting.empty() && now >= gate.second.open_until;
+  });
+  return sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
+}
+
+}  // namespace canopy::delivery

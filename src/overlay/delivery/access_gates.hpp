@@ -1,0 +1,50 @@
+// Holds the copies for queue members until their group's access list says who may get them.
+#pragma once
+
+#include "overlay/delivery/dispatcher.hpp"
+
+namespace canopy::delivery {
+
+class AccessGates {
+ public:
+  using Indices = std::vector<std::uint32_t>;
+  using OnDispatched = std::function<void(const channel::PendingBatch&)>;
+
+  AccessGates(const interest::Host& host, const interest::Index& index, Dispatcher& dispatcher,
+              std::vector<channel::PendingBatch*>& touched, OnDispatched on_dispatched,
+              const std::function<void()>& after_completion)
+      : host_(host),
+        index_(index),
+        dispatcher_(dispatcher),
+        touched_(touched),
+        on_dispatched_(std::move(on_dispatched)),
+        after_completion_(after_completion) {}
+
+  // Both take items with one name, and finish one copy of each. pass() is for messages that their
+  // root has accepted, and fetches the list only if it may have changed.
+  void hold(channel::PendingBatch& pending, const Indices& items);
+  void pass(channel::PendingBatch& pending, const Indices& items, bool is_created);
+  // Returns when it is due again.
+  MonoTime tick(MonoTime now);
+
+ private:
+  struct Gate {
+    std::deque<std::pair<channel::PendingBatch*, Indices>> waiting;
+    bool looking = false;
+    MonoTime open_until = {};  // the group was found to have no list for joining
+  };
+
+  void look(const wire::GroupName& name);
+
+  const interest::Host& host_;
+  const interest::Index& index_;
+  Dispatcher& dispatcher_;
+  std::vector<channel::PendingBatch*>& touched_;
+  const OnDispatched on_dispatched_;
+  const std::function<void()>& after_completion_;
+  std::map<std::pair<std::string, std::string>, Gate> gates_;
+  MonoTime sweep_at_ = never;
+  interest::Matches matches_;
+};
+
+}  // namespace canopy::delivery

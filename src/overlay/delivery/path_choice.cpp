@@ -1,0 +1,51 @@
+#include "overlay/delivery/path_choice.hpp"
+
+#include <algorithm>
+
+#include "base/text.hpp"
+
+namespace canopy::delivery {
+
+RouteState route_state(const interest::Index& index, const interest::Targets& targets) {
+  // A treeless route has no other way, and its owner joins the tree when routes end.
+  if (targets.treeless != 0) return RouteState::direct;
+  if (!index.uses_routes()) return RouteState::disabled;
+  if (targets.routes.empty()) return RouteState::needs_positions;
+  return targets.routes.size() > route_peers_max ? RouteState::too_many_members
+                                                 : RouteState::direct;
+}
+
+Way choose_path(const interest::Index& index, std::string_view creator, std::string_view name,
+                const interest::Matches& matches, bool counts_members, MonoTime now) {
+  if (name.size() > max_name_size) return {Path::filters, RouteState::no_group};
+  const interest::Targets* literal =
+      !matches.empty() && matches.back()->literal ? matches.back() : nullptr;
+  const bool has_routes = literal && !literal->routes.empty();
+  const RouteState unrouted =
+      index.uses_routes() ? RouteState::needs_positions : RouteState::disabled;
+  const interest::NameCounts* counts =
+      index.has_names()
+          ? index.find_name(literal ? literal->hash : interest::hash_name(creator, name))
+          : nullptr;
+  if (counts && counts->created != 0)
+    return {Path::created_group, has_routes ? RouteState::created : unrouted, literal};
+  if (index.state() != interest::Index::State::current) return {Path::group, unrouted, literal};
+  if (has_routes) {
+    // Only the tree can tell which members have not confirmed. A root that is about to waive its
+    // copies is no reason to leave the routes.
+    const bool needs_tree = counts_members || (counts && counts->needs_count(now));
+    if (const RouteState state = route_state(index, *literal); state != RouteState::direct)
+      return {Path::both, state, literal};
+    if (!counts || counts_members || !counts->may_bypass_root(now))
+      return {Path::both, RouteState::mixed, literal, true, needs_tree};
+    return {Path::filters, RouteState::direct, literal, true, needs_tree, counts->root};
+  }
+  if (counts) return {Path::both, unrouted};
+  if (interest::is_inbox(name) || std::ranges::any_of(matches, &interest::Targets::skips_groups))
+    return {Path::filters, RouteState::no_group};
+  // A provisional filter may match a group that the table still lacks.
+  return {std::ranges::any_of(matches, &interest::Targets::active) ? Path::both : Path::group,
+          unrouted};
+}
+
+}  // namespace canopy::delivery

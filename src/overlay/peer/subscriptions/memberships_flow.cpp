@@ -1,0 +1,76 @@
+// How Memberships decides whether a group's publishers wait for its subscriptions.
+#include <fmt/format.h>
+
+#include "overlay/peer/subscriptions/memberships.hpp"
+
+namespace canopy::node {
+
+// Tells Scribe whether publishers must wait, and looks again soon while that may change.
+void Memberships::review_flow(const Id& id) {
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return;
+  const bool ignored = scribe_.ignores_subscribers(id);
+  const MonoTime now = host_.now();
+  bool full = false;
+  bool lagging = false;
+  const auto review = [&](Follower& follower, bool may_pace) {
+    if (follower.reader) return;
+    review_lag(follower, follower.subscription().sample(), now);
+    follower.subscription().set_paced(follower.lag.paced() && may_pace);
+    full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
+    lagging |= follower.lag.lagging();
+  };
+  for (Follower& follower : position->second.subscriptions) review(follower, !ignored);
+  // An observer's queue also serves other groups, whose publishers may be waiting for it.
+  for (GroupObserver* observer : position->second.observers) {
+    for (Follower& follower : observer->followers()) review(follower, true);
+  }
+  scribe_.set_subscribers_full(id, full);
+  if (!full && !lagging) return;
+  if (under_pressure_.empty()) {
+    host_.after(std::chrono::milliseconds(50), [this] {
+      for (const Id& group : std::exchange(under_pressure_, {})) review_flow(group);
+    });
+  }
+  under_pressure_.insert(id);
+}
+
+void Memberships::review_full_groups() {
+  for (const Id& group : under_pressure_) review_flow(group);
+  scribe_.flush();
+}
+
+void Memberships::review_lag(Follower& follower, const QueueSample& sample, MonoTime now) {
+  const bool was_lagging = follower.lag.lagging();
+  follower.lag.update(sample, limits_.flow, now);
+  if (follower.lag.lagging() == was_lagging) return;
+  if (follower.lag.lagging()) ++times_lagging_;
+  if (!lag_log_.allow(now)) return;
+  const std::string& name = follower.subscription().name();
+  const std::string& group = follower.subscription().group().name;
+  if (follower.lag.lagging()) {
+    host_.warn(fmt::format(
+        "group '{}': subscriber '{}' is lagging. Publishers do not wait for it, so it may lose "
+        "messages.",
+        group, name));
+  } else {
+    host_.info(fmt::format("group '{}': subscriber '{}' has caught up", group, name));
+  }
+}
+
+std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {
+  std::vector<SlowConsumer> slow;
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return slow;
+  const auto add = [&](const Follower& follower) {
+    if (follower.lag.lagging() || follower.lag.limiting())
+      slow.push_back({follower.subscription().name(), follower.lag.lagging()});
+  };
+  std::ranges::for_each(position->second.subscriptions, add);
+  for (GroupObserver* observer : position->second.observers)
+    std::ranges::for_each(observer->followers(), add);
+  std::ranges::stable_sort(slow, {}, &SlowConsumer::lagging);
+  return slow;
+}
+
+}  // namespace canopy::node
