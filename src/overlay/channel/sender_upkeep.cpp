@@ -26,13 +26,15 @@ void Sender::start_ticks() {
 void Sender::measure(Remote& receiver) {
   if (receiver.peer == host_.self()) return;
   const wire::LinkStatus link = host_.pastry.link_status(receiver.peer);
+  const PeerTable& peers = host_.env.peers();
   // Until there is a link, the addresses tell.
-  const auto host_of = [this](PeerRef peer) {
-    const auto& addresses = host_.env.peers()[peer].addresses;
+  const auto host_of = [&](PeerRef peer) {
+    const auto& addresses = peers[peer].addresses;
     return addresses.empty() ? std::string() : addresses.front().host;
   };
-  receiver.remote = link.remote || host_.config.relay == RelayPolicy::always ||
-                    (!receiver.has_answered && host_of(receiver.peer) != host_of(host_.self()));
+  receiver.remote =
+      scribe::is_remote(host_.config, link, peers[host_.self()], peers[receiver.peer]) ||
+      (!receiver.has_answered && host_of(receiver.peer) != host_of(host_.self()));
   has_used_network_ |= receiver.remote;
   Duration round_trip = link.round_trip;
   if (round_trip == Duration::zero())

@@ -68,6 +68,7 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   pending.terms = terms;
   pending.done = std::move(done);
   pending.body = std::move(body);
+  if (terms.count * 2 > spare_items_.capacity()) pending.items.swap(spare_items_);
   pending.items.reserve(terms.count);
   // Each item has one copy for the routing itself, so that it cannot complete halfway.
   for (wire::BatchReader reader(pending.body.view(), terms.count); !reader.done();) {
@@ -430,6 +431,8 @@ void Distributor::retire(channel::PendingBatch& pending) {
     unassigned_ += pending.unreported_misses();
   const auto owned = batches_.extract(pending.number);
   pending.report(host_.self(), host_.scribe.reserve_ids(0));
+  pending.items.clear();
+  spare_items_.swap(pending.items);
 }
 
 void Distributor::tick() {

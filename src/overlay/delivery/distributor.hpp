@@ -93,6 +93,7 @@ class Distributor {
   RouteChoice routes_{host_, index_, dispatcher_.channels()};
 
   std::map<std::uint64_t, channel::PendingBatch> batches_;
+  std::vector<channel::PendingBatch::Item> spare_items_;  // only for its memory
   std::uint64_t last_batch_ = 0;
   std::uint64_t unassigned_ = 0;
   std::uint64_t routed_ = 0;

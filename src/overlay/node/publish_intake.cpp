@@ -125,6 +125,9 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
                                                     std::make_shared<PublishHandlers>(executor_),
                                                     recipients});
   }
+  // Growing step by step would copy a busy group's batch twice.
+  if (deferring_ && round_->batches.size() == 1 && round_->messages == 0)
+    batch->writer.reserve(latest_batch_bytes_, 0);
   if (!condition.empty()) {
     batch->labels = std::make_shared<wire::LogLabels>();
     batch->labels->condition = condition;
@@ -317,6 +320,7 @@ void PublishIntake::run_next_round() {
     const Round& round = *running_;
     queued_messages_ -= round.messages;
     queued_bytes_ -= round.bytes;
+    latest_batch_bytes_ = round.batches.front().writer.size();
     incomplete_ += round.messages;
     if (const std::size_t batches = round.batches.size(); batches >= wide_round_batches) {
       wide_round = ++wide_rounds_;

@@ -126,6 +126,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   GroupName wanted_;              // the latest name that went by name in that generation
   std::size_t queued_messages_ = 0;
   std::size_t queued_bytes_ = 0;
+  std::size_t latest_batch_bytes_ = 0;
   std::size_t incomplete_ = 0;  // messages that were handed over
   std::uint64_t wide_rounds_ = 0;
   std::size_t awaited_batches_ = 0;  // of the latest wide round

@@ -89,6 +89,7 @@ class BatchReader {
 class BatchWriter {
  public:
   std::uint32_t count() const noexcept { return count_; }
+  std::size_t size() const noexcept { return size_; }
 
   bool has_room_for(std::size_t size) const noexcept {
     return count_ == 0 ||
