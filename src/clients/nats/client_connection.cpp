@@ -738,6 +738,13 @@ void ClientConnection::shed(std::string_view reason) {
 }
 
 json::object ClientConnection::describe() const {
+  constexpr std::size_t groups_max = 8;
+  constexpr std::size_t group_bytes_max = 512;
+  json::array groups;
+  for (const std::string_view filter : subscribers_.some_filters(groups_max)) {
+    const GroupName group{std::string(filter), {}};
+    groups.emplace_back(printable_excerpt(group.to_string({}), group_bytes_max));
+  }
   return {{"id", id_},
           {"protocol", "nats"},
           {"address", format_endpoint(connection_->client())},
@@ -746,6 +753,7 @@ json::object ClientConnection::describe() const {
           {"version", printable_excerpt(options_.version, max_name_size)},
           {"connected_ms", (net::mono_now() - started_) / std::chrono::milliseconds(1)},
           {"subscriptions", subscribers_.size()},
+          {"groups", std::move(groups)},
           {"published", published_},
           {"delivered", subscribers_.delivered()},
           {"unsent_bytes", connection_->unsent()}};

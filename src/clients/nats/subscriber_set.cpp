@@ -149,6 +149,13 @@ SubscriberSet::SubscriberSet(Context& context, net::Connection& connection, Sess
 
 SubscriberSet::~SubscriberSet() = default;
 
+std::multiset<std::string_view> SubscriberSet::some_filters(std::size_t count) const {
+  std::multiset<std::string_view> filters;
+  for (auto entry = by_sid_.begin(); entry != by_sid_.end() && filters.size() < count; ++entry)
+    filters.insert(entry->second->filter());
+  return filters;
+}
+
 bool SubscriberSet::serves(std::string_view subject) const {
   bool found = false;
   index_.for_each_match(subject, [&found](const Subscriber& /*subscriber*/) { found = true; });

@@ -6,6 +6,7 @@
 // PONG or an UNSUB can wait for it.
 #pragma once
 
+#include <set>
 #include <unordered_map>
 
 #include "clients/nats/context.hpp"
@@ -38,6 +39,8 @@ class SubscriberSet {
 
   std::size_t size() const noexcept { return by_sid_.size(); }
   bool contains(std::string_view sid) const { return by_sid_.contains(sid); }
+  // The filters of up to `count` arbitrary subscriptions, valid until the set changes.
+  std::multiset<std::string_view> some_filters(std::size_t count) const;
   // Whether a subscription matches, and the client may do more than watch.
   bool serves(std::string_view subject) const;
   bool may_add(std::string_view filter, std::string_view queue) const;
