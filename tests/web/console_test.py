@@ -5,7 +5,9 @@ import contextlib
 import functools
 import http.server
 import json
+import subprocess
 import threading
+import time
 import unittest
 import urllib.request
 
@@ -57,7 +59,49 @@ class Console(BrowserCase):
         with contextlib.closing(RawNats(peer.nats_url())) as client:
             self.assertEqual(client.connect(auth_token=TOKENS["read"], name=MARKUP), [])
             self.see(MARKUP, "#clients table")
+            client.flush("SUB orders.> 1", "SUB <b>x</b> workers 2", "SUB a@b 3")
+            until(lambda: self.select("#clients a") == ["<b>x</b>", "a@b@", "orders.>"],
+                  lambda: self.rows("#clients"))
+            client.flush(*(f"SUB many.{sid} {sid}" for sid in range(4, 101)))
+            self.see(" and 92 more", "#clients table")
+            self.assertEqual(len(self.select("#clients a")), 8)
         self.see("No clients here")
+
+    def test_the_daemons_own_groups_are_hidden(self):
+        peer = self.start("busy", *GATEWAY, "--nats", "127.0.0.1:0")
+        peer.canopy("create", "canopy.orders")
+        self.events(peer, "canopy.placement@other")
+        until(lambda: "@$canopy-daemon" in str(peer.ok("/v1/groups")))
+        self.visit(peer, "groups")
+        self.see_figures({"Groups": "2"})
+        self.assertEqual(self.select("#groups a"), ["canopy.orders", "canopy.placement@other"])
+
+    def test_an_access_list_names_its_peers(self):
+        creator = self.start("creator", "--join", self.a.address)
+        ids = {peer["name"]: peer["id"] for peer in self.a.ok("/v1/ring")["peers"]}
+        creator.canopy("create", "named", "--allow-manage",
+                       f"peer:creator,peer:a,id:{ids[MARKUP]},peer:absent")
+        printed = self.a.canopy("access", "named").splitlines()[-1].split(maxsplit=1)[1]
+        self.assertEqual((printed.count("peer:"), printed.count("id:")), (3, 1))
+        self.visit(creator, "groups", "named")
+        self.see(f"Who may subscribeanyoneWho may manage{printed}", "#settings")
+
+        def managers():
+            return set(creator.ok("/v1/groups/named/access")["manage"].split(", "))
+
+        before = managers()
+        self.press("Access…")
+        self.assertEqual(until(lambda: self.select("dialog [name=manage]", "e.value")), [printed])
+        self.submit("was changed", manage=f"{printed}, id:{'0' * 40}")
+        self.assertEqual(managers(), {*before, f"id:{'0' * 40}"})
+
+        # A daemon that starts later has never met the creator.
+        creator.canopy("shutdown")
+        until(lambda: "creator" not in str(self.a.ok("/v1/ring")["peers"]))
+        late = self.start("late", "--join", self.a.address)
+        self.addCleanup(late.canopy, "shutdown")
+        self.visit(late, "groups", "named")
+        self.see("peer:creator", "#settings")
 
     def test_the_routes_of_a_sole_publisher_are_drawn(self):
         self.events(self.a, "lent")
@@ -188,6 +232,138 @@ class Console(BrowserCase):
             self.see(text, "#log")
         self.browser.get("about:blank")  # the page would keep retrying
         self.browser.get_log("browser")  # discards the expected CORS errors
+
+
+class Traffic(BrowserCase):
+    SCOPED = "scoped-0123456789abcdef"
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        with cls.token_file.open("a") as tokens:
+            tokens.write(f"{cls.SCOPED} inspect:orders.>\n")
+        cls.a = cls.start("a", *GATEWAY)
+        cls.b = cls.start(MARKUP, "--join", cls.a.address)
+
+    def spawn(self, peer, *words, **options):
+        process = self.enterContext(subprocess.Popen(peer.client(*words), **options))
+        self.addCleanup(process.kill)
+        return process
+
+    def join(self, peer, *words, stdout=subprocess.DEVNULL):
+        process = self.spawn(peer, "join", *words, stdout=stdout, stderr=subprocess.PIPE)
+        self.assertIn(b"joined", process.stderr.readline())
+
+    def publish(self, peer, name, lines, size=10):
+        """Publishes so many lines every 50 ms, until the test ends."""
+        process = self.spawn(peer, "publish", name, "--lines", "--allow-empty",
+                             stdin=subprocess.PIPE, bufsize=0)
+
+        def feed():
+            with contextlib.suppress(BrokenPipeError, ValueError):
+                while True:
+                    process.stdin.write((b"x" * size + b"\n") * lines)
+                    time.sleep(0.05)
+
+        threading.Thread(target=feed, daemon=True).start()
+
+    def script_measurements(self):
+        """Opens a page without traffic. From then on, answer() decides what /v1/top returns."""
+        self.visit(self.a, "files", token="read")
+        self.browser.refresh()  # ends a measurement that an earlier page has started
+        self.see("No transfers here")
+        self.addCleanup(self.browser.get, "about:blank")
+        self.browser.execute_script("""
+            const real = window.fetch;
+            window.measurements = [];
+            window.fetch = (request) => (request.url.endsWith('/v1/top')
+                ? new Promise((resolve) => { measurements.push(resolve); }) : real(request));""")
+
+    def waiting_calls(self):
+        return self.browser.execute_script("return measurements.length")
+
+    def answer(self, status=200, **fields):
+        body = {"names": [], "slow": [], "peers": 2, "complete": True, "missing": [], "reasons": {}}
+        until(self.waiting_calls)
+        self.browser.execute_script("measurements.pop()(new Response(...arguments))",
+                                    json.dumps(body | fields), {"status": status})
+
+    def test_the_busiest_names_and_the_slow_subscribers(self):
+        self.join(self.b, "prices")
+        self.join(self.b, MARKUP, "--name", MARKUP, "--flow", "drop", stdout=subprocess.PIPE)
+        self.publish(self.b, "prices", 100)
+        self.publish(self.a, MARKUP, 10, 60_000)
+        self.publish(self.a, "unheard", 1)
+        self.visit(self.a, "groups", token="read")
+        expected = [["prices", MARKUP, MARKUP], [MARKUP, "a", MARKUP], ["unheard", "a", "–"]]
+        until(lambda: [[row[0], *row[3:]] for row in self.rows("#busiest")] == expected,
+              lambda: self.rows("#busiest"))
+        for row in self.rows("#busiest"):
+            self.assertRegex(f"{row[1]} {row[2]}", r"^[\d.]+K?/s [\d.]+ (Ki|Mi)?B/s$")
+        self.see("in all, on 2 peers", "#traffic-totals")
+        self.see(f"{MARKUP * 3}losing", "#slow")
+        self.press("Overview")
+        self.see_figures({"Slow subscribers": "1"})
+        self.assertRegex(self.figures()["Published to groups"], r"^[\d.]+ [KM]iB/s$")
+        self.assertRegex(self.select("[aria-label='Group rates'] .legend")[0], r"^published [1-9]")
+        self.assertEqual(self.select(".columns h2"),
+                         ["Group rates", "Queued messages", "Queue rates", "Topic rates"])
+        self.assertEqual(self.select("main .notice.warn"), [])
+
+    def test_one_call_at_a_time_and_only_for_a_visible_page(self):
+        def set_hidden(hidden):
+            self.browser.execute_script("""
+                const [value] = arguments;
+                Object.defineProperty(document, 'hidden', {value, configurable: true});
+                document.dispatchEvent(new Event('visibilitychange'));""", hidden)
+
+        self.script_measurements()
+        for page, title in (("Groups", "Busiest names"), ("Overview", "Group rates")) * 2:
+            self.press(page)
+            self.see(title)
+            set_hidden(False)
+            self.assertEqual(self.waiting_calls(), 1)
+        for leave, come_back in ((lambda: set_hidden(True), lambda: set_hidden(False)),
+                                 (lambda: self.press("Files"), lambda: self.press("Groups"))):
+            leave()
+            self.answer()
+            time.sleep(1.5)  # longer than the pause between measurements
+            self.assertEqual(self.waiting_calls(), 0)
+            come_back()
+            until(self.waiting_calls)
+
+    def test_incomplete_limited_and_failed_measurements(self):
+        self.script_measurements()
+        self.press("Groups")
+        name = {"group": "orders.eu", "messages_per_s": 0.5, "bytes_per_s": 0.4, "publishers": 12,
+                "publisher_names": list("abcdefgh"), "subscribers": 0, "subscriber_names": []}
+        slow = [{"group": "orders.eu", "peer": "b", "subscriber": state, "state": state, "lost": 0}
+                for state in ("limiting", "losing", "lagging")]
+        self.answer(names=[name], slow=slow, complete=False, missing=[MARKUP],
+                    reasons={MARKUP: "no_answer"})
+        self.see(f"is incomplete. It lacks the traffic of {MARKUP} (no answer).")
+        self.see("The names that your token may see, on 2 peers", "#traffic-totals")
+        self.assertEqual(self.rows("#busiest"),
+                         [["orders.eu", "0.5/s", "0 B/s", "a, b, c and 9 more", "–"]])
+        self.assertEqual([(row[0], row[4]) for row in self.rows("#slow")],
+                         [("losing", "unknown"), ("lagging", "0"), ("limiting", "0")])
+        self.answer(503, message="busy")
+        self.see("The traffic could not be measured. Busy")
+        self.answer()
+        self.see("Nothing was published", "#busiest")
+        self.assertEqual(self.select("main .stack .notice, :not([hidden]) > .card > #slow"), [])
+        self.press("Overview")
+        self.answer(complete=False, messages_per_s=5, bytes_per_s=2048)
+        self.see("is incomplete. It covers only 2 peers.", "[aria-label='Group rates']")
+        self.see_figures({"Published to groups": "2 KiB/s+"})
+        self.answer()
+        self.see_figures({"Published to groups": "–"})
+
+    def test_a_token_with_a_pattern_is_told_why_it_cannot_sign_in(self):
+        self.browser.get(f"{self.b.url}/#/groups")
+        self.type("token", self.SCOPED, Keys.ENTER)
+        self.see("inspect", "form .notice")
+        self.see("without a pattern", "form")
 
 
 class RelayPlan(BrowserCase):

@@ -1,5 +1,7 @@
 // Formats values for display.
 
+const MISSING_PEERS_MAX = 10;
+
 export const count = (value) => Math.round(value).toLocaleString('en');
 export const compact = (value) => value?.toLocaleString('en', { notation: 'compact' }) ?? '–';
 export const plural = (value, noun) => `${count(value)} ${noun}${value === 1 ? '' : 's'}`;
@@ -43,6 +45,17 @@ export function bytes(size) {
   const power = Math.min(4, Math.floor(Math.log2(size || 1) / 10));
   const value = size / 1024 ** power;
   return `${Number(value.toFixed(value < 10 ? 1 : 0))} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}
+
+export const byteRate = (value) => `${bytes(Math.round(value))}/s`;
+
+// Lists the peers that did not contribute to an answer of the whole cluster.
+export function missingPeers({ missing, reasons = {} }) {
+  const why = (name) => (
+    Object.hasOwn(reasons, name) ? `${name} (${reasons[name].replaceAll('_', ' ')})` : name);
+  const others = missing.length - MISSING_PEERS_MAX;
+  return missing.slice(0, MISSING_PEERS_MAX).map(why).join(', ')
+    + (others > 0 ? ` and ${count(others)} more` : '');
 }
 
 export const makeArn = (service, { region, account }, name) => (

@@ -2,6 +2,7 @@
 import { call, changeGroup, groupPath, open, readEvents } from './api.js';
 import { exactAge, exactSize, plural } from './format.js';
 import { changed, input, more, onlyFor, openDialog, pair, select, toast } from './forms.js';
+import { learnPeerNames, withPeerNames } from './peer_names.js';
 import { pageUrl } from './widgets.js';
 
 const GRANTS = { publish: 'Who may publish', join: 'Who may subscribe', manage: 'Who may manage' };
@@ -48,8 +49,14 @@ export function createGroup(name = '') {
   });
 }
 
+// Other names would be read back as different peers, so the dialog shows their ids.
+const fitsInList = (name) => !name.includes(',') && name === name.trim();
+
 export async function editAccess(group) {
-  const before = await readGroup(group, 'access');
+  const access = await readGroup(group, 'access');
+  learnPeerNames(access); // without waiting for the ring, which a silent peer can delay
+  const before = Object.fromEntries(
+    Object.keys(GRANTS).map((grant) => [grant, withPeerNames(access[grant], fitsInList)]));
   openDialog({
     title: `Access to ${group.name}`,
     text: `${GRANT_FORMS} For a restricted group, the console needs a token that the list names.`,

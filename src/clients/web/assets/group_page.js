@@ -9,6 +9,7 @@ import { button, form, parsePairs, select, submit, textarea } from './forms.js';
 import {
   createGroup, deleteGroup, editAccess, editRetention, purgeGroup, readGroup,
 } from './group_actions.js';
+import { learnPeerNames, withPeerNames } from './peer_names.js';
 import { dataTable, textColumn } from './table.js';
 import { tailCard } from './tail.js';
 import { treeCard } from './tree_card.js';
@@ -62,8 +63,9 @@ function settingsView(access, history) {
     ['Created by', access.created_by],
     history && ['Retention', retentionText(history)],
     history?.subjects.length > 0 && ['Subjects', code(history.subjects.join(', '))],
-    ['Who may publish', access.publish], ['Who may subscribe', access.join],
-    ['Who may manage', access.manage]]);
+    ['Who may publish', withPeerNames(access.publish)],
+    ['Who may subscribe', withPeerNames(access.join)],
+    ['Who may manage', withPeerNames(access.manage)]]);
 }
 
 const RESTRICTED = ['This group is restricted', 'Enter a token from its access list above.'];
@@ -145,6 +147,7 @@ export function groupPage({ name, status, signal }) {
     const showSettings = () => update(settings, access.refusal
       ? empty(...(access.refusal === 'denied' ? RESTRICTED : ['This group does not exist']))
       : settingsView(access, history));
+    if (!access.refusal) learnPeerNames(access); // names from the ring appear at a later refresh
     showSettings(); // the history takes long to fail if its storage is away
     const answer = isDurable && await readIfAllowed(group, 'history');
     history = answer && !answer.refusal ? answer : null;

@@ -1,15 +1,21 @@
-// The groups of the whole cluster, and this daemon's part in each.
+// The traffic and the groups of the whole cluster, and this daemon's part in each group.
 import { searchList } from './api.js';
 import { div, update } from './dom.js';
 import { LAG_NOTABLE, storedCount, worstLag } from './durable_cards.js';
-import { bytes, count, sum } from './format.js';
+import { bytes, count, missingPeers, sum } from './format.js';
 import { button, form } from './forms.js';
 import { createGroup } from './group_actions.js';
 import { dataTable, filterInput, numberColumn, optionalColumn, textColumn } from './table.js';
+import { trafficTables } from './traffic.js';
 import {
   absent, badge, card, empty, heading, isAdmin, link, muted, notice, paced, pageUrl, poll,
   refreshNow, stats,
 } from './widgets.js';
+
+const DAEMON_GROUP = /^canopy\.placement$|@\$canopy-(daemon|internal)$/;
+
+// The daemons use the other groups among themselves, and no client can use them.
+export const isForClients = ({ group }) => !DAEMON_GROUP.test(group);
 
 function trouble({ local, expired, behind, problem }) {
   if (problem || local?.attached === false) return 3;
@@ -53,13 +59,13 @@ async function listGroups(prefix) {
   for (const row of local.groups) {
     rows.set(row.group, { group: row.group, mode: row.mode, ...rows.get(row.group), local: row });
   }
-  return { ...all, groups: [...rows.values()], complete: all.complete && local.complete };
+  const groups = [...rows.values()].filter(isForClients);
+  return { ...all, groups, complete: all.complete && local.complete };
 }
 
-function doubts({ error, missing = [], reasons = {}, complete }) {
+function doubts({ error, missing = [], reasons, complete }) {
   if (error) return `Only this daemon’s groups are listed. ${error}`;
-  const why = (name) => (reasons[name] ? `${name} (${reasons[name].replaceAll('_', ' ')})` : name);
-  if (missing.length) return `Groups may be missing from ${missing.map(why).join(', ')}.`;
+  if (missing.length) return `Groups may be missing from ${missingPeers({ missing, reasons })}.`;
   return !complete && 'The list is incomplete. To find another group, type the start of its name.';
 }
 
@@ -85,8 +91,9 @@ export function groupsPage({ status, signal }) {
   });
   const open = form(() => { location.hash = pageUrl('groups', filter.value); },
     div('row', filter, button('Open', () => open.requestSubmit())));
-  const subtitle = `The cluster’s created groups, and others whose tree includes ${status.name}`;
+  const subtitle = 'The cluster’s busiest names, its created groups, and others whose tree includes '
+    + status.name;
   return [heading('Groups', subtitle, isAdmin(status)
     && button('Create group…', () => createGroup(), { class: 'solid good' })),
-  errors, summary, card('All groups', table.element, open)];
+  errors, summary, trafficTables(signal), card('All groups', table.element, open)];
 }

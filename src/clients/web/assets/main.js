@@ -91,7 +91,8 @@ function signIn() {
       resolve(await call('status'));
     };
     show(() => [div('narrow', card('Sign in', div('padded', form(check,
-      muted('Enter a token from this daemon’s --http-token-file. It needs the inspect right.'),
+      muted('Enter a token from this daemon’s --http-token-file. It needs the inspect right, '
+        + 'without a pattern.'),
       input('Token', 'token', { type: 'password', required: true }), submit('Sign in')))))]);
     main.querySelector('input').focus();
   });

@@ -2,12 +2,13 @@
 import { call } from './api.js';
 import { chartCard } from './chart.js';
 import { div, html, update } from './dom.js';
-import { clock, count, rate, sum } from './format.js';
+import { byteRate, clock, count, rate, sum } from './format.js';
 import { button } from './forms.js';
-import { needsAttention } from './groups_page.js';
+import { isForClients, needsAttention } from './groups_page.js';
 import { findingView, problemsOf, readHealth } from './health.js';
 import { DEPTHS } from './queue_page.js';
 import { QUEUE_RATES, TOPIC_RATES, rateReader } from './rates.js';
+import { trafficChart } from './traffic.js';
 import { card, heading, loading, muted, notice, paced, poll, stats } from './widgets.js';
 
 const GROUP_PAGES_MAX = 20;
@@ -22,7 +23,7 @@ async function readAllGroups() {
   for (let page = 0; page < GROUP_PAGES_MAX; page += 1) {
     const list = await optional('groups', { all: true, ...(after && { after }) });
     if (!list) return null;
-    groups.push(...list.groups);
+    groups.push(...list.groups.filter(isForClients));
     whole &&= list.page_complete ?? list.complete;
     after = list.next;
     if (!after) break;
@@ -67,7 +68,7 @@ export function overviewPage({ status, signal }) {
   }
 
   function draw() {
-    const { health, ring, groups, queues, clients } = seen;
+    const { health, ring, groups, queues, clients, traffic } = seen;
     if (!health) return;
     const problems = problemsOf(health);
     update(attention, problems.length ? card('Needs attention', problems.map(findingView))
@@ -77,9 +78,14 @@ export function overviewPage({ status, signal }) {
         seen.cut.has(page) && '+'));
     // The findings about a log are those of its gateway, which may be another daemon.
     const troubled = groups?.filter(needsAttention).length;
+    const throughput = traffic?.bytes_per_s === undefined ? '–'
+      : byteRate(traffic.bytes_per_s) + (traffic.complete ? '' : '+');
+    const toGroups = (text) => html('a', { href: '#/groups' }, text);
     update(summary, stats(['Peers', figure('ring', ring?.peers.length)],
       ['Created groups', figure('groups', groups?.length)],
       troubled > 0 && ['Groups to look at', figure('groups', troubled), 'warn'],
+      ['Published to groups', toGroups(throughput)],
+      traffic?.slow.length > 0 && ['Slow subscribers', toGroups(count(traffic.slow.length)), 'warn'],
       status.gateway && ['Queues', figure('queues', queues?.length)],
       status.gateway && ['Bridges', figure('bridges', seen.bridges?.length)],
       ['Clients of this daemon', figure('clients', clients?.length)]));
@@ -94,6 +100,10 @@ export function overviewPage({ status, signal }) {
   watch(5000, async () => { seen.clients = (await readList('clients'))?.clients; });
   watch(paced(10000), async () => {
     seen.groups = (await readList('groups', readAllGroups))?.groups;
+  });
+  const groupRates = trafficChart(signal, (traffic) => {
+    seen.traffic = traffic;
+    draw();
   });
   if (status.gateway) {
     watch(5000, async () => { seen.bridges = (await optional('bridges'))?.bridges; });
@@ -111,6 +121,8 @@ export function overviewPage({ status, signal }) {
   }
   return [heading('Overview', `Cluster ${status.cluster}, as ${status.name} sees it`), errors,
     attention, summary,
-    status.gateway && div('columns thirds', Object.values(charts).map((chart) => chart.element)),
+    status.gateway
+      ? div('columns even', [groupRates, ...Object.values(charts)].map((chart) => chart.element))
+      : groupRates.element,
     doctor.element];
 }
