@@ -106,8 +106,6 @@ class InstallTest(unittest.TestCase):
         for page in manual.rglob("*.md"):
             for path in re.findall(r"\]\(([\w./-]+)[#)]", page.read_text(encoding="utf-8")):
                 self.assertTrue((page.parent / path).exists(), (page, path))
-        self.assertIn("`node.hpp` (`include/canopy/node.hpp` in the sources)",
-                      (manual / "docs/embedding.md").read_text(encoding="utf-8"))
 
     @packaged_only
     def test_programs_need_no_shared_fmt_or_spdlog(self):

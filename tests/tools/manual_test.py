@@ -29,6 +29,10 @@ def anchors(page):
     return [re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings]
 
 
+def linked_files(text):
+    return re.findall(r"\]\(([\w./-]+)[#)]", text)
+
+
 class Manual(unittest.TestCase):
     def reserve_address(self):
         """The socket stays bound without listening, so no other test is assigned its port."""
@@ -89,6 +93,22 @@ class Manual(unittest.TestCase):
 
     def test_option_list_is_current(self):
         subprocess.run([SOURCE / "scripts/update-option-docs", "--bin", BIN, "--check"], check=True)
+
+    def test_links_for_users_and_operators_need_no_sources(self):
+        """A package has only the manual and the files beside it."""
+        docs = SOURCE.resolve() / "docs"
+        beside = [docs.parent / name for name in ("README.md", "CHANGELOG.md", "LICENSE")]
+        index = (docs / "README.md").read_text(encoding="utf-8")
+        pages = [docs.parent / "README.md"]
+        for title in ("Using", "Operating"):
+            part = index.split(f"\n## {title}\n")[1].split("\n## ")[0]
+            self.assertTrue(linked_files(part), title)
+            pages += [docs / name for name in linked_files(part)]
+        for page in pages:
+            for path in linked_files(page.read_text(encoding="utf-8")):
+                with self.subTest(page=page.name, path=path):
+                    target = (page.parent / path).resolve()
+                    self.assertTrue(target.is_relative_to(docs) or target in beside)
 
     def test_links_resolve(self):
         folders = (SOURCE / name for name in ("docs", "scripts", "src", "tests", "tools"))
