@@ -46,7 +46,7 @@ class ClusterCommands final : public CommandSet {
     command
         .option("--rights", token_.rights,
                 "Print a line for --http-token-file or --nats-token-file: watch, work, inspect, "
-                "publish, admin, subscribe or read, each alone or as RIGHT:PATTERN")
+                "publish, queue, admin, subscribe or read, each alone or as RIGHT:PATTERN")
         .value_name("RIGHT,...")
         .repeatable();
     command.footer(

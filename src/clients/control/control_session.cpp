@@ -375,14 +375,22 @@ void ControlSession::on_backup(RequestId id, const control::Backup& request) {
 void ControlSession::on_queue_call(RequestId id, const control::QueueCall& request,
                                    const Buffer& body) {
   if (!has_queues(id)) return;
-  const auto call = host_->hub.queues->call(
-      {request.action(), body.view(), request.account(), request.region()},
-      bound(id, [id](ControlSession& self, unsigned status, const std::string& json) {
-        self.end(id);
-        self.host_->hub.queues ? self.send_json(id, status, json)
-                               : self.fail(id, errc::shutting_down);
-      }));
-  if (call != 0) operations_.at(id).queue_call = call;
+  clients::Queues::Call call{request.action(), body.view(), request.account(), request.region()};
+  const clients::Permissions& permissions = session_.permissions();
+  if (permissions.is_limited_to_queues(request.action()))
+    call.check_queue = std::bind_front(&clients::Permissions::require_queue, &permissions);
+  try {
+    const auto pending = host_->hub.queues->call(
+        call, bound(id, [id](ControlSession& self, unsigned status, const std::string& json) {
+          self.end(id);
+          self.host_->hub.queues ? self.send_json(id, status, json)
+                                 : self.fail(id, errc::shutting_down);
+        }));
+    if (pending != 0) operations_.at(id).queue_call = pending;
+  } catch (const clients::InvalidRequest& refusal) {
+    end(id);
+    send(id, refusal_of(refusal.result()));
+  }
 }
 
 void ControlSession::on_cancel(RequestId id) {

@@ -30,7 +30,7 @@ std::optional<GroupDemand> require_for_queue_call(const clients::Permissions& pe
                                                   const control::RequestEnvelope& envelope) {
   if (permissions.client().is_local) return std::nullopt;
   const std::string& action = envelope.header.queue_call().action();
-  permissions.require_gateway_action(action);
+  permissions.require_gateway_action(action);  // the session checks the queue that it names
   const auto group = clients::subscribed_group(action, envelope.body.view());
   if (!group) return std::nullopt;
   permissions.require(Rights::publish, *group);

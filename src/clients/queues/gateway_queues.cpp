@@ -12,6 +12,7 @@
 #include "io/clock.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
+#include "storage/dispatch/request.hpp"
 #include "storage/store/checkpoint.hpp"
 
 namespace canopy::clients {
@@ -39,6 +40,16 @@ queue::Error store_silence() {
 bool is_region(std::string_view text) {
   return text.size() <= region_bytes_max && !queue::is_hidden_region(text) &&
          std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+void check_queue_of(gateway::Work& work, const gateway::AccessRules& defaults,
+                    const Queues::Call& call) {
+  const queue::QueueName* queue = routing::queue_of(work.action);
+  if (queue == nullptr) return call.check_queue({}, false);
+  call.check_queue(queue->name, queue->account == defaults.default_account &&
+                                    queue->region == defaults.default_region &&
+                                    work.caller.account == defaults.default_account);
+  work.caller.creates_on_first_use = false;
 }
 
 void report_failure(const gateway::Failure& failure, const Queues::Answered& done) {
@@ -112,6 +123,7 @@ Queues::CallId GatewayQueues::call(const Call& call, Answered done) {
     return 0;
   }
   auto& work = std::get<gateway::Work>(taken);
+  if (call.check_queue) check_queue_of(work, shared_.options.access, call);
   return submit(std::move(work.caller), std::move(work.action), call.timeout,
                 [this, reply = std::move(work.reply), answer](const queue::Outcome& outcome) {
                   answer(front_.finish(reply, outcome));

@@ -7,16 +7,36 @@
 #include <canopy/pattern.hpp>
 
 #include "base/text/daemon_groups.hpp"
+#include "base/text/excerpt.hpp"
 #include "clients/session/verbs.hpp"
 
 namespace canopy::clients {
 namespace {
+
+constexpr std::size_t queue_name_bytes_shown = 100;
 
 // These show no message and no subscriber's address. All others need the admin right.
 constexpr std::string_view reading_actions[] = {
     "ListQueues",     "GetQueueUrl",          "GetQueueAttributes",
     "ListQueueTags",  "ListMessageMoveTasks", "ListDeadLetterSourceQueues",
     "SNS.ListTopics", "Storage.ls",           "Storage.where"};
+
+// What the queue right allows. Each concerns exactly one queue, and changes only its messages.
+constexpr std::string_view queue_actions[] = {"SendMessage",
+                                              "SendMessageBatch",
+                                              "ReceiveMessage",
+                                              "PeekMessage",
+                                              "DeleteMessage",
+                                              "DeleteMessageBatch",
+                                              "ChangeMessageVisibility",
+                                              "ChangeMessageVisibilityBatch",
+                                              "GetQueueUrl",
+                                              "GetQueueAttributes"};
+
+Rights right_for_any_queue(std::string_view action) {
+  if (std::ranges::count(reading_actions, action) != 0) return Rights::inspect;
+  return Rights::admin;
+}
 
 [[noreturn]] void forbid(const std::string& reason) {
   throw InvalidRequest(reason, 403, "forbidden");
@@ -111,7 +131,27 @@ void Permissions::require_settings(const GroupName& group, const CreateOptions& 
 }
 
 void Permissions::require_gateway_action(std::string_view action) const {
-  require(std::ranges::count(reading_actions, action) != 0 ? Rights::inspect : Rights::admin);
+  if (is_limited_to_queues(action)) return;
+  const Rights wanted = right_for_any_queue(action);
+  if (wanted == Rights::admin && !client_.may(wanted) &&
+      std::ranges::count(queue_actions, action) != 0)
+    forbid("this needs a token with the queue or the admin right");
+  require(wanted);
+}
+
+bool Permissions::is_limited_to_queues(std::string_view action) const {
+  return client_.queues && std::ranges::count(queue_actions, action) != 0 &&
+         !client_.may(right_for_any_queue(action));
+}
+
+void Permissions::require_queue(std::string_view name, bool is_in_default_place) const {
+  if (!is_in_default_place)
+    forbid(
+        "this needs a token with the admin right: the queue right covers only the daemon's own "
+        "account and region");
+  if (!client_.may_use_queue(name))
+    forbid(fmt::format("this needs a token with the queue right for '{}'",
+                       printable_excerpt(name, queue_name_bytes_shown)));
 }
 
 bool Permissions::may_publish(const GroupName& group) const {

@@ -28,6 +28,9 @@ class Queues {
     std::string account = {};     // empty selects the gateway's default, as for the region
     std::string region = {};
     Duration timeout = {};  // none if zero
+    // For a client that may use only some queues. It is given the queue that the parameters name,
+    // and may throw out of call(). Such a call never creates its queue.
+    std::function<void(std::string_view name, bool is_in_default_place)> check_queue = {};
   };
   using Answered = std::function<void(unsigned status, std::string body)>;
 

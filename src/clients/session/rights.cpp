@@ -9,6 +9,21 @@
 #include "base/text_reader.hpp"
 
 namespace canopy::clients {
+namespace {
+
+bool is_queue_pattern(std::string_view pattern) {
+  if (pattern.empty()) return false;
+  if (pattern.ends_with('*'))
+    pattern.remove_suffix(1);
+  else if (pattern.ends_with(".fifo") && pattern != ".fifo")
+    pattern = pattern.substr(0, pattern.rfind('.'));
+  return std::ranges::all_of(pattern, [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
+           c == '_';
+  });
+}
+
+}  // namespace
 
 Rights right_named(std::string_view name) {
   const std::string lower_case = queue::lowered(name);
@@ -19,9 +34,10 @@ Rights right_named(std::string_view name) {
 
 ParsedRights parse_rights(std::string_view text) {
   constexpr const char* expected =
-      "the token must be followed by its rights: watch, work, inspect, subscribe, read, publish or "
-      "admin, each alone or as RIGHT:PATTERN";
+      "the token must be followed by its rights: watch, work, inspect, subscribe, read, publish, "
+      "queue or admin, each alone or as RIGHT:PATTERN";
   ParsedRights parsed;
+  bool has_pattern = false;
   while (!text.empty()) {
     const std::string_view field = text.substr(0, text.find_first_of(token_file_separators));
     text.remove_prefix(std::min(field.size() + 1, text.size()));
@@ -32,13 +48,25 @@ ParsedRights parse_rights(std::string_view text) {
     if (right == Rights::none) return {.problem = expected};
     if (colon == std::string_view::npos) {
       // Otherwise a damaged line end would give this token the next one's rights.
-      if (!parsed.scoped.empty() && *(word.data() - 1) != ',')
+      if (has_pattern && *(word.data() - 1) != ',')
         return {.problem = "after a right with a pattern, separate the rights by commas alone"};
-      parsed.rights =
-          static_cast<Rights>(static_cast<unsigned>(parsed.rights) | static_cast<unsigned>(right));
+      if (right == Rights::queue)
+        parsed.queues.emplace_back("*");
+      else
+        parsed.rights = static_cast<Rights>(static_cast<unsigned>(parsed.rights) |
+                                            static_cast<unsigned>(right));
       continue;
     }
     const std::string_view pattern = word.substr(colon + 1);
+    has_pattern = true;
+    if (right == Rights::queue) {
+      if (!is_queue_pattern(pattern))
+        return {.problem =
+                    "the queue right takes a queue's name or a prefix with *, as in queue:jobs or "
+                    "queue:jobs-*"};
+      parsed.queues.emplace_back(pattern);
+      continue;
+    }
     parsed.scoped.push_back({right, GroupName::parse(pattern)});
     if (const auto problem = pattern_error(parsed.scoped.back().pattern.name); !problem.empty())
       return {.problem = std::string(problem)};
@@ -46,7 +74,8 @@ ParsedRights parse_rights(std::string_view text) {
       parsed.warning =
           "a separator or quote is taken as part of a pattern: write a list as watch:a,watch:b";
   }
-  if (parsed.rights == Rights::none && parsed.scoped.empty()) parsed.problem = expected;
+  if (parsed.rights == Rights::none && parsed.scoped.empty() && parsed.queues.empty())
+    parsed.problem = expected;
   return parsed;
 }
 

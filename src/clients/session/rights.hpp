@@ -21,6 +21,7 @@ enum class Rights : std::uint8_t {
   work = watch | consume | 16,
   subscribe = watch | 32,
   read = subscribe | inspect | consume,
+  queue = 64,  // tokens hold it as a list of patterns: see ParsedRights::queues
   admin = 255,
 };
 
@@ -29,9 +30,9 @@ constexpr bool includes(Rights held, Rights wanted) noexcept {
 }
 
 inline constexpr std::pair<std::string_view, Rights> right_names[] = {
-    {"watch", Rights::watch},         {"work", Rights::work}, {"inspect", Rights::inspect},
-    {"subscribe", Rights::subscribe}, {"read", Rights::read}, {"publish", Rights::publish},
-    {"admin", Rights::admin}};
+    {"watch", Rights::watch},         {"work", Rights::work},  {"inspect", Rights::inspect},
+    {"subscribe", Rights::subscribe}, {"read", Rights::read},  {"publish", Rights::publish},
+    {"queue", Rights::queue},         {"admin", Rights::admin}};
 
 // Ignores case. Returns Rights::none for an unknown name.
 Rights right_named(std::string_view name);
@@ -48,6 +49,8 @@ struct ParsedRights {
   std::vector<ScopedRights> scoped = {};
   std::string problem = {};
   std::string warning = {};
+  // Each is a queue's name, or a prefix and `*`. Patterns of groups never apply to queues.
+  std::vector<std::string> queues = {};
 };
 
 inline constexpr std::string_view token_file_separators = " \t,";

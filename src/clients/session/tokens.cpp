@@ -46,6 +46,14 @@ bool Client::may(Rights wanted, const GroupName& group, bool is_pattern) const {
          });
 }
 
+bool Client::may_use_queue(std::string_view name) const {
+  if (may(Rights::admin)) return true;
+  return queues && std::ranges::any_of(*queues, [name](std::string_view pattern) {
+           return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1))
+                                         : name == pattern;
+         });
+}
+
 Tokens Tokens::anonymous() {
   Tokens tokens;
   tokens.anonymous_ = true;
@@ -82,6 +90,8 @@ Tokens Tokens::parse(std::string_view text) {
     Client client{sha256(token), parsed.rights};
     if (!parsed.scoped.empty())
       client.scoped = std::make_shared<const std::vector<ScopedRights>>(std::move(parsed.scoped));
+    if (!parsed.queues.empty())
+      client.queues = std::make_shared<const std::vector<std::string>>(std::move(parsed.queues));
     if (!tokens.clients_.emplace(client.digest, client).second)
       throw problem("this token is listed twice");
   }
@@ -122,6 +132,10 @@ Result Tokens::refusal(std::string_view token) const {
 bool Tokens::still_grants(const Client& client) const {
   const Client now = find(client.digest);
   if (!now.may(client.rights)) return false;
+  const auto keeps_queue = [&now](const std::string& each) { return now.may_use_queue(each); };
+  if (client.queues && client.queues != now.queues &&
+      !std::ranges::all_of(*client.queues, keeps_queue))
+    return false;
   return !client.scoped || client.scoped == now.scoped ||
          std::ranges::all_of(*client.scoped, [&now](const ScopedRights& each) {
            return now.may(each.rights, each.pattern, true);

@@ -26,11 +26,14 @@ struct Client {
   Rights rights = Rights::none;  // for all names, and for the daemon as a whole
   bool is_local = false;         // it has the daemon's own rights in every group
   std::shared_ptr<const std::vector<ScopedRights>> scoped = {};  // null if there are none
+  std::shared_ptr<const std::vector<std::string>> queues = {};   // likewise; see ParsedRights
 
-  bool is_known() const noexcept { return rights != Rights::none || scoped; }
+  bool is_known() const noexcept { return rights != Rights::none || scoped || queues; }
   bool may(Rights wanted) const noexcept { return includes(rights, wanted); }
   // If the name is a pattern, the client needs the rights for every name that it matches.
   bool may(Rights wanted, const GroupName& group, bool is_pattern = false) const;
+  // Takes a queue's name, or a pattern that must lie within one of the client's.
+  bool may_use_queue(std::string_view name) const;
 };
 
 class Tokens {

@@ -189,7 +189,8 @@ void Router::deliver(const QueueName& name, const RequestPtr& request, Reply rep
     return locator_.create(
         name, request,
         options_.sharding ? shards_.after_mirroring(name, std::move(reply)) : std::move(reply));
-  if (!is_owner || !options_.create_on_first_use || queue::made_by_use(request->action) == nullptr)
+  if (!is_owner || !options_.create_on_first_use || !request->caller.creates_on_first_use ||
+      queue::made_by_use(request->action) == nullptr)
     return deliver_to_queue(name, request, std::move(reply));
   deliver_to_queue(name, request, [this, name, request, reply = std::move(reply)](Outcome outcome) {
     if (!failed_with(outcome, ErrorCode::queue_does_not_exist)) return reply(std::move(outcome));

@@ -140,7 +140,9 @@ void QueueHost::prepare(const queue::Caller& caller, queue::Action action, CallP
 
 bool QueueHost::creates_first(gateway::Ask& request) {
   const queue::QueueName* name = made_by_use(request.action);
-  if (name == nullptr || request.caller.account != name->account) return false;
+  if (name == nullptr || request.caller.account != name->account ||
+      !request.caller.creates_on_first_use)
+    return false;
   bool missing = false;
   guarded([&] {
     const auto found =

@@ -49,8 +49,9 @@ struct Caller {
   std::string principal;  // the access key's user, as SenderId shows it
   std::string source_ip = {};
   bool secure_transport = false;
-  bool local = false;           // the control socket, a bridge or the daemon itself
-  std::string source_arn = {};  // the topic that delivers a message; `account` is then empty
+  bool local = false;                // the control socket, a bridge or the daemon itself
+  std::string source_arn = {};       // the topic that delivers a message; `account` is then empty
+  bool creates_on_first_use = true;  // if the gateway that takes the call has that option
 
   static Caller local_root(const AccountId& id) { return {id, id, {}, true, true}; }
 };
