@@ -31,22 +31,24 @@ bool has_entry(const std::filesystem::path& process, std::string_view entry) {
 }
 
 // The descriptor holds on to the process: nobody else gets its number's signal.
-bool kill_if_marked(const std::filesystem::path& process, pid_t pid, std::string_view entry) {
+bool signal_if_marked(const std::filesystem::path& process, pid_t pid, std::string_view entry,
+                      int signal) {
   const int descriptor = static_cast<int>(::syscall(SYS_pidfd_open, pid, 0));
   if (descriptor < 0) return false;
-  const bool killed = has_entry(process, entry) &&
-                      ::syscall(SYS_pidfd_send_signal, descriptor, SIGKILL, nullptr, 0) == 0;
+  const bool sent = has_entry(process, entry) &&
+                    ::syscall(SYS_pidfd_send_signal, descriptor, signal, nullptr, 0) == 0;
   ::close(descriptor);
-  return killed;
+  return sent;
 }
 
-bool kill_some(std::string_view entry) {
+bool signal_some(std::string_view entry, int signal, pid_t except_group) {
   bool some = false;
   std::error_code error;
   for (std::filesystem::directory_iterator next("/proc", error), end; !error && next != end;
        next.increment(error)) {
     const auto pid = read_decimal<pid_t>(next->path().filename().native());
-    if (pid && *pid != ::getpid()) some |= kill_if_marked(next->path(), *pid, entry);
+    if (pid && *pid != ::getpid() && ::getpgid(*pid) != except_group)
+      some |= signal_if_marked(next->path(), *pid, entry, signal);
   }
   return some;
 }
@@ -54,9 +56,15 @@ bool kill_some(std::string_view entry) {
 }  // namespace
 
 void kill_marked_processes(const std::string& entry) noexcept {
+  for (int round = 0; round < rounds_max; ++round)
+    if (!signal_marked_processes(entry, SIGKILL, -1)) return;
+}
+
+bool signal_marked_processes(const std::string& entry, int signal, pid_t except_group) noexcept {
   try {
-    for (int round = 0; round < rounds_max && kill_some(entry); ++round) continue;
+    return signal_some(entry, signal, except_group);
   } catch (const std::exception&) {  // no memory
+    return false;
   }
 }
 

@@ -43,8 +43,12 @@ bool Reconnector::may_retry(const Failure& failure) const {
 
 bool Reconnector::recover(const Failure& cause, DaemonService service, const Stop& stop,
                           Client::Deadline limit) {
-  if (service != DaemonService::groups || !may_retry(cause))
-    return reconnect(cause, service, stop, limit);
+  if (service != DaemonService::groups || !may_retry(cause)) {
+    std::string expiry;
+    const bool is_back = await_daemon(cause, service, stop, limit, expiry);
+    if (!expiry.empty()) throw Failure(expiry, cause);
+    return is_back;
+  }
   complain(fmt::format("{}; trying again", cause.what()));
   pause();
   if ((stop && stop()) || (limit && Clock::now() >= *limit)) return false;
@@ -56,6 +60,14 @@ bool Reconnector::recover(const Failure& cause, DaemonService service, const Sto
 
 bool Reconnector::reconnect(const Failure& cause, DaemonService service, const Stop& stop,
                             Client::Deadline limit) {
+  std::string expiry;
+  const bool is_back = await_daemon(cause, service, stop, limit, expiry);
+  if (!expiry.empty()) complain(expiry);
+  return is_back;
+}
+
+bool Reconnector::await_daemon(const Failure& cause, DaemonService service, const Stop& stop,
+                               Client::Deadline limit, std::string& expiry) {
   if (!enabled() || !is_outage(cause)) return false;
   complain(cause.disconnected() ? "the connection to the daemon was closed; reconnecting"
                                 : "the daemon is shutting down; reconnecting");
@@ -77,9 +89,9 @@ bool Reconnector::reconnect(const Failure& cause, DaemonService service, const S
       until = std::max(until, Clock::now() + rejoin_time_max);
     wait_until(Clock::now() + reconnect_interval);
   }
-  complain(seen_joining ? "the daemon came back, but has not entered the ring: see its log"
+  expiry = seen_joining ? "the daemon came back, but has not entered the ring: see its log"
                         : fmt::format("the daemon did not come back within {} (--reconnect)",
-                                      format_duration(window_)));
+                                      format_duration(window_));
   return false;
 }
 

@@ -42,7 +42,7 @@ class Reconnector {
   void pause() { wait_until(Clock::now() + retry_pause); }
 
   // Calls `attempt` again after each outage, and for groups while may_retry() allows it. Otherwise
-  // rethrows its Failure.
+  // rethrows its Failure, or throws one that says that the daemon did not come back.
   template <class Attempt>
   auto retry(DaemonService service, const Attempt& attempt, const Stop& stop = {},
              Client::Deadline limit = {}) {
@@ -58,6 +58,9 @@ class Reconnector {
  private:
   bool recover(const Failure& cause, DaemonService service, const Stop& stop,
                Client::Deadline limit);
+  // Like reconnect(), but leaves it to the caller to report that the window has expired.
+  bool await_daemon(const Failure& cause, DaemonService service, const Stop& stop,
+                    Client::Deadline limit, std::string& expiry);
   control::Status probe(const Stop& stop, Clock::time_point until);
   void wait_until(Clock::time_point until);
 

@@ -34,7 +34,7 @@ class Replying {
       : context_(context),
         command_(command),
         group_(group_of(context, command.group)),
-        signals_(context.client.io()),
+        signals_(context.client.io(), {.on_hangup = command.exec.has_value()}),
         children_(context.client.io(), SIGCHLD) {
     watch_children();
   }

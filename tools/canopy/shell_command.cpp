@@ -1,6 +1,7 @@
 #include "canopy/shell_command.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -131,8 +132,17 @@ ShellCommand::~ShellCommand() {
 
 void ShellCommand::kill() noexcept {
   if (pid_ <= 0) return;
+  is_terminating_ = false;
   ::kill(-pid_, SIGKILL);
   kill_marked_processes(mark_);
+}
+
+void ShellCommand::terminate() noexcept {
+  if (pid_ <= 0) return;
+  is_terminating_ = true;
+  // The group comes last, because its processes may start others when they get the signal.
+  signal_marked_processes(mark_, SIGTERM, pid_);
+  ::kill(-pid_, SIGTERM);
 }
 
 // Only waits: what a read had taken would not be there yet when the end is told.
@@ -155,12 +165,18 @@ bool ShellCommand::take(std::size_t size) {
 }
 
 bool ShellCommand::reap() {
-  int status = 0;
-  if (pid_ < 0 || ::waitpid(pid_, &status, WNOHANG) != pid_) return false;
+  if (pid_ < 0) return false;
+  if (!has_exited_) {
+    int status = 0;
+    if (::waitpid(pid_, &status, WNOHANG) != pid_) return false;
+    has_exited_ = true;
+    result_.status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+  }
+  if (is_terminating_ && (::kill(-pid_, 0) == 0 || signal_marked_processes(mark_, 0, pid_)))
+    return false;
   if (from_.is_open()) drain();
   ::kill(-pid_, SIGKILL);  // what it has left behind
   pid_ = -1;
-  result_.status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
   from_.close();
   const auto done = std::move(done_);
   done(std::move(result_));
@@ -174,6 +190,21 @@ void ShellCommand::drain() {
     const std::size_t size = from_.read_some(asio::buffer(chunk_), error);
     if (!error && !take(size)) return;
   }
+}
+
+std::string variable_name(std::string_view prefix, std::string_view key) {
+  std::string name(prefix);
+  for (const unsigned char c : key)
+    name += std::isalnum(c) != 0 ? static_cast<char>(std::toupper(c)) : '_';
+  return name;
+}
+
+ShellCommand::Variables without_inherited(std::string_view prefix) {
+  ShellCommand::Variables variables;
+  for (char** entry = environ; *entry != nullptr; ++entry)
+    if (const std::string_view text(*entry); text.starts_with(prefix))
+      variables[std::string(text.substr(0, text.find('=')))] = std::nullopt;
+  return variables;
 }
 
 }  // namespace canopy::tools

@@ -42,6 +42,11 @@ class ShellCommand {
   // Kills it and what it has started: its group, and whoever has the mark. done()
   // follows.
   void kill() noexcept;
+  // Sends SIGTERM to the same processes. Until kill(), done() then waits for all of them, because
+  // the shell may end before its children have cleaned up. That needs regular calls of reap().
+  void terminate() noexcept;
+
+  pid_t process_group() const noexcept { return pid_; }
 
   // A child has ended, maybe this one: true if so. done() is called then, which may
   // destroy this.
@@ -54,6 +59,8 @@ class ShellCommand {
 
   boost::asio::posix::stream_descriptor from_;
   pid_t pid_ = -1;
+  bool has_exited_ = false;  // the shell itself
+  bool is_terminating_ = false;
   std::string mark_;
   std::size_t output_bytes_max_;
   std::string chunk_;
@@ -62,5 +69,10 @@ class ShellCommand {
   // A handler may still be queued when this is gone.
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
+
+// The prefix, and the key in upper case with `_` for every character but letters and digits.
+std::string variable_name(std::string_view prefix, std::string_view key);
+// Removes the variables with this prefix: this program may itself be the command for a message.
+ShellCommand::Variables without_inherited(std::string_view prefix);
 
 }  // namespace canopy::tools

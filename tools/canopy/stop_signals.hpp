@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <sys/types.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
@@ -16,17 +17,28 @@ namespace canopy::tools {
 inline constexpr std::chrono::seconds stop_grace{2};
 inline constexpr std::chrono::seconds stop_time_max{5};
 
+struct StopOptions {
+  // SIGHUP stops the command too, unless it is ignored. Child processes would otherwise run on.
+  bool on_hangup = false;
+  // Postpones the interruptions and the exit.
+  std::chrono::milliseconds extra_time = {};
+};
+
 // Catches the signals while it exists, and wakes the event loop at the first one.
 class StopSignals {
  public:
-  explicit StopSignals(boost::asio::io_context& io);
+  explicit StopSignals(boost::asio::io_context& io, StopOptions options = {});
   ~StopSignals();
   StopSignals(const StopSignals&) = delete;
   StopSignals& operator=(const StopSignals&) = delete;
 
  private:
   boost::asio::posix::stream_descriptor wake_;
+  bool catches_hangup_ = false;
 };
+
+// The exit at `stop_time_max` kills this process group first. 0 means none.
+void kill_at_forced_exit(pid_t process_group) noexcept;
 
 bool stop_requested() noexcept;
 // Whether the first signal came at least this long ago.

@@ -43,6 +43,16 @@ std::string whole_seconds(const std::string& text) {
   return "'" + text + "' is not a valid time: give whole seconds";
 }
 
+// A plain number means seconds.
+std::string read_grace(const std::string& text, QueueWork& work) {
+  constexpr Duration forever = std::chrono::years(10);
+  std::optional<Duration> given = text == "forever" ? forever : parse_duration(text);
+  if (!given) given = parse_duration(text + "s");
+  if (!given) return "'" + text + "' is not allowed: give a duration such as 10min, or forever";
+  work.grace = std::chrono::ceil<std::chrono::milliseconds>(std::min(*given, forever));
+  return "";
+}
+
 std::string account(const std::string& text) {
   const bool digits = text.find_first_not_of("0123456789") == std::string::npos;
   return text.size() == 12 && digits ? ""
@@ -219,12 +229,13 @@ class QueueParser::Words {
     cli::Command command =
         add("work", "Run a command for each message, and delete it on success", work_);
     command.footer(
-        "Runs until it is stopped, one message at a time. COMMAND gets the body on standard "
-        "input,\n"
-        "and CANOPY_MESSAGE_ID. The message stays hidden while COMMAND runs. If COMMAND fails or\n"
-        "the worker is killed, the message returns within --visibility seconds. After SIGINT or\n"
-        "SIGTERM, COMMAND has 2 s to finish; otherwise it is killed and the message returns at "
-        "once.\n"
+        "Runs until it is stopped, one message at a time. COMMAND gets the body on standard\n"
+        "input, and CANOPY_MESSAGE_ID, CANOPY_MESSAGE_GROUP, CANOPY_RECEIVE_COUNT and\n"
+        "CANOPY_ATTRIBUTE_NAME. The message stays hidden while COMMAND runs. If COMMAND fails or\n"
+        "the worker is killed, the message returns within --visibility seconds. After SIGINT,\n"
+        "SIGTERM or SIGHUP, COMMAND has 2 s to finish; otherwise it is killed and the message\n"
+        "returns at once. With --grace, it has that time, then gets SIGTERM, and SIGKILL 5 s "
+        "later.\n"
         "Consecutive failures pause the worker for up to 10 s. After a crash of a worker or the\n"
         "daemon, a job can run twice at once. --timeout applies to each call to the daemon.\n"
         "--json prints the id and exit status of each job, and moves its output to standard "
@@ -244,7 +255,13 @@ class QueueParser::Words {
         .option("--visibility", work_.visibility_seconds,
                 "Seconds until a failed or abandoned job returns (default 30)")
         .range(1, 43'200)
-        .value_name("S");
+        .value_name("DURATION");
+    command.flag("--decode", work_.decode, "Decode the bodies that a bridge has encoded in base64");
+    command
+        .option_read_by(
+            "--grace", [this](const std::string& text) { return read_grace(text, work_); },
+            "How long a running job may continue after a stop signal (default 2s)")
+        .value_name("DURATION|forever");
   }
 
   void add_peek() {

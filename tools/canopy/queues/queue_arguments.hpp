@@ -1,6 +1,7 @@
 // The command lines of `canopy queue`, taken apart.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -52,6 +53,8 @@ struct QueueWork {
   std::string exec;
   std::uint64_t count = 0;  // 0: no limit
   std::uint64_t visibility_seconds = 30;
+  bool decode = false;
+  std::optional<std::chrono::milliseconds> grace;
 };
 struct QueuePeek {
   std::string queue;

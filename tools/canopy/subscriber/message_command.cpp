@@ -1,6 +1,5 @@
 #include "canopy/subscriber/message_command.hpp"
 
-#include <cctype>
 #include <csignal>
 
 #include <fmt/format.h>
@@ -15,22 +14,12 @@ namespace {
 
 constexpr std::string_view header_variable_prefix = "CANOPY_HEADER_";
 
-std::string header_variable(std::string_view key) {
-  std::string name(header_variable_prefix);
-  for (const unsigned char c : key)
-    name += std::isalnum(c) != 0 ? static_cast<char>(std::toupper(c)) : '_';
-  return name;
-}
-
 ShellCommand::Variables message_variables(const std::string& group, const control::Message& message,
                                           const wire::Headers& headers) {
-  ShellCommand::Variables variables;
-  // This program may itself be the command for another message.
-  for (char** entry = environ; *entry != nullptr; ++entry)
-    if (const std::string_view text(*entry); text.starts_with(header_variable_prefix))
-      variables[std::string(text.substr(0, text.find('=')))] = std::nullopt;
+  ShellCommand::Variables variables = without_inherited(header_variable_prefix);
   for (const auto& [key, value] : headers)
-    if (value.find('\0') == std::string::npos) variables[header_variable(key)] = value;
+    if (value.find('\0') == std::string::npos)
+      variables[variable_name(header_variable_prefix, key)] = value;
   const control::MessageId& id = message.id();
   variables["CANOPY_GROUP"] = group;
   variables["CANOPY_MESSAGE_ID"] =
