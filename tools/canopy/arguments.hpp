@@ -68,6 +68,7 @@ struct JoinCommand {
   bool no_positions = false;
   std::string filter;
   bool until_end = false;
+  std::optional<ReplayStart> until;  // the last position, or the first time that is left out
   std::optional<std::string> exec;
 };
 struct PublishCommand {

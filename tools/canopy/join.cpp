@@ -10,6 +10,7 @@
 #include "canopy/commands.hpp"
 #include "canopy/descriptor_watch.hpp"
 #include "canopy/durable/filter_check.hpp"
+#include "canopy/durable/replay_end.hpp"
 #include "canopy/output.hpp"
 #include "canopy/presence.hpp"
 #include "canopy/stop_signals.hpp"
@@ -45,7 +46,7 @@ class Joining {
   Joining(Context& context, const JoinCommand& command)
       : context_(context),
         command_(command),
-        signals_(context.client.io()),
+        signals_(context.client.io(), {.on_hangup = command.exec.has_value()}),
         output_(context.client.io(), STDOUT_FILENO, 0),
         format_(command.raw, command.count == 1, context.json),
         lines_(context.client, format_.delimiter()) {
@@ -67,6 +68,7 @@ class Joining {
     for (const std::string& text : command_.groups)
       warn_of_idle_filter(context_, text, command_.token, command_.filter);
     for (const std::string& text : command_.groups) add(parse_group(text));
+    if (ends_at_time()) watch_clock();
     bool in_time = true;
     try {
       in_time = follow(deadline_) && !out_of_time_;
@@ -86,7 +88,7 @@ class Joining {
     close();
     if (failed_on_loss_) return 1;
     // The end of the connection leaves the groups.
-    const bool endless = command_.count == 0 && !command_.until_end;
+    const bool endless = command_.count == 0 && !command_.until_end && !command_.until;
     if (enough() || all_complete() || (endless && all_joined())) return 0;
     if (stop_requested()) return 1;
     if (in_time) return 1;  // a membership ended; said already
@@ -94,6 +96,7 @@ class Joining {
     if (!missing.empty())
       throw Failure(fmt::format("could not join {} in time: try a longer --timeout", missing));
     if (endless) return 1;  // a membership ended; said already
+    if (command_.until) throw Failure("--timeout expired before the replay reached --until");
     if (command_.until_end) throw Failure("--timeout expired before the end of the log");
     throw Failure(fmt::format("{} of {} messages arrived before --timeout expired", received_,
                               command_.count));
@@ -115,7 +118,9 @@ class Joining {
     std::optional<ConsumerPosition> consumer;
     std::uint64_t request = 0;
     std::optional<std::uint64_t> log_end;  // for --until-end, as of the start
-    bool complete = false;                 // it has passed that
+    std::optional<std::uint64_t> until;    // the last position for --until, once it is known
+    std::uint64_t start = 0;               // the position before its first message
+    bool complete = false;                 // it has passed one of the two ends
     bool retrying = false;                 // it subscribes again when retry_timer_ expires
     std::string retry_reason;              // as last reported
     WorkLedger::Account* work = nullptr;
@@ -247,6 +252,7 @@ class Joining {
       } catch (const Failure& failure) {
         if (!is_outage(failure)) throw;
         outage_ = failure;
+        if (command_.until) drop_deferred();
       }
       for (const auto& member : memberships_) member->retrying = false;
       work_.disconnected();
@@ -258,8 +264,11 @@ class Joining {
       for (const auto& member : memberships_)
         if (member->consumer && !exec_) member->consumer->reconnected();
     }
-    for (const auto& member : memberships_)
-      if (member->suspended) end(*member, *member->suspended);
+    for (const auto& member : memberships_) {
+      if (!member->suspended) continue;
+      if (!finished()) member->suspended->set_text("the daemon has shut down");
+      end(*member, *member->suspended);
+    }
     if (active_ != 0 && !output_closed_) throw Failure(*outage_);
     return true;
   }
@@ -268,13 +277,15 @@ class Joining {
   bool serve(Client::Deadline deadline) {
     Client& client = context_.client;
     const auto has_task = [&] {
-      return over() || work_.is_recalled() ||
+      return over() || work_.is_recalled() || member_to_end() != nullptr ||
              (!deferred_.empty() && (can_proceed() || client.hung_up()));
     };
     while (client.run(has_task, deadline)) {
       if (over()) return true;
       if (work_.is_recalled()) {
         settle_recall();
+      } else if (Membership* member = member_to_end()) {
+        find_until(*member);
       } else if (can_proceed()) {
         receive_deferred();
       } else if (deadline && Clock::now() >= *deadline) {
@@ -285,6 +296,65 @@ class Joining {
       }
     }
     return false;
+  }
+
+  bool ends_at_time() const {
+    return command_.until && command_.until->kind == ReplayStart::Kind::time;
+  }
+
+  // Wakes serve(), so that the time of --until also ends a group without messages.
+  void watch_clock() {
+    clock_timer_.expires_after(std::chrono::milliseconds(250));
+    clock_timer_.async_wait([this](boost::system::error_code error) {
+      if (!error) watch_clock();
+    });
+  }
+
+  bool needs_until(const Membership& member) const {
+    return ends_at_time() && member.joined && !member.until && !member.complete && !member.ended &&
+           !member.suspended && is_time_near(command_.until->value);
+  }
+
+  Membership* member_to_end() const {
+    if (!ends_at_time()) return nullptr;
+    for (const auto& member : memberships_)
+      if (needs_until(*member)) return member.get();
+    return nullptr;
+  }
+
+  void find_until(Membership& member) {
+    const auto stop = [this] {
+      out_of_time_ = deadline_ && Clock::now() >= *deadline_;
+      return finished();
+    };
+    member.until = about(member.label, [&] {
+      return last_position_before(context_.client.address(), member.group, command_.token,
+                                  command_.until->value, stop);
+    });
+    check_until(member);
+  }
+
+  // Ends the membership if everything up to --until has been taken.
+  void check_until(Membership& member) {
+    if (!member.until || !member.position || member.position->sequence() < *member.until ||
+        member.complete || finished())
+      return;
+    reach_end(member);
+    if (member.start < *member.until) return;
+    complain(fmt::format(
+        "{}: nothing to read between the start at #{} and --until{}", member.label,
+        member.start + 1,
+        command_.from || member.consumer ? "" : ": add --from earliest to read stored messages"));
+  }
+
+  static bool is_after_until(const Membership& member, std::uint64_t position) {
+    return member.until && position > *member.until;
+  }
+
+  // find_until() may fail while answers are waiting. The next subscription brings them again.
+  void drop_deferred() {
+    deferred_.clear();
+    deferred_bytes_ = 0;
   }
 
   void arrive(Membership& member, const control::AnswerEnvelope& answer) {
@@ -348,6 +418,7 @@ class Joining {
     membership->work = &work_.add_account(shares());
     membership->given_creator = group.creator;
     membership->label = display_name(group, "");
+    if (command_.until && !ends_at_time()) membership->until = command_.until->value;
     if (command_.consumer.empty()) return;
     auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
     commit.header.mutable_commit()->set_consumer(command_.consumer);
@@ -414,7 +485,12 @@ class Joining {
 
   void receive(Membership& member, const control::AnswerEnvelope& answer) {
     const control::Answer& header = answer.header;
+    if (!header.has_joined() && !header.has_failure() && needs_until(member)) {
+      find_until(member);
+      if (member.complete || finished()) return;
+    }
     const bool rejoined = header.has_joined() && member.joined;
+    if (header.has_joined() && !rejoined) member.start = header.position().sequence();
     if (header.has_joined()) member.named = header.joined().pattern();
     if (member.named)
       set_matched_name(member,
@@ -422,7 +498,8 @@ class Joining {
     dispatch(member, answer);
     // A gap that makes the command fail is not committed, so the next run reports it again.
     const bool has_messages = header.has_message() || header.has_message_batch();
-    if (header.has_position() && !has_messages && !failed_on_loss_)
+    if (header.has_position() && !has_messages && !failed_on_loss_ &&
+        !is_after_until(member, header.position().sequence()))
       pass(member, header.position().epoch(), header.position().sequence());
     if (rejoined && (shares() || !(member.position && header.has_position()))) {
       control::Lost unknown;
@@ -435,6 +512,7 @@ class Joining {
     else if (header.has_joined())
       member.position.reset();
     member.has_last |= has_messages || header.has_no_last();
+    check_until(member);
   }
 
   // Everything up to this position has been printed or processed.
@@ -496,6 +574,8 @@ class Joining {
     if ((command_.from || member.consumer) &&
         control::mode_of(joined.mode()) != wire::GroupMode::durable)
       throw Failure("this daemon does not support durable groups: upgrade canopyd");
+    if (command_.until && control::mode_of(joined.mode()) != wire::GroupMode::durable)
+      throw Failure(fmt::format("{}: --until needs a durable group", member.label));
     member.retry_reason.clear();
     const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
@@ -562,7 +642,8 @@ class Joining {
   bool take(Membership& member, const control::Message& message, const wire::Headers& headers,
             std::string_view payload) {
     // After a reconnection, the daemon stops at a later end.
-    if (member.log_end && message.position() > *member.log_end && !message.last()) {
+    if ((member.log_end && message.position() > *member.log_end && !message.last()) ||
+        is_after_until(member, message.position())) {
       reach_end(member);
       return false;
     }
@@ -645,7 +726,10 @@ class Joining {
 
   void on(Membership& member, const control::Lost& lost) {
     // The positions now name other messages, so the daemon's end applies.
-    if (control::cause_of(lost.cause()) == LossCause::restored) member.log_end.reset();
+    if (control::cause_of(lost.cause()) == LossCause::restored) {
+      member.log_end.reset();
+      if (ends_at_time()) member.until.reset();
+    }
     if (context_.json) {
       json::object object = event("lost", member);
       object["count"] = lost.count();
@@ -658,7 +742,8 @@ class Joining {
     failed_on_loss_ = command_.fail_on_loss;
   }
 
-  void on(Membership& member, const control::Gap& gap) {
+  void on(Membership& member, control::Gap gap) {
+    if (is_after_until(member, gap.last())) gap.set_last(*member.until);
     if (context_.json) {
       json::object object = event("gap", member);
       object["epoch"] = gap.epoch();
@@ -725,6 +810,7 @@ class Joining {
   std::deque<Deferred> deferred_;
   std::size_t deferred_bytes_ = 0;
   asio::steady_timer retry_timer_{context_.client.io()};
+  asio::steady_timer clock_timer_{context_.client.io()};
   std::optional<MessageCommand> exec_;
   // With --exec, commits have their own connection. On the other, their answers would wait behind
   // the messages that have not been processed yet.

@@ -67,6 +67,11 @@ class MessageCommands final : public CommandSet {
                 "Of a durable group with --subjects, take only the names that match")
         .check([](const std::string& text) { return std::string(pattern_error(text)); })
         .value_name("PATTERN");
+    command
+        .option_read_by("--until",
+                        parse_into(join_.until, node::parse_purge_end, node::purge_end_forms),
+                        "Exit after this position of a durable group, or before this time")
+        .value_name("POSITION|TIME");
     command.flag("--until-end", join_.until_end,
                  "Exit after the last message that a durable group has stored now");
     command
@@ -216,11 +221,23 @@ class MessageCommands final : public CommandSet {
       throw UsageError("join: --filter cannot be used with --pattern, --queue-group or --last");
     if (join_.until_end && (join_.pattern || shares))
       throw UsageError("join: --until-end cannot be used with --pattern or --queue-group");
+    if (join_.until) check_until(*join_.until);
     if (join_.exec && (join_.raw.raw || join_.raw.delimiter))
       throw UsageError("join: --exec always passes the exact bytes: omit --raw and --delimiter");
     join_.token = presented_token(token_file_);
     join_.flow = parse_flow(flow_);
     arguments_.command = join_;
+  }
+
+  void check_until(const ReplayStart& until) {
+    if (join_.pattern || !join_.queue_group.empty() || join_.last || join_.no_positions)
+      throw UsageError(
+          "join: --until cannot be used with --pattern, --queue-group, --last or --no-positions");
+    // A consumer that exists ignores --from.
+    if (join_.from && join_.consumer.empty() && join_.from->kind == until.kind &&
+        join_.from->value > until.value)
+      throw UsageError("join: --until lies before --from");
+    join_.no_anycast = true;  // they have no position
   }
 
   void finish_publish() {

@@ -1,0 +1,80 @@
+#include "canopy/durable/replay_end.hpp"
+
+#include <thread>
+
+#include "canopy/output.hpp"
+#include "io/clock.hpp"
+
+namespace canopy::tools {
+namespace {
+
+constexpr std::int64_t end_clock_lead_ms = 1000;
+// A message gets its time before it is written, and the log finds it only afterwards.
+constexpr std::int64_t end_write_time_ms = 500;
+constexpr std::chrono::milliseconds end_poll_interval{50};
+
+std::int64_t ms_until(std::uint64_t time_ms) {
+  return static_cast<std::int64_t>(time_ms) - net::wall_now().time_since_epoch().count();
+}
+
+// The command has reached this daemon before, so a failure is an outage, unless the token is gone.
+Client connect_again(const DaemonAddress& address) {
+  try {
+    return Client(address);
+  } catch (Failure& failure) {
+    failure.set_disconnected(failure.code() != static_cast<unsigned>(errc::denied));
+    if (failure.disconnected()) complain(failure.what());
+    throw;
+  }
+}
+
+// A subscription's first answer has the position before its first message.
+std::optional<std::uint64_t> ask_for_start(const DaemonAddress& address,
+                                           const control::RequestEnvelope& join,
+                                           const Reconnector::Stop& stop) {
+  std::optional<control::AnswerEnvelope> first;
+  Client client = connect_again(address);
+  client.start(join, [&first](const control::AnswerEnvelope& answer, bool /*more*/) {
+    if (!first) first = answer;
+  });
+  const auto is_answered = [&first] { return first.has_value(); };
+  while (!client.run(is_answered, Reconnector::Clock::now() + end_poll_interval))
+    if (stop()) return std::nullopt;
+  throw_if_failure(*first);
+  return first->header.position().sequence();
+}
+
+}  // namespace
+
+bool is_time_near(std::uint64_t time_ms) { return ms_until(time_ms) <= end_clock_lead_ms; }
+
+std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
+                                                  const wire::GroupName& group,
+                                                  const std::string& token, std::uint64_t time_ms,
+                                                  const Reconnector::Stop& stop) {
+  auto request = control::group_request(&control::Request::mutable_join, group, token);
+  control::Join& join = *request.header.mutable_join();
+  join.set_from_kind(static_cast<std::uint32_t>(ReplayStart::Kind::time));
+  join.set_from_value(time_ms);
+  join.set_no_anycast(true);
+  join.set_batches(true);
+  join.set_named_batches(true);
+  while (ms_until(time_ms) > -end_write_time_ms && !stop())
+    std::this_thread::sleep_for(end_poll_interval);
+  for (bool first = true; !stop(); first = false) {
+    try {
+      return ask_for_start(address, request, stop);
+    } catch (Failure& failure) {
+      if (failure.code() == 0) failure.set_disconnected(true);
+      const bool is_early = failure.cause() == static_cast<unsigned>(ErrorCause::future_time);
+      if (is_outage(failure) || (!is_early && !is_temporary(failure))) throw;
+      if (first)
+        complain(fmt::format("cannot find the position of --until: {}; trying again",
+                             is_early ? "the gateway's clock is behind" : failure.what()));
+    }
+    std::this_thread::sleep_for(Reconnector::retry_pause);
+  }
+  return std::nullopt;
+}
+
+}  // namespace canopy::tools
