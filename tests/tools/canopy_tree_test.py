@@ -71,7 +71,9 @@ class TreeTest(unittest.TestCase):
         tree = (field(1, field(1, b"g")) + field(2, id_of("g")) + field(4, True)
                 + field(6, stripes) + b"".join(field(3, one) for one in nodes))
         daemon_status = field(1, field(1, id_of("root")))
-        for number, answer in enumerate([field(6, daemon_status), field(9, tree)], 1):
+        # Like a daemon of an earlier release, it refuses the question for the path.
+        refusals = [field(4, field(1, 1))] if "--json" in options else []
+        for number, answer in enumerate([field(6, daemon_status), field(9, tree), *refusals], 1):
             requests.read(int.from_bytes(requests.read(4), "big"))
             header = field(1, number) + answer
             connection.sendall(struct.pack(">IBBH", 4 + len(header), 0x81, 0, len(header)) + header)

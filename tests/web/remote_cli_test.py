@@ -149,7 +149,8 @@ class Rights(RemoteCase):
                                     described, re.MULTILINE | re.DOTALL).groups()
             words = f"call {verb}" + (" g" if "{name}" in path else "")
             named = "subscribe or the read" if right == "subscribe" else right
-            for token in TOKENS.keys() - HOLDERS[right] | {SCOPED}:
+            # top_test.py shows that `top` gives a token with a pattern only the matching names.
+            for token in TOKENS.keys() - HOLDERS[right] | (set() if verb == "top" else {SCOPED}):
                 with self.subTest(verb=verb, token=token):
                     self.refused(self.url, words, f"the {named} right", token)
 

@@ -106,6 +106,14 @@ struct GroupsCommand {
   std::string token = {};
 };
 struct PeersCommand {};
+struct TopCommand {
+  std::string pattern;
+  std::uint64_t limit = 10;
+  Duration interval = std::chrono::seconds(1);
+  bool once = false;
+  bool watch = false;
+  std::string token;
+};
 struct TreeCommand {
   std::string group;
   bool dot = false;
@@ -126,7 +134,7 @@ using Command =
                  PublishCommand, GroupsCommand, PeersCommand, TreeCommand, ShutdownCommand,
                  RequestCommand, ReplyCommand, QueueCommand, BridgeCommand, AccessCommand,
                  DeleteCommand, TokenCommand, MembersCommand, BackupCommand, DoctorCommand,
-                 CaCommand, GroupCommand, CallCommand, TopicCommand>;
+                 CaCommand, GroupCommand, CallCommand, TopicCommand, TopCommand>;
 
 struct Arguments {
   std::string control;                  // the socket's path

@@ -1,6 +1,9 @@
 // The options of the commands that inspect, secure and run a cluster.
 #include <fmt/format.h>
 
+#include <canopy/pattern.hpp>
+
+#include "base/options/option_value.hpp"
 #include "canopy/command_set.hpp"
 #include "canopy/failure.hpp"
 
@@ -14,6 +17,30 @@ class ClusterCommands final : public CommandSet {
     cli::Command command = add("status", "Show the daemon and its place in the ring",
                                [this] { arguments_.command = status_; });
     command.flag("--counters", status_.counters, "Show all counters as well");
+
+    command =
+        add("top", "Show the cluster's busiest names, and who is slow", [this] { finish_top(); });
+    command.option("pattern", top_.pattern, "Show only the names that match, such as 'orders.>'")
+        .value_name("PATTERN");
+    command.option("--limit", top_.limit, "Show so many names (default 10)")
+        .range(std::size_t{1}, std::size_t{100})
+        .value_name("N");
+    command
+        .option_read_by(
+            "--interval", [this](const std::string& text) { return read_interval(text); },
+            "Measure for this long, from 1s to 20s (default 1s)")
+        .value_name("DURATION");
+    command.flag("--once", top_.once, "Measure once, also on a terminal");
+    command.flag("--watch", top_.watch, "Repeat until Ctrl-C, also into a pipe or with --json");
+    add_token_option(command, token_file_);
+    command.footer(
+        "On a terminal it repeats until Ctrl-C. Rates count what is published, however many get "
+        "it.\n"
+        "Publishers and subscribers are daemons. All inboxes count as _INBOX.>.\n\n"
+        "limiting  Publishers wait for this subscriber.\n"
+        "lagging   Publishers have stopped waiting for it.\n"
+        "losing    It has lost messages during the interval, or may have.\n\n"
+        "After a single measurement, the exit status is 1 if a peer did not answer.");
 
     command = add("doctor", "Check the ring, certificates, disk space, storage and deliveries",
                   [this] { arguments_.command = doctor_; });
@@ -90,6 +117,25 @@ class ClusterCommands final : public CommandSet {
   }
 
  private:
+  std::string read_interval(const std::string& text) {
+    std::optional<Duration> given = parse_duration(text);
+    if (!given) given = parse_duration(text + "s");
+    if (!given || *given < std::chrono::seconds(1) || *given > std::chrono::seconds(20))
+      return "'" + text + "' is not allowed: give a duration from 1s to 20s";
+    top_.interval = *given;
+    return "";
+  }
+
+  void finish_top() {
+    if (top_.once && top_.watch) throw UsageError("top: give one of --once and --watch");
+    const std::string_view problem =
+        top_.pattern.empty() ? "" : pattern_error(parse_group(top_.pattern).name);
+    if (!problem.empty())
+      throw UsageError(fmt::format("top: invalid pattern '{}': {}", top_.pattern, problem));
+    top_.token = presented_token(token_file_);
+    arguments_.command = top_;
+  }
+
   void finish_route() {
     const int given = (key_.empty() ? 0 : 1) + (route_.name ? 1 : 0) + (route_.group ? 1 : 0);
     if (route_.group) parse_group(*route_.group);
@@ -108,6 +154,7 @@ class ClusterCommands final : public CommandSet {
 
   std::string key_;
   StatusCommand status_;
+  TopCommand top_;
   DoctorCommand doctor_;
   RingCommand ring_;
   RouteCommand route_;

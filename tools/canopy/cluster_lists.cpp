@@ -40,12 +40,7 @@ std::string_view missing_text(std::string_view reason) {
 // Returns the exit status.
 int report_missing(const json::object& list) {
   if (list.at("complete").as_bool()) return 0;
-  std::string text = "the list is incomplete";
-  std::string_view separator = ": ";
-  for (const auto& peer : list.at("reasons").as_object())
-    text += fmt::format("{}{} {}", std::exchange(separator, "; "), std::string_view(peer.key()),
-                        missing_text(peer.value().as_string()));
-  complain(text);
+  complain(missing_peers_text(list));
   return 1;
 }
 
@@ -114,6 +109,16 @@ json::object fetch_groups(Context& context, const GroupsCommand& command) {
 }
 
 }  // namespace
+
+std::string missing_peers_text(const json::object& list) {
+  if (list.at("complete").as_bool()) return {};
+  std::string text = "the list is incomplete";
+  std::string_view separator = ": ";
+  for (const auto& peer : list.at("reasons").as_object())
+    text += fmt::format("{}{} {}", std::exchange(separator, "; "), std::string_view(peer.key()),
+                        missing_text(peer.value().as_string()));
+  return text;
+}
 
 int list_all_groups(Context& context, const GroupsCommand& command) {
   const json::object list = fetch_groups(context, command);

@@ -38,6 +38,9 @@ int run(Context& context, const RouteCommand& command);
 int run(Context& context, const GroupsCommand& command);
 int list_all_groups(Context& context, const GroupsCommand& command);
 int run(Context& context, const PeersCommand& command);
+int run(Context& context, const TopCommand& command);
+// Names the peers that are missing from a list of the whole cluster. Empty if it is complete.
+std::string missing_peers_text(const boost::json::object& list);
 int run(Context& context, const TreeCommand& command);
 int run(Context& context, const ShutdownCommand& command);
 int run(Context& context, const BackupCommand& command);

@@ -283,21 +283,20 @@ std::vector<std::string> what_is_missing(const control::Tree& tree) {
 
 int run(Context& context, const TreeCommand& command) {
   const std::string cluster = cluster_name(context);
-  const PathView path(context, command.group);
   control::Tree tree;
   try {
     tree = ask_for_tree(context, command);
   } catch (const Failure& failure) {
-    if (failure.code() != static_cast<unsigned>(errc::no_such_group) || !path.has_matches() ||
-        command.dot)
-      throw;
+    if (failure.code() != static_cast<unsigned>(errc::no_such_group) || command.dot) throw;
+    const PathView path(context, command.group);
+    if (!path.has_matches()) throw;
     return show_path_without_tree(context, command, path, failure);
   }
   const TreeView view(tree);
   const RelayPlanView plan(tree);
   if (context.json) {
     json::object object = view.to_json(plan);
-    path.add_to(object);
+    PathView(context, command.group).add_to(object);
     print_json(object);
   } else if (command.dot) {
     print(view.dot(plan));
@@ -308,7 +307,10 @@ int run(Context& context, const TreeCommand& command) {
     print(view.drawing());
     print(plan.text());
     print(view.route_drawing());
-    if (path.has_matches() && ::isatty(STDOUT_FILENO) != 0) print("\n" + path.text());
+    if (::isatty(STDOUT_FILENO) != 0) {
+      if (const PathView path(context, command.group); path.has_matches())
+        print("\n" + path.text());
+    }
   }
   if (tree.complete()) return 0;
   for (const std::string& line : what_is_missing(tree)) complain(line);

@@ -8,17 +8,6 @@ namespace {
 
 constexpr std::size_t group_prefix_bytes_max = 255;
 
-void put_missing(json::object& body, const std::vector<MissingPeer>& missing) {
-  json::array names;
-  json::object reasons;
-  for (const MissingPeer& peer : missing) {
-    names.emplace_back(peer.name);
-    reasons[peer.name] = to_string(peer.reason);
-  }
-  body["missing"] = std::move(names);
-  body["reasons"] = std::move(reasons);
-}
-
 void put_log(json::object& row, const ListedLog& log) {
   const GroupHistory& history = log.history;
   row["place"] = log.place;
@@ -79,6 +68,17 @@ json::object describe_peer_list(const PeerList& list) {
 }
 
 }  // namespace
+
+void put_missing(json::object& body, const std::vector<MissingPeer>& missing) {
+  json::array names;
+  json::object reasons;
+  for (const MissingPeer& peer : missing) {
+    names.emplace_back(peer.name);
+    reasons[peer.name] = to_string(peer.reason);
+  }
+  body["missing"] = std::move(names);
+  body["reasons"] = std::move(reasons);
+}
 
 VerbAction all_groups_verb(Fields& parameters) {
   GroupListOptions options;

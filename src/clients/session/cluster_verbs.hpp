@@ -5,6 +5,10 @@
 
 namespace canopy::clients {
 
+// Adds the fields `missing` and `reasons`.
+void put_missing(json::object& body, const std::vector<MissingPeer>& missing);
+
+VerbAction top_verb(Fields& parameters);
 // `groups` with all=true.
 VerbAction all_groups_verb(Fields& parameters);
 VerbAction peers_verb(Fields& parameters);

@@ -114,6 +114,10 @@ void Permissions::require(Rights wanted, const GroupName& group, bool is_pattern
 }
 
 void Permissions::require(const Verb& verb, const GroupName& group) const {
+  const auto has_right = [&](const ScopedRights& one) { return includes(one.rights, verb.rights); };
+  if (verb.has(Verb::filters_names) && client_.scoped &&
+      std::ranges::any_of(*client_.scoped, has_right))
+    return;
   // A right that is limited to some groups says nothing about queues.
   if (!verb.has_group() || verb.has(Verb::concerns_queue)) require(verb.rights);
   if (!verb.has_group()) return;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/id.hpp"
 #include "base/list_text.hpp"
 #include "base/options/option_value.hpp"
 #include "clients/session/cluster_verbs.hpp"
@@ -62,7 +63,10 @@ AccessList list_of(const GroupDefinition& group) {
 
 json::object describe_access(const GroupDefinition& group) {
   json::object result{{"mode", to_string(group.mode)}, {"created", group.created}};
-  if (!group.created_by.empty()) result["created_by"] = group.created_by;
+  if (!group.created_by.empty()) {
+    result["created_by"] = group.created_by;
+    result["created_by_id"] = Id::hash_of(group.created_by).to_hex();
+  }
   for (const auto& [name, member] : grant_fields) result[name] = to_text(list_of(group).*member);
   return result;
 }
@@ -258,6 +262,7 @@ constexpr Verb verb_table[] = {
     {"ring", Verb::Kind::reads_daemon, Rights::inspect, {}, ring_verb},
     {"groups", Verb::Kind::reads_daemon, Rights::inspect, {}, groups_verb},
     {"peers", Verb::Kind::reads_daemon, Rights::inspect, {}, peers_verb},
+    {"top", Verb::Kind::reads_daemon, Rights::inspect, {}, top_verb, Verb::filters_names},
     {"rates", Verb::Kind::reads_daemon, Rights::inspect, {}, rates_verb},
     {"clients", Verb::Kind::reads_daemon, Rights::inspect, {}, clients_verb},
     {"tree", Verb::Kind::reads_group, Rights::inspect, GroupRight::inspect, tree_verb},

@@ -36,6 +36,7 @@ struct Verb {
   enum Trait : std::uint8_t {
     concerns_queue = 1,
     maintains_daemon_groups = 2,  // needed to set up or repair the daemons' own groups
+    filters_names = 4,            // a right with a pattern is enough, and limits the answer
   };
 
   std::string_view name;

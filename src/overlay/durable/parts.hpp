@@ -15,7 +15,7 @@ struct Parts {
   Parts& operator=(const Parts&) = delete;
 
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
-    const bool is_census = call.kind() == Call::LIST_GROUPS || call.kind() == Call::REPORT_PEER;
+    const bool is_census = call.kind() >= Call::LIST_GROUPS && call.kind() <= Call::REPORT_TRAFFIC;
     (is_census ? answer_census : serve_log)(from, std::move(call), done);
   }
 

@@ -167,6 +167,10 @@ GroupList to_group_list(const calls::Census& census) {
   return list;
 }
 
+std::vector<MissingPeer> unanswered_peers(const calls::Census& census) {
+  return to_missing_peers(unanswered_in(census));
+}
+
 PeerList to_peer_list(const calls::Census& census) {
   PeerList list;
   for (const auto& [id, entry] : census.entries) {
@@ -178,7 +182,7 @@ PeerList to_peer_list(const calls::Census& census) {
                           process.open_files(), process.gateway_url()});
   }
   std::ranges::sort(list.peers, {}, &PeerReport::name);
-  list.missing = to_missing_peers(unanswered_in(census));
+  list.missing = unanswered_peers(census);
   list.complete = list.missing.empty() && !census.truncated;
   return list;
 }

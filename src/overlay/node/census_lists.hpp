@@ -9,5 +9,6 @@ namespace canopy::node {
 
 GroupList to_group_list(const calls::Census& census);
 PeerList to_peer_list(const calls::Census& census);
+std::vector<MissingPeer> unanswered_peers(const calls::Census& census);
 
 }  // namespace canopy::node

@@ -21,6 +21,13 @@ CensusTaker::CensusTaker(const OperationContext& node, durable::Parts& peer, con
       done(std::move(answer));
     };
     if (call.kind() == durable::Call::REPORT_PEER) return with_leaves(describe_process());
+    if (call.kind() == durable::Call::REPORT_TRAFFIC) {
+      durable::Answer answer;
+      answer_traffic(call.traffic(), *answer.mutable_listing()->mutable_traffic());
+      // The later rounds go to the peers that have answered the first.
+      return call.traffic().count_for_ms() != 0 ? with_leaves(std::move(answer))
+                                                : done(std::move(answer));
+    }
     peer_.inventory.list(from, call, with_leaves);
   };
 }
@@ -52,15 +59,22 @@ void CensusTaker::take(durable::Call call, const std::shared_ptr<Operation<List>
                        Combine combine) {
   if (running_ == concurrent_censuses_max) return done->fail(errc::busy);
   ++running_;
+  ask_all(std::move(call), [this, done, combine](const calls::Census& census) {
+    --running_;
+    done->complete({}, combine(census));
+  });
+}
+
+void CensusTaker::ask_all(durable::Call call, std::function<void(const calls::Census&)> done) {
   std::vector<PeerDescriptor> first = leaves();
   first.push_back(node_.peers[peer_.host.self]);
   calls::take_census(
-      peer_.transport, first, std::move(call), [this, done, combine](calls::Census&& census) {
-        --running_;
+      peer_.transport, first, std::move(call),
+      [this, done = std::move(done)](calls::Census&& census) {
         for (const GonePeer& gone : gone_.list(net::mono_now()))
           if (gone.reason == GonePeer::Reason::failed && !census.entries.contains(gone.peer.id))
             census.lost.push_back(gone.peer.name);
-        done->complete({}, combine(census));
+        done(census);
       });
   node_.after_input();
 }

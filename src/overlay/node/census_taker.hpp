@@ -9,6 +9,7 @@
 
 #include "io/clock.hpp"
 #include "io/operation.hpp"
+#include "overlay/calls/census.hpp"
 #include "overlay/durable/parts.hpp"
 #include "overlay/peer/operation_context.hpp"
 
@@ -28,6 +29,10 @@ class CensusTaker {
   void list_groups(const GroupListOptions& options,
                    const std::shared_ptr<Operation<GroupList>>& done);
   void list_peers(const std::shared_ptr<Operation<PeerList>>& done);
+  // `done` gets the census, whose `lost` has the neighbours that have failed.
+  void ask_all(durable::Call call, std::function<void(const calls::Census&)> done);
+
+  std::function<void(const durable::TrafficRequest&, durable::TrafficReport&)> answer_traffic;
 
  private:
   template <class List, class Combine>

@@ -23,6 +23,13 @@ bool HealthQueries::observe(Node& node, std::vector<Counter> counters) {
              0) == Mailbox::Posted::taken;
 }
 
+void HealthQueries::traffic(Node& node, TrafficOptions options, detail::Completion<Traffic> done) {
+  detail::start_on(node.core_, node.executor_, std::move(done), 0,
+                   [options = std::move(options)](Overlay& overlay, const auto& operation) {
+                     overlay.traffic().start(options, operation);
+                   });
+}
+
 void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool> done) {
   detail::start_on(node.core_, node.executor_, std::move(done), 0,
                    [name = std::move(name)](Overlay& overlay, const auto& operation) {

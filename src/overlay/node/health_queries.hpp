@@ -11,6 +11,9 @@
 
 namespace canopy::node {
 
+struct Traffic;
+struct TrafficOptions;
+
 struct Health {
   struct Gone {
     PeerInfo peer;
@@ -34,6 +37,8 @@ class HealthQueries {
   // Declares a failed neighbour dead for good. Other peers learn it from their next check of this
   // one. The result is false if this node does not know of such a failure.
   static void forget(Node& node, std::string name, detail::Completion<bool> done);
+  // Takes a little longer than the window.
+  static void traffic(Node& node, TrafficOptions options, detail::Completion<Traffic> done);
 };
 
 }  // namespace canopy::node

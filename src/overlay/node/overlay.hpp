@@ -43,6 +43,7 @@
 #include "overlay/node/peer_tls.hpp"
 #include "overlay/node/shared_index.hpp"
 #include "overlay/node/shared_queue.hpp"
+#include "overlay/node/traffic_survey.hpp"
 #include "overlay/peer/peer.hpp"
 
 namespace canopy::node {
@@ -121,6 +122,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   Messaging& messaging() noexcept { return peer_.messaging(); }
   Inspector& inspector() noexcept { return inspector_; }
   CensusTaker& census() noexcept { return census_; }
+  TrafficSurvey& traffic() noexcept { return traffic_; }
 
  private:
   // peer::Host
@@ -204,6 +206,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   NameGuard name_guard_;
   NeighborWatch neighbors_;
   CensusTaker census_{context(), peer_.durable(), neighbors_.gone()};
+  TrafficSurvey traffic_{context(), peer_.durable(), census_, peer_.memberships()};
   Doctor doctor_;
   HealthMonitor monitor_;
   GroupRecord groups_kept_;

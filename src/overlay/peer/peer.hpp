@@ -43,7 +43,7 @@ class Peer final : private scribe::Events {
   scribe::Scribe& scribe() noexcept { return overlay_.scribe(); }
   delivery::Parts& interest() noexcept { return interest_; }
   durable::Parts& durable() noexcept { return durable_; }
-  const node::Memberships& memberships() const noexcept { return memberships_; }
+  node::Memberships& memberships() noexcept { return memberships_; }
 
   std::size_t subscriptions() const noexcept {
     return memberships_.subscriptions() + patterns_.size() + queue_members_.size();

@@ -4,7 +4,8 @@ from statistics import median
 
 from harness.bench.fanout.rows import (BURST_RATIO_MAX, CANOPY, CLUSTER_RATIO_MIN, COMPETITORS,
                                        IN_TURN, LATENCY_RATIO_MAX, LIBNATS, NATS_CLUSTER, OLD,
-                                       OLD_RATIO_MIN, SHARE_SPREAD_MAX, TLS, Row)
+                                       OLD_RATIO_MIN, SHARE_SPREAD_MAX, TLS, WATCHED,
+                                       WATCHED_RATIO_MIN, Row)
 from harness.bench.rounds import Figures, medians, target
 
 MEDIANS = ("deliveries_per_s", "cpu_ns_per_delivery", "memory_max_mib", "memory_total_mib",
@@ -44,6 +45,8 @@ def check_targets(row: Row, system: str, measured: dict[str, Figures]) -> list[F
         return targets
     if system in row.targets and "ratio" in own:
         add("ratio", own["ratio"], ">=", row.targets[system])
+    if system == WATCHED and LIBNATS in measured:
+        add("of unwatched", ratio(own, measured[LIBNATS]), ">=", WATCHED_RATIO_MIN)
     if NATS_CLUSTER in measured:
         add("of the cluster", ratio(own, measured[NATS_CLUSTER]), ">=", CLUSTER_RATIO_MIN)
     if IN_TURN in measured:
@@ -65,7 +68,7 @@ def summarize(row: Row, rounds: dict[str, list[Figures]], skipped: dict[str, str
     for system, result in measured.items():
         if baseline:
             result["ratio"] = ratio(result, measured[baseline])
-        has_targets = system in (*CANOPY, TLS, LIBNATS)
+        has_targets = system in (*CANOPY, TLS, LIBNATS, WATCHED)
         result["targets"] = check_targets(row, system, measured) if has_targets else []
     return {"row": row.name, "title": row.title, "baseline": baseline, "systems": systems,
             "skipped": skipped}

@@ -9,9 +9,10 @@ COMPETITORS = ("nats", "zenoh")
 TLS = "tls"  # best-effort over TLS links
 IN_TURN = "in-turn"  # best-effort with one request at a time
 LIBNATS = "libnats"  # the workers of the system nats, spread over daemons with --nats
+WATCHED = "watched"  # libnats while `canopy top` runs
 NATS_CLUSTER = "nats-3"  # the same workers, spread in the same way over three nats-servers
 FAN_OUT_SYSTEMS = (*COMPETITORS, *CANOPY, TLS, "tcp")
-SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN, LIBNATS, NATS_CLUSTER)
+SYSTEMS = (*FAN_OUT_SYSTEMS, IN_TURN, LIBNATS, WATCHED, NATS_CLUSTER)
 OLD = "old-"  # before the name of a system that runs the programs of --baseline
 
 # Lower bound for the speed, as a multiple of that of --baseline.
@@ -20,6 +21,8 @@ OLD_RATIO_MIN = 0.95
 LATENCY_RATIO_MAX = {"best-effort": {"p50_ms": 1.2, "p99_ms": 1.5}, "ordered": {"p50_ms": 2}}
 # Lower bound for the speed of NATS clients, as a multiple of that with clustered nats-servers.
 CLUSTER_RATIO_MIN = 1.0
+# Lower bound for the speed while the daemons count for `canopy top`, as a multiple of the usual.
+WATCHED_RATIO_MIN = 0.98
 # Upper bound for the largest publisher's share of a group divided by the smallest.
 SHARE_SPREAD_MAX = 2.0
 # Upper bound for the time of a burst of requests, as a multiple of the same requests in turn.
@@ -125,7 +128,7 @@ ROWS = {row.name: row for row in [
              delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1000, subscribers=1),
     libnats_row("subject", "one subject, 10 subscribers", 1.0, subscribers=10),
     libnats_row("subjects", "subjects in turn, 4 subscribers of orders.>", 1.0, names=1000,
-                wildcard=True),
+                wildcard=True, systems=("nats", LIBNATS, WATCHED)),
     libnats_row("subscriptions", "subjects in turn, each with 4 subscriptions", 0.5, names=1000),
     libnats_row("queue", "a queue group of 4", 1.0, delivery=Delivery.QUEUE_GROUP),
     libnats_row("requests-1", "one request at a time, 4 responders", 0.75,

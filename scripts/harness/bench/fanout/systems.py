@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from harness.bench.fanout.rows import CANOPY, IN_TURN, LIBNATS, NATS_CLUSTER, TLS, Row
+from harness.bench.fanout.rows import CANOPY, IN_TURN, LIBNATS, NATS_CLUSTER, TLS, WATCHED, Row
 from harness.bench.workers import Worker
 from harness.cluster.certificates import issue_certificate
 from harness.cluster.daemon import ANY_PORT, Daemon
@@ -18,7 +18,7 @@ from harness.waiting import wait_until
 
 
 def worker_program(row: Row, system: str) -> str:
-    if system in (LIBNATS, NATS_CLUSTER):
+    if system in (LIBNATS, WATCHED, NATS_CLUSTER):
         return "fanout-nats"
     if system in (*CANOPY, TLS, IN_TURN):
         return "fanout-stream" if row.daemons else "fanout-canopy"
@@ -49,7 +49,8 @@ class Deployment:
     def start(self) -> None:
         canopy = start_attached if self.row.daemons else start_embedded
         {"nats": start_nats, LIBNATS: start_libnats, NATS_CLUSTER: start_nats_cluster,
-         "zenoh": start_zenoh, "tcp": start_tcp}.get(self.system, canopy)(self)
+         WATCHED: start_libnats, "zenoh": start_zenoh,
+         "tcp": start_tcp}.get(self.system, canopy)(self)
 
     def add(self, process: AnyProcess) -> AnyProcess:
         process.start()
@@ -146,6 +147,8 @@ def spread_workers(run: Deployment, urls: list[str]) -> None:
 
 def start_libnats(run: Deployment) -> None:
     daemons = start_daemons(run, "--nats", ANY_PORT, "--nats-allow-anonymous")
+    if run.system == WATCHED:
+        run.spawn("top", daemons[0].client("top", "--watch"))
     spread_workers(run, [daemon.nats_url() for daemon in daemons])
 
 

@@ -180,6 +180,7 @@ paths:
                   mode: {type: string}
                   created: {type: boolean}
                   created_by: {type: string, description: "The name of that peer, if known."}
+                  created_by_id: {type: string, description: "The id of that peer, if its name is known."}
                   publish: {type: string}
                   join: {type: string}
                   manage: {type: string}
@@ -444,6 +445,60 @@ paths:
         "200":
           description: Up to 1,024 peers by name.
           content: {application/json: {schema: {$ref: "#/components/schemas/Peers"}}}
+        default: *error
+  /v1/top:
+    get:
+      operationId: getTop
+      summary: Measure the cluster's busiest names, and find its slow subscribers
+      description: >-
+        It takes a little longer than the window. A token whose right has a pattern gets only the
+        matching names, and no totals. A group is left out if its access list does not let the client
+        inspect it.
+      x-right: read
+      parameters:
+        - *groupToken
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 10}}
+        - name: window_ms
+          in: query
+          schema: {type: integer, minimum: 1000, maximum: 20000, default: 1000}
+        - {name: pattern, in: query, description: Only the names that match., schema: {type: string}}
+      responses:
+        "200":
+          description: The busiest names first, and the worst of at most 100 subscribers first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [names, slow, peers, complete, missing, reasons]
+                properties:
+                  names:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        group: {type: string}
+                        messages_per_s: {type: number}
+                        bytes_per_s: {type: number}
+                        publishers: {type: integer, description: Daemons.}
+                        publisher_names: {type: array, maxItems: 8, items: {type: string}}
+                        subscribers: {type: integer, description: Daemons.}
+                        subscriber_names: {type: array, maxItems: 8, items: {type: string}}
+                  slow:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        group: {type: string}
+                        peer: {type: string}
+                        subscriber: {type: string}
+                        state: {type: string, enum: [limiting, lagging, losing]}
+                        lost: {type: integer, description: During the window. 0 if unknown.}
+                  messages_per_s: {type: number}
+                  bytes_per_s: {type: number}
+                  peers: {type: integer}
+                  complete: {type: boolean}
+                  missing: {type: array, items: {type: string}}
+                  reasons: {type: object, additionalProperties: {type: string}}
         default: *error
   /v1/rates:
     get:
@@ -838,7 +893,7 @@ components:
               version: {type: string, description: NATS only.}
               groups:
                 type: array
-                description: Up to 8 of its subscriptions. Absent for NATS.
+                description: Up to 8 of its subscriptions.
                 items: {type: string}
               connected_ms: {type: integer}
               subscriptions: {type: integer}

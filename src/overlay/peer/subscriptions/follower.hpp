@@ -40,6 +40,7 @@ class Follower {
   std::uint64_t tag;
   bool takes_route = false;  // it ignores the multicasts that also took the routes
   LagDetector lag;
+  std::uint64_t metered_losses = 0;   // see Memberships::meter_losses()
   std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
   // For a subscription that is older than its group's log: from when it is owed stored messages,
   // and until when unstored ones, or reports of their loss, may still arrive.

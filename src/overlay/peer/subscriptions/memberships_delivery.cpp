@@ -114,8 +114,10 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
   if (position == groups_.end()) return;
   const auto* history = scribe_.history(id);
   const auto translate = translation(position->second);
-  for (Follower& follower : position->second.subscriptions)
+  for (Follower& follower : position->second.subscriptions) {
     follower.gap(missed, history, translate);
+    meter_losses(follower);
+  }
   const Gap gap = to_gap(missed);
   for (GroupObserver* observer : position->second.observers)
     observer->lost(id, {gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
@@ -133,6 +135,7 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
     follower.lose({follower.reader || follower.takes_route ? 0 : count, true, cause});
+    meter_losses(follower, true);
   }
   for (GroupObserver* observer : position->second.observers)
     observer->lost(id, {count, true, cause});

@@ -43,6 +43,7 @@ void Memberships::review_full_groups() {
 void Memberships::review_lag(Follower& follower, const QueueSample& sample, MonoTime now) {
   const bool was_lagging = follower.lag.lagging();
   follower.lag.update(sample, limits_.flow, now);
+  meter_losses(follower);
   if (follower.lag.lagging() == was_lagging) return;
   if (follower.lag.lagging()) ++times_lagging_;
   if (!lag_log_.allow(now)) return;
@@ -56,6 +57,19 @@ void Memberships::review_lag(Follower& follower, const QueueSample& sample, Mono
   } else {
     host_.info(fmt::format("group '{}': subscriber '{}' has caught up", group, name));
   }
+}
+
+void Memberships::meter_losses(Follower& follower, bool may_have_lost) {
+  const State& subscription = follower.subscription();
+  const std::uint64_t total = subscription.lost();
+  const std::uint64_t lost = total - std::exchange(follower.metered_losses, total);
+  const bool is_losing = lost != 0 || may_have_lost;
+  if (!traffic_ || !(is_losing || follower.lag.lagging() || follower.lag.limiting())) return;
+  using peer::SlowState;
+  const SlowState state = follower.lag.lagging() ? SlowState::lagging : SlowState::limiting;
+  traffic_->note_slow(
+      {subscription.group().name, subscription.group().creator, subscription.name()},
+      is_losing ? SlowState::losing : state, lost);
 }
 
 std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {

@@ -1,0 +1,81 @@
+// Counts what this peer publishes under each name, and notes its slow subscribers, for as long as
+// somebody looks at the cluster's traffic. It has no clock and does no I/O. Not thread-safe.
+//
+// Its memory is bounded. When a window has too many names, the less busy half is dropped, so a name
+// is undercounted by at most one 8,192nd of the window's messages.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <tuple>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "base/time.hpp"
+#include "overlay/wire/batch.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::peer {
+
+// The later states are the worse ones.
+enum class SlowState : std::uint8_t {
+  limiting,  // publishers wait for it
+  lagging,   // they have stopped waiting
+  losing     // it has lost messages, or may have
+};
+
+class TrafficMeter {
+ public:
+  static constexpr std::size_t names_max = 16'384;
+  static constexpr std::size_t slow_max = 1024;
+  static constexpr Duration window_min = std::chrono::seconds(1);
+  static constexpr std::string_view all_inboxes = "_INBOX.>";  // stands for each of them
+
+  struct Count {
+    wire::GroupName name;
+    std::uint64_t messages = 0;
+    std::uint64_t bytes = 0;
+  };
+  struct Slow {
+    SlowState state = SlowState::limiting;
+    std::uint64_t lost = 0;
+  };
+  using Subscriber = std::tuple<std::string, std::string, std::string>;  // name, creator, its own
+  struct Window {
+    boost::unordered_flat_map<std::uint64_t, Count> names;  // by interest::hash_name()
+    std::map<Subscriber, Slow> slow;
+    std::uint64_t messages = 0;
+    std::uint64_t bytes = 0;
+    Duration length = window_min;
+
+    float rate(double count) const {
+      return static_cast<float>(count / std::chrono::duration<double>(length).count());
+    }
+    // A priority sample (Duffield, Lund and Thorup, 2007) of the names that `admits` accepts. Each
+    // comes with an unbiased estimate, so the samples of many peers add up, also for a name that is
+    // busy only in their sum.
+    std::vector<std::pair<const Count*, double>> sample(
+        std::size_t size, std::uint64_t salt,
+        const std::function<bool(const wire::GroupName&)>& admits) const;
+  };
+
+  explicit TrafficMeter(MonoTime now) : started_(now) {}
+
+  // With an empty name, the batch is a named one.
+  void count(const wire::GroupName& name, const wire::Batch& batch);
+  void note_slow(Subscriber subscriber, SlowState state, std::uint64_t lost);
+  // Completes the current window, unless it is too short.
+  void end_window(MonoTime now);
+  const Window& latest() const noexcept { return latest_; }
+
+ private:
+  void add(std::string_view name, const std::string& creator, std::size_t messages,
+           std::size_t bytes);
+  void drop_quiet_names();
+
+  MonoTime started_;
+  Window current_;
+  Window latest_;
+};
+
+}  // namespace canopy::peer
