@@ -1,11 +1,11 @@
 """Describes the command line of any version: flags, JSON fields and exit statuses."""
 
 import json
-import re
 
 from compat_support import (FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, THIRD_RELEASE, field_types,
                             flags_in, is_at_least, run, start_peer, temporary_ring)
 from databases import Databases
+from harness.manuals.help_text import parse_help
 from received_files import receiver
 
 # Run in this order against one daemon, each with its exit status.
@@ -60,9 +60,8 @@ def list_flags(programs, program, *command):
     """The flags of a command and, recursively, of its subcommands."""
     text = help_of(programs, program, *command)
     flags = {" ".join([program, *command]): " ".join(flags_in(text))}
-    section = text.partition("Subcommands:\n")[2].partition("\n\n")[0]
-    for names in re.findall(r"^  ([-\w]+(?:, [-\w]+)*)", section, re.MULTILINE):
-        for name in names.split(", "):
+    for entry in parse_help((program, *command), text).subcommands:
+        for name in entry.names:
             flags |= list_flags(programs, program, *command, name)
     return flags
 

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 TABLE = re.compile(r"^(\S.*):\n((?:  .*\n)+)", re.MULTILINE)
+# A row that lists an option, or a command with its other names.
+ROW = re.compile(r"  (-|[a-z][-a-z]*(, [-a-z]+)*\s{2,}[A-Z])")
 
 
 @dataclass
@@ -40,7 +42,8 @@ class Command:
 
     @property
     def subcommands(self) -> list[Entry]:
-        return self.tables.get("Subcommands", [])
+        return [entry for title, table in self.tables.items() for entry in table
+                if title != "Positionals" and not entry.term.startswith("-")]
 
 
 def output_of(program: Path, *arguments: str) -> str:
@@ -57,7 +60,7 @@ def parse_entry(text: str) -> Entry:
 def parse_help(words: tuple[str, ...], text: str) -> Command:
     text = re.sub(r"\S+/control\.sock", "$XDG_RUNTIME_DIR/canopy/control.sock", text)
     found = [table for table in TABLE.finditer(text)
-             if table[1] in ("Positionals", "Subcommands") or table[2].startswith("  -")]
+             if table[1] in ("Positionals", "Subcommands") or ROW.match(table[2])]
     tables: dict[str, list[Entry]] = {}
     for table in found:
         rows = re.split(r"^  (?=\S)", table[2], flags=re.MULTILINE)[1:]

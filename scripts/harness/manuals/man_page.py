@@ -33,7 +33,8 @@ def man_page(commands: list[Command], section: int, version: str) -> str:
              ".SH NAME", roff(f"{name} - {purpose}"), ".SH SYNOPSIS", roff(program.usage),
              ".SH DESCRIPTION", roff(program.summary), *footer_lines(program.footer)]
     for title, entries in program.tables.items():
-        lines += [f".SH {roff(title.upper())}", *entry_lines(entries)]
+        heading = f"Commands: {title}" if entries[0] in program.subcommands else title
+        lines += [f".SH {roff(heading.upper())}", *entry_lines(entries)]
     for command in subcommands:
         lines += [f".SS {roff(command.usage)}", roff(command.summary)]
         for entries in command.tables.values():
