@@ -1,6 +1,7 @@
 """`canopy backup`, and daemons that start from its copies."""
 
 import random
+import re
 import subprocess
 import unittest
 
@@ -55,7 +56,9 @@ class BackupTest(FlowCase):
                                   "bytes": sum(file.st_size for file in files)})
         self.assertEqual({(file.st_nlink, file.st_mode & 0o777) for file in files}, {(1, 0o600)})
         self.assert_snapshot_removed()
-        self.output_of([BIN / "canopyd", "--check-store", self.copy])
+        report = self.output_of([BIN / "canopyd", "--check-store", self.copy])
+        records = re.search(r"with (?:no records|records (\d+) to (\d+));", report)
+        self.assertLessEqual(*map(int, records.groups("0")))
 
         restored = self.start_in(self.copy.parent, *GATEWAY)
         got = self.canopy(restored, "queue", "receive", "jobs", "--max", "99999", "--raw",

@@ -82,7 +82,9 @@ class Configuration(unittest.TestCase):
     def test_unknown_variables(self):
         for given, meant in (("DATA_DIR", "DATA"), ("CREDENTIALS_FILE", "CREDENTIALS"),
                              ("HOME", "DATA"), ("NODE_NAME", "NAME"),
-                             ("GATEWAY_CERT", "GATEWAY_CERTIFICATE")):
+                             ("GATEWAY_CERT", "GATEWAY_CERTIFICATE"),
+                             ("TLS_CERT", "TLS_CERTIFICATE"), ("TLS_KEY_FILE", "TLS_KEY"),
+                             ("STORAGE_URL", "STORAGE"), ("STORAGE_DIR", "DATA")):
             self.check(**{f"CANOPY_{given}": "x"})
             self.assertIn(f"did you mean CANOPY_{meant}?", self.errors)
         self.check(CANOPY_GATEWAY_PORT="tcp://127.0.0.1:1", CANOPY_GATEWAY_SERVICE_HOST="h",

@@ -21,12 +21,12 @@ std::string_view variable_for_synonym(std::string_view name) {
   static constexpr std::array<std::pair<std::string_view, std::string_view>, 8> synonyms{{
       {"CANOPY_HOME", "CANOPY_DATA"},
       {"CANOPY_DIR", "CANOPY_DATA"},
-      {"CANOPY_STORAGE", "CANOPY_DATA"},
+      {"CANOPY_STORAGE_DIR", "CANOPY_DATA"},
+      {"CANOPY_STORAGE_PATH", "CANOPY_DATA"},
       {"CANOPY_SEEDS", "CANOPY_JOIN"},
       {"CANOPY_PEERS", "CANOPY_JOIN"},
       {"CANOPY_SOCKET", "CANOPY_CONTROL"},
-      {"CANOPY_TLS_CERT", "CANOPY_GATEWAY_CERTIFICATE"},
-      {"CANOPY_TLS_KEY", "CANOPY_GATEWAY_KEY"},
+      {"CANOPY_TLS_CERT", "CANOPY_TLS_CERTIFICATE"},
   }};
   for (const auto& [synonym, variable] : synonyms)
     if (name.starts_with(synonym)) return variable;

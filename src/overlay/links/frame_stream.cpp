@@ -94,8 +94,7 @@ void FrameStream::start_frames() {
 std::string FrameStream::describe_failure(std::string fallback) const {
   if (tls_ && tls_->problem()) return "TLS: " + tls_->problem()->text;
   if (tls_ && tls_->unanswered())
-    return "no answer to the TLS handshake: if that peer has no certificate yet, use --tls-mode "
-           "optional";
+    return "no answer to the TLS handshake: that peer has just stopped, or runs without TLS";
   return fallback;
 }
 

@@ -200,12 +200,14 @@ std::string to_text(const Report& report) {
     text += fmt::format("{}: {}\n", finding.file, finding.problem);
   for (const Finding& warning : report.warnings)
     text += fmt::format("warning: {}: {}\n", warning.file, warning.problem);
+  const std::string records = report.last == 0 || report.last < report.first
+                                  ? "no records"
+                                  : fmt::format("records {} to {}", report.first, report.last);
   text += fmt::format(
-      "{}: log of {} segments with records {} to {}; store of {} files with {} entries, at record "
+      "{}: log of {} segments with {}; store of {} files with {} entries, at record "
       "{}\n",
       report.findings.empty() ? "well" : fmt::format("{} findings", report.findings.size()),
-      report.segments, report.first, report.last, report.store_files, report.entries,
-      report.applied);
+      report.segments, records, report.store_files, report.entries, report.applied);
   return text;
 }
 
