@@ -1,6 +1,7 @@
 #include "daemon/daemon.hpp"
 
 #include <chrono>
+#include <climits>
 #include <csignal>
 #include <cstring>
 #include <memory>
@@ -13,6 +14,7 @@
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <fmt/format.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include <canopy/node.hpp>
@@ -36,10 +38,15 @@ namespace {
 
 using boost::system::error_code;
 
-// Past stdio and its buffers; a reader that has gone is no reason to stop.
+// Bypasses stdio and its buffers. The rest of the text is dropped if its reader has gone or takes
+// nothing for 3 s, because the daemon can neither serve nor stop while it waits.
 void write_out(int file, std::string_view text) {
+  constexpr int wait_ms_max = 3'000;
   while (!text.empty()) {
-    const ssize_t written = ::write(file, text.data(), text.size());
+    pollfd output{file, POLLOUT, 0};
+    if (::poll(&output, 1, wait_ms_max) == 0) return;
+    const ssize_t written =
+        ::write(file, text.data(), std::min<std::size_t>(text.size(), PIPE_BUF));
     if (written <= 0) return;
     text.remove_prefix(static_cast<std::size_t>(written));
   }
@@ -47,6 +54,17 @@ void write_out(int file, std::string_view text) {
 
 void complain(std::string_view problem) {
   write_out(STDERR_FILENO, fmt::format("canopyd: {}\n", problem));
+}
+
+// The log's thread cannot be joined while it is blocked on a full pipe.
+void close_log_or_exit(std::optional<DaemonLog>& log, int status) {
+  constexpr unsigned wait_s_max = 3;
+  static volatile std::sig_atomic_t exit_status = 0;
+  exit_status = status;
+  ::signal(SIGALRM, [](int) { ::_exit(exit_status); });
+  ::alarm(wait_s_max);
+  log.reset();
+  ::alarm(0);
 }
 
 std::string describe(Beginning beginning, const DaemonSettings& settings) {
@@ -77,8 +95,11 @@ ControlLimits control_limits(const DaemonSettings& settings) {
 class Daemon {
  public:
   // Throws StartError.
-  Daemon(const DaemonSettings& settings, const Modules& modules)
-      : settings_(settings), modules_(modules), node_(io_.get_executor(), options_) {
+  Daemon(const DaemonSettings& settings, const Modules& modules, ConfigWatch& config)
+      : settings_(settings),
+        modules_(modules),
+        config_(config),
+        node_(io_.get_executor(), options_) {
     hub_.access.set_operators(options_.group_operators);
   }
 
@@ -97,6 +118,7 @@ class Daemon {
         io_, hub_, socket, [this] { stop(); }, control_limits(settings_));
     control_->serve_backups(settings_.data);
     reloader_.start(hub_);
+    hub_.setup_findings = [this] { return setup_findings(); };
     for (const int signal : {SIGHUP, SIGUSR1, SIGUSR2})
       signals_.add(signal);  // before anybody is told where to send it
     // The first peer of a cluster is active once it has written to its disk, and scripts that wait
@@ -126,21 +148,27 @@ class Daemon {
   void announce() {
     if (std::exchange(announced_, true) || !control_) return;
     const PeerInfo self = node_.self();
-    write_out(STDOUT_FILENO,
-              fmt::format("canopyd {} listening on {}\nid {}\ncontrol socket {}\n{}\n", self.name,
-                          self.addresses.front(), self.id.to_hex(), control_->path(),
-                          describe(node_.beginning(), settings_)));
+    std::string text = fmt::format("canopyd {} listening on {}\nid {}\ncontrol socket {}\n{}\n",
+                                   self.name, self.addresses.front(), self.id.to_hex(),
+                                   control_->path(), describe(node_.beginning(), settings_));
     if (self.addresses != std::vector{node_.listen_address()})
-      write_out(STDOUT_FILENO,
-                fmt::format("bound to {}, advertised as {}\n", node_.listen_address(),
-                            fmt::join(self.addresses, ", ")));
-    write_out(STDOUT_FILENO, listeners_);
+      text += fmt::format("bound to {}, advertised as {}\n", node_.listen_address(),
+                          fmt::join(self.addresses, ", "));
+    write_out(STDOUT_FILENO, text + listeners_);
+  }
+
+  std::vector<Finding> setup_findings() {
+    std::vector<Finding> findings;
+    if (const std::optional<Finding>& finding = config_.finding()) findings.push_back(*finding);
+    for (const Module* module : modules_) module->diagnose(findings);
+    return findings;
   }
 
   void watch_counters() {
     counter_timer_.expires_after(CounterWatch::interval);
     counter_timer_.async_wait([this](error_code error) {
       if (error || stopping_) return;
+      if (settings_.auto_reload) config_.log_finding(false);
       std::vector<Counter> counters = clients::listener_counters(hub_);
       // The node's thread is woken only for news.
       if (!std::ranges::equal(counters, observed_counters_, {}, &Counter::value, &Counter::value) &&
@@ -155,6 +183,7 @@ class Daemon {
       if (error) return;
       if (signal == SIGHUP) {
         reloader_.reload_all();
+        config_.log_finding(true);
         return wait_for_signal();
       }
       // nats-server reopens its log at SIGUSR1. SIGUSR2 starts its lame duck mode, and service
@@ -235,6 +264,7 @@ class Daemon {
 
   const DaemonSettings& settings_;
   const Modules& modules_;
+  ConfigWatch& config_;
   const NodeOptions options_ = to_node_options(settings_);
   boost::asio::io_context io_{1};
   boost::asio::signal_set signals_{io_, SIGTERM, SIGINT};
@@ -257,18 +287,20 @@ class Daemon {
 
 }  // namespace
 
-int run_daemon(const DaemonSettings& settings, const Modules& modules) {
+int run_daemon(const DaemonSettings& settings, const Modules& modules, ConfigWatch& config) {
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is as good as a full disk
-  const DaemonLog log(settings.log_level);
+  std::optional<DaemonLog> log(settings.log_level);
   raise_file_limit();
+  int status = 1;
   try {
     for (const Module* module : modules) module->prepare();
-    return Daemon(settings, modules).run();
+    status = Daemon(settings, modules, config).run();
   } catch (const std::exception& problem) {
     complain(problem.what());
-    return 1;
   }
+  close_log_or_exit(log, status);
+  return status;
 }
 
 }  // namespace canopy::node

@@ -1,6 +1,7 @@
 // The daemon: a Node, its control socket, signals and log.
 #pragma once
 
+#include "daemon/config_watch.hpp"
 #include "daemon/module.hpp"
 
 namespace canopy::node {
@@ -10,7 +11,8 @@ namespace canopy::node {
 // to standard output as soon as it listens, problems that end it in one line to
 // standard error, and the log there as well, by a thread of its own so that
 // nobody waits for it. The exit status: 0, or 1 for failure.
+// If nobody reads the log for 3 s at the end, it exits the process with that status.
 // Takes over signals, standard output and spdlog's default logger.
-int run_daemon(const DaemonSettings& settings, const Modules& modules);
+int run_daemon(const DaemonSettings& settings, const Modules& modules, ConfigWatch& config);
 
 }  // namespace canopy::node

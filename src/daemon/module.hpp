@@ -44,6 +44,8 @@ class Module {
   virtual std::vector<std::string> reloaded_files() const = 0;
   // Throws. Returns the lines that the daemon prints once it has started.
   virtual std::string start(const Host& host) = 0;
+  // Adds its warnings for Hub::setup_findings. It may be called at any time until close().
+  virtual void diagnose(std::vector<Finding>& findings) const = 0;
   // Reads its files again, and adds any failures to Hub::reload_problems.
   virtual void reload() = 0;
   // Finishes its work in progress, before the node leaves the ring.

@@ -15,6 +15,7 @@
 #include "gateway/gateway_options.hpp"
 #include "io/directories.hpp"
 #include "io/file_limit.hpp"
+#include "io/http/tls_context.hpp"
 #include "io/log.hpp"
 #include "io/signal_guard.hpp"
 #include "overlay/durable/parts.hpp"
@@ -266,10 +267,12 @@ void GatewayCore::stop_bridges() {
 }
 
 std::string GatewayCore::url() const {
-  return fmt::format(
-      "{}://{}", options_.certificate_file.empty() ? "http" : "https",
-      format_endpoint(node::reachable_address(server_->endpoint(), node_->self().addresses)));
+  Endpoint address = node::reachable_address(server_->endpoint(), node_->self().addresses);
+  if (tls()) address.host = tls()->url_host(server_->endpoint().host, address.host);
+  return (tls() ? "https://" : "http://") + format_endpoint(address);
 }
+
+const gateway::TlsContext* GatewayCore::tls() const { return server_->tls(); }
 
 std::string GatewayCore::backup_omission() const {
   if (!queues_->is_clustered()) return {};

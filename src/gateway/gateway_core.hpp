@@ -23,6 +23,7 @@
 
 namespace canopy::gateway {
 class HttpServer;
+class TlsContext;
 struct Shared;
 }  // namespace canopy::gateway
 
@@ -45,6 +46,7 @@ class GatewayCore {
   void reload_credentials();
   void reload_certificate();
   std::uint64_t certificate_expiry() const;
+  const gateway::TlsContext* tls() const;  // null without a certificate
   bool drain(std::chrono::milliseconds time_max);
   std::vector<Counter> counters() const;
   // Both complete on another thread, or not at all if the gateway or the node is closing.

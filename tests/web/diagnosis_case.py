@@ -15,6 +15,7 @@ RULES = SOURCE / "docs/examples/prometheus/alerts.yml"
 CRITICAL = {"CanopyDown", "CanopyNotReady", "CanopyPeerIsolated", "CanopyClusterSplit",
             "CanopyPeerUnreachable", "CanopyDoctorError", "CanopyStoreFailing",
             "CanopyPartitionsUnavailable"}
+WITHOUT_METRIC = {"access", "persistence", "hostname", "failover", "config"}
 slow = unittest.skipUnless(FULL, "runs with CANOPY_TEST_FULL=1")
 
 
@@ -90,7 +91,8 @@ class DiagnosisCase(WebCase):
             {name for name, value in metrics.items()
              if name.startswith("canopy_findings") and value},
             {f'canopy_findings{{check="{one["check"]}",severity="{one["severity"]}"}}'
-             for one in health["findings"] if one["severity"] != "ok"})
+             for one in health["findings"]
+             if one["severity"] != "ok" and one["check"] not in WITHOUT_METRIC})
 
     def assert_alerts(self, scrapes, expected, ever=False):
         """Plays the scrapes 15 s apart, and repeats the last one for half an hour.

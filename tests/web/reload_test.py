@@ -6,7 +6,7 @@ import signal
 import threading
 import unittest
 
-from diagnosis_case import DiagnosisCase
+from diagnosis_case import DiagnosisCase, scrape
 from web_case import until
 
 OLD, NEW = "old-0123456789abcdef", "new-0123456789abcdef"
@@ -43,6 +43,34 @@ class ReloadTest(DiagnosisCase):
         a.process.send_signal(signal.SIGHUP)
         self.assert_diagnosis(a, [])
         self.assertEqual(self.accepted(a), [NEW])
+
+    def test_a_changed_configuration_file_awaits_a_restart(self):
+        file = self.secret / "canopyd.toml"
+        file.write_text('zone = "a"\n')
+        a = self.daemon("configured", "--config", file)
+        file.write_text('# a comment\nzone = "a"\nname = "overridden"\n')
+        self.assert_diagnosis(a, [])
+        for text, warning in (('zone = "b"\nleaf-set = 8\n', "awaits a restart: leaf-set, zone"),
+                              ("", "awaits a restart: zone"), ("zone = ", "would not load"),
+                              ('zome = "a"', "would not load")):
+            file.write_text(text)
+            self.assert_diagnosis(a, ["config warning"], warning)
+            a.process.send_signal(signal.SIGHUP)
+            a.wait_for_log(f"level=warning.*{warning}")
+        a.wait_for_log("would fail: .*unknown option 'zome'")
+        self.assertFalse(a.succeeds("doctor", "--strict"))
+        self.assert_alerts([scrape([a])], [], ever=True)
+        file.unlink()
+        self.assert_diagnosis(a, ["config warning"], "would not load")
+        file.write_text('zone = "a"\n')
+        self.assert_diagnosis(a, [])
+
+    def test_auto_reload_logs_a_changed_configuration_file(self):
+        file = self.secret / "canopyd.toml"
+        file.write_text("auto-reload = true\n")
+        a = self.daemon("watching", "--config", file)
+        file.write_text('auto-reload = true\nzone = "b"\n')
+        self.assertTrue(a.wait_for_log("awaits a restart: zone"))
 
     def test_changed_files_are_reloaded_and_pipes_are_left_alone(self):
         pipe = self.secret / "credentials"

@@ -25,8 +25,38 @@ constexpr const char* examples =
     "  canopyd --name b --listen 10.0.0.2:7400 --join 10.0.0.1:7400\n"
 #ifndef CANOPY_GROUPS_ONLY
     "  canopyd --gateway 127.0.0.1:9324 --allow-anonymous --data /var/lib/canopy\n"
+    "  canopyd --nats 127.0.0.1:4222 --nats-allow-anonymous\n"
+    "  canopyd --http 127.0.0.1:7480 --http-allow-anonymous\n"
 #endif
     ;
+
+// All options, and the variables that they fill. It must not be moved.
+struct Options {
+  Options() {
+    canopy::node::declare_options(table, settings);
+#ifdef CANOPY_GROUPS_ONLY
+    for (const char* name : {"gateway", "http", "nats"})
+      table.add(name, left_out, "not available, because this build is for groups only")
+          .check([](const std::string& text) {
+            return text.empty() ? std::nullopt : std::optional("this build is for groups only");
+          });
+#else
+    built_in.push_back(canopy::node::make_gateway_module());
+    built_in.push_back(canopy::node::make_web_module(web));
+    built_in.push_back(canopy::node::make_nats_module(web));
+#endif
+    for (const auto& module : built_in) module->declare(table);
+  }
+
+  canopy::node::DaemonSettings settings;
+  canopy::OptionTable table{"canopyd"};
+#ifdef CANOPY_GROUPS_ONLY
+  std::string left_out;
+#else
+  canopy::clients::web::Settings web;
+#endif
+  std::vector<std::unique_ptr<canopy::node::Module>> built_in;
+};
 
 // What cannot be told without files is looked at, too.
 int check_config(const canopy::OptionTable& table, const canopy::node::DaemonSettings& settings,
@@ -45,34 +75,37 @@ int main(int argc, char** argv) {
   canopy::tools::keep_standard_files();
   // A message passes several threads, each of which has to wake up for it.
   canopy::tools::ask_for_short_slices();
-  canopy::node::DaemonSettings settings;
-  canopy::OptionTable table("canopyd");
-  canopy::node::declare_options(table, settings);
-  std::vector<std::unique_ptr<canopy::node::Module>> built_in;
-#ifdef CANOPY_GROUPS_ONLY
-  std::string left_out;
-  for (const char* name : {"gateway", "http", "nats"})
-    table.add(name, left_out, "not available, because this build is for groups only")
-        .check([](const std::string& text) {
-          return text.empty() ? std::nullopt : std::optional("this build is for groups only");
-        });
-#else
-  canopy::clients::web::Settings web;
-  built_in.push_back(canopy::node::make_gateway_module());
-  built_in.push_back(canopy::node::make_web_module(web));
-  built_in.push_back(canopy::node::make_nats_module(web));
-#endif
-  for (const auto& module : built_in) module->declare(table);
-  const canopy::tools::CommandLineText text{
-      summary,
-      examples,
-      {"name", "listen", "advertise", "join", "data", "control", "config", "check-config", "tls-ca",
-       "tls-certificate", "tls-key", "profile", "log-level", "flow", "gateway", "credentials",
-       "allow-anonymous", "queue"}};
+  Options options;
+  canopy::OptionTable& table = options.table;
+  const canopy::node::DaemonSettings& settings = options.settings;
+  const canopy::tools::CommandLineText text{summary,
+                                            examples,
+                                            {"name",
+                                             "listen",
+                                             "advertise",
+                                             "join",
+                                             "data",
+                                             "control",
+                                             "config",
+                                             "check-config",
+                                             "tls-ca",
+                                             "tls-certificate",
+                                             "tls-key",
+                                             "log-level",
+                                             "gateway",
+                                             "credentials",
+                                             "allow-anonymous",
+                                             "queue",
+                                             "http",
+                                             "http-token-file",
+                                             "http-allow-anonymous",
+                                             "nats",
+                                             "nats-token-file",
+                                             "nats-allow-anonymous"}};
   if (auto status = canopy::tools::read_command_line(table, text, argc, argv))
     return canopy::tools::end_output("canopyd", *status);
   canopy::node::Modules modules;
-  for (const auto& module : built_in)
+  for (const auto& module : options.built_in)
     if (module->listen().endpoint) modules.push_back(module.get());
   if (settings.check_config) return check_config(table, settings, modules);
   if (!settings.check_store.empty()) {
@@ -88,5 +121,11 @@ int main(int argc, char** argv) {
   // The overlay makes few allocations at a time: arenas would only cost memory.
   ::mallopt(M_ARENA_MAX, 1);
   canopy::tools::reuse_large_buffers();
-  return canopy::node::run_daemon(settings, modules);
+  using canopy::node::ConfigWatch;
+  ConfigWatch config(settings.config, ConfigWatch::values_of(table), [argc, argv] {
+    Options next;
+    canopy::tools::reread_command_line(next.table, argc, argv);
+    return ConfigWatch::values_of(next.table);
+  });
+  return canopy::node::run_daemon(settings, modules, config);
 }

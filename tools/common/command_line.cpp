@@ -124,21 +124,26 @@ std::optional<ConfigPath> config_path(const OptionTable& table, const OptionInpu
   return path;
 }
 
+OptionInputs gather_inputs(const OptionTable& table, const CommandLineText& text, int argc,
+                           const char* const* argv) {
+  OptionInputs inputs;
+  inputs.flags = Flags(table, text).parse(argc, argv);
+  inputs.environment = environment_variables();
+  inputs.resolve_path = resolve_path;
+  if (auto path = config_path(table, inputs)) {
+    inputs.file_name = path->path;
+    inputs.file_text = read_config(*path);
+  }
+  return inputs;
+}
+
 }  // namespace
 
 std::optional<int> read_command_line(OptionTable& table, const CommandLineText& text, int argc,
                                      const char* const* argv) {
   const std::string program = table.program() + ": ";
   try {
-    OptionInputs inputs;
-    inputs.flags = Flags(table, text).parse(argc, argv);
-    inputs.environment = environment_variables();
-    inputs.resolve_path = resolve_path;
-    if (auto path = config_path(table, inputs)) {
-      inputs.file_name = path->path;
-      inputs.file_text = read_config(*path);
-    }
-    for (const std::string& warning : table.apply(inputs))
+    for (const std::string& warning : table.apply(gather_inputs(table, text, argc, argv)))
       std::cerr << program << "warning: " << escaped(warning) << "\n";
     return std::nullopt;
   } catch (const CLI::CallForHelp&) {
@@ -159,6 +164,14 @@ std::optional<int> read_command_line(OptionTable& table, const CommandLineText& 
     std::cerr << program << escaped(error.what()) << "\n";
   }
   return 2;
+}
+
+void reread_command_line(OptionTable& table, int argc, const char* const* argv) {
+  try {
+    table.apply(gather_inputs(table, {}, argc, argv));
+  } catch (const OptionError& error) {
+    throw std::runtime_error(error.problems().front());
+  }
 }
 
 }  // namespace canopy::tools

@@ -24,4 +24,8 @@ struct CommandLineText {
 std::optional<int> read_command_line(OptionTable& table, const CommandLineText& text, int argc,
                                      const char* const* argv);
 
+// Does the same for a command line that read_command_line() has accepted, but prints nothing.
+// Throws std::exception with the first problem.
+void reread_command_line(OptionTable& table, int argc, const char* const* argv);
+
 }  // namespace canopy::tools

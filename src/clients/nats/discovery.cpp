@@ -17,11 +17,28 @@ GroupName mailbox_of(const Key& peer) {
   return {"nats." + peer.to_hex(), std::string(daemon_creator)};
 }
 
+// A list has one host on each line, after this first one. Earlier releases ignore it, because it is
+// no address.
+constexpr std::string_view hosts_heading = "hosts::\n";
+
+std::optional<CertifiedHosts> read_hosts(std::string_view text) {
+  if (!text.starts_with(hosts_heading)) return std::nullopt;
+  text.remove_prefix(hosts_heading.size());
+  CertifiedHosts hosts;
+  for (std::size_t end = text.find('\n'); end != std::string_view::npos; end = text.find('\n')) {
+    hosts.emplace_back(text.substr(0, end));
+    text.remove_prefix(end + 1);
+  }
+  return hosts;
+}
+
 }  // namespace
 
-Discovery::Discovery(Node& node, std::string own_address, std::function<void()> changed)
+Discovery::Discovery(Node& node, std::string own_address, CertifiedHosts own_hosts,
+                     std::function<void()> changed)
     : node_(node),
       own_address_(std::move(own_address)),
+      own_hosts_(std::move(own_hosts)),
       changed_(std::move(changed)),
       retry_(node.get_executor()) {
   join();
@@ -59,10 +76,17 @@ void Discovery::receive() {
 // A sender that is not a leaf is removed by the next review.
 void Discovery::heard(const Message& message) {
   const std::string address(message.payload.view());
-  if (!address.empty() && !parse_endpoint(address)) return;
+  std::optional<CertifiedHosts> hosts = read_hosts(address);
+  if (!hosts && !address.empty() && !parse_endpoint(address)) return;
   Leaf& leaf = leaves_[message.id.publisher];
   if (message.id.incarnation < leaf.incarnation) return;
+  if (message.id.incarnation > leaf.incarnation) leaf.hosts.reset();
   leaf.incarnation = message.id.incarnation;
+  if (hosts) {
+    if (own_hosts_.empty() && !hosts->empty()) tell_hosts(message.id.publisher);
+    leaf.hosts = std::move(hosts);
+    return;
+  }
   if (!message.headers.empty()) tell(message.id.publisher, false);
   if (std::exchange(leaf.address, address) != address) changed_();
 }
@@ -93,6 +117,28 @@ void Discovery::tell(const Key& peer, bool wants_answer) {
   if (wants_answer) options.headers.emplace_back("answer", "");
   node_.async_publish(mailbox_of(peer), Payload(own_address_), std::move(options),
                       [](boost::system::error_code, const PublishResult&) {});
+  if (!own_hosts_.empty() && !own_address_.empty()) tell_hosts(peer);
+}
+
+void Discovery::tell_hosts(const Key& peer) {
+  std::string text(hosts_heading);
+  for (const std::string& host : own_hosts_) text += host + '\n';
+  node_.async_publish(mailbox_of(peer), Payload(text), PublishOptions(),
+                      [](boost::system::error_code, const PublishResult&) {});
+}
+
+void Discovery::set_hosts(CertifiedHosts hosts) {
+  if (hosts == own_hosts_) return;
+  own_hosts_ = std::move(hosts);
+  for (const auto& [peer, leaf] : leaves_)
+    if (leaf.address) tell_hosts(peer);
+}
+
+std::map<std::string, CertifiedHosts> Discovery::certified_leaves() const {
+  std::map<std::string, CertifiedHosts> all;
+  for (const auto& [peer, leaf] : leaves_)
+    if (leaf.hosts && leaf.address && !leaf.address->empty()) all[*leaf.address] = *leaf.hosts;
+  return all;
 }
 
 void Discovery::withdraw() {

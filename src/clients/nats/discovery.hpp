@@ -2,7 +2,8 @@
 // Used on the node's executor only.
 //
 // Each daemon subscribes to its own id under a creator that remote clients cannot use. It sends its
-// address to each leaf whose address it lacks, and the leaf answers with its own.
+// address to each leaf whose address it lacks, and the leaf answers with its own. A daemon with TLS
+// then sends the hosts in its certificate, and a daemon without TLS answers with an empty list.
 #pragma once
 
 #include <functional>
@@ -11,6 +12,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "base/time.hpp"
+#include "clients/nats/certified_hosts.hpp"
 #include "clients/session/hub.hpp"
 
 namespace canopy::clients::nats {
@@ -19,12 +21,16 @@ class Discovery {
  public:
   // `changed` is called when is_ready() or addresses() has changed. The executor must not run after
   // the destruction.
-  Discovery(Node& node, std::string own_address, std::function<void()> changed);
+  Discovery(Node& node, std::string own_address, CertifiedHosts own_hosts,
+            std::function<void()> changed);
 
   // Whether the node is in the ring and has its interest table.
   bool is_ready() const noexcept { return static_cast<bool>(subscription_); }
   // Without this daemon's once it has withdrawn.
   std::vector<std::string> addresses() const;
+  // The hosts of the leaves that have sent both an address and a list, by that address.
+  std::map<std::string, CertifiedHosts> certified_leaves() const;
+  void set_hosts(CertifiedHosts hosts);
 
   void tick(MonoTime now);
   // Asks the leaves to stop listing this daemon.
@@ -35,6 +41,7 @@ class Discovery {
     std::uint64_t incarnation = 0;
     std::optional<std::string> address;  // empty if it has withdrawn
     MonoTime next_greeting{};
+    std::optional<CertifiedHosts> hosts = {};
   };
 
   void join();
@@ -42,9 +49,11 @@ class Discovery {
   void heard(const Message& message);
   void review(const std::vector<PeerInfo>& leaves, MonoTime now);
   void tell(const Key& peer, bool wants_answer);
+  void tell_hosts(const Key& peer);
 
   Node& node_;
   std::string own_address_;
+  CertifiedHosts own_hosts_;
   const std::function<void()> changed_;
   boost::asio::steady_timer retry_;
   Subscription subscription_;

@@ -1,5 +1,7 @@
 #include "clients/nats/nats_server.hpp"
 
+#include <boost/asio/ip/address.hpp>
+
 #include "base/options/option_value.hpp"
 #include "clients/nats/client_connection.hpp"
 #include "clients/nats/shutdown_schedule.hpp"
@@ -59,7 +61,7 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
                  settings.no_advertise ? ""
                                        : format_endpoint(advertised_address(
                                              settings, listener_.endpoint().port, hub.node.self())),
-                 [this] { update_info(); }),
+                 certified_hosts(listener_.tls()), [this] { update_info(); }),
       bridge_(hub, std::bind_front(&Server::has_subscriber, this)),
       drain_timer_(io) {
   const PeerInfo self = hub.node.self();
@@ -84,9 +86,27 @@ Server::~Server() {
 }
 
 std::string Server::url() const {
-  return (listener_.tls() ? "tls://" : "nats://") +
-         format_endpoint(
-             node::reachable_address(listener_.endpoint(), context_.hub.node.self().addresses));
+  const Endpoint bound = listener_.endpoint();
+  Endpoint address = node::reachable_address(bound, context_.hub.node.self().addresses);
+  if (tls()) address.host = tls()->url_host(bound.host, address.host);
+  return (tls() ? "tls://" : "nats://") + format_endpoint(address);
+}
+
+std::string Server::failover_problem() const {
+  const Settings& settings = context_.settings;
+  if (!tls() || settings.no_advertise) return {};
+  if (settings.advertise) {
+    // Clients verify an advertised name, but replace an address by the name that they were given.
+    const std::string& host = settings.advertise->host;
+    error_code not_numeric;
+    boost::asio::ip::make_address(host, not_numeric);
+    if (not_numeric && !tls()->covers(host))
+      return fmt::format("--nats-certificate lacks '{}', the name in --nats-advertise", host);
+  }
+  const std::string other =
+      first_without_common_host(certified_hosts(tls()), discovery_.certified_leaves());
+  if (other.empty()) return {};
+  return fmt::format("no name is in every certificate (see {})", other);
 }
 
 void Server::update_info() {
@@ -112,6 +132,7 @@ void Server::reload() {
                    [&] { context_.tokens = configured_tokens(settings); });
   net::reload_file(settings.certificate_file, "--nats", problems,
                    [&] { listener_.tls()->reload(); });
+  discovery_.set_hosts(certified_hosts(tls()));
   for (const auto& [id, client] : context_.clients) client->review_rights();
 }
 

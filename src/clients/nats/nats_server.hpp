@@ -23,6 +23,10 @@ class Server final : private ClientDirectory {
   ~Server() override;
 
   std::string url() const;
+  const gateway::TlsContext* tls() const { return listener_.tls(); }  // null without a certificate
+  // Why clients that verify certificates cannot move between this daemon and those that it tells
+  // them of. Empty if they can.
+  std::string failover_problem() const;
 
   // Reads the files again. One that cannot be used is logged, and its old content stays in force.
   void reload();

@@ -32,7 +32,14 @@ void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health
   daemon.counters = listener_counters(hub);
   if (hub.changed_files) daemon.changed_files = hub.changed_files();
   daemon.transfer_problems = hub.transfers.receiver_problems(net::mono_now());
-  node::HealthQueries::assess(hub.node, effort, std::move(daemon), std::move(done));
+  std::vector<Finding> setup = hub.setup_findings ? hub.setup_findings() : std::vector<Finding>();
+  node::HealthQueries::assess(hub.node, effort, std::move(daemon),
+                              [setup = std::move(setup), done = std::move(done)](
+                                  error_code error, node::Health health) mutable {
+                                std::vector<Finding>& findings = health.assessment.findings;
+                                findings.insert(findings.end(), setup.begin(), setup.end());
+                                std::move(done)(error, std::move(health));
+                              });
 }
 
 json::object describe_health(const node::Assessment& assessment, bool problems_only) {

@@ -45,6 +45,9 @@ struct Hub {
   std::map<std::string, std::function<std::vector<Counter>()>> counters = {};
   std::vector<std::string> reload_problems = {};              // of the last reload
   std::function<std::set<std::string>()> changed_files = {};  // that await a reload
+  // Warnings about how the daemon is set up. Their checks are not in node::check_names, so the
+  // metrics leave them out and they raise no alert.
+  std::function<std::vector<Finding>()> setup_findings = {};
   bool stopping = false;
   GroupAccess access{node};
   TransferBoard transfers = {};

@@ -103,10 +103,17 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub,
 Server::~Server() = default;
 
 std::string Server::url() const {
-  return (parts_->listener.tls() ? "https://" : "http://") +
-         format_endpoint(node::reachable_address(parts_->listener.endpoint(),
-                                                 parts_->backend.hub.node.self().addresses));
+  const Endpoint bound = parts_->listener.endpoint();
+  Endpoint address = node::reachable_address(bound, parts_->backend.hub.node.self().addresses);
+  if (!tls()) return "http://" + format_endpoint(address);
+  const Settings& settings = parts_->settings;
+  const std::string host = tls()->url_host(bound.host, address.host);
+  const bool accepts_any_host = !settings.allow_anonymous && settings.hosts.empty();
+  if (accepts_any_host || std::ranges::count(settings.hosts, host) != 0) address.host = host;
+  return "https://" + format_endpoint(address);
 }
+
+const gateway::TlsContext* Server::tls() const { return parts_->listener.tls(); }
 
 void Server::reload() {
   const Settings& settings = parts_->settings;

@@ -12,6 +12,10 @@
 #include "clients/session/hub.hpp"
 #include "clients/web/web_settings.hpp"
 
+namespace canopy::gateway {
+class TlsContext;
+}
+
 namespace canopy::clients::web {
 
 // Throws std::runtime_error if the tokens, the certificate or the key cannot be used.
@@ -27,6 +31,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   std::string url() const;
+  const gateway::TlsContext* tls() const;  // null without a certificate
 
   // Reads the files again. One that cannot be used is logged, and its old content stays in force.
   void reload();

@@ -5,11 +5,13 @@
 #include <malloc.h>
 
 #include "clients/queues/gateway_queues.hpp"
+#include "daemon/modules/listener_findings.hpp"
 #include "daemon/modules/modules.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/cluster/attached_storage.hpp"
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
+#include "gateway/gateway_core.hpp"
 #include "gateway/gateway_options.hpp"
 #include "gateway/gateway_settings.hpp"
 #include "io/log.hpp"
@@ -71,6 +73,21 @@ class GatewayModule final : public Module {
     for (const std::string& text : settings_.bridge_token_files)
       paths.push_back(parse_bridge_token_file(text).value().file);
     return paths;
+  }
+
+  void diagnose(std::vector<Finding>& findings) const override {
+    if (!queues_) return;  // another thread may be closing the gateway
+    if (settings_.values.allow_anonymous)
+      warn_if_exposed(listen(), "read and delete queues and topics",
+                      "Replace --allow-anonymous with --credentials", findings);
+    // Clients of a public URL usually see the certificate of a proxy.
+    if (settings_.values.public_url.empty())
+      warn_if_uncertified(listen(), gateway_->url(), gateway_->core().tls(), findings);
+    if (!gateway_->durable())
+      findings.push_back(
+          {"persistence", Finding::Severity::warning,
+           "queues and topics are kept in memory, and are lost when the daemon stops",
+           "Give --data, or --storage with a PostgreSQL URL."});
   }
 
   void reload() override {

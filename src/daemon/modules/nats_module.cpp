@@ -1,4 +1,5 @@
 #include "clients/nats/nats_server.hpp"
+#include "daemon/modules/listener_findings.hpp"
 #include "daemon/modules/modules.hpp"
 
 namespace canopy::node {
@@ -25,6 +26,19 @@ class NatsModule final : public Module {
 
   std::vector<std::string> reloaded_files() const override {
     return {effective_settings().token_file, settings_.certificate_file, settings_.key_file};
+  }
+
+  void diagnose(std::vector<Finding>& findings) const override {
+    if (settings_.allow_anonymous)
+      warn_if_exposed(listen(), "publish and subscribe",
+                      "Replace --nats-allow-anonymous with --nats-token-file", findings);
+    if (!server_) return;
+    warn_if_uncertified(listen(), server_->url(), server_->tls(), findings);
+    if (const std::string problem = server_->failover_problem(); !problem.empty())
+      findings.push_back({"failover", Finding::Severity::warning,
+                          "NATS clients cannot fail over: " + problem,
+                          "Give every daemon a --nats-certificate with the same --alt-name and any "
+                          "name that it advertises, and let clients connect to the common name."});
   }
 
   void reload() override { server_->reload(); }

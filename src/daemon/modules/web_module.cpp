@@ -1,4 +1,5 @@
 #include "clients/web/web_server.hpp"
+#include "daemon/modules/listener_findings.hpp"
 #include "daemon/modules/modules.hpp"
 
 namespace canopy::node {
@@ -22,6 +23,13 @@ class WebModule final : public Module {
 
   std::vector<std::string> reloaded_files() const override {
     return {settings_.token_file, settings_.certificate_file, settings_.key_file};
+  }
+
+  void diagnose(std::vector<Finding>& findings) const override {
+    if (settings_.allow_anonymous)
+      warn_if_exposed(listen(), "read all data and shut the daemon down",
+                      "Replace --http-allow-anonymous with --http-token-file", findings);
+    if (server_) warn_if_uncertified(listen(), server_->url(), server_->tls(), findings);
   }
 
   void reload() override { server_->reload(); }

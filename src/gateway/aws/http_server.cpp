@@ -78,10 +78,9 @@ void HttpServer::set_credentials(Credentials credentials) {
   impl_->shared_.keys.set(std::move(credentials));
 }
 
-std::uint64_t HttpServer::certificate_expiry() const {
-  const TlsContext* tls = impl_->listener_->tls();
-  return tls ? tls->expiry() : 0;
-}
+std::uint64_t HttpServer::certificate_expiry() const { return tls() ? tls()->expiry() : 0; }
+
+const TlsContext* HttpServer::tls() const noexcept { return impl_->listener_->tls(); }
 
 void HttpServer::reload_certificate() {
   if (TlsContext* tls = impl_->listener_->tls()) tls->reload();

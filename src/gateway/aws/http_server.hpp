@@ -21,6 +21,8 @@
 
 namespace canopy::gateway {
 
+class TlsContext;
+
 struct HttpOptions : net::HttpProtocolOptions {
   Endpoint listen{"127.0.0.1", 9324};
   unsigned threads = 2;
@@ -60,6 +62,7 @@ class HttpServer {
   void reload_certificate();
   // In seconds since 1970; 0 without TLS.
   std::uint64_t certificate_expiry() const;
+  const TlsContext* tls() const noexcept;  // null without a certificate
   const Statistics& statistics() const noexcept;
   // For a Front on another thread.
   Shared& shared() noexcept;

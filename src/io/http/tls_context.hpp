@@ -24,6 +24,14 @@ class TlsContext {
   // When the current certificate expires, in seconds since 1970.
   std::uint64_t expiry() const;
 
+  // Whether a client that connects to this name or address accepts the current certificate.
+  bool covers(const std::string& host) const;
+
+  // The host for the URLs of a listener that is bound to `bound`, and is reached at `reachable`.
+  // For a wildcard, this machine's name replaces an address if the certificate covers only the
+  // name.
+  std::string url_host(const std::string& bound, const std::string& reachable) const;
+
  private:
   const std::string certificate_file_;
   const std::string key_file_;
