@@ -76,9 +76,12 @@ class Parser {
         .value_name("SOCKET");
     server_.declare(line_);
     line_.flag("--json", arguments_.json, "Print JSON, one object per line");
-    line_.option("--timeout", timeout_, "Timeout in seconds (default 30; none for join)")
+    line_
+        .option("--timeout", timeout_,
+                "Timeout in seconds, or as 500ms or 2min (default 30; none for join)")
+        .time_in(std::chrono::seconds(1))
         .check(seconds)
-        .value_name("S");
+        .value_name("DURATION");
     line_
         .option_read_by(
             "--reconnect",
@@ -88,6 +91,7 @@ class Parser {
     for (const auto declare :
          {message_commands, group_commands, gateway_commands, cluster_commands})
       sets_.push_back(declare(line_, arguments_));
+    line_.add_help_command().list_under("Help");
   }
 
   std::optional<Arguments> parse(int argc, const char* const* argv) {

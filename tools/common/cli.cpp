@@ -1,5 +1,7 @@
 #include "common/cli.hpp"
 
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <iostream>
 #include <utility>
@@ -7,6 +9,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include "base/number.hpp"
 #include "base/words.hpp"
 #include "common/escaped.hpp"
 #include "common/parse_error.hpp"
@@ -41,6 +44,35 @@ std::string unknown(std::string_view what, std::string_view before, const std::s
                      near.empty() ? fmt::format("{}--help lists them", words)
                                   : fmt::format("did you mean {}{}?", before, near));
 }
+
+// For an option that was given before the command that has it. Empty for any other word.
+std::string misplaced(const std::string& given, const CLI::App& innermost) {
+  const std::string word = given.substr(0, given.find('='));
+  for (const CLI::App* app = &innermost; app->get_parent() != nullptr; app = app->get_parent()) {
+    if (app->get_option_no_throw(word) != nullptr)
+      return fmt::format("{} is an option of '{}': put it after that word", word, app->get_name());
+    if (!app->get_fallthrough()) break;
+  }
+  return {};
+}
+
+// Leaves a text that is not a number with letters behind it to the option's checks.
+std::string convert_time(const std::string& text, std::chrono::seconds unit) {
+  static const std::map<std::string, double> microseconds{
+      {"us", 1}, {"ms", 1e3}, {"s", 1e6}, {"min", 60e6}, {"h", 3'600e6}, {"d", 86'400e6}};
+  const std::size_t digits = text.find_last_of("0123456789") + 1;
+  const auto number = read_decimal<double>(std::string_view(text).substr(0, digits));
+  if (!number || digits == text.size() || text.substr(digits) == ".") return text;
+  const auto size = microseconds.find(text.substr(digits));
+  if (size == microseconds.end())
+    throw CLI::ValidationError("'" + text +
+                               "' is not a valid time: the units are us, ms, s, min, h and d");
+  const double unit_us = 1e6 * static_cast<double>(unit.count());
+  return fmt::format("{}", std::round(*number * size->second) / unit_us);
+}
+
+// Is thrown by the command `help`.
+struct HelpRequest : std::exception {};
 
 }  // namespace
 
@@ -82,6 +114,11 @@ Option& Option::show_default(const std::string& value) {
 
 Option& Option::check(Check check) {
   option_->check(std::move(check));
+  return *this;
+}
+
+Option& Option::time_in(std::chrono::seconds unit) {
+  option_->transform([unit](const std::string& text) { return convert_time(text, unit); });
   return *this;
 }
 
@@ -159,6 +196,35 @@ CommandLine::CommandLine(const std::string& program, const std::string& summary,
 
 CommandLine::~CommandLine() = default;
 
+Command CommandLine::add_help_command() {
+  Command help = command("help", "Print the help of a command");
+  help.option("command", help_words_, "A command, such as join or queue send")
+      .value_name("COMMAND");
+  help.take_options_of_parent();
+  help.footer("");
+  help.action([] { throw HelpRequest(); });
+  return help;
+}
+
+void CommandLine::print_help() {
+  const std::vector<std::string> words = help_words_;
+  app_->clear();  // or the help would be that of `help`
+  const CLI::App* app = app_;
+  std::string above;
+  std::string before;
+  for (const std::string& word : words) {
+    above += (above.empty() ? "" : " ") + app->get_name();
+    const std::vector<const CLI::App*> commands = app->get_subcommands({});
+    const auto found = std::ranges::find_if(
+        commands, [&](const CLI::App* each) { return each->check_name(word); });
+    if (found == commands.end())
+      throw Mistake(unknown("command", before, word, names_of(commands), above + " "));
+    app = *found;
+    before += app->get_name() + " ";
+  }
+  std::cout << app->help(above);
+}
+
 // In one line, with what to do about it.
 std::string CommandLine::explained(const std::string& problem) const {
   std::string words = app_->get_name() + " ";
@@ -169,8 +235,11 @@ std::string CommandLine::explained(const std::string& problem) const {
   }
   const std::vector<std::string> commands = names_of(innermost->get_subcommands({}));
   const std::vector<std::string> rest = app_->remaining(true);
-  for (const std::string& word : rest)
-    if (word.starts_with("-")) return unknown("option", "", word, options_of(*innermost), words);
+  for (const std::string& word : rest) {
+    if (!word.starts_with("-")) continue;
+    const std::string advice = misplaced(word, *innermost);
+    return advice.empty() ? unknown("option", "", word, options_of(*innermost), words) : advice;
+  }
   if (rest.empty() || commands.empty()) return fmt::format("{}: see {}--help", problem, words);
   const std::string before = words.substr(words.find(' ') + 1);
   return unknown("command", before, rest.front(), commands, words);
@@ -182,6 +251,9 @@ bool CommandLine::parse(int argc, const char* const* argv) {
     return true;
   } catch (const CLI::Success& request) {  // --help or --version
     app_->exit(request);
+    return false;
+  } catch (const HelpRequest&) {
+    print_help();
     return false;
   } catch (const CLI::ParseError& error) {
     throw Mistake(explained(words_for(error)));

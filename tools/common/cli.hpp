@@ -6,6 +6,7 @@
 // positional word, "--name" or "--name,-n" that of an option.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -39,6 +40,8 @@ class Option {
   Option& show_default(const std::string& value);  // in these words
 
   Option& check(Check check);
+  // For a number of `unit`s. A time such as 90s or 1.5h is converted to that before the checks.
+  Option& time_in(std::chrono::seconds unit);
   Option& range(int min, int max);
   Option& range(std::size_t min, std::size_t max);
   Option& positive();
@@ -105,6 +108,9 @@ class CommandLine : public Command {
   CommandLine(const CommandLine&) = delete;
   CommandLine& operator=(const CommandLine&) = delete;
 
+  // Adds the command `help [COMMAND...]`, which does what COMMAND... --help does.
+  Command add_help_command();
+
   // Fills the variables and runs the actions. False after --help or --version, which it prints.
   // Throws Mistake, and what actions throw.
   bool parse(int argc, const char* const* argv);
@@ -115,9 +121,11 @@ class CommandLine : public Command {
   std::optional<int> parse_or_complain(int argc, const char* const* argv);
 
  private:
+  void print_help();
   std::string explained(const std::string& problem) const;
 
   std::unique_ptr<CLI::App> owned_;
+  std::vector<std::string> help_words_;
 };
 
 }  // namespace canopy::tools::cli

@@ -95,7 +95,10 @@ void add_ca_commands(cli::Command ca, CaCommand& command) {
     return added;
   };
   const auto add_days = [&](cli::Command to, const char* help) {
-    to.option("--days", command.days, help).range(1, 36'500).value_name("N");
+    to.option("--days", command.days, help)
+        .time_in(std::chrono::days(1))
+        .range(1, 36'500)
+        .value_name("N");
   };
   add_days(add(Action::init, "init", "Create a CA: DIR/ca.pem, DIR/ca.key and DIR/crl.pem"),
            "Days of validity (default 3650)");

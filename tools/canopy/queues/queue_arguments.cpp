@@ -184,8 +184,9 @@ class QueueParser::Words {
     command.option("--dedup", send_.deduplication,
                    "FIFO deduplication id: repeats within 5 minutes are dropped");
     command.option("--delay", send_.delay_seconds, "Seconds until it can be received")
+        .time_in(std::chrono::seconds(1))
         .check(whole_seconds)
-        .value_name("S");
+        .value_name("DURATION");
     add_attributes(command, attributes_, "NAME[:TYPE]=VALUE",
                    "Message attribute of type String, Number or Binary (base64), with an optional "
                    "type suffix; repeatable");
@@ -214,13 +215,15 @@ class QueueParser::Words {
         .check(counting_number)
         .value_name("N");
     command.option("--wait", receive_.wait_seconds, "Seconds to wait for messages (default 0)")
+        .time_in(std::chrono::seconds(1))
         .check(whole_seconds)
-        .value_name("S");
+        .value_name("DURATION");
     command
         .option("--visibility", receive_.visibility_seconds,
                 "Visibility timeout in seconds (default: the queue's)")
+        .time_in(std::chrono::seconds(1))
         .check(whole_seconds)
-        .value_name("S");
+        .value_name("DURATION");
     command.flag("--delete", receive_.remove, "Delete each message after printing it");
     add_raw_options(command, receive_.raw);
   }
@@ -254,6 +257,7 @@ class QueueParser::Words {
     command
         .option("--visibility", work_.visibility_seconds,
                 "Seconds until a failed or abandoned job returns (default 30)")
+        .time_in(std::chrono::seconds(1))
         .range(1, 43'200)
         .value_name("DURATION");
     command.flag("--decode", work_.decode, "Decode the bodies that a bridge has encoded in base64");
