@@ -52,7 +52,7 @@ class PackageUpgradeTest(SiteCase):
         self.sh("sudo apt-get install -y ./canopy_*.deb")
         self.give_package(self.folder / "canopy_0.1.0.deb")
         self.sh("".join(commands(blocks("deploying.md", "1. Prepare the files"))[1:]))
-        self.sh("sed -i /^group-operators/d etc/canopyd.toml")  # nor does it have this option
+        self.sh("sed -i -e /^group-operators/d -e /^nats/d etc/canopyd.toml")  # nor these options
         self.follow("deploying.md", "2. Start the hosts")
         self.wait_for_ring()
         load = self.start_gateways()

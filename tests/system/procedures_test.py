@@ -17,7 +17,8 @@ REMOTE = ("export CANOPY_SERVER_TOKEN=$(cut -d ' ' -f 1 etc/tokens) CANOPY_SERVE
 
 
 def prepare(root, folder):
-    debian.download(root, ["prometheus", "haproxy"], [debian.runtime_package(folder)])
+    debian.download(root, ["prometheus", "haproxy", "curl", "python3"],
+                    [debian.runtime_package(folder)])
 
 
 class ProceduresTest(SiteCase):
@@ -39,9 +40,10 @@ class ProceduresTest(SiteCase):
 
     def walk_through(self):
         self.give_package(*self.folder.glob("canopy_*.deb"))
-        for command in commands(blocks("deploying.md")):
-            said = self.sh(command)
+        *_, said, http, nats = [self.sh(command) for command in commands(blocks("deploying.md"))]
         self.assertEqual({line.split()[0] for line in said.splitlines()}, {"ok"}, said)
+        self.assertEqual(http, "401\n" * len(HOSTS))
+        self.assertEqual(nats, "-ERR 'Authorization Violation'\n" * len(HOSTS))
         self.wait_for_ring()
         self.sh(f"{REMOTE} https://host2:7480 create news")
         self.sh(f"{REMOTE} https://host4:7480 publish news hello")

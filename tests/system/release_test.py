@@ -158,8 +158,13 @@ class Containers(ReleaseCase):
         self.assert_job_arrives(url, queue)
 
     def test_compose_with_tokens(self):
+        self.compose_up("Containers")  # the steps must replace running containers
         token = self.create_secrets()
         self.compose_up("With Compose")
+        check = "Checking that strangers are refused"
+        self.assertEqual(self.follow(check).splitlines(),
+                         blocks("containers.md", check, "text").splitlines() * 3)
+        self.assertNotIn("anyone who can reach", self.shell("docker exec canopy1 canopy doctor"))
         self.assert_job_arrives("http://127.0.0.1:9325", self.send_job("http://127.0.0.1:9324"))
         self.assertEqual(http_status("http://127.0.0.1:9324/?Action=ListQueues"), 403)
         self.assertTrue(self.nats("nats://127.0.0.1:4223", auth_token=token).info["auth_required"])

@@ -7,11 +7,11 @@ from lib.manual_site import blocks, commands
 
 
 class WalkThroughTest(unittest.TestCase):
-    def test_it_has_twelve_commands_that_hide_no_others(self):
+    def test_it_has_twelve_commands_and_two_checks_that_hide_no_others(self):
         script = blocks("deploying.md")
         found = commands(script)
         self.assertEqual("".join(found), script)
-        self.assertEqual(len(found), 12)
+        self.assertEqual(len(found), 14)
         for command in found:
             body = re.sub(r"^for [^;]*; do (.*); done$", r"\1", command)
             self.assertNotRegex(body, r";|&&|\|\|")
