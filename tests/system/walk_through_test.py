@@ -13,7 +13,7 @@ class WalkThroughTest(unittest.TestCase):
         self.assertEqual("".join(found), script)
         self.assertEqual(len(found), 14)
         for command in found:
-            body = re.sub(r"^for [^;]*; do (.*); done$", r"\1", command)
+            body = re.sub(r"^for [^;]*; do (.*); done$", r"\1", command, flags=re.DOTALL)
             self.assertNotRegex(body, r";|&&|\|\|")
 
 
