@@ -12,6 +12,7 @@
 #include <canopy/flow.hpp>
 #include <canopy/key.hpp>
 #include <canopy/message.hpp>
+#include <canopy/route_state.hpp>
 
 namespace canopy {
 
@@ -98,19 +99,6 @@ struct TreeNode {
   // How many copies of the stream it sends to peers that answered. A stripe is a fraction of one.
   double copies = 0;
   bool routed = false;  // publishers send straight to it
-};
-
-// Whether a group's messages take routes (docs/routes.md), or why they do not.
-enum class RouteState : std::uint8_t {
-  unknown,
-  direct,
-  mixed,
-  needs_positions,
-  created,
-  disabled,
-  too_many_members,
-  sole_publisher,
-  no_group  // only patterns, queue groups or logs get the name; never the state of a Tree
 };
 
 struct Tree {

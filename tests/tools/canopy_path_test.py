@@ -30,7 +30,8 @@ routes: none, because nobody has joined the name itself
 """)
         self.assertEqual(shown.returncode, 1)  # as in earlier releases
         result = json.loads(self.tree("orders.eu", "--json").stdout)
-        self.assertEqual((result["path"]["path"], result["path"]["routes"]), ("matches", "no_group"))
+        self.assertEqual([result["path"][key] for key in ("path", "routes")],
+                         ["matches", "no_group"])
         self.assertIn("no such group", result["error"]["message"])
 
     def test_the_tree_and_the_path_give_the_same_reason(self):

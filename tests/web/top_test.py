@@ -58,9 +58,10 @@ class Top(WebCase):
                                   (self.b, "orders.eu", 8), (self.c, "unheard", 1)):
             self.publish(peer, name, lines)
         top = json.loads(self.c.canopy("top", "--json"))
-        self.assertEqual(
-            [(row["group"], row["publisher_names"], row["subscriber_names"]) for row in top["names"]],
-            [("prices", ["a", "b"], ["b"]), ("orders.eu", ["b"], ["a", "c"]), ("unheard", ["c"], [])])
+        shown = [(row["group"], row["publisher_names"], row["subscriber_names"])
+                 for row in top["names"]]
+        self.assertEqual(shown, [("prices", ["a", "b"], ["b"]), ("orders.eu", ["b"], ["a", "c"]),
+                                 ("unheard", ["c"], [])])
         self.assertEqual((top["peers"], top["complete"]), (3, True))
         self.assertAlmostEqual(sum(row["messages_per_s"] for row in top["names"]),
                                top["messages_per_s"], delta=1)

@@ -5,8 +5,8 @@
 #include "base/number.hpp"
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
-#include "canopy/command_set.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/options/command_set.hpp"
 #include "canopy/remote/server_arguments.hpp"
 #include "clients/control/control_path.hpp"
 

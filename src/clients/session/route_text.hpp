@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include <canopy/inspect.hpp>
+#include <canopy/route_state.hpp>
 
 namespace canopy {
 

@@ -2,7 +2,7 @@
 // `canopy tree` shows it. It depends only on the interest table and the time.
 #pragma once
 
-#include <canopy/inspect.hpp>
+#include <canopy/route_state.hpp>
 
 #include "overlay/interest/index.hpp"
 

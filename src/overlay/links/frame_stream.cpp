@@ -94,7 +94,8 @@ void FrameStream::start_frames() {
 std::string FrameStream::describe_failure(std::string fallback) const {
   if (tls_ && tls_->problem()) return "TLS: " + tls_->problem()->text;
   if (tls_ && tls_->unanswered())
-    return "no answer to the TLS handshake: that peer has just stopped, or runs without TLS";
+    return "no answer to the TLS handshake: that peer has just stopped, or has no certificate yet "
+           "and needs --tls-mode optional here";
   return fallback;
 }
 

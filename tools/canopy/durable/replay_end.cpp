@@ -1,6 +1,6 @@
 #include "canopy/durable/replay_end.hpp"
 
-#include <thread>
+#include <poll.h>
 
 #include "canopy/output.hpp"
 #include "io/clock.hpp"
@@ -15,6 +15,12 @@ constexpr std::chrono::milliseconds end_poll_interval{50};
 
 std::int64_t ms_until(std::uint64_t time_ms) {
   return static_cast<std::int64_t>(time_ms) - net::wall_now().time_since_epoch().count();
+}
+
+void wait_until_or_stopped(Duration time, const Reconnector::Stop& stop) {
+  const auto deadline = Reconnector::Clock::now() + time;
+  while (Reconnector::Clock::now() < deadline && !stop())
+    ::poll(nullptr, 0, static_cast<int>(end_poll_interval.count()));
 }
 
 // The command has reached this daemon before, so a failure is an outage, unless the token is gone.
@@ -59,8 +65,7 @@ std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
   join.set_no_anycast(true);
   join.set_batches(true);
   join.set_named_batches(true);
-  while (ms_until(time_ms) > -end_write_time_ms && !stop())
-    std::this_thread::sleep_for(end_poll_interval);
+  wait_until_or_stopped(std::chrono::milliseconds(ms_until(time_ms) + end_write_time_ms), stop);
   for (bool first = true; !stop(); first = false) {
     try {
       return ask_for_start(address, request, stop);
@@ -72,7 +77,7 @@ std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
         complain(fmt::format("cannot find the position of --until: {}; trying again",
                              is_early ? "the gateway's clock is behind" : failure.what()));
     }
-    std::this_thread::sleep_for(Reconnector::retry_pause);
+    wait_until_or_stopped(Reconnector::retry_pause, stop);
   }
   return std::nullopt;
 }

@@ -91,8 +91,8 @@ export function groupsPage({ status, signal }) {
   });
   const open = form(() => { location.hash = pageUrl('groups', filter.value); },
     div('row', filter, button('Open', () => open.requestSubmit())));
-  const subtitle = 'The cluster’s busiest names, its created groups, and others whose tree includes '
-    + status.name;
+  const subtitle = 'The cluster’s busiest names, its created groups, and others whose tree '
+    + `includes ${status.name}`;
   return [heading('Groups', subtitle, isAdmin(status)
     && button('Create group…', () => createGroup(), { class: 'solid good' })),
   errors, summary, trafficTables(signal), card('All groups', table.element, open)];

@@ -180,7 +180,9 @@ paths:
                   mode: {type: string}
                   created: {type: boolean}
                   created_by: {type: string, description: "The name of that peer, if known."}
-                  created_by_id: {type: string, description: "The id of that peer, if its name is known."}
+                  created_by_id:
+                    type: string
+                    description: The id of that peer, if its name is known.
                   publish: {type: string}
                   join: {type: string}
                   manage: {type: string}
@@ -452,8 +454,8 @@ paths:
       summary: Measure the cluster's busiest names, and find its slow subscribers
       description: >-
         It takes a little longer than the window. A token whose right has a pattern gets only the
-        matching names, and no totals. A group is left out if its access list does not let the client
-        inspect it.
+        matching names, and no totals. A group is left out if its access list does not let the
+        client inspect it.
       x-right: read
       parameters:
         - *groupToken
@@ -461,7 +463,7 @@ paths:
         - name: window_ms
           in: query
           schema: {type: integer, minimum: 1000, maximum: 20000, default: 1000}
-        - {name: pattern, in: query, description: Only the names that match., schema: {type: string}}
+        - {name: pattern, in: query, description: Of the names., schema: {type: string}}
       responses:
         "200":
           description: The busiest names first, and the worst of at most 100 subscribers first.

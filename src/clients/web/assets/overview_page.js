@@ -85,7 +85,8 @@ export function overviewPage({ status, signal }) {
       ['Created groups', figure('groups', groups?.length)],
       troubled > 0 && ['Groups to look at', figure('groups', troubled), 'warn'],
       ['Published to groups', toGroups(throughput)],
-      traffic?.slow.length > 0 && ['Slow subscribers', toGroups(count(traffic.slow.length)), 'warn'],
+      traffic?.slow.length > 0
+        && ['Slow subscribers', toGroups(count(traffic.slow.length)), 'warn'],
       status.gateway && ['Queues', figure('queues', queues?.length)],
       status.gateway && ['Bridges', figure('bridges', seen.bridges?.length)],
       ['Clients of this daemon', figure('clients', clients?.length)]));

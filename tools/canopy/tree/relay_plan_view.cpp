@@ -1,4 +1,4 @@
-#include "canopy/relay_plan_view.hpp"
+#include "canopy/tree/relay_plan_view.hpp"
 
 #include <algorithm>
 #include <array>

@@ -12,8 +12,8 @@
 
 #include "canopy/commands.hpp"
 #include "canopy/output.hpp"
-#include "canopy/path_view.hpp"
-#include "canopy/relay_plan_view.hpp"
+#include "canopy/tree/path_view.hpp"
+#include "canopy/tree/relay_plan_view.hpp"
 #include "canopy/values.hpp"
 #include "clients/session/route_text.hpp"
 

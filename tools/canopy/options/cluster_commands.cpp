@@ -4,8 +4,8 @@
 #include <canopy/pattern.hpp>
 
 #include "base/options/option_value.hpp"
-#include "canopy/command_set.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/options/command_set.hpp"
 
 namespace canopy::tools {
 namespace {

@@ -1,9 +1,9 @@
 // The options of the commands that create, change and inspect groups.
 #include "base/list_text.hpp"
 #include "base/options/option_value.hpp"
-#include "canopy/command_set.hpp"
 #include "canopy/durable/retention.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/options/command_set.hpp"
 #include "canopy/output.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 

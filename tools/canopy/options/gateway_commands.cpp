@@ -1,5 +1,5 @@
 // The commands for the queues and topics of a gateway. The folder queues/ has their options.
-#include "canopy/command_set.hpp"
+#include "canopy/options/command_set.hpp"
 #include "canopy/queues/storage_arguments.hpp"
 
 namespace canopy::tools {

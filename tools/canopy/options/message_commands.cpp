@@ -3,10 +3,10 @@
 
 #include "base/list_text.hpp"
 #include "base/text.hpp"
-#include "canopy/command_set.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/files/file_commands.hpp"
 #include "canopy/header_arguments.hpp"
+#include "canopy/options/command_set.hpp"
 #include "canopy/output.hpp"
 #include "common/whole_number.hpp"
 #include "overlay/node/convert/replay_text.hpp"

@@ -1,4 +1,4 @@
-#include "canopy/command_set.hpp"
+#include "canopy/options/command_set.hpp"
 
 namespace canopy::tools {
 

@@ -1,4 +1,4 @@
-#include "canopy/path_view.hpp"
+#include "canopy/tree/path_view.hpp"
 
 #include <algorithm>
 

@@ -1,0 +1,20 @@
+// Whether a group's messages take routes (docs/routes.md), or why they do not.
+#pragma once
+
+#include <cstdint>
+
+namespace canopy {
+
+enum class RouteState : std::uint8_t {
+  unknown,
+  direct,
+  mixed,
+  needs_positions,
+  created,
+  disabled,
+  too_many_members,
+  sole_publisher,
+  no_group  // only patterns, queue groups or logs get the name; never the state of a Tree
+};
+
+}  // namespace canopy
