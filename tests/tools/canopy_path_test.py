@@ -41,6 +41,14 @@ routes: none, because nobody has joined the name itself
         self.assertEqual((tree["routes"], tree["path"]["routes"], tree["path"]["path"]),
                          ("mixed", "mixed", "tree_and_matches"))
 
+    def test_the_daemon_claims_nothing_that_only_the_root_knows(self):
+        self.canopy(self.first, "create", "ledger", "--mode", "ordered")
+        self.assertEqual(self.ask(self.first, "call", "path", "ledger")["routes"], "unknown")
+        self.assertEqual(self.ask(self.first, "tree", "ledger")["path"]["routes"], "created")
+        self.enterContext(self.join(self.last, "ledger", "--queue-group", "w"))
+        path = self.ask(self.first, "call", "path", "ledger")
+        self.assertIn("root must accept", path["path_text"])
+
     def test_a_name_that_nobody_wants_has_no_path(self):
         shown = self.tree("nothing")
         self.assertEqual((shown.returncode, shown.stdout), (1, ""))

@@ -7,20 +7,21 @@ import threading
 import time
 import unittest
 
+from harness.clients.nats import RawNats
 from web_case import DEADLINE_S, TOKENS, WebCase, until
 
+NATS = ("--nats", "127.0.0.1:0", "--nats-allow-anonymous")
 SCOPED = "scoped-0123456789abcdef"
 
 
 class Top(WebCase):
     def setUp(self):
-        """Each test has its own ring, because a measurement can reach back to the previous one."""
         self.setUpClass()
         self.addCleanup(self.doClassCleanups)
         with self.token_file.open("a") as tokens:
             tokens.write(f"{SCOPED} inspect:orders.>\n")
         self.a = self.start("a")
-        self.b, self.c = (self.start(name, "--join", self.a.address) for name in "bc")
+        self.b, self.c = (self.start(name, "--join", self.a.address, *NATS) for name in "bc")
 
     def spawn(self, peer, *words, **options):
         process = subprocess.Popen(peer.client(*words), **options)
@@ -87,6 +88,32 @@ class Top(WebCase):
         self.assertEqual(limiting, {"group": "audit", "peer": "c", "subscriber": "waiter",
                                     "state": "limiting", "lost": 0})
         self.assertEqual(self.a.ok("/v1/top", token=SCOPED)["slow"], [])
+
+    def test_a_lagging_nats_client_stays_listed(self):
+        client = RawNats(self.b.nats_url())
+        self.addCleanup(client.close)
+        client.connect()
+        client.flush("SUB stuck 1", "SUB wild.* 2")
+        for name in ("stuck", "wild.card"):
+            self.publish(self.a, name, 4, 60_000)
+
+        def are_behind():
+            rows = self.a.ok("/v1/top")["slow"]
+            behind = {row["group"] for row in rows if row["state"] != "limiting"}
+            return behind == {"stuck", "wild.*"}
+
+        until(are_behind)
+        self.assertTrue(are_behind() and are_behind())
+
+    def test_each_measurement_covers_its_own_interval(self):
+        watcher = self.spawn(self.b, "top", "--watch", "--json", stdout=subprocess.PIPE)
+        long = self.spawn(self.a, "top", "--interval", "5s", "--json", stdout=subprocess.PIPE)
+        watcher.stdout.readline()
+        subprocess.run(self.c.client("publish", "burst", "--lines", "--allow-empty"), check=True,
+                       input=b"x\n" * 1000, capture_output=True, timeout=DEADLINE_S)
+        (row,) = json.load(long.stdout)["names"]
+        self.assertEqual(row["group"], "burst")
+        self.assertTrue(100 < row["messages_per_s"] <= 200, row)
 
     def test_shows_only_what_the_token_may_see(self):
         secret, entry = self.group_token("insider")

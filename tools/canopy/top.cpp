@@ -1,4 +1,6 @@
 // top: the cluster's busiest names and its slow subscribers.
+#include <sys/ioctl.h>
+
 #include <unistd.h>
 
 #include "canopy/commands.hpp"
@@ -47,7 +49,7 @@ std::string traffic_text(const json::object& traffic) {
   for (const json::value& name : traffic.at("names").as_array())
     rows.push_back({top_text(name, "group"), message_rate(name), byte_rate(name),
                     peers_cell(name, "publisher"), peers_cell(name, "subscriber")});
-  text += "\n\n" + (rows.size() > 1 ? table(rows) : "Nothing was published.\n");
+  text += "\n\n" + (rows.size() > 1 ? table(rows) : "No traffic to show.\n");
   rows = {{"SLOW SUBSCRIBER", "PEER", "NAME", "STATE", "LOST"}};
   for (const json::value& slow : traffic.at("slow").as_array()) {
     const auto lost = slow.at("lost").to_number<std::uint64_t>();
@@ -58,6 +60,16 @@ std::string traffic_text(const json::object& traffic) {
   return rows.size() > 1 ? text + "\n" + table(rows) : text;
 }
 
+// Otherwise the busiest names would scroll away.
+std::string fit_to_screen(std::string text) {
+  winsize size{};
+  if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row < 2) return text;
+  std::size_t end = 0;
+  for (int row = 1; row < size.ws_row && end < text.size(); ++row) end = text.find('\n', end) + 1;
+  text.resize(end);
+  return text;
+}
+
 }  // namespace
 
 int run(Context& context, const TopCommand& command) {
@@ -65,9 +77,19 @@ int run(Context& context, const TopCommand& command) {
   json::object parameters{{"limit", command.limit},
                           {"window_ms", command.interval / std::chrono::milliseconds(1)}};
   if (!command.pattern.empty()) parameters["pattern"] = command.pattern;
-  const auto measure = [&] { return call_verb(context, "top", {}, command.token, parameters); };
+  const auto measure = [&] {
+    try {
+      return call_verb(context, "top", {}, command.token, parameters);
+    } catch (const Failure& failure) {
+      if (std::string_view(failure.what()).find("must be one of") == std::string_view::npos) throw;
+      throw Failure("the daemon is of a release before 0.4.0, which cannot measure traffic",
+                    failure);
+    }
+  };
   const auto show = [&](const json::object& traffic, std::string_view before) {
-    context.json ? print_json(traffic) : print(std::string(before) + traffic_text(traffic));
+    context.json ? print_json(traffic)
+                 : print(std::string(before) + (on_screen ? fit_to_screen(traffic_text(traffic))
+                                                          : traffic_text(traffic)));
     const std::string missing = missing_peers_text(traffic);
     if (!missing.empty()) complain(missing);
     return missing.empty() ? 0 : 1;

@@ -21,13 +21,25 @@ json::array first_names(const std::set<std::string>& names) {
 std::pair<std::string_view, std::string_view> describe_way(const delivery::Way& way) {
   switch (way.path) {
     case delivery::Path::filters:
-      return {"matches", "to whatever matches the name, without passing a root of the name"};
+      return {"matches",
+              way.routed ? "straight to the name's subscribers, and to whatever matches the name"
+                         : "to whatever matches the name, without passing a root of the name"};
     case delivery::Path::both:
       return {"tree_and_matches", "to the name's group, and to whatever matches the name"};
-    case delivery::Path::group:
-    case delivery::Path::created_group: break;
+    case delivery::Path::created_group:
+      return {
+          "tree",
+          "to the name's group, whose root must accept each message before anything else gets it"};
+    case delivery::Path::group: break;
   }
-  return {"tree", "to the name's group"};
+  return {"tree", "to the name's group, if it has one"};
+}
+
+// Only the group's root knows of a sole publisher, and of a creation that no pattern concerns.
+RouteStateText describe_known_routes(const delivery::Way& way) {
+  if (way.path == delivery::Path::created_group) return describe_routes(RouteState::created);
+  if (way.reason != RouteState::needs_positions) return describe_routes(way.reason);
+  return {"unknown", "no subscriber has asked for one; `canopy tree` asks the root for the rest"};
 }
 
 json::object describe_path(const delivery::Way& way, const interest::Index& index,
@@ -54,8 +66,8 @@ json::object describe_path(const delivery::Way& way, const interest::Index& inde
   const auto [path, path_text] = describe_way(way);
   return {{"path", path},
           {"path_text", path_text},
-          {"routes", describe_routes(way.reason).name},
-          {"routes_text", describe_routes(way.reason).explanation},
+          {"routes", describe_known_routes(way).name},
+          {"routes_text", describe_known_routes(way).explanation},
           {"routed_patterns", first_names(routed)},
           {"tree_patterns", first_names(in_trees)},
           {"queue_groups", first_names(queue_groups)},

@@ -124,6 +124,9 @@ VerbAction top_verb(Fields& parameters) {
     };
     node::HealthQueries::traffic(
         call.hub.node, options, [call](error_code error, node::Traffic traffic) {
+          if (error == errc::limit)
+            return call.done(failure(
+                429, "limit", "this daemon already runs 8 measurements: try again in a moment"));
           error ? call.done(failure(error)) : answer_with_allowed(call, std::move(traffic));
         });
   };

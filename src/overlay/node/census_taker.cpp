@@ -23,7 +23,9 @@ CensusTaker::CensusTaker(const OperationContext& node, durable::Parts& peer, con
     if (call.kind() == durable::Call::REPORT_PEER) return with_leaves(describe_process());
     if (call.kind() == durable::Call::REPORT_TRAFFIC) {
       durable::Answer answer;
-      answer_traffic(call.traffic(), *answer.mutable_listing()->mutable_traffic());
+      const errc error =
+          answer_traffic(call.traffic(), *answer.mutable_listing()->mutable_traffic());
+      answer.set_error(static_cast<std::uint32_t>(error));
       // The later rounds go to the peers that have answered the first.
       return call.traffic().count_for_ms() != 0 ? with_leaves(std::move(answer))
                                                 : done(std::move(answer));

@@ -32,7 +32,7 @@ class CensusTaker {
   // `done` gets the census, whose `lost` has the neighbours that have failed.
   void ask_all(durable::Call call, std::function<void(const calls::Census&)> done);
 
-  std::function<void(const durable::TrafficRequest&, durable::TrafficReport&)> answer_traffic;
+  std::function<errc(const durable::TrafficRequest&, durable::TrafficReport&)> answer_traffic;
 
  private:
   template <class List, class Combine>

@@ -10,14 +10,15 @@ namespace canopy::node {
 namespace {
 
 constexpr std::size_t concurrent_surveys_max = 8;
+constexpr std::size_t meters_max = 16;          // for the surveys of all peers
 constexpr std::size_t survey_samples = 32'768;  // of all peers together
 constexpr std::size_t peer_samples_min = 16;
 constexpr std::size_t peer_samples_max = 1024;
 constexpr std::size_t candidates_max = 2 * TrafficOptions::names_max + 32;
 constexpr std::size_t peer_slow_max = 32;
 constexpr std::size_t listed_slow_max = 100;
-// It outlasts a first round that waits for a silent peer.
-constexpr auto counting_reserve = std::chrono::seconds(6);
+// It outlasts two rounds that wait for a silent peer.
+constexpr auto counting_reserve = std::chrono::seconds(10);
 constexpr auto counting_time_max = std::chrono::seconds(70);
 
 void set_name(auto& to, const auto& from) {
@@ -124,6 +125,7 @@ void report_slow(const peer::TrafficMeter::Window& window, const durable::Traffi
 struct TrafficSurvey::Run {
   TrafficOptions options;
   std::shared_ptr<Operation<Traffic>> done;
+  std::uint64_t number = 0;                // random
   std::vector<PeerDescriptor> peers = {};  // that have answered so far
   Traffic traffic = {};
 
@@ -140,18 +142,22 @@ struct TrafficSurvey::Run {
 TrafficSurvey::TrafficSurvey(const OperationContext& node, durable::Parts& peer,
                              CensusTaker& census, Memberships& memberships)
     : node_(node), peer_(peer), census_(census), memberships_(memberships) {
-  census.answer_traffic = [this](const auto& request, auto& report) { answer(request, report); };
+  census.answer_traffic = [this](const auto& request, auto& report) {
+    return answer(request, report);
+  };
 }
 
 // --- Asking ---
 
 void TrafficSurvey::start(TrafficOptions options, std::shared_ptr<Operation<Traffic>> done) {
   if (node_.refuse(done, nullptr)) return;
-  if (running_ == concurrent_surveys_max) return done->fail(errc::busy);
+  if (running_ == concurrent_surveys_max) return done->fail(errc::limit);
   ++running_;
-  const auto run = std::make_shared<Run>(Run{std::move(options), std::move(done)});
+  const auto run =
+      std::make_shared<Run>(Run{std::move(options), std::move(done), node_.host.random().next()});
   run->traffic.complete = true;
   durable::Call call = durable::make_call(durable::Call::REPORT_TRAFFIC, {});
+  call.mutable_traffic()->set_survey(run->number);
   call.mutable_traffic()->set_count_for_ms(
       static_cast<std::uint32_t>((run->options.window + counting_reserve).count()));
   census_.ask_all(std::move(call), [this, run](const calls::Census& census) {
@@ -166,6 +172,7 @@ void TrafficSurvey::ask(const std::shared_ptr<Run>& run, durable::Call call,
     --running_;
     return run->done->fail(node_.is_stopping() ? errc::shutting_down : errc::timed_out);
   }
+  call.mutable_traffic()->set_survey(run->number);
   calls::take_census(peer_.transport, run->peers, std::move(call),
                      [run, then = std::move(then)](calls::Census&& census) {
                        run->note_answers(census);
@@ -203,18 +210,21 @@ void TrafficSurvey::take_samples(const std::shared_ptr<Run>& run) {
 
 // --- Answering ---
 
-void TrafficSurvey::answer(const durable::TrafficRequest& request, durable::TrafficReport& report) {
+errc TrafficSurvey::answer(const durable::TrafficRequest& request, durable::TrafficReport& report) {
   const MonoTime now = node_.host.now();
-  std::unique_ptr<peer::TrafficMeter>& meter = memberships_.traffic();
+  peer::TrafficMeters& meters = memberships_.traffic();
   if (request.count_for_ms() != 0) {
+    if (meters.size() >= meters_max) return errc::limit;
+    meters.try_emplace(request.survey(), now);
     const Duration time = std::chrono::milliseconds(request.count_for_ms());
-    counts_until_ = std::max(counts_until_, now + std::min<Duration>(time, counting_time_max));
-    if (!meter) stop_counting_at(counts_until_);
-    if (!meter) meter = std::make_unique<peer::TrafficMeter>(now);
+    node_.host.after(std::min<Duration>(time, counting_time_max),
+                     [&meters, survey = request.survey()] { meters.erase(survey); });
+    return {};
   }
-  if (!meter) return;
-  if (request.names().empty()) meter->end_window(now);
-  const peer::TrafficMeter::Window& window = meter->latest();
+  const auto meter = meters.find(request.survey());
+  if (meter == meters.end()) return errc::timed_out;
+  const peer::TrafficMeter::Window& window = meter->second.window();
+  if (window.length == Duration::zero()) meter->second.end_window(now);
   if (request.samples() != 0 &&
       std::cmp_less_equal(request.patterns_size(), TrafficOptions::patterns_max)) {
     report.set_messages(window.rate(static_cast<double>(window.messages)));
@@ -228,7 +238,8 @@ void TrafficSurvey::answer(const durable::TrafficRequest& request, durable::Traf
       set_name(added, count->name);
       added.set_messages(window.rate(estimate));
     }
-    return report_slow(window, request, report);
+    report_slow(window, request, report);
+    return {};
   }
   for (const auto& asked : request.names()) {
     if (std::cmp_equal(report.names_size(), candidates_max)) break;
@@ -239,14 +250,8 @@ void TrafficSurvey::answer(const durable::TrafficRequest& request, durable::Traf
     added.set_messages(window.rate(static_cast<double>(found->second.messages)));
     added.set_bytes(window.rate(static_cast<double>(found->second.bytes)));
   }
-}
-
-void TrafficSurvey::stop_counting_at(MonoTime time) {
-  node_.host.after(time - node_.host.now(), [this] {
-    if (counts_until_ > node_.host.now() + std::chrono::milliseconds(1))
-      return stop_counting_at(counts_until_);
-    memberships_.traffic().reset();
-  });
+  meters.erase(meter);
+  return {};
 }
 
 bool TrafficSurvey::is_subscribed(const wire::GroupName& name) {

@@ -3,7 +3,7 @@
 // A survey asks every peer three times. The first round makes the peers count. After one window,
 // the second fetches a sample of each peer's names, and their sum gives the candidates. The third
 // fetches the candidates' exact counts. The size of an answer does not depend on the number of
-// names, and a peer stops counting a few seconds after the last survey.
+// names, and a peer counts only between the first two rounds.
 #pragma once
 
 #include "overlay/node/census_taker.hpp"
@@ -27,15 +27,13 @@ class TrafficSurvey {
   void ask(const std::shared_ptr<Run>& run, durable::Call call,
            std::function<void(const calls::Census&)> then);
   void take_samples(const std::shared_ptr<Run>& run);
-  void answer(const durable::TrafficRequest& request, durable::TrafficReport& report);
-  void stop_counting_at(MonoTime time);
+  errc answer(const durable::TrafficRequest& request, durable::TrafficReport& report);
   bool is_subscribed(const wire::GroupName& name);
 
   const OperationContext& node_;
   durable::Parts& peer_;
   CensusTaker& census_;
   Memberships& memberships_;
-  MonoTime counts_until_ = {};
   std::size_t running_ = 0;
 };
 

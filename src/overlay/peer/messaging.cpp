@@ -66,7 +66,7 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
     break_chain(options.chain);
     return done->report({offset, batch.count, error});
   }
-  if (memberships_.traffic()) memberships_.traffic()->count(name, batch);
+  for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
   // Scribe calls `on_wait` only while it still has `finish`.
   const auto on_wait = [observer = done.get()] { observer->report({}); };
   const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
@@ -130,7 +130,7 @@ void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t
   const wire::GroupName name = node_.full_name(group);
   if (const errc error = node_.refusal(&name); error != errc{})
     return done->report({offset, batch.count, error});
-  if (memberships_.traffic()) memberships_.traffic()->count(name, batch);
+  for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
   const auto finish = [this, done, offset](const scribe::AnycastOutcome& outcome) {
     PublishResult first;
     first.id = to_message_id(outcome.id);
@@ -152,7 +152,7 @@ void Messaging::request(const GroupName& group, const Payload& payload,
   if (node_.refuse(done, &name)) return;
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
   if (!body) return done->fail(body.error());
-  if (memberships_.traffic()) memberships_.traffic()->count(name, {*body, 1});
+  for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, {*body, 1});
   scribe::RequestTerms terms;
   terms.to_all = options.to == Audience::all;
   terms.within = bounded(options.within);

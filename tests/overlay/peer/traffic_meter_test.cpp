@@ -17,8 +17,8 @@ void count_one(TrafficMeter& meter, const std::string& name) {
 }
 
 std::uint64_t counted(const TrafficMeter& meter, std::string_view name) {
-  const auto found = meter.latest().names.find(interest::hash_name("c", name));
-  return found == meter.latest().names.end() ? 0 : found->second.messages;
+  const auto found = meter.window().names.find(interest::hash_name("c", name));
+  return found == meter.window().names.end() ? 0 : found->second.messages;
 }
 
 TEST(TrafficMeter, CountsTheNamesOfANamedBatchAndAllInboxesAsOne) {
@@ -28,13 +28,20 @@ TEST(TrafficMeter, CountsTheNamesOfANamedBatchAndAllInboxesAsOne) {
     wire::NamedEntry{0, name, "123"}.append_to(writer);
   meter.count({"", "c"}, writer.finish());
   meter.count({"own", "$canopy-daemon"}, {Buffer::copy_of("1"), 1});
-  meter.end_window(meter_start + std::chrono::milliseconds(999));
-  EXPECT_EQ(meter.latest().messages, 0U);
   meter.end_window(meter_end);
+  count_one(meter, "a");
   EXPECT_EQ(counted(meter, "a"), 3U);
   EXPECT_EQ(counted(meter, "_INBOX.>"), 2U);
-  EXPECT_EQ(meter.latest().names.size(), 3U);
-  EXPECT_EQ(meter.latest().rate(static_cast<double>(meter.latest().bytes)), 9);
+  EXPECT_EQ(meter.window().names.size(), 3U);
+  EXPECT_EQ(meter.window().rate(static_cast<double>(meter.window().bytes)), 9);
+}
+
+TEST(TrafficMeter, CountsALongNameForItsFirstSegments) {
+  TrafficMeter meter(meter_start);
+  count_one(meter, "a.b." + std::string(300, 'x'));
+  count_one(meter, std::string(300, 'x'));
+  EXPECT_EQ(counted(meter, "a.b.>"), 1U);
+  EXPECT_EQ(counted(meter, ">"), 1U);
 }
 
 TEST(TrafficMeter, KeepsABusyNameAmongAMillionOthersInBoundedMemory) {
@@ -44,7 +51,7 @@ TEST(TrafficMeter, KeepsABusyNameAmongAMillionOthersInBoundedMemory) {
     if (number % 1000 == 0) count_one(meter, "busy");
   }
   meter.end_window(meter_end);
-  EXPECT_LE(meter.latest().names.size(), TrafficMeter::names_max);
+  EXPECT_LE(meter.window().names.size(), TrafficMeter::names_max);
   EXPECT_EQ(counted(meter, "busy"), 1000U);
 }
 
@@ -56,7 +63,7 @@ TEST(TrafficMeter, SamplesRevealANameThatIsBusyOnlyInTheSumOfAllPeers) {
     for (int message = 0; message < 1000; ++message)
       count_one(meter, std::to_string(peer) + "." + std::to_string(message / 2));
     meter.end_window(meter_end);
-    const auto sample = meter.latest().sample(250, peer, [](const auto&) { return true; });
+    const auto sample = meter.window().sample(250, peer, [](const auto&) { return true; });
     ASSERT_EQ(sample.size(), 250U);
     for (const auto& [count, estimate] : sample) sums[count->name.name] += estimate;
   }

@@ -297,6 +297,10 @@ int run(Context& context, const TreeCommand& command) {
   if (context.json) {
     json::object object = view.to_json(plan);
     PathView(context, command.group).add_to(object);
+    if (json::value* path = object.if_contains("path")) {  // the root knows more than the daemon
+      path->as_object()["routes"] = view.routes().name;
+      path->as_object()["routes_text"] = view.routes().explanation;
+    }
     print_json(object);
   } else if (command.dot) {
     print(view.dot(plan));

@@ -609,7 +609,9 @@ paths:
                   path_text: {type: string}
                   routes:
                     type: string
-                    description: As in a tree, or `no_group` if nobody has joined the name itself.
+                    description: >-
+                      As in a tree, `no_group` if nobody has joined the name itself, or `unknown` if
+                      only the group's root can tell.
                   routes_text: {type: string}
                   routed_patterns: {type: array, items: {type: string}}
                   tree_patterns: {type: array, items: {type: string}}

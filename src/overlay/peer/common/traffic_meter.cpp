@@ -11,7 +11,9 @@
 namespace canopy::peer {
 
 void TrafficMeter::count(const wire::GroupName& name, const wire::Batch& batch) {
-  if (name.creator.starts_with("$canopy-") || name.name == placement_group_name) return;
+  if (current_.length != Duration::zero() || name.creator.starts_with("$canopy-") ||
+      name.name == placement_group_name)
+    return;
   const std::size_t framing = batch.count > 1 ? batch.count * wire::batch_prefix_size : 0;
   if (!name.name.empty())
     return add(name.name, name.creator, batch.count, batch.body.size() - framing);
@@ -33,7 +35,12 @@ void TrafficMeter::add(std::string_view name, const std::string& creator, std::s
   current_.messages += messages;
   current_.bytes += bytes;
   if (interest::is_any_inbox(name)) name = all_inboxes;
-  if (name.size() > max_name_size) return;
+  // A long name counts for the pattern of its first segments.
+  std::string shortened;
+  if (name.size() > max_name_size) {
+    shortened.append(name.substr(0, name.rfind('.', max_name_size - 2) + 1)).push_back('>');
+    name = shortened;
+  }
   if (current_.names.size() == names_max) drop_quiet_names();
   Count& count = current_.names[interest::hash_name(creator, name)];
   if (count.messages == 0) count.name = {std::string(name), creator};
@@ -52,15 +59,14 @@ void TrafficMeter::drop_quiet_names() {
 }
 
 void TrafficMeter::note_slow(Subscriber subscriber, SlowState state, std::uint64_t lost) {
+  if (current_.length != Duration::zero()) return;
   if (current_.slow.size() == slow_max && !current_.slow.contains(subscriber)) return;
   Slow& slow = current_.slow[std::move(subscriber)];
   slow = {std::max(slow.state, state), slow.lost + lost};
 }
 
 void TrafficMeter::end_window(MonoTime now) {
-  if (now - started_ < window_min) return;
-  latest_ = std::exchange(current_, {});
-  latest_.length = now - std::exchange(started_, now);
+  current_.length = std::max<Duration>(now - started_, std::chrono::milliseconds(1));
 }
 
 std::vector<std::pair<const TrafficMeter::Count*, double>> TrafficMeter::Window::sample(

@@ -1,8 +1,8 @@
-// Counts what this peer publishes under each name, and notes its slow subscribers, for as long as
-// somebody looks at the cluster's traffic. It has no clock and does no I/O. Not thread-safe.
+// Counts what this peer publishes under each name, and notes its slow subscribers, for one survey
+// of the cluster's traffic. It has no clock and does no I/O. Not thread-safe.
 //
-// Its memory is bounded. When a window has too many names, the less busy half is dropped, so a name
-// is undercounted by at most one 8,192nd of the window's messages.
+// Its memory is bounded. When it has too many names, the less busy half is dropped, so a name is
+// undercounted by at most one 8,192nd of all messages.
 #pragma once
 
 #include <functional>
@@ -28,7 +28,6 @@ class TrafficMeter {
  public:
   static constexpr std::size_t names_max = 16'384;
   static constexpr std::size_t slow_max = 1024;
-  static constexpr Duration window_min = std::chrono::seconds(1);
   static constexpr std::string_view all_inboxes = "_INBOX.>";  // stands for each of them
 
   struct Count {
@@ -46,7 +45,7 @@ class TrafficMeter {
     std::map<Subscriber, Slow> slow;
     std::uint64_t messages = 0;
     std::uint64_t bytes = 0;
-    Duration length = window_min;
+    Duration length = {};  // 0 while it is still open
 
     float rate(double count) const {
       return static_cast<float>(count / std::chrono::duration<double>(length).count());
@@ -64,9 +63,9 @@ class TrafficMeter {
   // With an empty name, the batch is a named one.
   void count(const wire::GroupName& name, const wire::Batch& batch);
   void note_slow(Subscriber subscriber, SlowState state, std::uint64_t lost);
-  // Completes the current window, unless it is too short.
+  // Nothing is counted afterwards.
   void end_window(MonoTime now);
-  const Window& latest() const noexcept { return latest_; }
+  const Window& window() const noexcept { return current_; }
 
  private:
   void add(std::string_view name, const std::string& creator, std::size_t messages,
@@ -75,7 +74,9 @@ class TrafficMeter {
 
   MonoTime started_;
   Window current_;
-  Window latest_;
 };
+
+// By survey. Each has its own, because their windows differ.
+using TrafficMeters = std::map<std::uint64_t, TrafficMeter>;
 
 }  // namespace canopy::peer

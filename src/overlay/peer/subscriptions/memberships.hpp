@@ -66,7 +66,8 @@ class Memberships {
   // Decides whether publishers wait for the subscriber, and logs a change.
   void review_lag(Follower& follower, const QueueSample& sample, MonoTime now);
   // Tells the traffic meter if the subscriber is slow, or has lost messages since the last call.
-  void meter_losses(Follower& follower, bool may_have_lost = false);
+  // `reported` is a loss on the way, and 0 if its size is unknown.
+  void meter_losses(Follower& follower, std::optional<std::uint64_t> reported = {});
   Run to_run(const std::string& creator, const wire::MessageId& publisher,
              const wire::Batch& named);
 
@@ -85,8 +86,8 @@ class Memberships {
   void detached(const Id& group, boost::system::error_code reason);
 
   RequestBook& requests() noexcept { return requests_; }
-  // Null while nobody looks at the traffic.
-  std::unique_ptr<peer::TrafficMeter>& traffic() noexcept { return traffic_; }
+  // Empty while nobody looks at the traffic.
+  peer::TrafficMeters& traffic() noexcept { return traffic_; }
   WorkReturns& work() noexcept { return work_; }
   // The node stops: every subscription and every join under way ends.
   void end(boost::system::error_code reason);
@@ -182,7 +183,7 @@ class Memberships {
   scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires
   LogRate lag_log_;
-  std::unique_ptr<peer::TrafficMeter> traffic_;
+  peer::TrafficMeters traffic_;
   std::uint64_t times_lagging_ = 0;
   std::uint64_t subscriptions_made_ = 0;
   std::uint64_t advertisements_ = 0;

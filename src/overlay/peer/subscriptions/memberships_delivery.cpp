@@ -135,7 +135,7 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
     follower.lose({follower.reader || follower.takes_route ? 0 : count, true, cause});
-    meter_losses(follower, true);
+    meter_losses(follower, follower.reader || follower.takes_route ? 0 : count);
   }
   for (GroupObserver* observer : position->second.observers)
     observer->lost(id, {count, true, cause});

@@ -59,17 +59,18 @@ void Memberships::review_lag(Follower& follower, const QueueSample& sample, Mono
   }
 }
 
-void Memberships::meter_losses(Follower& follower, bool may_have_lost) {
+void Memberships::meter_losses(Follower& follower, std::optional<std::uint64_t> reported) {
   const State& subscription = follower.subscription();
   const std::uint64_t total = subscription.lost();
-  const std::uint64_t lost = total - std::exchange(follower.metered_losses, total);
-  const bool is_losing = lost != 0 || may_have_lost;
-  if (!traffic_ || !(is_losing || follower.lag.lagging() || follower.lag.limiting())) return;
+  const std::uint64_t lost =
+      std::max(total - std::exchange(follower.metered_losses, total), reported.value_or(0));
+  const bool is_losing = lost != 0 || reported;
+  if (traffic_.empty() || !(is_losing || follower.lag.lagging() || follower.lag.limiting())) return;
   using peer::SlowState;
   const SlowState state = follower.lag.lagging() ? SlowState::lagging : SlowState::limiting;
-  traffic_->note_slow(
-      {subscription.group().name, subscription.group().creator, subscription.name()},
-      is_losing ? SlowState::losing : state, lost);
+  for (auto& [survey, meter] : traffic_)
+    meter.note_slow({subscription.group().name, subscription.group().creator, subscription.name()},
+                    is_losing ? SlowState::losing : state, lost);
 }
 
 std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {

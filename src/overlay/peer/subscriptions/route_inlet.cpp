@@ -46,6 +46,14 @@ bool RouteInlet::is_pressed() const {
 
 channel::Receiver::Room RouteInlet::room() {
   channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true};
+  // The review below passes over the lagging subscribers of a client's shared queue.
+  if (const bool is_watched = !memberships_.traffic().empty(); is_watched || was_watched_) {
+    for (Follower& follower : followers_) {
+      if (!was_watched_) follower.metered_losses = follower.subscription().lost();
+      memberships_.meter_losses(follower);
+    }
+    was_watched_ = is_watched;
+  }
   if (!has_queues_ && !was_full_ && !is_pressed()) return room;
   for (Follower& follower : followers_) {
     if (!follower.takes_route ||

@@ -49,6 +49,7 @@ class RouteInlet final : private channel::Receiver::Member {
   boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> readers_;
   bool has_queues_ = false;
   bool was_full_ = false;
+  bool was_watched_ = false;  // by a traffic meter
   std::uint64_t received_ = 0;
   delivery::Parts& interest_;
   const std::uint64_t creator_hash_;
