@@ -1,4 +1,6 @@
 // The options of the commands that create, change and inspect groups.
+#include <fmt/format.h>
+
 #include "base/list_text.hpp"
 #include "base/options/option_value.hpp"
 #include "canopy/durable/retention.hpp"
@@ -148,7 +150,7 @@ class GroupCommands final : public CommandSet {
       throw UsageError("create: --subjects needs --mode durable");
     for (const std::string& list : subjects_)
       if (const std::string problem = node::add_subjects(list, create_.subjects); !problem.empty())
-        throw UsageError("create: invalid --subjects '" + list + "': " + problem);
+        throw UsageError(fmt::format("create: invalid --subjects '{}': {}", list, problem));
     warn_about("--subjects", subjects_warning(create_.subjects));
     create_.flow = parse_flow(flow_);
     check(create_.access);

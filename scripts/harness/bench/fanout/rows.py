@@ -18,7 +18,7 @@ OLD = "old-"  # before the name of a system that runs the programs of --baseline
 # Lower bound for the speed, as a multiple of that of --baseline.
 OLD_RATIO_MIN = 0.95
 # Upper bounds for Canopy's latency, as multiples of NATS's.
-LATENCY_RATIO_MAX = {"best-effort": {"p50_ms": 1.2, "p99_ms": 1.5}, "ordered": {"p50_ms": 2}}
+LATENCY_RATIO_MAX = {"best-effort": {"p50_ms": 1.2, "p99_ms": 1.5}, "ordered": {"p50_ms": 2.0}}
 # Lower bound for the speed of NATS clients, as a multiple of that with clustered nats-servers.
 CLUSTER_RATIO_MIN = 1.0
 # Lower bound for the speed while the daemons count for `canopy top`, as a multiple of the usual.
