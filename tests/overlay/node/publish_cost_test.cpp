@@ -73,7 +73,14 @@ TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
       subscriptions.push_back(member.async_join({"quotes", ""}, {}, later).get());
     }
     const Payload payload(std::string(100, 'x'));
-    for (int number = 0; number < 200; ++number) {
+    const auto sends_directly = [&] {
+      const NodeStatus status = publisher.async_status(later).get();
+      return std::ranges::any_of(status.counters, [](const Counter& counter) {
+        return counter.name == "route.messages_numbered" && counter.value != 0;
+      });
+    };
+    // The first messages pass the root, until the publisher has its loan.
+    for (bool is_direct = false; counts.size() < 200; is_direct = is_direct || sends_directly()) {
       std::promise<boost::system::error_code> done;
       counted_allocations = 0;
       counts_allocations = true;
@@ -81,14 +88,14 @@ TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
           {"quotes", ""}, payload, {},
           [&](boost::system::error_code error, const PublishResult&) { done.set_value(error); });
       EXPECT_FALSE(done.get_future().get());
-      counts.push_back(counted_allocations);
+      if (is_direct) counts.push_back(counted_allocations);
       for (Subscription& subscription : subscriptions) subscription.async_receive(1, later).get();
     }
     EXPECT_EQ(publisher.async_tree({"quotes", ""}, later).get().routes, RouteState::sole_publisher);
   }
   work.reset();
   runner.join();
-  // The median leaves out the start of the loan, and heartbeats that fall into a count.
+  // The median leaves out the timers and heartbeats that fall into a count.
   std::ranges::sort(counts);
   EXPECT_GE(counts[counts.size() / 2], 1);
   EXPECT_LE(counts[counts.size() / 2], 5);
