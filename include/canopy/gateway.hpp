@@ -188,6 +188,8 @@ class Gateway {
   // Ends the bridges until the next start, accepts no more connections, lets requests under way
   // end, and answers waiting receives with no messages; blocks until all connections are closed, or
   // until the time is up: then false. Can be called again.
+  // It first waits until the bridges have stored the messages that they have received. That work
+  // runs on the executor, so call this from another thread.
   bool drain(std::chrono::milliseconds time_max);
 
   // For the library's own parts.
