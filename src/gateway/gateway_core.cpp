@@ -69,7 +69,10 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     throw StartError(problem);
   try {
     queue::Md5::require();
-    if (durable()) require_storage_threads();
+    if (durable()) {
+      require_storage_threads();
+      backlog_mark_ = std::make_shared<BacklogMark>(node_->data_directory());
+    }
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
     queues_ = std::make_unique<node::QueueBackend>(node_, executor_, options_);
@@ -173,8 +176,9 @@ void GatewayCore::start_local_queues() {
 
 void GatewayCore::start_local_bridges() {
   const std::string& cluster = node_->identity().cluster;
-  local_bridges_ = std::make_shared<Bridges>(NodeRef(node_, executor_), executor_,
-                                             *queues_->embedded(), default_place(), cluster);
+  local_bridges_ =
+      std::make_shared<Bridges>(NodeRef(node_, executor_), executor_, *queues_->embedded(),
+                                default_place(), cluster, backlog_mark_);
   local_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
   const auto known = node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
@@ -199,7 +203,7 @@ void GatewayCore::start_cluster() {
 std::shared_ptr<ClusterBridges> GatewayCore::make_cluster_bridges() {
   const std::string& cluster = node_->identity().cluster;
   auto bridges = std::make_shared<ClusterBridges>(NodeRef(node_, executor_), executor_, *queues_,
-                                                  default_place(), cluster);
+                                                  default_place(), cluster, backlog_mark_);
   bridges->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
   return bridges;
 }
@@ -264,6 +268,7 @@ std::shared_ptr<BridgeSet> GatewayCore::bridges() const {
 void GatewayCore::stop_bridges() {
   stopping_ = true;
   bridges()->stop();
+  if (backlog_mark_) backlog_mark_->finish();
 }
 
 std::string GatewayCore::url() const {

@@ -83,7 +83,8 @@ class GatewayCore {
   const boost::asio::any_io_executor executor_;
   const GatewayOptions options_;
   std::atomic<bool> stopping_ = false;
-  std::mutex attach_mutex_;  // held while a database is being attached
+  std::mutex attach_mutex_;                    // held while a database is being attached
+  std::shared_ptr<BacklogMark> backlog_mark_;  // null if nothing is stored
   // The bridges stop first, but must outlive the partitions. After a database has been attached
   // both exist, and the local ones are part of the cluster's.
   mutable std::mutex bridges_mutex_;

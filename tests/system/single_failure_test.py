@@ -229,12 +229,32 @@ class Bridges(RingCase):
         (a,) = self.ring("a", *GATEWAY)
         a.query("queue", "create", "jobs")
         a.query("bridge", "add", "alerts", "jobs")
-        for sent in (1, 2):
+        for sent, stop in enumerate((signal.SIGTERM, signal.SIGKILL, signal.SIGTERM), 1):
             self.wait_for(lambda: self.bridge(a)["joined"], "the bridge")
             self.publish(a, "alerts", "x")
             self.wait_for(lambda sent=sent: self.bridge(a)["sent"] == sent, "the message")
             self.assertEqual(self.bridge(a)["lost"], 0)
-            a.restart()
+            a.restart(stop)
+
+    def test_a_lone_daemon_reports_the_backlog_that_it_was_killed_with(self):
+        (a,) = self.ring("a", *GATEWAY)
+        a.query("queue", "create", "jobs")
+        for mode in ("best-effort", "ordered"):
+            with self.subTest(mode):
+                a.query("create", mode, "--mode", mode)
+                a.query("bridge", "add", mode, "jobs")
+                self.publish(a, mode, *map(str, range(50_000)))
+                a.restart(signal.SIGKILL)
+                self.wait_for(lambda: self.bridge(a)["sent"] == 50_000 or self.bridge(a)["lost"],
+                              "all messages, or a report")
+                lost = self.bridge(a)["lost"]
+                a.restart()
+                self.wait_for(lambda: self.bridge(a)["joined"], "the bridge")
+                sent = self.bridge(a)["sent"]
+                self.publish(a, mode, "x")
+                self.wait_for(lambda sent=sent: self.bridge(a)["sent"] > sent, "the message")
+                self.assertEqual(self.bridge(a)["lost"], lost)
+                a.query("bridge", "remove", mode, "jobs")
 
 
 if __name__ == "__main__":

@@ -33,6 +33,8 @@ struct Bridges::Bridge {
   std::size_t sending = 0;         // the first of them
   std::uint64_t sending_lost = 0;  // are counted with them
   bool is_sending = false;
+  std::shared_ptr<BacklogMark::Hold> backlog;  // active while anything is not stored
+  bool may_have_lost_backlog = false;          // in the previous run; until its first events
 
   // While the previous owner of the queue's partition may still send what this bridge has missed:
   bool is_resuming = false;

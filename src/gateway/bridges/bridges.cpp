@@ -143,12 +143,13 @@ std::optional<queue::QueueName> bridged_queue(const std::string& queue,
 }
 
 Bridges::Bridges(NodeRef node, asio::any_io_executor executor, gateway::Service& service,
-                 gateway::Place place, std::string cluster)
+                 gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark)
     : node_(std::move(node)),
       executor_(std::move(executor)),
       in_order_(asio::make_strand(executor_)),
       place_(std::move(place)),
       cluster_(std::move(cluster)),
+      mark_(std::move(mark)),
       service_(&service),
       retirement_(executor_) {}
 
@@ -264,6 +265,12 @@ Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   bridge->position = bridge->stored = known.position;
   bridge->is_resuming =
       follows_others_ && known.position.epoch == 0 && known.position.sequence != 0;
+  bridge->may_have_lost_backlog = mark_ && mark_->was_set() && known.position != StreamPosition{};
+  // The mark stays set until the loss has been stored.
+  if (bridge->may_have_lost_backlog) {
+    bridge->backlog = std::make_shared<BacklogMark::Hold>(mark_);
+    bridge->backlog->activate();
+  }
   join(bridge);
   return bridge;
 }
@@ -309,6 +316,7 @@ void Bridges::end(const queue::BridgeName& name) {
   Bridge& bridge = *node.mapped();
   progress_.notify_all();
   bridge.over = true;
+  bridge.backlog.reset();
   bridge.timer.cancel();
   bridge.subscription.leave();
   for (const auto& operation : bridge.waiting) operation->fail(errc::no_such_bridge);
@@ -370,9 +378,12 @@ void Bridges::stop() {
     const BridgePtr bridge = bridges_.begin()->second;
     for (const auto& operation : std::exchange(bridge->waiting, {}))
       operation->fail(errc::shutting_down);
-    if (!forward_ && !bridge->over && has_backlog(*bridge))
+    if (!forward_ && !bridge->over && has_backlog(*bridge)) {
       log::warn("the bridge from {} to {} has stopped before storing all that it had received",
                 bridge->shown_group, bridge->name.queue.name);
+      if (mark_) mark_->keep_set();
+    }
+    if (mark_ && bridge->may_have_lost_backlog) mark_->keep_set();
     end(bridge->name);
   }
 }
@@ -423,7 +434,22 @@ void Bridges::joined(const BridgePtr& bridge, error_code error, Subscription sub
   send(bridge);
 }
 
+// The overlay's thread sets the mark as it queues the next message, because the executor may be
+// busy for long. The previous hold ends only afterwards.
+void Bridges::mark_next_backlog(Bridge& bridge) {
+  if (bridge.subscription.mode() == GroupMode::durable) bridge.may_have_lost_backlog = false;
+  if (bridge.may_have_lost_backlog) return;
+  if (!mark_ || bridge.subscription.mode() == GroupMode::durable) return bridge.backlog.reset();
+  auto next = std::make_shared<BacklogMark::Hold>(mark_);
+  const auto activate = [weak = std::weak_ptr(next)] {
+    if (const auto hold = weak.lock()) hold->activate();
+  };
+  if (SubscriptionState::of(bridge.subscription).poll(0, activate).has_more) next->activate();
+  bridge.backlog = std::move(next);
+}
+
 void Bridges::receive(const BridgePtr& bridge) {
+  mark_next_backlog(*bridge);
   bridge->subscription.async_receive(
       batch_messages_max, bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                                            std::vector<Event> events) {
@@ -446,6 +472,7 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
       error = detached->reason;
     }
   }
+  bridge->may_have_lost_backlog = false;
   // A create has made the group durable. A new subscription reads its log, and so misses nothing.
   if (!error && bridge->subscription.mode() != GroupMode::durable &&
       durable::is_log_epoch(bridge->position.epoch)) {
@@ -465,9 +492,9 @@ void Bridges::received(const BridgePtr& bridge, error_code error, std::vector<Ev
 }
 
 // A loss of unknown size counts as one, except after the restart of a lone daemon: its root changes
-// with every restart, and nobody else can have published.
+// with every restart, and nobody else can have published. It can only have lost its own backlog.
 void Bridges::missed(Bridge& bridge, std::uint64_t count, LossCause cause) {
-  const bool is_restart = cause == LossCause::not_subscribed &&
+  const bool is_restart = cause == LossCause::not_subscribed && !bridge.may_have_lost_backlog &&
                           SubscriptionState::of(bridge.subscription).resumed_alone;
   if (count != 0) return lose(bridge, count);
   if (is_restart) return;

@@ -31,6 +31,7 @@
 #include <canopy/detail/node_ref.hpp>
 
 #include "gateway/aws/queue_url.hpp"
+#include "gateway/bridges/backlog_mark.hpp"
 #include "gateway/bridges/bridge_set.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "io/log_limit.hpp"
@@ -47,9 +48,9 @@ std::optional<queue::QueueName> bridged_queue(const std::string& queue,
 class Bridges final : public BridgeSet, public std::enable_shared_from_this<Bridges> {
  public:
   // `place` says whose queues are meant by a name, and what their URLs begin with;
-  // `cluster` the creator of groups that name none.
+  // `cluster` the creator of groups that name none. `mark` is null if bridges are not stored.
   Bridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& service,
-          gateway::Place place, std::string cluster);
+          gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark = nullptr);
   ~Bridges() override;
 
   // What they show from the next join on.
@@ -102,6 +103,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void check_logs();
   void join(const BridgePtr& bridge);
   void joined(const BridgePtr& bridge, boost::system::error_code error, Subscription subscription);
+  void mark_next_backlog(Bridge& bridge);
   void receive(const BridgePtr& bridge);
   void received(const BridgePtr& bridge, boost::system::error_code error,
                 std::vector<Event> events);
@@ -123,6 +125,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   const boost::asio::any_io_executor in_order_;  // of the queues' outcomes
   const gateway::Place place_;
   const std::string cluster_;
+  const std::shared_ptr<BacklogMark> mark_;
 
   mutable std::mutex mutex_;
   gateway::Service* service_;  // none: stopped

@@ -101,7 +101,7 @@ class ClusterBridges::OfPartition final : public node::Extension {
 std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
                                                                 std::shared_ptr<Bridges> running) {
   if (!running) {
-    running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_);
+    running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
     running->follow_others();
   }
   return std::make_unique<OfPartition>(*this, local, std::move(running));

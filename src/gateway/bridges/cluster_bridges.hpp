@@ -14,11 +14,12 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   static constexpr const char* extension = "bridges";
 
   ClusterBridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& router,
-                 gateway::Place place, std::string cluster)
+                 gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark)
       : node_(std::move(node)),
         executor_(std::move(executor)),
         place_(std::move(place)),
         cluster_(std::move(cluster)),
+        mark_(std::move(mark)),
         router_(&router) {}
 
   // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
@@ -50,6 +51,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   const boost::asio::any_io_executor executor_;
   const gateway::Place place_;
   const std::string cluster_;
+  const std::shared_ptr<BacklogMark> mark_;
 
   mutable std::mutex mutex_;
   gateway::Service* router_;  // null once stopped
