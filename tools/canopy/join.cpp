@@ -1,20 +1,17 @@
 // join: prints what is published to groups, or runs a command for each message.
 
-#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
-
-#include <canopy/pattern.hpp>
 
 #include "canopy/commands.hpp"
 #include "canopy/descriptor_watch.hpp"
 #include "canopy/durable/filter_check.hpp"
 #include "canopy/durable/replay_end.hpp"
 #include "canopy/output.hpp"
-#include "canopy/presence.hpp"
 #include "canopy/stop_signals.hpp"
 #include "canopy/subscriber/consumer_position.hpp"
+#include "canopy/subscriber/join_printer.hpp"
 #include "canopy/subscriber/loss_text.hpp"
 #include "canopy/subscriber/message_command.hpp"
 #include "canopy/subscriber/subscriber_output.hpp"
@@ -26,7 +23,6 @@
 namespace canopy::tools {
 
 namespace asio = boost::asio;
-namespace json = boost::json;
 
 namespace {
 
@@ -68,7 +64,7 @@ class Joining {
     for (const std::string& text : command_.groups)
       warn_of_idle_filter(context_, text, command_.token, command_.filter);
     for (const std::string& text : command_.groups) add(parse_group(text));
-    if (ends_at_time()) watch_clock();
+    if (ReplayEnd::is_by_time(command_)) watch_clock();
     bool in_time = true;
     try {
       in_time = follow(deadline_) && !out_of_time_;
@@ -105,24 +101,20 @@ class Joining {
  private:
   using Clock = std::chrono::steady_clock;
 
-  struct Membership {
-    wire::GroupName group;
-    std::string label;  // as the user called it
-    std::string given_creator;
+  struct Membership : JoinedGroup {
+    explicit Membership(const JoinCommand& command) : end(command) {}
+
+    ReplayEnd end;
     bool joined = false;
     bool ended = false;
-    bool named = false;                               // its messages have their own names
     bool has_last = false;                            // --last has been answered
     std::optional<control::StreamPosition> position;  // to resume after
     std::optional<control::Failure> suspended;        // by the daemon's shutdown
     std::optional<ConsumerPosition> consumer;
     std::uint64_t request = 0;
-    std::optional<std::uint64_t> log_end;  // for --until-end, as of the start
-    std::optional<std::uint64_t> until;    // the last position for --until, once it is known
-    std::uint64_t start = 0;               // the position before its first message
-    bool complete = false;                 // it has passed one of the two ends
-    bool retrying = false;                 // it subscribes again when retry_timer_ expires
-    std::string retry_reason;              // as last reported
+    bool complete = false;     // it has passed its end
+    bool retrying = false;     // it subscribes again when retry_timer_ expires
+    std::string retry_reason;  // as last reported
     WorkLedger::Account* work = nullptr;
   };
 
@@ -298,10 +290,6 @@ class Joining {
     return false;
   }
 
-  bool ends_at_time() const {
-    return command_.until && command_.until->kind == ReplayStart::Kind::time;
-  }
-
   // Wakes serve(), so that the time of --until also ends a group without messages.
   void watch_clock() {
     clock_timer_.expires_after(std::chrono::milliseconds(250));
@@ -310,13 +298,13 @@ class Joining {
     });
   }
 
-  bool needs_until(const Membership& member) const {
-    return ends_at_time() && member.joined && !member.until && !member.complete && !member.ended &&
-           !member.suspended && is_time_near(command_.until->value);
+  static bool needs_until(const Membership& member) {
+    return member.joined && !member.complete && !member.ended && !member.suspended &&
+           member.end.needs_until();
   }
 
   Membership* member_to_end() const {
-    if (!ends_at_time()) return nullptr;
+    if (!ReplayEnd::is_by_time(command_)) return nullptr;
     for (const auto& member : memberships_)
       if (needs_until(*member)) return member.get();
     return nullptr;
@@ -327,28 +315,18 @@ class Joining {
       out_of_time_ = deadline_ && Clock::now() >= *deadline_;
       return finished();
     };
-    member.until = about(member.label, [&] {
-      return last_position_before(context_.client.address(), member.group, command_.token,
-                                  command_.until->value, stop);
-    });
+    about(member.label,
+          [&] { member.end.find_until(context_.client.address(), member.group, stop); });
     check_until(member);
   }
 
   // Ends the membership if everything up to --until has been taken.
   void check_until(Membership& member) {
-    if (!member.until || !member.position || member.position->sequence() < *member.until ||
+    if (!member.position || !member.end.reaches_until(member.position->sequence()) ||
         member.complete || finished())
       return;
     reach_end(member);
-    if (member.start < *member.until) return;
-    complain(fmt::format(
-        "{}: nothing to read between the start at #{} and --until{}", member.label,
-        member.start + 1,
-        command_.from || member.consumer ? "" : ": add --from earliest to read stored messages"));
-  }
-
-  static bool is_after_until(const Membership& member, std::uint64_t position) {
-    return member.until && position > *member.until;
+    member.end.warn_if_empty(member.label);
   }
 
   // find_until() may fail while answers are waiting. The next subscription brings them again.
@@ -413,12 +391,11 @@ class Joining {
   }
 
   void add(const wire::GroupName& group) {
-    auto& membership = memberships_.emplace_back(std::make_unique<Membership>());
+    auto& membership = memberships_.emplace_back(std::make_unique<Membership>(command_));
     membership->group = group;
     membership->work = &work_.add_account(shares());
     membership->given_creator = group.creator;
     membership->label = display_name(group, "");
-    if (command_.until && !ends_at_time()) membership->until = command_.until->value;
     if (command_.consumer.empty()) return;
     auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
     commit.header.mutable_commit()->set_consumer(command_.consumer);
@@ -430,21 +407,20 @@ class Joining {
   void subscribe(Membership& member) {
     member.suspended.reset();
     ++active_;
-    if (command_.until_end && !member.log_end) return find_end(member);
+    if (member.end.needs_log_end()) return find_end(member);
     start_join(member);
   }
 
-  // The daemon stops at the end as of each subscription, but a reconnection must not move it.
   void find_end(Membership& member) {
     member.request = context_.client.start(
         control::group_request(&control::Request::mutable_history, member.group, command_.token),
         [this, &member](const control::AnswerEnvelope& answer, bool) {
-          if (over() || member.log_end) return;
+          if (over() || !member.end.needs_log_end()) return;
           // A token may watch without seeing the history. The daemon's end then applies.
           if (answer.header.failure().error() == static_cast<unsigned>(errc::denied))
             return start_join(member);
           if (answer.header.has_failure()) return on(member, answer.header.failure());
-          member.log_end = answer.header.history().last();
+          member.end.set_log_end(answer.header.history().last());
           start_join(member);
         });
   }
@@ -490,16 +466,16 @@ class Joining {
       if (member.complete || finished()) return;
     }
     const bool rejoined = header.has_joined() && member.joined;
-    if (header.has_joined() && !rejoined) member.start = header.position().sequence();
+    if (header.has_joined() && !rejoined) member.end.set_start(header.position().sequence());
     if (header.has_joined()) member.named = header.joined().pattern();
     if (member.named)
-      set_matched_name(member,
-                       header.matched_name().empty() ? member.group.name : header.matched_name());
+      printer_.set_matched_name(
+          member, header.matched_name().empty() ? member.group.name : header.matched_name());
     dispatch(member, answer);
     // A gap that makes the command fail is not committed, so the next run reports it again.
     const bool has_messages = header.has_message() || header.has_message_batch();
     if (header.has_position() && !has_messages && !failed_on_loss_ &&
-        !is_after_until(member, header.position().sequence()))
+        !member.end.is_after_until(header.position().sequence()))
       pass(member, header.position().epoch(), header.position().sequence());
     if (rejoined && (shares() || !(member.position && header.has_position()))) {
       control::Lost unknown;
@@ -529,35 +505,16 @@ class Joining {
     --active_;
   }
 
-  void set_matched_name(const Membership& member, std::string_view name) {
-    matched_name_ = name;
-    if (!format_.raw()) matched_label_ = display_name({matched_name_, member.given_creator}, "");
-  }
-
   bool shares() const { return !command_.queue_group.empty(); }
-
-  json::object event(const char* name, const Membership& member) const {
-    json::object object;
-    object["event"] = name;
-    put_group(object, member.group);
-    if (command_.pattern) object["pattern"] = member.group.name;
-    return object;
-  }
-
-  // Events keep their place among the messages.
-  void print_json(const json::object& object) {
-    lines_.text() += json::serialize(object) + '\n';
-    lines_.commit({});
-  }
 
   void dispatch(Membership& member, const control::AnswerEnvelope& answer) {
     const control::Answer& header = answer.header;
     switch (header.what_case()) {
       case control::Answer::kMessage: return on(member, header.message(), answer.content());
       case control::Answer::kMessageBatch: return on(member, header.message_batch(), answer.body);
-      case control::Answer::kNoLast: return on_no_last(member);
+      case control::Answer::kNoLast: return printer_.no_last(member);
       case control::Answer::kJoined: return on(member, header.joined());
-      case control::Answer::kPresence: return on(member, header.presence());
+      case control::Answer::kPresence: return printer_.presence(member, header.presence());
       case control::Answer::kLost: return on(member, header.lost());
       case control::Answer::kGap: return on(member, header.gap());
       case control::Answer::kFailure: return on(member, header.failure());
@@ -579,34 +536,7 @@ class Joining {
     member.retry_reason.clear();
     const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
-    if (context_.json) {
-      json::object object = event("joined", member);
-      if (again) object["reconnected"] = true;
-      if (shares()) object["queue_group"] = command_.queue_group;
-      if (joined.new_consumer_at() != 0) object["new_consumer_at"] = joined.new_consumer_at();
-      object["group_id"] = to_hex(joined.group_id());
-      object["mode"] = text_of(control::mode_of(joined.mode()));
-      print_json(object);
-    } else if (shares()) {
-      complain(fmt::format("{} {}, in the queue group {}", again ? "rejoined" : "joined",
-                           member.label, command_.queue_group));
-    } else {
-      complain(fmt::format(
-          "{} {}, {}", again ? "rejoined" : "joined", member.label,
-          command_.pattern ? "as a pattern" : text_of(control::mode_of(joined.mode()))));
-    }
-    if (joined.new_consumer_at() != 0 && !context_.json)
-      complain(fmt::format(
-          "created the consumer '{}' of {}, starting at #{}{}", command_.consumer, member.label,
-          joined.new_consumer_at(),
-          command_.from || joined.new_consumer_at() == 1
-              ? ""
-              : ": it skips all earlier messages, which --from earliest would include"));
-    if (!again && command_.until_end && !command_.from && !member.consumer && !command_.last)
-      complain("starting at the end of the log: add --from earliest to read what it holds");
-    if (!again && !command_.pattern && looks_like_pattern(member.group.name))
-      complain(fmt::format("'{}' is taken as a literal name: add --pattern to use wildcards",
-                           member.label));
+    printer_.joined(member, joined, again);
   }
 
   void on(Membership& member, const control::Message& message, const wire::Content& content) {
@@ -626,7 +556,7 @@ class Joining {
       std::string_view content = reader.next();
       if (run.named()) {
         const wire::NamedEntry entry = wire::NamedEntry::parse(content);
-        set_matched_name(member, entry.name);
+        printer_.set_matched_name(member, entry.name);
         message.mutable_id()->set_sequence(entry.number);
         content = entry.content;
       }
@@ -641,15 +571,13 @@ class Joining {
   // Returns false if this message and all later ones are left for the next run.
   bool take(Membership& member, const control::Message& message, const wire::Headers& headers,
             std::string_view payload) {
-    // After a reconnection, the daemon stops at a later end.
-    if ((member.log_end && message.position() > *member.log_end && !message.last()) ||
-        is_after_until(member, message.position())) {
+    if (member.end.excludes(message)) {
       reach_end(member);
       return false;
     }
     if (!exec_) {
       const std::uint64_t begin = lines_.appended();
-      append(member, message, headers, payload);
+      printer_.append(member, message, headers, payload);
       if (shares() || message.anycast()) work_.printed(*member.work, begin);
     } else if (!execute(member, message, headers, payload)) {
       return false;
@@ -668,7 +596,7 @@ class Joining {
     out_of_time_ = deadline_ && Clock::now() >= *deadline_;
     if (finished() || (is_work && has_returned_work(member))) return false;
     if (is_work) ++member.work->started;
-    const std::string& group = member.named ? matched_label_ : member.label;
+    const std::string& group = printer_.message_label(member);
     const int status = exec_->run(group, message, headers, payload, [this] { work_.poll(); });
     // A message that makes its command fail would end one worker after another.
     if (is_work && (status == 0 || !stop_requested())) work_.command_ended(*member.work);
@@ -680,80 +608,14 @@ class Joining {
         stored && member.consumer ? ", which was not committed: the next run starts with it" : ""));
   }
 
-  void append(const Membership& member, const control::Message& message,
-              const wire::Headers& headers, std::string_view payload) {
-    std::string& text = lines_.text();
-    if (context_.json) {
-      json::object object = event("message", member);
-      if (member.named) object["group"] = matched_name_;
-      if (member.named && !command_.pattern) object["stored_in"] = member.group.name;
-      object["id"] = to_json(message.id());
-      if (message.epoch() != 0) {
-        object["epoch"] = message.epoch();
-        object["position"] = message.position();
-      }
-      if (message.stored_at_ms() != 0) object["stored_at_ms"] = message.stored_at_ms();
-      object["anycast"] = message.anycast();
-      if (message.last()) object["last"] = true;
-      put_headers(object, headers);
-      put_bytes(object, "payload", payload);
-      text.append(json::serialize(object)) += '\n';
-    } else {
-      if ((member.named || memberships_.size() > 1) && !format_.raw())
-        text.append(member.named ? matched_label_ : member.label) += '\t';
-      format_.append(text, payload);
-    }
-  }
-
-  void on_no_last(Membership& member) {
-    if (context_.json) {
-      print_json(event("no_last", member));
-    } else {
-      complain(fmt::format("{}: no message yet, waiting for the first", member.label));
-    }
-  }
-
-  void on(Membership& member, const control::Presence& presence) {
-    if (context_.json) {
-      json::object object = event("presence", member);
-      put_presence(object, presence);
-      print_json(object);
-    } else {
-      const std::string label = memberships_.size() > 1 ? member.label + ": " : "";
-      complain(label + text_of(presence));
-    }
-  }
-
   void on(Membership& member, const control::Lost& lost) {
-    // The positions now name other messages, so the daemon's end applies.
-    if (control::cause_of(lost.cause()) == LossCause::restored) {
-      member.log_end.reset();
-      if (ends_at_time()) member.until.reset();
-    }
-    if (context_.json) {
-      json::object object = event("lost", member);
-      object["count"] = lost.count();
-      object["on_the_way"] = lost.on_the_way();
-      object["cause"] = cause_name(control::cause_of(lost.cause()));
-      print_json(object);
-    } else {
-      complain(fmt::format("{}: {}", member.label, loss_text(lost)));
-    }
+    if (control::cause_of(lost.cause()) == LossCause::restored) member.end.forget_positions();
+    printer_.lost(member, lost);
     failed_on_loss_ = command_.fail_on_loss;
   }
 
-  void on(Membership& member, control::Gap gap) {
-    if (is_after_until(member, gap.last())) gap.set_last(*member.until);
-    if (context_.json) {
-      json::object object = event("gap", member);
-      object["epoch"] = gap.epoch();
-      object["first"] = gap.first();
-      object["last"] = gap.last() == 0 ? json::value(nullptr) : json::value(gap.last());
-      object["cause"] = cause_name(control::cause_of(gap.cause()));
-      print_json(object);
-    } else {
-      complain(fmt::format("{}: {}", member.label, loss_text(gap)));
-    }
+  void on(Membership& member, const control::Gap& gap) {
+    printer_.gap(member, member.end.clipped(gap));
     failed_on_loss_ = command_.fail_on_loss;
   }
 
@@ -789,15 +651,7 @@ class Joining {
 
   void end(Membership& member, const control::Failure& failure) {
     member.ended = true;
-    if (context_.json) {
-      json::object object = event(member.joined ? "detached" : "failed", member);
-      object["error"] = failure.error();
-      if (failure.cause() != 0)
-        object["cause"] = to_string(static_cast<ErrorCause>(failure.cause()));
-      object["text"] = failure.text();
-      print_json(object);
-    }
-    complain(fmt::format("{}: {}", member.label, failure.text()));
+    printer_.ended(member, failure, member.joined);
   }
 
   Context& context_;
@@ -806,6 +660,7 @@ class Joining {
   DescriptorWatch output_;
   PayloadFormat format_;
   SubscriberOutput lines_;
+  JoinPrinter printer_{command_, context_.json, format_, lines_};
   WorkLedger work_{context_.client, lines_, !command_.consumer.empty()};
   std::deque<Deferred> deferred_;
   std::size_t deferred_bytes_ = 0;
@@ -819,9 +674,6 @@ class Joining {
   Client::Deadline deadline_;
   std::optional<Failure> outage_;
   std::vector<std::unique_ptr<Membership>> memberships_;
-  // With --pattern or subjects, the group of the messages that are being printed.
-  std::string matched_name_;
-  std::string matched_label_;
   std::uint64_t received_ = 0;
   std::size_t active_ = 0;
   bool retry_timer_set_ = false;

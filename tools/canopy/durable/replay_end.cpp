@@ -50,10 +50,6 @@ std::optional<std::uint64_t> ask_for_start(const DaemonAddress& address,
   return first->header.position().sequence();
 }
 
-}  // namespace
-
-bool is_time_near(std::uint64_t time_ms) { return ms_until(time_ms) <= end_clock_lead_ms; }
-
 std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
                                                   const wire::GroupName& group,
                                                   const std::string& token, std::uint64_t time_ms,
@@ -80,6 +76,44 @@ std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
     wait_until_or_stopped(Reconnector::retry_pause, stop);
   }
   return std::nullopt;
+}
+
+}  // namespace
+
+ReplayEnd::ReplayEnd(const JoinCommand& command) : command_(command) {
+  if (command.until && !is_by_time(command)) until_ = command.until->value;
+}
+
+void ReplayEnd::forget_positions() {
+  log_end_.reset();
+  if (is_by_time(command_)) until_.reset();
+}
+
+bool ReplayEnd::needs_until() const {
+  return command_.until && !until_ && ms_until(command_.until->value) <= end_clock_lead_ms;
+}
+
+void ReplayEnd::find_until(const DaemonAddress& address, const wire::GroupName& group,
+                           const Reconnector::Stop& stop) {
+  until_ = last_position_before(address, group, command_.token, command_.until->value, stop);
+}
+
+bool ReplayEnd::excludes(const control::Message& message) const {
+  return (log_end_ && message.position() > *log_end_ && !message.last()) ||
+         is_after_until(message.position());
+}
+
+control::Gap ReplayEnd::clipped(control::Gap gap) const {
+  if (until_ && gap.last() > *until_) gap.set_last(*until_);
+  return gap;
+}
+
+void ReplayEnd::warn_if_empty(const std::string& label) const {
+  if (!reaches_until(start_)) return;
+  const bool has_start = command_.from || !command_.consumer.empty();
+  complain(fmt::format("{}: nothing to read between the start at #{} and --until{}", label,
+                       start_ + 1,
+                       has_start ? "" : ": add --from earliest to read stored messages"));
 }
 
 }  // namespace canopy::tools

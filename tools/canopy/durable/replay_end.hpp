@@ -1,21 +1,48 @@
-// Turns the time of `canopy join --until` into a position. Live messages do not say when they were
-// stored, so the log's gateway is asked where a replay from that time would start.
+// Where `canopy join --until` or `--until-end` stops reading one group. Not thread-safe.
 #pragma once
 
 #include "canopy/commands.hpp"
 
 namespace canopy::tools {
 
-// Whether a message that arrives now might have been stored at or after this time. The gateway's
-// clock may be up to a second ahead of this machine's.
-bool is_time_near(std::uint64_t time_ms);
+class ReplayEnd {
+ public:
+  // The command must outlive this object.
+  explicit ReplayEnd(const JoinCommand& command);
 
-// Waits until the time has passed, and returns the last position that was stored before it. Blocks,
-// and uses a connection of its own. Outlasts an outage of the storage, and returns nothing once
-// `stop` is true. Throws Failure, which is an outage if the daemon cannot be reached.
-std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
-                                                  const wire::GroupName& group,
-                                                  const std::string& token, std::uint64_t time_ms,
-                                                  const Reconnector::Stop& stop);
+  static bool is_by_time(const JoinCommand& command) {
+    return command.until && command.until->kind == ReplayStart::Kind::time;
+  }
+
+  // The daemon stops at the end as of each subscription, but a reconnection must not move it.
+  bool needs_log_end() const { return command_.until_end && !log_end_; }
+  void set_log_end(std::uint64_t position) { log_end_ = position; }
+  // The position before the first message.
+  void set_start(std::uint64_t position) { start_ = position; }
+  // After a restore the positions name other messages, so the ends must be found again.
+  void forget_positions();
+
+  // Whether find_until() must come before the next message, which might have been stored at or
+  // after the time of --until. The gateway's clock may be up to a second ahead of this machine's.
+  bool needs_until() const;
+  // Waits until the time has passed, and asks the log's gateway where a replay from that time would
+  // start, because live messages do not say when they were stored. Blocks, and uses a connection of
+  // its own. Outlasts an outage of the storage, and gives up once `stop` is true. Throws Failure,
+  // which is an outage if the daemon cannot be reached.
+  void find_until(const DaemonAddress& address, const wire::GroupName& group,
+                  const Reconnector::Stop& stop);
+
+  bool is_after_until(std::uint64_t position) const { return until_ && position > *until_; }
+  bool reaches_until(std::uint64_t position) const { return until_ && position >= *until_; }
+  bool excludes(const control::Message& message) const;
+  control::Gap clipped(control::Gap gap) const;
+  void warn_if_empty(const std::string& label) const;
+
+ private:
+  const JoinCommand& command_;
+  std::optional<std::uint64_t> log_end_;  // as of the start
+  std::optional<std::uint64_t> until_;    // the last position, once it is known
+  std::uint64_t start_ = 0;
+};
 
 }  // namespace canopy::tools
