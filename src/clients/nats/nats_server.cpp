@@ -1,8 +1,7 @@
 #include "clients/nats/nats_server.hpp"
 
-#include <boost/asio/ip/address.hpp>
-
 #include "base/options/option_value.hpp"
+#include "base/text/ip_range.hpp"
 #include "clients/nats/client_connection.hpp"
 #include "clients/nats/shutdown_schedule.hpp"
 #include "io/http/tls_context.hpp"
@@ -98,9 +97,7 @@ std::string Server::failover_problem() const {
   if (settings.advertise) {
     // Clients verify an advertised name, but replace an address by the name that they were given.
     const std::string& host = settings.advertise->host;
-    error_code not_numeric;
-    boost::asio::ip::make_address(host, not_numeric);
-    if (not_numeric && !tls()->covers(host))
+    if (!queue::parse_ip_address(host) && !tls()->covers(host))
       return fmt::format("--nats-certificate lacks '{}', the name in --nats-advertise", host);
   }
   const std::string other =

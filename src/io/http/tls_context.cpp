@@ -6,13 +6,13 @@
 #include <stdexcept>
 #include <utility>
 
-#include <boost/asio/ip/address.hpp>
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
+#include "base/text/ip_range.hpp"
 #include "io/log.hpp"
 #include "io/pem_file.hpp"
 
@@ -37,12 +37,6 @@ void use_pem_file(const std::string& path, std::string_view expected, Use use) {
     throw std::runtime_error(
         fmt::format("{}: not {} in PEM: {}", path, expected, damage.empty() ? problem : damage));
   if (!damage.empty()) log::warn("a part of {} is ignored: {}", path, damage);
-}
-
-bool is_numeric_address(const std::string& host) {
-  boost::system::error_code error;
-  boost::asio::ip::make_address(host, error);
-  return !error;
 }
 
 }  // namespace
@@ -94,12 +88,13 @@ std::uint64_t TlsContext::expiry() const {
 bool TlsContext::covers(const std::string& host) const {
   const auto context = current();
   X509* certificate = SSL_CTX_get0_certificate(context->native_handle());
-  if (is_numeric_address(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
+  if (queue::parse_ip_address(host)) return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
   return X509_check_host(certificate, host.c_str(), host.size(), 0, nullptr) == 1;
 }
 
 std::string TlsContext::url_host(const std::string& bound, const std::string& reachable) const {
-  if (bound == reachable || !is_numeric_address(reachable) || covers(reachable)) return reachable;
+  if (bound == reachable || !queue::parse_ip_address(reachable) || covers(reachable))
+    return reachable;
   std::array<char, 256> name{};
   const bool has_name = ::gethostname(name.data(), name.size() - 1) == 0;
   return has_name && covers(name.data()) ? name.data() : reachable;
