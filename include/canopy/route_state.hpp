@@ -13,8 +13,7 @@ enum class RouteState : std::uint8_t {
   created,
   disabled,
   too_many_members,
-  sole_publisher,
-  no_group  // only patterns, queue groups or logs get the name; never the state of a Tree
+  sole_publisher
 };
 
 }  // namespace canopy

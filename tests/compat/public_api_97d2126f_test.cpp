@@ -35,6 +35,21 @@ static_assert(numbered_from(11, ErrorCause::not_stored, ErrorCause::wrong_log,
 static_assert(numbered_from(0, RouteState::unknown, RouteState::direct, RouteState::mixed,
                             RouteState::needs_positions, RouteState::created, RouteState::disabled,
                             RouteState::too_many_members, RouteState::sole_publisher));
+// A new value would make this switch fail under -Werror.
+constexpr bool has_routes(RouteState state) {
+  switch (state) {
+    case RouteState::direct:
+    case RouteState::mixed:
+    case RouteState::sole_publisher: return true;
+    case RouteState::unknown:
+    case RouteState::needs_positions:
+    case RouteState::created:
+    case RouteState::disabled:
+    case RouteState::too_many_members: break;
+  }
+  return false;
+}
+static_assert(has_routes(RouteState::mixed));
 static_assert(numbered_from(0, TransferState::waiting, TransferState::running,
                             TransferState::complete, TransferState::failed));
 

@@ -38,6 +38,7 @@ std::pair<std::string_view, std::string_view> describe_way(const delivery::Way& 
 // Only the group's root knows of a sole publisher, and of a creation that no pattern concerns.
 RouteStateText describe_known_routes(const delivery::Way& way) {
   if (way.path == delivery::Path::created_group) return describe_routes(RouteState::created);
+  if (way.skips_group()) return {"no_group", "none, because nobody has joined the name itself"};
   if (way.reason != RouteState::needs_positions) return describe_routes(way.reason);
   return {"unknown", "no subscriber has asked for one; `canopy tree` asks the root for the rest"};
 }

@@ -31,8 +31,6 @@ constexpr RouteStateText describe_routes(RouteState state) noexcept {
       return {"too_many_members", "none, because the group has too many members"};
     case RouteState::sole_publisher:
       return {"sole_publisher", "the only publishing peer sends straight to the members"};
-    case RouteState::no_group:
-      return {"no_group", "none, because nobody has joined the name itself"};
     case RouteState::unknown: break;
   }
   return {"unknown", "unknown"};

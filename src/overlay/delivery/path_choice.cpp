@@ -17,7 +17,7 @@ RouteState route_state(const interest::Index& index, const interest::Targets& ta
 
 Way choose_path(const interest::Index& index, std::string_view creator, std::string_view name,
                 const interest::Matches& matches, bool counts_members, MonoTime now) {
-  if (name.size() > max_name_size) return {Path::filters, RouteState::no_group};
+  if (name.size() > max_name_size) return {Path::filters};
   const interest::Targets* literal =
       !matches.empty() && matches.back()->literal ? matches.back() : nullptr;
   const bool has_routes = literal && !literal->routes.empty();
@@ -42,7 +42,7 @@ Way choose_path(const interest::Index& index, std::string_view creator, std::str
   }
   if (counts) return {Path::both, unrouted};
   if (interest::is_inbox(name) || std::ranges::any_of(matches, &interest::Targets::skips_groups))
-    return {Path::filters, RouteState::no_group};
+    return {Path::filters};
   // A provisional filter may match a group that the table still lacks.
   return {std::ranges::any_of(matches, &interest::Targets::active) ? Path::both : Path::group,
           unrouted};

@@ -24,6 +24,9 @@ struct Way {
   bool routed = false;      // they are taken, unless RouteChoice finds them crowded
   bool needs_tree = false;  // the tree will go on getting copies
   PeerRef bypassed_root = {};
+
+  // Only patterns, queue groups or logs get the name.
+  bool skips_group() const noexcept { return path == Path::filters && !routed; }
 };
 
 // RouteState::direct if publishers may take the text's routes, and otherwise why not.

@@ -11,7 +11,7 @@ RouteReport::RouteReport(const interest::Index& index, const PeerTable& peers,
   const delivery::Way way =
       delivery::choose_path(index, group.creator, group.name, matches, false, now);
   // A group that has a tree is about to enter the table.
-  state_ = way.reason == RouteState::no_group ? RouteState::needs_positions : way.reason;
+  state_ = way.skips_group() ? RouteState::needs_positions : way.reason;
   if (!way.routed) return;
   for (const interest::Entry* route : way.literal->routes)
     members_.insert(to_key(peers.id(route->owner)));

@@ -31,7 +31,7 @@ TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
   using enum RouteState;
   const PathCase cases[] = {
       {"nothing is known", group, needs_positions},
-      {.what = "only a pattern", .path = filters, .reason = no_group, .has_pattern = true},
+      {.what = "only a pattern", .path = filters, .reason = unknown, .has_pattern = true},
       {.what = "a pattern and a member",
        .path = both,
        .reason = needs_positions,
@@ -60,8 +60,8 @@ TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
        .reason = needs_positions,
        .has_pattern = true,
        .state = State::bypassed},
-      {.what = "an inbox", .path = filters, .reason = no_group, .name = "_INBOX.a"},
-      {.what = "a long name", .path = filters, .reason = no_group, .name = std::string(256, 'x')}};
+      {.what = "an inbox", .path = filters, .reason = unknown, .name = "_INBOX.a"},
+      {.what = "a long name", .path = filters, .reason = unknown, .name = std::string(256, 'x')}};
   for (const PathCase& one : cases) {
     SCOPED_TRACE(one.what);
     std::deque<interest::Entry> entries;
@@ -84,6 +84,7 @@ TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
     EXPECT_EQ(way.path, one.path);
     EXPECT_EQ(way.reason, one.reason);
     EXPECT_EQ(way.routed, one.reason == direct || one.reason == mixed);
+    EXPECT_EQ(way.skips_group(), one.reason == unknown);
     EXPECT_EQ(way.bypassed_root == PeerRef(7), one.reason == direct);
   }
 }
