@@ -16,6 +16,7 @@ import urllib.request
 from harness.clients.nats import RawNats
 from harness.cluster import network
 from harness.paths import BIN, SOURCE
+from harness.process import Process
 from harness.waiting import wait_until
 from lib import debian, kubernetes, podman, skipping
 from lib.debian import run
@@ -173,6 +174,39 @@ class Containers(ReleaseCase):
         self.shell("sed -i s/^/new-/ private/secrets/tokens")
         wait_until(lambda: http_status(ring, f"new-{token}") == 200, "the reload")
         self.assertEqual(http_status(ring, token), 401)
+
+    def test_compose_with_tls_for_clients(self):
+        token = self.create_secrets()
+        self.follow("With Compose")
+        self.follow("Encrypting the clients' traffic")
+        authority = self.aws["verify"] = str(self.folder / "private/peers/pki/ca.pem")
+        tls = ssl.create_default_context(cafile=authority)
+        for number in range(3):
+            console = f"https://localhost:{7480 + number}"
+            wait_until(lambda: http_status(f"{console}/readyz", tls=tls) == 200, console)
+            self.assertEqual(http_status(f"{console}/v1/ring", tls=tls), 401)
+            gateway = f"https://localhost:{9324 + number}"
+            self.assertEqual(http_status(f"{gateway}/?Action=ListQueues", tls=tls), 403)
+        self.assert_healthy()
+        self.assert_job_arrives("https://localhost:9325", self.send_job("https://localhost:9324"))
+
+        run("cc", SOURCE / "tests/nats/tls_failover.c", "-o", self.folder / "client", "-lnats")
+        urls = ",".join(f"tls://localhost:{port}" for port in (4222, 4223, 4224))
+        command = [self.folder / "client", urls, authority]
+        stranger = self.enterContext(Process(self.folder / "stranger.log", [*command, "wrong"]))
+        self.assertEqual(stranger.process.wait(60), 1)
+        self.assertIn("Authorization Violation", stranger.output())
+        client = self.enterContext(Process(self.folder / "client.log", [*command, token]))
+        client.wait_for_log("ready")
+        run("podman", "stop", "--time", "0", "canopy1")
+        publisher = self.nats("tls://localhost:4224", tls, auth_token=token)
+
+        def publish_until_the_client_ends():
+            publisher.flush("PUB news 5\r\nagain")
+            return not client.is_running()
+
+        wait_until(publish_until_the_client_ends, "the failover")
+        self.assertIn("received again", client.output())
 
     def apply_manifest(self):
         objects = collections.defaultdict(dict)
