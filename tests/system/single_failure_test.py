@@ -7,6 +7,7 @@ The names decide the roots: c is that of news, b that of orders, and d that of l
 import http.client
 import itertools
 import json
+import pathlib
 import signal
 import subprocess
 import time
@@ -235,6 +236,17 @@ class Bridges(RingCase):
             self.wait_for(lambda sent=sent: self.bridge(a)["sent"] == sent, "the message")
             self.assertEqual(self.bridge(a)["lost"], 0)
             a.restart(stop)
+
+    def test_a_lone_daemon_counts_one_loss_after_a_power_loss(self):
+        (a,) = self.ring("a", *GATEWAY)
+        a.query("queue", "create", "jobs")
+        a.query("bridge", "add", "alerts", "jobs")
+        self.publish(a, "alerts", "x")
+        self.wait_for(lambda: self.bridge(a)["sent"] == 1, "the message")
+        a.stop(signal.SIGKILL)
+        pathlib.Path(a.data[-1], "bridge-backlog").write_text("0 an-earlier-boot\n")
+        a.start(*a.arguments)
+        self.wait_for(lambda: self.bridge(a)["lost"] == 1, "the report")
 
     def test_a_lone_daemon_reports_the_backlog_that_it_was_killed_with(self):
         (a,) = self.ring("a", *GATEWAY)

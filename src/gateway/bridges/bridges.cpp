@@ -383,7 +383,9 @@ void Bridges::stop() {
                 bridge->shown_group, bridge->name.queue.name);
       if (mark_) mark_->keep_set();
     }
-    if (mark_ && bridge->may_have_lost_backlog) mark_->keep_set();
+    // A loss that has not been stored yet must be reported by the next run.
+    if (mark_ && !forward_ && (bridge->may_have_lost_backlog || bridge->lost != 0))
+      mark_->keep_set();
     end(bridge->name);
   }
 }

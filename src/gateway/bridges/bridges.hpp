@@ -50,7 +50,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   // `place` says whose queues are meant by a name, and what their URLs begin with;
   // `cluster` the creator of groups that name none. `mark` is null if bridges are not stored.
   Bridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& service,
-          gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark = nullptr);
+          gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark);
   ~Bridges() override;
 
   // What they show from the next join on.

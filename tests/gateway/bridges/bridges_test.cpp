@@ -15,6 +15,7 @@
 #include <canopy/error.hpp>
 
 #include "overlay/node/node_core.hpp"
+#include "storage/store/scratch_directory.hpp"
 
 namespace canopy::detail {
 namespace {
@@ -135,14 +136,42 @@ class BridgesTest : public testing::Test {
     return count.value_or(0);
   }
 
+  bool is_marked() const {
+    const store::ScratchDirectory copy;
+    std::filesystem::copy(data_.path(), copy.path());
+    return BacklogMark(copy.path()).was_set();
+  }
+
   asio::io_context io_;
   std::shared_ptr<NodeCore> core_ = std::make_shared<NodeCore>(io_.get_executor(), options());
   NodeRef node_{core_, io_.get_executor()};
   FakeQueues queues_;
-  std::shared_ptr<Bridges> bridges_ = std::make_shared<Bridges>(
-      node_, io_.get_executor(), queues_,
-      gateway::Place{"us-east-1", "000000000000", "http://localhost"}, "canopy");
+  store::ScratchDirectory data_;
+  std::shared_ptr<Bridges> bridges_ =
+      std::make_shared<Bridges>(node_, io_.get_executor(), queues_,
+                                gateway::Place{"us-east-1", "000000000000", "http://localhost"},
+                                "canopy", std::make_shared<BacklogMark>(data_.path()));
 };
+
+TEST_F(BridgesTest, MarkABacklogUntilItIsStored) {
+  add(prices, "jobs");
+  EXPECT_FALSE(is_marked());
+  queues_.holds = true;
+  publish("a");
+  EXPECT_TRUE(eventually([this] { return queues_.asked == 1; }));
+  EXPECT_TRUE(is_marked());
+  queues_.release();
+  EXPECT_TRUE(eventually([this] { return !is_marked(); }));
+}
+
+TEST_F(BridgesTest, KeepTheMarkIfTheyStopWithALossThatIsNotStored) {
+  add(prices, "jobs");
+  queues_.error = queue::Error{queue::ErrorCode::invalid_parameter_value, "no"};
+  publish("a");
+  EXPECT_TRUE(eventually([this] { return list().at(0).counts.lost == 1; }));
+  bridges_->stop();
+  EXPECT_TRUE(is_marked());
+}
 
 TEST_F(BridgesTest, AskAsTheQueuesOwner) {
   add(prices, "jobs");

@@ -19,7 +19,7 @@ class ReplayEnd {
   void set_log_end(std::uint64_t position) { log_end_ = position; }
   // The position before the first message.
   void set_start(std::uint64_t position) { start_ = position; }
-  // After a restore the positions name other messages, so the ends must be found again.
+  // After a restore the positions name other messages, so the known ends no longer apply.
   void forget_positions();
 
   // Whether find_until() must come before the next message, which might have been stored at or
