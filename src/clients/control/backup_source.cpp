@@ -1,12 +1,14 @@
 #include "clients/control/backup_source.hpp"
 
 #include <algorithm>
-#include <fstream>
+#include <cstdio>
+#include <memory>
 #include <stdexcept>
 #include <utility>
 
 #include "clients/control/backup_files.hpp"
 #include "clients/control/control_values.hpp"
+#include "io/durable_file.hpp"
 
 namespace canopy::node {
 
@@ -58,7 +60,7 @@ void BackupSource::prepare() {
   stage("peers.json");
   stage("storage.json");
   if (!omission_.empty()) {
-    if (!(std::ofstream(staging_ / omission_file) << omission_ << std::endl))
+    if (write_file(staging_ / omission_file, omission_ + '\n'))
       throw std::runtime_error("cannot write " + (staging_ / omission_file).string());
     list(omission_file);
   }
@@ -88,9 +90,11 @@ control::AnswerEnvelope BackupSource::read_chunk() {
   const std::uint64_t left = fs::file_size(path) - offset_;
   const std::size_t size = std::min(left, backup_chunk_bytes);
   const std::shared_ptr<char[]> bytes(new char[size]);
-  std::ifstream file(path, std::ios::binary);
-  if (!file.seekg(static_cast<std::streamoff>(offset_))
-           .read(bytes.get(), static_cast<std::streamsize>(size)))
+  // A stream cannot be opened with close-on-exec.
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rbe"),
+                                                             std::fclose);
+  if (!file || ::fseeko(file.get(), static_cast<off_t>(offset_), SEEK_SET) != 0 ||
+      std::fread(bytes.get(), 1, size, file.get()) != size)
     throw std::runtime_error("cannot read " + path.string());
 
   control::BackupChunk chunk;

@@ -1,11 +1,13 @@
 #include "gateway/bridges/backlog_mark.hpp"
 
-#include <fstream>
+#include <filesystem>
+#include <stdexcept>
 #include <utility>
 
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/user_file.hpp"
 #include "io/directories.hpp"
 #include "io/durable_file.hpp"
 #include "io/log.hpp"
@@ -15,10 +17,18 @@ namespace {
 
 constexpr const char* backlog_file = "bridge-backlog";
 
+// Returns an empty line if the file cannot be read.
+std::string first_line_of(const std::string& path) {
+  try {
+    const std::string text = read_file(path, 1024);
+    return text.substr(0, text.find('\n'));
+  } catch (const std::runtime_error&) {
+    return {};
+  }
+}
+
 std::string mark_text(bool is_set) {
-  std::string boot;
-  std::ifstream("/proc/sys/kernel/random/boot_id") >> boot;
-  return (is_set ? "1 " : "0 ") + boot;
+  return (is_set ? "1 " : "0 ") + first_line_of("/proc/sys/kernel/random/boot_id");
 }
 
 }  // namespace
@@ -26,10 +36,9 @@ std::string mark_text(bool is_set) {
 BacklogMark::BacklogMark(std::string directory) : directory_(std::move(directory)) {
   if (directory_.empty()) return;
   const std::string path = directory_ + "/" + backlog_file;
-  std::ifstream previous(path);
-  std::string text;
-  std::getline(previous, text);
-  is_set_ = was_set_ = previous.is_open() && text != mark_text(false);
+  std::error_code ignored;
+  is_set_ = was_set_ =
+      std::filesystem::exists(path, ignored) && first_line_of(path) != mark_text(false);
   boost::system::error_code error =
       node::replace_file(directory_, backlog_file, mark_text(is_set_) + "\n");
   // On a full disk, the file of an earlier run can still be changed in place.

@@ -1,6 +1,5 @@
 #include "storage/store/checkpoint.hpp"
 
-#include <fstream>
 #include <memory>
 #include <stdexcept>
 
@@ -8,6 +7,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include "io/directories.hpp"
+#include "io/durable_file.hpp"
 #include "storage/store/damage.hpp"
 #include "storage/store/recovery.hpp"
 #include "storage/store/rocks_format.hpp"
@@ -20,8 +20,9 @@ namespace {
 void write_empty_log(const std::string& directory, const SegmentHeader& header) {
   if (const auto error = files::make_private_directory(directory))
     throw Damage(directory, "cannot be created: " + error.message());
-  std::ofstream segment(directory + "/" + segment_name(header.number), std::ios::binary);
-  if (!(segment << encode(header) << std::flush)) throw Damage(directory, "cannot be written");
+  const std::string segment = directory + "/" + segment_name(header.number);
+  if (const auto error = node::write_file(segment, encode(header)))
+    throw Damage(directory, "cannot be written: " + error.message());
 }
 
 }  // namespace
