@@ -38,8 +38,11 @@ class RestartTest(RestartCase):
             step()
             for publisher in publishers:
                 self.finish(publisher)
+        # A sole publisher would bypass the root, whose crash then loses nothing.
+        for group in groups:
+            self.finish(self.publish(self.ring.daemons[1], self.lines(1), group=group))
         for reader in readers:
-            eventually(lambda: len(self.events(reader, "message")) == 20_000, "every message")
+            eventually(lambda: len(self.events(reader, "message")) == 20_001, "every message")
         # These have had no message when the root dies.
         readers += [self.subscribe(self.first, "--json", group=group) for group in groups]
         self.last.process.kill()
