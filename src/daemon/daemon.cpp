@@ -134,6 +134,9 @@ class Daemon {
       announce();
       if (!error && !stopping_) notifier_.active();
       drop_startup_code();
+      // The first exchanges with the neighbours also run code that is rarely needed again.
+      settle_timer_.expires_after(settle_time);
+      settle_timer_.async_wait([](error_code) { drop_startup_code(); });
     });
     io_.run();
     if (at_once_) return status_;
@@ -254,10 +257,12 @@ class Daemon {
     announcement_timer_.cancel();
     recall_timer_.cancel();
     counter_timer_.cancel();
+    settle_timer_.cancel();
     io_.stop();
   }
 
   static constexpr auto announcement_delay_max = std::chrono::seconds(3);
+  static constexpr auto settle_time = std::chrono::seconds(2);
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
   static constexpr Duration recall_time_max = std::chrono::seconds(3);
   static constexpr Duration control_drain_max = std::chrono::seconds(2);
@@ -271,6 +276,7 @@ class Daemon {
   boost::asio::steady_timer announcement_timer_{io_};
   boost::asio::steady_timer recall_timer_{io_};
   boost::asio::steady_timer counter_timer_{io_};
+  boost::asio::steady_timer settle_timer_{io_};
   std::vector<Counter> observed_counters_;
   ServiceNotifier notifier_{io_};
   Reloader reloader_{io_, settings_, modules_};

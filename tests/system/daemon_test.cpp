@@ -6,6 +6,7 @@
 #include <memory>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <thread>
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -105,6 +106,8 @@ TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   Cluster cluster;
   cluster.start(5);
   ASSERT_TRUE(cluster.becomes_one_ring(seconds(15)));
+  // The daemons give back the code for joining after 2 s, and then exchange several heartbeats.
+  std::this_thread::sleep_for(seconds(5));
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     const long resident = cluster[i].process().resident_kib();
     std::cout << cluster[i].name() << ": " << resident << " KiB resident\n";
