@@ -138,6 +138,9 @@ class FrontEnds(PeerCase):
             publisher.join()
             self.assertGreater(len(publisher.acknowledged), 20)
         table = failure_table.read_table()
+        # The table assumes members on two daemons. The page allows a report if all are cut off.
+        long_cut = ("Subscriber's", "is cut off for 20 s"), "queue"
+        table[long_cut] = failure_table.Cell(table[long_cut].effects | {"report"})
 
         def violations():
             for kind, (subscribers, both) in streams.items():
