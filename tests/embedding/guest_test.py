@@ -25,6 +25,19 @@ class Guest(EmbeddingCase):
             self.check("global")
             self.assertIn("queues: ", self.errors)
 
+    @uninstrumented_only
+    def test_no_static_object_is_destroyed_while_a_node_may_still_run(self):
+        libraries = [path for path in (BIN.parent / "src").glob("libcanopy_*.a")
+                     if not re.search("daemon|sim|proto", path.name)]
+        self.assertGreater(len(libraries), 10)
+        relocations = self.run_program("objdump", "--reloc", "--demangle", *libraries)
+        # A static object's destructor is named just before the call that registers it.
+        destructors = re.findall(r"R_\w+ +(.*::~.*)\n(?:[^~\n]*\n){0,3}?.* __cxa_atexit",
+                                 relocations)
+        self.assertGreater(len(destructors), 10)
+        allowed = r"^boost::|^std::ios_base::Init|openssl_init|LoggerRescue"
+        self.assertEqual([name for name in destructors if not re.search(allowed, name)], [])
+
     def test_the_directory_and_the_locale_may_change(self):
         self.check("directory")
 

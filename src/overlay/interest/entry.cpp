@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/lazy.hpp"
+#include "base/process.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::interest {
@@ -24,7 +25,7 @@ void erase_entry(List& list, const Entry& entry, Place place) {
 }  // namespace
 
 const Entry::Details& Entry::details() const noexcept {
-  static const Details none;
+  static const auto& none = immortal(Details());
   return details_ ? *details_ : none;
 }
 

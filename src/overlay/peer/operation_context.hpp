@@ -6,6 +6,7 @@
 
 #include <canopy/options.hpp>
 
+#include "base/process.hpp"
 #include "base/promise.hpp"
 #include "base/text.hpp"
 #include "overlay/peer/common/host.hpp"
@@ -27,7 +28,7 @@ struct OperationContext {
   // A group's id is the hash of its name and creator without a separator, so any split of an
   // internal group's name would take that group's id.
   static bool is_reserved(std::string_view name, std::string_view creator) {
-    static const std::string internal = scribe::internal_group({}).creator;
+    static const std::string& internal = immortal(scribe::internal_group({}).creator);
     const std::size_t in_name = internal.size() - std::min(internal.size(), creator.size());
     return creator.ends_with(std::string_view(internal).substr(in_name)) &&
            name.ends_with(std::string_view(internal).substr(0, in_name));

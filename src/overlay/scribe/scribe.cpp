@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/process.hpp"
 #include "overlay/scribe/scribe_parts.hpp"
 #include "overlay/scribe/state/membership.hpp"
 
@@ -439,7 +440,7 @@ PeerRef Scribe::parent(const Id& id) const {
 }
 
 const wire::Peers& Scribe::root_path(const Id& id) const {
-  static const wire::Peers none;
+  static const auto& none = immortal(wire::Peers());
   const Group* group = parts_->table.find(id);
   return group && !group->root_role() ? group->root_path() : none;
 }

@@ -18,7 +18,7 @@ using boost::system::result;
 
 constexpr std::uint64_t open_end = std::numeric_limits<std::uint64_t>::max();
 constexpr int sync_retries_max = 8;
-const std::string spare_name = "spare";
+constexpr const char* spare_name = "spare";
 constexpr std::string_view newest_prefix = ".newest-";
 
 }  // namespace

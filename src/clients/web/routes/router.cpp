@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/options/option_value.hpp"
+#include "base/process.hpp"
 #include "base/text.hpp"
 #include "base/text/excerpt.hpp"
 #include "clients/session/verbs.hpp"
@@ -77,7 +78,7 @@ void call_verb(const Verb& verb, Exchange& exchange) {
 // A name may contain slashes, because some proxies decode %2F.
 const HttpRoute* find_route(std::string_view path, std::string& name) {
   constexpr std::string_view variable = "{name}";
-  static const std::vector<HttpRoute> routes = list_routes();
+  static const std::vector<HttpRoute>& routes = immortal(list_routes());
   for (const HttpRoute& route : routes) {
     const std::size_t start = route.pattern.find(variable);
     if (start == std::string_view::npos) {

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/mix.hpp"
+#include "base/process.hpp"
 
 namespace canopy::scribe {
 
@@ -61,7 +62,7 @@ bool grants(const Grant& grant, const PublicKey& key) noexcept {
 }
 
 const Grant& grant_of(const AccessRef& list, wire::Right right) noexcept {
-  static const Grant everybody;
+  static const auto& everybody = immortal(Grant());
   if (!list) return everybody;
   switch (right) {
     case wire::Right::publish: return list->publish;

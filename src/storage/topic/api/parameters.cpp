@@ -3,6 +3,7 @@
 #include <boost/json/parse.hpp>
 #include <fmt/format.h>
 
+#include "base/process.hpp"
 #include "base/text/wildcard.hpp"
 #include "storage/topic/api/rejection.hpp"
 
@@ -66,7 +67,7 @@ TextMap Parameters::text_map(std::string_view name) const {
 }
 
 std::map<std::string, Parameters> Parameters::structure_map(std::string_view name) const {
-  static const json::object no_members;
+  static const auto& no_members = immortal(json::object());
   std::map<std::string, Parameters> result;
   if (const json::value* map = collection(name, json::kind::object))
     for (const auto& entry : map->get_object())
