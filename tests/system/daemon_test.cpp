@@ -6,7 +6,6 @@
 #include <memory>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <thread>
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
@@ -107,7 +106,8 @@ TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   cluster.start(5);
   ASSERT_TRUE(cluster.becomes_one_ring(seconds(15)));
   // The daemons give back the code for joining after 2 s, and then exchange several heartbeats.
-  std::this_thread::sleep_for(seconds(5));
+  Daemon& youngest = cluster[cluster.size() - 1];
+  ASSERT_TRUE(cluster.until(seconds(30), [&] { return youngest.status().uptime_ms() >= 5000; }));
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     const long resident = cluster[i].process().resident_kib();
     std::cout << cluster[i].name() << ": " << resident << " KiB resident\n";
