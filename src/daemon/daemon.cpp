@@ -132,11 +132,14 @@ class Daemon {
     notifier_.joining();
     node_.async_start([this](error_code error) {  // a failure ends the node, too
       announce();
-      if (!error && !stopping_) notifier_.active();
+      if (error || stopping_) return;
+      notifier_.active();
       drop_startup_code();
       // The first exchanges with the neighbours also run code that is rarely needed again.
       settle_timer_.expires_after(settle_time);
-      settle_timer_.async_wait([](error_code) { drop_startup_code(); });
+      settle_timer_.async_wait([](error_code cancelled) {
+        if (!cancelled) drop_startup_code();
+      });
     });
     io_.run();
     if (at_once_) return status_;
