@@ -1,5 +1,6 @@
 """Child processes that write to a log file and never outlive their parent."""
 
+import atexit
 import contextlib
 import ctypes
 import os
@@ -15,12 +16,15 @@ from typing import Any, TypeVar
 from harness.errors import Failure
 from harness.waiting import wait_until
 
+HELD_PORTS_MAX = 256
 LOG_TAIL_LINES = 15
 PR_SET_PDEATHSIG = 1
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 Words = Sequence[str | Path]
 AnyProcess = TypeVar("AnyProcess", bound="Process")
+
+port_holders: list[socket.socket] = []
 
 
 def stop_with_parent() -> None:
@@ -40,12 +44,30 @@ def suspend(child: "subprocess.Popen[Any]") -> None:
 
 
 def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
+    """A loopback port that refuses connections until a server with SO_REUSEADDR listens on it.
+
+    A socket stays bound to the port, so the kernel does not assign it to another process.
+    """
+    holder = socket.socket()
+    holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    holder.bind(("127.0.0.1", 0))
+    port_holders.append(holder)
+    if len(port_holders) > HELD_PORTS_MAX:
+        port_holders.pop(0).close()
+    return int(holder.getsockname()[1])
+
+
+@atexit.register
+def release_ports() -> None:
+    while port_holders:
+        port_holders.pop().close()
 
 
 def memory_mib(pid: int, field: str = "VmRSS") -> float:
-    """The resident memory of a process, or with the field VmHWM its peak."""
+    """The resident memory of a process, or with the field VmHWM its peak.
+
+    Measure growth with the field RssAnon. It leaves out code pages, which come and go.
+    """
     if match := re.search(rf"{field}:\s*(\d+)", Path(f"/proc/{pid}/status").read_text()):
         return int(match[1]) / 1024
     raise Failure(f"the process {pid} has exited")

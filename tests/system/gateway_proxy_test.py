@@ -4,14 +4,13 @@ import os
 import pathlib
 import re
 import shutil
-import socket
 import ssl
 import subprocess
 import unittest
 import urllib.request
 
 from harness.clients.sqs import ACCOUNT
-from harness.process import stop_with_parent
+from harness.process import free_port, stop_with_parent
 from lib.gateway_case import QUEUE_PATH, GatewayCase, outcome, statement
 from lib.gateway_daemon import DEADLINE_S, eventually
 from lib.protocols import Json, Query
@@ -31,11 +30,7 @@ class BehindNginx(GatewayCase):
     def setUp(self):
         super().setUp()
         self.make_certificate()
-        # This socket reserves the port without listening on it.
-        reserved = self.enterContext(socket.socket())
-        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        reserved.bind(("127.0.0.1", 0))
-        self.port = reserved.getsockname()[1]
+        self.port = free_port()
         self.origin = f"https://127.0.0.1:{self.port}"
 
     def start_nginx(self, location="/", settings=DOCUMENTED_HEADERS):

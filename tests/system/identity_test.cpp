@@ -287,7 +287,7 @@ TEST_F(IdentityTest, TwoThatAreEachOthersOnlySeedsComeBackToTheirRing) {
                                            "127.0.0.1:" + std::to_string(free_port())};
   Daemon& first = cluster_.add_stranger(
       "a", {"--data", data("a"), "--listen", addresses[0], "--join", addresses[1], "--found"});
-  ASSERT_TRUE(becomes_active(first));
+  ASSERT_TRUE(becomes_active(first)) << cluster_.logs();
   Daemon& second = cluster_.add_stranger(
       "b", {"--data", data("b"), "--listen", addresses[1], "--join", addresses[0]});
   ASSERT_TRUE(becomes_active(second));

@@ -25,7 +25,7 @@ def ring_distance(a, b):
 
 
 def resident_bytes(pid):
-    return memory_mib(pid) * 2**20
+    return memory_mib(pid, "RssAnon") * 2**20
 
 
 class CanopyTest(CanopyCase):

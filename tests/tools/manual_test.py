@@ -5,12 +5,12 @@ import itertools
 import os
 import re
 import shlex
-import socket
 import subprocess
 import tempfile
 import unittest
 
 from harness.paths import BIN, SOURCE
+from harness.process import free_port
 from lib.terminal import DEADLINE_S, Terminal
 
 ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
@@ -34,16 +34,9 @@ def linked_files(text):
 
 
 class Manual(unittest.TestCase):
-    def reserve_address(self):
-        """The socket stays bound without listening, so no other test is assigned its port."""
-        holder = self.enterContext(socket.socket())
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{holder.getsockname()[1]}"
-
     def follow(self, page):
         text = (SOURCE / page).read_text(encoding="utf-8")
-        addresses = {shown: self.reserve_address() for shown in set(ADDRESS.findall(text))}
+        addresses = {shown: f"127.0.0.1:{free_port()}" for shown in set(ADDRESS.findall(text))}
         steps = list(console_steps(ADDRESS.sub(lambda match: addresses[match[0]], text)))
         self.assertTrue(steps)
         directory = self.enterContext(tempfile.TemporaryDirectory(prefix="canopy-manual-"))

@@ -42,7 +42,7 @@ class Server:
         return Connection(self.port)
 
     def resident_bytes(self):
-        return memory_mib(self.process.pid) * 2**20
+        return memory_mib(self.process.pid, "RssAnon") * 2**20
 
 
 class Connection:

@@ -160,9 +160,13 @@ std::string Cluster::logs() const {
 }
 
 std::uint16_t free_port() {
-  boost::asio::io_context io;
-  boost::asio::ip::tcp::acceptor acceptor(io, {boost::asio::ip::make_address("127.0.0.1"), 0});
-  return acceptor.local_endpoint().port();
+  using boost::asio::ip::tcp;
+  static boost::asio::io_context io;
+  static std::vector<tcp::socket> holders;
+  tcp::socket& holder = holders.emplace_back(io, tcp::v4());
+  holder.set_option(tcp::socket::reuse_address(true));
+  holder.bind({boost::asio::ip::address_v4::loopback(), 0});
+  return holder.local_endpoint().port();
 }
 
 }  // namespace canopy::system_test

@@ -95,7 +95,8 @@ class Cluster {
   std::vector<std::unique_ptr<Daemon>> daemons_;
 };
 
-// A port of the loopback that nobody listens on.
+// A port of the loopback that nobody listens on. A socket stays bound to it, so the kernel does not
+// assign it to another test. A daemon can still listen on it.
 std::uint16_t free_port();
 
 }  // namespace canopy::system_test

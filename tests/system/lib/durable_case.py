@@ -1,9 +1,9 @@
 """Daemons, publishers and subscribers for the tests of durable groups."""
 
 import json
-import socket
 import subprocess
 
+from harness.process import free_port
 from lib.cluster_case import Gateway
 from lib.gateway_daemon import DEADLINE_S
 
@@ -47,11 +47,7 @@ class Peers:
     def peer(self, name, *more, gateway=False, data=False):
         """A daemon that keeps its address across restarts."""
         peer = Gateway(self.folder, *more, name=name, data=data)
-        # A socket that is bound and does not listen keeps other tests from getting the port.
-        holder = self.enterContext(socket.socket())
-        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        peer.command[peer.command.index("--listen") + 1] = f"127.0.0.1:{holder.getsockname()[1]}"
+        peer.command[peer.command.index("--listen") + 1] = f"127.0.0.1:{free_port()}"
         if not gateway:
             del peer.command[peer.command.index("--gateway"):]
         for other in self.gateways.values():

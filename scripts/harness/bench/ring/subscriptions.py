@@ -27,12 +27,12 @@ def wildcards_row(hosts: int, settings: Settings) -> Iterator[Part]:
         form_ring(run, settings)
         with closing(local_clients((0, 1), settings.timeout_s)) as clients:
             subscriber, publisher = clients.by_host.values()
-            before = [daemon.memory_mib() for daemon in run.daemons.values()]
+            before = [daemon.memory_mib("RssAnon") for daemon in run.daemons.values()]
             seconds = clients.subscribe(lambda host: patterns if host == subscriber.host else [],
                                         settings.timeout_s)
             failed = len(clients.by_host) - len(clients.ready())
             clients.serve_for(settings.settle_s, "letting the daemons settle")
-            own, *others = (round(daemon.memory_mib() - old, 1)
+            own, *others = (round(daemon.memory_mib("RssAnon") - old, 1)
                             for daemon, old in zip(run.daemons.values(), before))
             subject = patterns[-1].replace("*", "probe")
             publisher.send(pub(subject))
