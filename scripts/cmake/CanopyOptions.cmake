@@ -92,6 +92,9 @@ if(CANOPY_SANITIZE)
   target_compile_options(canopy_options INTERFACE
     -fsanitize=${CANOPY_SANITIZE} -fno-omit-frame-pointer)
   target_link_options(canopy_options INTERFACE -fsanitize=${CANOPY_SANITIZE})
+  # Relocating the sanitizers' tables would take two fifths of a short command's time.
+  target_link_options(canopy_options INTERFACE
+    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
   if(CANOPY_SANITIZE MATCHES "thread" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # Asio has fences, which ThreadSanitizer does not see; locks order the same things.
     target_compile_options(canopy_options INTERFACE -Wno-tsan)
