@@ -60,6 +60,7 @@ class Publisher(threading.Thread):
 
 class BridgeOfAPeer(unittest.TestCase):
     group = "prices"  # its root is another peer
+    lost_by_clean_restart = 0
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory(prefix="canopy-bridge-")
@@ -135,11 +136,12 @@ class BridgeOfAPeer(unittest.TestCase):
         self.assertEqual(self.gateway.stop(), 0, self.gateway.errors())
         self.gateway.start()
         self.wait_for(self.joined, "the bridges to join again")
-        self.assertEqual(bridges(self.gateway), [
-            bridge | {"url": bridge["url"].replace(re.search(r":\d+/", bridge["url"])[0],
-                                                   f":{self.gateway.port}/")}
-            for bridge in before])
+        # A loss is stored before the messages that follow it.
         self.published_through(self.member, 50)
+        self.assertEqual(bridges(self.gateway), [
+            bridge | {"url": re.sub(r":\d+/", f":{self.gateway.port}/", bridge["url"]),
+                      "sent": 100, "lost": self.lost_by_clean_restart}
+            for bridge in before])
         self.gateway.restart()
         self.wait_for(self.joined, "the bridges to join again")
         self.published_through(self.founder, 50)
@@ -189,6 +191,7 @@ class BridgeOfAPeer(unittest.TestCase):
 @full_only
 class BridgeOfTheRoot(BridgeOfAPeer):
     group = "bonds"
+    lost_by_clean_restart = 1  # a loss of unknown size, because the root has changed twice
 
     def test_the_gateway_is_the_root(self):
         route = ask(self.founder, "route", "--group", self.group)

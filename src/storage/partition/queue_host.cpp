@@ -248,6 +248,8 @@ void QueueHost::settle_refused() {
 void QueueHost::persisted(std::uint64_t index) { persisted_ = index; }
 
 void QueueHost::failed(std::uint64_t first, boost::system::error_code error) {
+  log::error("queues: the log cannot be written: {}", error.message());
+  look_at_log();  // first, so that the refusals and /health have the reason
   auto at = pending_.begin();
   while (at != pending_.end() && at->index < first) ++at;
   for (auto lost = at; lost != pending_.end(); ++lost) {
@@ -255,8 +257,6 @@ void QueueHost::failed(std::uint64_t first, boost::system::error_code error) {
     refused_.push_back(std::move(*lost));
   }
   pending_.erase(at, pending_.end());
-  log::error("queues: the log cannot be written: {}", error.message());
-  look_at_log();
 }
 
 void QueueHost::look_at_log() {

@@ -88,6 +88,19 @@ TEST(QueueHost, RefusesSendsAndServesReadsWhileTheLogCannotBeWritten) {
   EXPECT_EQ(last->bodies(), Texts{"again"});
 }
 
+TEST(QueueHost, KnowsTheProblemWhenItRefusesTheFirstSendThatTheLogLost) {
+  HostLoop loop;
+  loop.create_queue("q");
+  loop.settle();
+  Texts problems;
+  loop.host->on_refusal([&] { problems.push_back(loop.host->problem()); });
+  loop.disk.faults.write_error = 1;
+  loop.send("q", "lost");
+  loop.settle();
+  ASSERT_EQ(problems.size(), 1U);
+  EXPECT_TRUE(problems.front().starts_with("the log cannot be written")) << problems.front();
+}
+
 TEST(QueueHost, ADeleteThatTheLogRefusedDidNotHappen) {
   HostLoop loop;
   loop.create_queue("q");
