@@ -58,7 +58,8 @@ class Fuzz(unittest.TestCase):
                         totals["owed_delivered"] / 20)
 
     def test_seeds_that_once_failed_with_whole_peers(self):
-        for seed, fault in [(630675, "a replica forgot the root that had failed"),
+        for seed, fault in [(348, "the checker overlooked that a live subscriber resumed in a log"),
+                            (630675, "a replica forgot the root that had failed"),
                             (710153, "a stopping peer completed a join without a position"),
                             (711479, "a stopping peer kept its loss reports"),
                             (711954, "a stored message's multicast failed unreported"),

@@ -362,7 +362,12 @@ class GuaranteeChecker {
     std::vector<bool> got(history_.sent.size());
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent.at(received.number);
-      if (!matches(one, sent)) find(one, "has not subscribed to " + describe(sent));
+      // One that was live only may have resumed at a peer where it reads the log.
+      const bool may_be_from_log = one.has_resumed && one.queue_group.empty() &&
+                                   sent.kind == SendKind::publish &&
+                                   pattern_matches(group(one.name).subjects, sent.name);
+      if (!matches(one, sent) && !may_be_from_log)
+        find(one, "has not subscribed to " + describe(sent));
       // One side of a partition may not know the group at all.
       if (!is_admitted(one, sent.name) &&
           !has(FaultKind::cut, sent.sent_at - failure_aftermath, due(sent)))

@@ -5,6 +5,19 @@
 
 namespace canopy::sim {
 
+namespace {
+
+// The sender's outbox, which comes after the codec here, uses fields that are not sent.
+template <class Data>
+void copy_outbox_fields(const wire::Message& original, wire::Message& decoded) {
+  if (auto* data = std::get_if<Data>(&decoded)) {
+    data->key = std::get<Data>(original).key;
+    data->urgent = std::get<Data>(original).urgent;
+  }
+}
+
+}  // namespace
+
 std::optional<wire::Message> through_codec(const wire::Message& message, PeerTable& peers) {
   wire::SendDictionary numbers;
   const auto frame = wire::encode(message, peers, numbers);
@@ -13,11 +26,8 @@ std::optional<wire::Message> through_codec(const wire::Message& message, PeerTab
   auto decoded = wire::decode(wire::view_of(*frame), peers, groups);
   // What one version of the codec has written it can read.
   CANOPY_ASSERT(decoded.has_value() && decoded->has_value());
-  // The sender's outbox, which comes next, uses fields that are not sent.
-  if (auto* data = std::get_if<wire::InterestData>(&**decoded)) {
-    data->key = std::get<wire::InterestData>(message).key;
-    data->urgent = std::get<wire::InterestData>(message).urgent;
-  }
+  copy_outbox_fields<wire::InterestData>(message, **decoded);
+  copy_outbox_fields<wire::LoanData>(message, **decoded);
   return std::move(**decoded);
 }
 
