@@ -24,6 +24,9 @@ class HomeProcess {
 // Moves a value to where it is never destroyed. For statics, which the application's own may
 // outlive, and for what a child has inherited.
 template <class T>
+#if __has_cpp_attribute(gnu::no_dangling)
+[[gnu::no_dangling]]  // GCC 14 takes the result for a reference into the argument
+#endif
 T& immortal(T value) {
   struct Link {
     T value;
