@@ -77,6 +77,7 @@ void OrderChecker::gap(const Member& member, const Id& group, const scribe::Miss
     find(member, group, first, "was told to miss what it has had,");
   }
   progress.open_ended = missed.last == 0;
+  if (progress.open_ended) passed_before_open_gap_[{member, group}] = passed_over_.size();
   progress.last = {missed.epoch, missed.last == 0 ? missed.first - 1 : missed.last};
 }
 
@@ -124,9 +125,15 @@ bool OrderChecker::elsewhere_before(const PassedOver& passed, const Place& place
 
 Findings OrderChecker::judge() const {
   Findings findings = findings_;
-  for (const PassedOver& passed : passed_over_) {
+  for (std::size_t index = 0; index < passed_over_.size(); ++index) {
+    const PassedOver& passed = passed_over_[index];
+    const auto gap = passed_before_open_gap_.find({passed.member, passed.group});
+    const bool told_later = gap != passed_before_open_gap_.end() && index < gap->second;
     const auto end = places_.upper_bound({passed.group, passed.to});
     for (auto place = places_.upper_bound({passed.group, passed.after}); place != end; ++place) {
+      // A root beyond a partition may use any epoch, and is reported only when the sides meet.
+      const std::uint64_t epoch = place->first.second.epoch;
+      if (told_later && epoch != passed.after.epoch && epoch != passed.to.epoch) continue;
       if (elsewhere_before(passed, place->first, place->second)) continue;
       if (had(passed, place->second) || findings.size() >= order_findings_max) continue;
       findings.push_back(text_of(passed.member, passed.group, place->first.second,

@@ -79,6 +79,7 @@ class OrderChecker {
   std::map<Place, wire::MessageId> places_;
   std::map<wire::MessageId, std::vector<Given>> places_of_;
   std::vector<PassedOver> passed_over_;
+  std::map<std::pair<Member, Id>, std::size_t> passed_before_open_gap_;  // the latest such gap
   Findings findings_;
   std::uint64_t gaps_ = 0;
   std::uint64_t deliveries_ = 0;

@@ -93,6 +93,19 @@ TEST_F(OrderCheckerTest, AGapWithoutAnEndCoversOtherOrders) {
   EXPECT_EQ(finding(), "");
 }
 
+TEST_F(OrderCheckerTest, ALaterGapWithoutAnEndCoversOtherOrdersButNotItsOwn) {
+  give(ann, 1, 1, 1);
+  give(bob, 1, 1, 1);
+  give(ann, 2, 1, 2);
+  give(bob, 3, 1, 3);
+  tell(bob, 3, 2, 0);
+  EXPECT_EQ(finding(), "");
+  give(ann, 1, 2, 4);
+  EXPECT_TRUE(std::ranges::any_of(checker.judge(), [](const std::string& text) {
+    return text.starts_with("node 2 of") && text.ends_with("neither given nor told to miss 1/2");
+  }));
+}
+
 TEST_F(OrderCheckerTest, AGapExplainsWhatIsMissing) {
   for (std::uint64_t n = 1; n <= 5; ++n) give(ann, 1, n, n);
   give(bob, 1, 1, 1);
