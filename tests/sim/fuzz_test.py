@@ -59,6 +59,9 @@ class Fuzz(unittest.TestCase):
 
     def test_seeds_that_once_failed_with_whole_peers(self):
         for seed, fault in [(348, "the checker overlooked that a live subscriber resumed in a log"),
+                            (1148, "an announcement's time in transit hid a missed message"),
+                            (1738, "a new loan postponed for ever the retry that it waited for"),
+                            (1792, "no root heard of a loan that had ended in a partition"),
                             (630675, "a replica forgot the root that had failed"),
                             (710153, "a stopping peer completed a join without a position"),
                             (711479, "a stopping peer kept its loss reports"),

@@ -509,7 +509,10 @@ void Scribe::deliver(PeerRef from, const wire::Routed& message) {
 void Scribe::leaf_set_changed() { parts_->roots.ring_changed(); }
 
 void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
-void Scribe::peer_returned(PeerRef peer) { parts_->roots.peer_returned(peer); }
+void Scribe::peer_returned(PeerRef peer) {
+  parts_->roots.peer_returned(peer);
+  if (parts_->loans) parts_->loans->peer_returned();
+}
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;

@@ -199,6 +199,24 @@ TEST_P(PatternRing, MissedAnnouncementOrPatternIsRepairedAndReported) {
   EXPECT_EQ(std::ranges::count(reader->losses, LossCause::not_subscribed), 1);
 }
 
+TEST_P(PatternRing, ASlowAnnouncementDoesNotHideAMessageJustBeforeTheJoin) {
+  build();
+  ASSERT_FALSE(net.create(writer->box.ref, eu));
+  publish("orders.eu", "early");
+  net.run_for(12s);
+  drop_multicasts(publishers_group(eu));
+  subscribe(reader, "orders.*");
+  EXPECT_FALSE(publish("orders.eu", "missed"));
+  EXPECT_FALSE(net.publish(other->box.ref, eu, "joins").error);
+  net.lag = [this](PeerRef from, PeerRef, const wire::Message& message) {
+    const bool is_slow = from == writer->box.ref && std::holds_alternative<wire::Publish>(message);
+    return is_slow ? Duration(900ms) : Duration::zero();
+  };
+  net.run_for(12s);
+  EXPECT_EQ(reader->received, Texts{"joins"});
+  EXPECT_EQ(std::ranges::count(reader->losses, LossCause::not_subscribed), 1);
+}
+
 TEST_P(PatternRing, HungSubscriberDelaysAPublishByOneTimeoutAtMost) {
   build();
   subscribe(reader, "orders.x.*");

@@ -161,8 +161,13 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
   }
   Match& match = pattern.matches[id];
   match.active_at = env_.now();
-  if (const auto& sent = announcement.sent; sent && sent->last >= pattern.expects_from)
-    match.first_sent = std::min(match.first_sent, std::max(sent->first, pattern.expects_from));
+  const bool is_new = note_publisher(match, answer->request.publisher);
+  if (const auto& sent = announcement.sent; sent && sent->last >= pattern.expects_from) {
+    // Announced times appear later by their time in transit. A publisher that has not announced the
+    // name here before did not wait for the join, so a message that seems to follow it may be lost.
+    const MonoTime first = is_new ? sent->first - timing_.answer_timeout : sent->first;
+    match.first_sent = std::min(match.first_sent, std::max(first, pattern.expects_from));
+  }
   if (match.state == Match::State::joined) {
     if (match.first_sent < match.joined_at) report_loss(pattern, match);
     return true;
@@ -175,6 +180,16 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
   } else {
     match.name = name.name;
   }
+  return true;
+}
+
+// Returns whether it is new. Those that come long after the join need not be told apart.
+bool Matcher::note_publisher(Match& match, const Id& publisher) {
+  const auto place = std::ranges::lower_bound(match.publishers, publisher);
+  if (place != match.publishers.end() && *place == publisher) return false;
+  if (match.state != Match::State::joined ||
+      env_.now() < match.joined_at + 2 * timing_.answer_timeout)
+    match.publishers.insert(place, publisher);
   return true;
 }
 

@@ -73,6 +73,7 @@ class Matcher {
     MonoTime active_at{};
     MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
     bool loss_reported = false;
+    std::vector<Id> publishers;  // sorted; those that announced it before or soon after the join
     std::vector<std::shared_ptr<Answer>> answers;
     std::size_t asked_for = 0;  // how many of those were there when the join began
     std::string name;           // set only if there are more
@@ -91,6 +92,7 @@ class Matcher {
   void activate(Id directory, std::vector<Handle> handles, unsigned attempts);
   bool follow(Pattern& pattern, const Announcement& announcement,
               const std::shared_ptr<Answer>& answer);
+  bool note_publisher(Match& match, const Id& publisher);
   void join_again();
   void report_loss(const Pattern& pattern, Match& match);
   void count_down(Answer& answer);

@@ -15,8 +15,12 @@ constexpr int start_heartbeats = 2;
 constexpr int idle_heartbeats = 10;
 constexpr int claim_heartbeats = 10;  // longer than a failed root takes to be replaced
 constexpr int pause_heartbeats_max = 16;
+constexpr unsigned merge_heartbeats = 8;  // until routes lead to the other side of a partition
 
 std::size_t name_hash(const wire::GroupName& name) { return std::hash<std::string>{}(name.name); }
+
+// A peer that is closest to a group without knowing it confirms a loan's return too.
+bool is_from_root(const wire::LoanCall& call) { return call.number != 0 || call.reign != 0; }
 
 void add_last_message(const Sender::Stream& stream, wire::LoanCall& call) {
   const wire::Batch& last = stream.last;
@@ -212,8 +216,8 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
       if (loan->phase >= Phase::numbering) loan->root = from;
       return end(*loan);
     case step::settled:
-      if (loan->phase == Phase::returning) erase(*loan);
-      return;
+      if (loan->phase != Phase::returning) return;
+      return is_from_root(call) ? erase(*loan) : erase_unsettled(*loan);
     case step::want_last:
       // Otherwise a later message is on its way to that member.
       if (const Sender::Feed* feed = loan->find(from); feed && feed->confirmed == loan->end()) {
@@ -229,6 +233,7 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
 void Borrower::on_unknown(PeerRef from, const wire::LoanCall& call) {
   if (call.step == step::report)
     post_.send(from, loan::call_of(call.group, call.loan(), step::withdraw));
+  if (call.step == step::settled && is_from_root(call)) unsettled_.erase(call.serial);
 }
 
 void Borrower::on_receipt(PeerRef from, const Receipt& receipt) {
@@ -295,6 +300,10 @@ void Borrower::peer_failed(PeerRef peer) {
   unreachable(peer);
 }
 
+void Borrower::peer_returned() {
+  for (auto& [serial, loan] : unsettled_) loan.repeats_left = merge_heartbeats;
+}
+
 // --- The end ---
 
 void Borrower::pause(const Id& group) {
@@ -349,6 +358,31 @@ void Borrower::erase(Loan& loan) {
   loans_.erase(serial);
 }
 
+// Peers may have joined beyond a partition while this node still acknowledged messages. Their root
+// reports that loss when it gets the loan back.
+void Borrower::erase_unsettled(Loan& loan) {
+  if (loan.claims != 0 && loan.end() != 0) {
+    if (unsettled_.size() >= core_.config.loans_max) unsettled_.erase(unsettled_.begin());
+    unsettled_[loan.serial] = {call_of(loan, step::give_back), merge_heartbeats};
+  }
+  erase(loan);
+}
+
+// Returns whether repeats are left.
+bool Borrower::repeat_unsettled() {
+  const unsigned period = post_.reviews_in(core_.config.heartbeat_interval);
+  bool any = false;
+  for (auto& [serial, loan] : unsettled_) {
+    if (loan.repeats_left != 0 && calls_left_ != 0 && (reviews_ + serial) % period == 0) {
+      --loan.repeats_left;
+      --calls_left_;
+      post_.route(loan.give_back.group, loan.give_back);
+    }
+    any |= loan.repeats_left != 0;
+  }
+  return any;
+}
+
 void Borrower::end_all() {
   for_each([this](Loan& loan) { end(loan); });
 }
@@ -377,13 +411,14 @@ bool Borrower::review() {
   calls_left_ = routed_calls_per_review;
   const bool has_contacts = sender_.review_contacts();
   for_each([this](Loan& loan) { review(loan); });
+  const bool has_repeats = repeat_unsettled();
   if (++reviews_ % 2 == 0) send_beats();
   if (reviews_ % 16 == 0) {
     boost::unordered::erase_if(pauses_, [&](const auto& entry) {
       return now > entry.second.until + idle_heartbeats * heartbeat;
     });
   }
-  return has_contacts || !loans_.empty() || !pauses_.empty();
+  return has_contacts || has_repeats || !loans_.empty() || !pauses_.empty();
 }
 
 void Borrower::review(Loan& loan) {
@@ -399,7 +434,8 @@ void Borrower::review(Loan& loan) {
   if (loan.phase == Phase::returning) {
     // When a whole cluster stops, no root answers.
     const bool hurries = core_.departing && core_.pastry.backlog(loan.root) == 0;
-    if (has_lasted(hurries ? post_.review_interval() : config.child_expiry)) erase(loan);
+    const Duration patience = hurries ? post_.review_interval() : config.child_expiry;
+    if (has_lasted(patience)) erase_unsettled(loan);
     return;
   }
   if (sender_.contact(loan.root).quiet_reviews > post_.reviews_in(config.heartbeat_interval))

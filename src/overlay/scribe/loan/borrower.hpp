@@ -70,6 +70,8 @@ class Borrower {
   void on_echo(PeerRef from, const Echo& echo);
   void unreachable(PeerRef peer);
   void peer_failed(PeerRef peer);
+  // A partition may have healed.
+  void peer_returned();
 
   void end_all();
   // Gives everything back without waiting any longer.
@@ -85,6 +87,12 @@ class Borrower {
   struct Pause {
     MonoTime until = {};
     Duration length = {};
+  };
+
+  // A loan that has ended without its root, whose members may be beyond a partition.
+  struct Unsettled {
+    wire::LoanCall give_back;
+    unsigned repeats_left = 0;
   };
 
   Loan* find(std::uint32_t serial);
@@ -104,6 +112,8 @@ class Borrower {
   void proceed(Loan& loan);
   void give_back(Loan& loan, errc result);
   void erase(Loan& loan);
+  void erase_unsettled(Loan& loan);
+  bool repeat_unsettled();
   void review(Loan& loan);
   void repeat_call(Loan& loan);
   void deposit_last(Loan& loan);
@@ -118,6 +128,7 @@ class Borrower {
   boost::unordered_flat_map<std::size_t, Loan*> by_name_;  // by its hash
   IdHashMap<Loan*> by_group_;
   IdHashMap<Pause> pauses_;
+  std::map<std::uint32_t, Unsettled> unsettled_;  // by serial
   std::uint32_t last_serial_ = 0;
   std::size_t starting_ = 0;    // loans that have no numbering yet
   std::size_t calls_left_ = 0;  // to be routed before the next review

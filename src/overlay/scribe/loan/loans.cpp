@@ -159,6 +159,11 @@ void Loans::peer_failed(PeerRef peer) {
   lender_.peer_failed(peer);
 }
 
+void Loans::peer_returned() {
+  borrower_.peer_returned();
+  start_reviews();
+}
+
 void Loans::shut_down() {
   enrolments_.leave_all();
   borrower_.end_all();

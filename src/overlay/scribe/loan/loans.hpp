@@ -61,6 +61,7 @@ class Loans {
 
   void unreachable(PeerRef peer);
   void peer_failed(PeerRef peer);
+  void peer_returned();
   void shut_down();
   void tick();
   MonoTime next_deadline() const;

@@ -206,7 +206,8 @@ bool Publisher::host_is_ready(const Id& group, Lane& lane) {
 void Publisher::resume(const Id& group) {
   const auto lane = lanes_.find(group);
   if (lane == lanes_.end()) return;
-  lane->second.progress_at = core_.now();
+  // A loan calls this repeatedly, which must not postpone the retry that it is waiting for.
+  if (lane->second.batches_in_flight == 0) lane->second.progress_at = core_.now();
   lanes_to_review_.push_back(group);
 }
 
