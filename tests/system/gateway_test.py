@@ -504,14 +504,17 @@ class FullDisk(InFolder):
             self.assertEqual(status, 503)
             self.assertRegex(text, "No space left|almost full")
             # Reading goes on.
-            self.assertEqual(len(connection.receive("q", VisibilityTimeout=1)), 10)
+            in_flight = connection.receive("q", VisibilityTimeout=600)
+            self.assertEqual(len(in_flight), 10)
             self.assertEqual(connection.call("GetQueueAttributes", QueueUrl=url_of("q"),
                                              AttributeNames=["ApproximateNumberOfMessages"])
                              ["Attributes"]["ApproximateNumberOfMessages"], str(sent - 10))
             (inside / "filler").unlink()
             self.assertTrue(eventually(lambda: connection.get("/health")[0] == 200))
             connection.send("q", "small")
-            time.sleep(1.2)
+            for message in in_flight:
+                connection.call("ChangeMessageVisibility", QueueUrl=url_of("q"),
+                                ReceiptHandle=message["ReceiptHandle"], VisibilityTimeout=0)
             self.assertEqual(len(connection.take_all("q")), sent + 1)
         self.assertEqual(daemon.stop(), 0, daemon.errors())
 
