@@ -141,6 +141,10 @@ class FrontEnds(PeerCase):
         # The table assumes members on two daemons. The page allows a report if all are cut off.
         long_cut = ("Subscriber's", "is cut off for 20 s"), "queue"
         table[long_cut] = failure_table.Cell(table[long_cut].effects | {"report"})
+        # It also allows a repeat if a cut falls between a job and its receipt.
+        for (row, column), cell in table.items():
+            if column == "queue" and row[1] in ("is cut off for 5 s", "is cut off for 20 s"):
+                table[row, column] = failure_table.Cell(cell.effects | {"repeat"})
 
         def violations():
             for kind, (subscribers, both) in streams.items():
