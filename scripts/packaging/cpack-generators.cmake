@@ -3,9 +3,11 @@
 unset(ENV{CANOPY_BUNDLE_LIBRARIES})
 if(NOT CPACK_GENERATOR STREQUAL "DEB")
   set(ENV{CANOPY_BUNDLE_LIBRARIES} 1)  # for the install rules
-  set(CPACK_ARCHIVE_COMPONENT_INSTALL ON)
-  set(CPACK_COMPONENTS_GROUPING ALL_COMPONENTS_IN_ONE)
-  set(CPACK_COMPONENT_INCLUDE_TOPLEVEL_DIRECTORY ON)
+  # All components go into one directory. The runtime comes last, because its install rules also
+  # bundle the dependencies of the C library.
+  list(SUBLIST CPACK_INSTALL_CMAKE_PROJECTS 0 2 project)
+  set(CPACK_INSTALL_CMAKE_PROJECTS
+    ${project} library / ${project} development / ${project} runtime /)
   return()
 endif()
 
