@@ -18,7 +18,6 @@
 #include <tuple>
 #include <vector>
 
-#include <boost/multi_index/key.hpp>
 #include <boost/multi_index/ordered_index.hpp>
 #include <boost/multi_index_container.hpp>
 
@@ -79,11 +78,24 @@ class GroupLanes {
       return {asleep ? noisy_load : load, ~arrival};
     }
   };
-  template <auto Key>
-  using Index = boost::multi_index::ordered_non_unique<boost::multi_index::key<Key>>;
+  // Pointers to inline functions as template arguments would give the table hidden visibility,
+  // which GCC 14 warns about.
+  struct LaneKey {
+    using result_type = std::uint64_t;
+    result_type operator()(const Entry& entry) const { return entry.lane(); }
+  };
+  struct TurnKey {
+    using result_type = std::tuple<bool, Millis, std::uint64_t>;
+    result_type operator()(const Entry& entry) const { return entry.turn(); }
+  };
+  struct NoiseKey {
+    using result_type = std::pair<std::uint32_t, std::uint64_t>;
+    result_type operator()(const Entry& entry) const { return entry.noise(); }
+  };
+  template <class Key>
+  using Index = boost::multi_index::ordered_non_unique<Key>;
   using Table = boost::multi_index_container<
-      Entry, boost::multi_index::indexed_by<Index<&Entry::lane>, Index<&Entry::turn>,
-                                            Index<&Entry::noise>>>;
+      Entry, boost::multi_index::indexed_by<Index<LaneKey>, Index<TurnKey>, Index<NoiseKey>>>;
   static constexpr int by_turn = 1;
   static constexpr int by_noise = 2;
 
