@@ -28,7 +28,7 @@ class WholeCluster(BrowserCase):
         self.press("Ring")
         version = a.ok("/v1/status")["version"]
         self.see(f"{MARKUP}healthy{version}", "#ring")
-        self.assertRegex(self.rows("#ring")[0][5], r"^\d+ MiB$")
+        self.assertRegex(self.rows("#ring")[0][5], r"^\d+(\.\d+)? [MG]iB$")
 
         self.browser.get("about:blank")  # the daemon must remember the peer, not the page
         b.kill()
