@@ -107,6 +107,24 @@ TEST_F(SolePublisher, ASubscriberThatJoinsBeyondAPartitionIsToldOfWhatItStillAck
               std::ssize(late.record().received) >= std::ranges::count_if(sent(), is_owed));
 }
 
+TEST_F(SolePublisher, ItsCrashDuringAPartitionHidesNoLossFromSubscribersThatJoinedBeyondIt) {
+  start_loan({}, 30);
+  cluster->cut({0, publisher}, 30s);
+  std::vector<const VirtualSubscriber*> late;
+  while (late.size() < 24) {
+    publish_for(500ms, publisher, "a");
+    late.push_back(&cluster->subscribe(3, "a"));
+  }
+  cluster->kill(publisher);
+  cluster->run_for(60s);
+  for (const VirtualSubscriber* one : late) {
+    const auto is_owed = [&](const SentRecord& message) {
+      return message.acknowledged() && message.sent_at > one->record().joined_at;
+    };
+    EXPECT_TRUE(!one->record().losses.empty() || std::ranges::none_of(sent(), is_owed));
+  }
+}
+
 TEST_F(SolePublisher, AMemberThatItCannotReachIsToldOrServed) {
   start_loan();
   for (const NodeIndex node : {NodeIndex{3}, root}) {

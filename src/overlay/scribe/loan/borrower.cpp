@@ -165,6 +165,15 @@ bool Borrower::needs_relays(Loan& loan, std::size_t bytes) {
   return copies > 1 && least * (copies - 1) > core_.config.plan_burst_bytes;
 }
 
+// The root may revoke such a loan and admit new members. If this node then failed, no peer could
+// tell them of the messages that it had acknowledged.
+bool Borrower::is_cut_off(const Loan& loan) const {
+  return loan.claiming && std::ranges::all_of(loan.feeds, [&](const Sender::Feed& feed) {
+           return feed.contact->peer != core_.self &&
+                  feed.contact->quiet_reviews > post_.reviews_in(core_.config.heartbeat_interval);
+         });
+}
+
 Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
   if (loan.phase == Phase::asking) {
     if (needs_root) end(loan);
@@ -179,7 +188,7 @@ Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
     if (needs_root || was_paused || !core_.events.allows_loans() ||
         (loan.load && needs_relays(loan, bytes))) {
       end(loan);
-    } else if (!follows_tree && sender_.has_room(loan)) {
+    } else if (!follows_tree && !is_cut_off(loan) && sender_.has_room(loan)) {
       return Way::direct;
     }
   }

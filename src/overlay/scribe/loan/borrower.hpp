@@ -108,6 +108,7 @@ class Borrower {
   std::size_t review_audience(Loan& loan);
   bool needs_relays(Loan& loan, std::size_t bytes);
   void pause(const Id& group);
+  bool is_cut_off(const Loan& loan) const;
   void end(Loan& loan);
   void proceed(Loan& loan);
   void give_back(Loan& loan, errc result);
