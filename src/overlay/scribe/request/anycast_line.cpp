@@ -173,6 +173,12 @@ bool AnycastLine::dispatch_next(MonoTime now, std::uint32_t share) {
   }
   const bool may_offer = young_ == 0 && oldest.declined_by.empty();
   if (may_offer) {
+    // An older message must not be overtaken because its search is slow.
+    if (const auto slow = searches_.begin();
+        slow != searches_.end() && slow->first < oldest.first && may_release(slow->second, now)) {
+      release(slow);
+      return true;
+    }
     const OwnMember own = offer_to_own_member();
     if (own != OwnMember::unavailable) return own == OwnMember::offered;
   }
@@ -240,11 +246,7 @@ void AnycastLine::begin_search(MonoTime now, const wire::Peers& saturated) {
     turn_ = turn_ ? *turn_ + 1 : turn;
     search.balance = {.phase = wire::AnycastPhase::ascend, .turn = *turn_, .attempt = ++attempts_};
   }
-  // An older peer might deliver the message during the search.
-  const auto could_take = [this](const Member& member) { return members_.credit(member) != 0; };
-  if (searched_ < sharers_ && released_.empty() && !search.widens &&
-      search.run.declined_by.empty() && !searches_each(now) && core_.events.allows_loans() &&
-      std::ranges::any_of(members_.all(), could_take)) {
+  if (searched_ < sharers_ && released_.empty() && !search.widens && may_release(search, now)) {
     search.release_at = search_time_ > round_wait_max ? now : now + round_wait_max;
     wake(search.release_at);
   }
@@ -253,6 +255,20 @@ void AnycastLine::begin_search(MonoTime now, const wire::Peers& saturated) {
   fresh_until_ = now + round_interval(search_time_);
   wake(now + order_wait());
   launch(search);
+}
+
+// An older peer might deliver the message during the search.
+bool AnycastLine::may_release(const Search& search, MonoTime now) {
+  const auto could_take = [this](const Member& member) { return members_.credit(member) != 0; };
+  return search.run.declined_by.empty() && !searches_each(now) && core_.events.allows_loans() &&
+         std::ranges::any_of(members_.all(), could_take);
+}
+
+void AnycastLine::release(Searches::iterator search) {
+  released_.insert(search->first);
+  released_launch_ = search->second.launched;
+  inconclusive_ = true;
+  put_back(end_search(search));
 }
 
 void AnycastLine::launch(Search& search) {
@@ -634,10 +650,7 @@ void AnycastLine::tick_searches(MonoTime now) {
       const errc error = refused ? search.last_refusal : timeout_of(search.run);
       finish(end_search(entry), error, {});
     } else if (now >= search.release_at) {
-      released_.insert(entry->first);
-      released_launch_ = search.launched;
-      inconclusive_ = true;
-      put_back(end_search(entry));
+      release(entry);
     } else if (now >= search.due) {
       search.lost_one |= !search.answered;
       ++core_.counters.anycasts_repeated;

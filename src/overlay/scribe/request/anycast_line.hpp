@@ -9,7 +9,7 @@
 // and one search at a time looks for new members meanwhile.
 //
 // A round's search that takes long, as with a distant or failed root, releases its message to the
-// known members, and goes on alone.
+// known members, and goes on alone. So does any search that a later message would overtake.
 //
 // Each message has its own search while a peer on the way limits rates, or is of an older release
 // and delivers during the search.
@@ -142,6 +142,8 @@ class AnycastLine {
   void finish(const Run& run, boost::system::error_code error, PeerRef member);
 
   void begin_search(MonoTime now, const wire::Peers& saturated = {});
+  bool may_release(const Search& search, MonoTime now);
+  void release(Searches::iterator search);
   void launch(Search& search);
   void stop_waiting_for(Search& search);
   Run end_search(Searches::iterator search);

@@ -365,6 +365,26 @@ TEST_F(AnycastLineTest, ABurstOfRequestsIsServedInOrderWithoutPauses) {
   EXPECT_LT(net.now() - middle, (middle - begin) * 5 / 4);
 }
 
+TEST_F(AnycastLineTest, ARequestWhoseSearchIsSlowIsNotOvertaken) {
+  build(8, 1);
+  net[refs[0]].capacity = 1;
+  net[refs[5]].ring_is_current = true;
+  int searches = 0;
+  net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
+    const bool is_slow =
+        from == refs[5] && wire::type_name(message) == "Anycast" && ++searches % 5 == 0;
+    return is_slow ? Duration(300ms) : Duration::zero();
+  };
+  for (int i = 0; i < 200; ++i) ask(refs[5]);
+  for (int i = 0; i < 200; ++i) {
+    net.run_for(i % 7 * 15ms);
+    serve(refs[0], 1);
+  }
+  ASSERT_TRUE(all_end());
+  EXPECT_GT(searches, 10);
+  EXPECT_EQ(taken_by(refs[0]), in_order());
+}
+
 TEST_F(AnycastLineTest, TheOldestRequestOfAllRequestersGoesFirst) {
   build(8, 1);
   net[refs[0]].capacity = 1;
