@@ -45,7 +45,8 @@ canopy_reuse_precompiled(canopy_io canopy_links canopy_files canopy_node canopy_
   canopy_daemon)
 
 canopy_optimise_less(-Og canopy_daemon)
-canopy_optimise_fully(overlay/peer/subscriptions/message_run.cpp overlay/wire/batch.cpp)
+canopy_optimise_fully(overlay/peer/subscriptions/message_run.cpp overlay/wire/batch.cpp
+  overlay/peer/common/traffic_meter.cpp)
 canopy_separate_planted_sources(canopy_pastry canopy_scribe)
 
 if(CANOPY_GROUPS_ONLY)

@@ -245,10 +245,10 @@ errc TrafficSurvey::answer(const durable::TrafficRequest& request, durable::Traf
     if (std::cmp_equal(report.names_size(), candidates_max)) break;
     durable::TrafficReport::Name& added = *report.add_names();
     added.set_subscribed(is_subscribed({asked.name(), asked.creator()}));
-    const auto found = window.names.find(interest::hash_name(asked.creator(), asked.name()));
-    if (found == window.names.end()) continue;
-    added.set_messages(window.rate(static_cast<double>(found->second.messages)));
-    added.set_bytes(window.rate(static_cast<double>(found->second.bytes)));
+    const peer::TrafficMeter::Count* count = window.find(asked.creator(), asked.name());
+    if (count == nullptr) continue;
+    added.set_messages(window.rate(static_cast<double>(count->messages)));
+    added.set_bytes(window.rate(static_cast<double>(count->bytes)));
   }
   meters.erase(meter);
   return {};

@@ -1,8 +1,9 @@
 #include "overlay/peer/common/traffic_meter.hpp"
 
+#include <set>
+
 #include <gtest/gtest.h>
 
-#include "overlay/interest/index.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::peer {
@@ -17,8 +18,8 @@ void count_one(TrafficMeter& meter, const std::string& name) {
 }
 
 std::uint64_t counted(const TrafficMeter& meter, std::string_view name) {
-  const auto found = meter.window().names.find(interest::hash_name("c", name));
-  return found == meter.window().names.end() ? 0 : found->second.messages;
+  const TrafficMeter::Count* count = meter.window().find("c", name);
+  return count == nullptr ? 0 : count->messages;
 }
 
 TEST(TrafficMeter, CountsTheNamesOfANamedBatchAndAllInboxesAsOne) {
@@ -34,6 +35,29 @@ TEST(TrafficMeter, CountsTheNamesOfANamedBatchAndAllInboxesAsOne) {
   EXPECT_EQ(counted(meter, "_INBOX.>"), 2U);
   EXPECT_EQ(meter.window().names.size(), 3U);
   EXPECT_EQ(meter.window().rate(static_cast<double>(meter.window().bytes)), 9);
+}
+
+TEST(TrafficMeter, KeepsSimilarNamesAndTheirCreatorsApart) {
+  std::set<std::string> names;
+  for (std::size_t size = 1; size <= 26; ++size)
+    for (std::size_t first = 0; first < size; ++first)
+      for (std::size_t second = first; second < size; ++second) {
+        std::string name(size, '0');
+        name[first] = '1';
+        name[second] = '2';
+        names.insert(name);
+      }
+  TrafficMeter meter(meter_start);
+  wire::BatchWriter writer;
+  for (const std::string& name : names) {
+    count_one(meter, name);
+    wire::NamedEntry{0, name, "123"}.append_to(writer);
+  }
+  const wire::Batch batch = writer.finish();
+  meter.count({"", "c"}, batch);
+  meter.count({"", "d"}, batch);
+  EXPECT_EQ(meter.window().names.size(), 2 * names.size());
+  for (const std::string& name : names) ASSERT_EQ(counted(meter, name), 2U) << name;
 }
 
 TEST(TrafficMeter, CountsALongNameForItsFirstSegments) {

@@ -31,9 +31,9 @@ class TrafficMeter {
   static constexpr std::string_view all_inboxes = "_INBOX.>";  // stands for each of them
 
   struct Count {
-    wire::GroupName name;
     std::uint64_t messages = 0;
     std::uint64_t bytes = 0;
+    wire::GroupName name;  // last, so that counting touches one cache line
   };
   struct Slow {
     SlowState state = SlowState::limiting;
@@ -41,12 +41,14 @@ class TrafficMeter {
   };
   using Subscriber = std::tuple<std::string, std::string, std::string>;  // name, creator, its own
   struct Window {
-    boost::unordered_flat_map<std::uint64_t, Count> names;  // by interest::hash_name()
+    boost::unordered_flat_map<std::uint64_t, Count> names;  // by a hash of name and creator
     std::map<Subscriber, Slow> slow;
     std::uint64_t messages = 0;
     std::uint64_t bytes = 0;
     Duration length = {};  // 0 while it is still open
 
+    // Null if nothing was counted under this name.
+    const Count* find(std::string_view creator, std::string_view name) const;
     float rate(double count) const {
       return static_cast<float>(count / std::chrono::duration<double>(length).count());
     }
@@ -68,8 +70,8 @@ class TrafficMeter {
   const Window& window() const noexcept { return current_; }
 
  private:
-  void add(std::string_view name, const std::string& creator, std::size_t messages,
-           std::size_t bytes);
+  void count_named(const wire::Batch& batch, const std::string& creator, std::uint64_t seed);
+  Count& find_or_add(std::string_view name, const std::string& creator, std::uint64_t seed);
   void drop_quiet_names();
 
   MonoTime started_;
