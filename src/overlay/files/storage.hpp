@@ -7,6 +7,7 @@
 #include <memory>
 #include <span>
 
+#include "overlay/files/env.hpp"
 #include "overlay/files/manifest.hpp"
 
 namespace canopy::files {

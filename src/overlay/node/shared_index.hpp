@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <set>
 
 #include "overlay/delivery/path_choice.hpp"
 #include "overlay/interest/index.hpp"
