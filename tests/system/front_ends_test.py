@@ -17,7 +17,7 @@ from collections import Counter
 
 from harness.cluster import network
 from harness.errors import NotAllowed
-from harness.full_run import FULL
+from harness.full_run import FULL, full_only
 from harness.manuals import failure_table
 from harness.waiting import poll_gently
 from lib import front_ends
@@ -96,12 +96,12 @@ class FrontEnds(PeerCase):
             if self.daemons["root"].query("route", "--group", name)["root"]["name"] == "root":
                 return name
 
-    def subscribe(self, kind, name):
+    def subscribe(self, kind, name, clients):
         home = self.daemons["subscriber"]
         if kind in ("ordered", "durable"):
             home.query("create", name, "--mode", kind)
         return [front_end(self, home, kind, "pattern.*" if kind == "pattern" else name)
-                for front_end in FRONT_ENDS[kind]]
+                for front_end in clients]
 
     def strike(self, role, event, seconds):
         daemon = self.daemons[role]
@@ -120,12 +120,12 @@ class FrontEnds(PeerCase):
             daemon.start(*daemon.arguments)
         self.wait_for_ring(*self.all_peers)
 
-    def check(self, role, event, seconds):
+    def check(self, role, event, seconds, clients=FRONT_ENDS):
         self.start_ring()
         streams = {}
-        for kind in FRONT_ENDS:
+        for kind in clients:
             name = self.name_at_root(kind)
-            subscribers = self.subscribe(kind, name)
+            subscribers = self.subscribe(kind, name, clients[kind])
             streams[kind] = subscribers, [Publisher(self.daemons[each], name)
                                           for each in ("publisher", "second")]
         time.sleep(3)
@@ -140,7 +140,9 @@ class FrontEnds(PeerCase):
         table = failure_table.read_table()
         # The table assumes members on two daemons. The page allows a report if all are cut off.
         long_cut = ("Subscriber's", "is cut off for 20 s"), "queue"
-        table[long_cut] = failure_table.Cell(table[long_cut].effects | {"report"})
+        # The jobs for a NATS member go to nobody else, and are kept for only 15 s.
+        effect = "loss" if front_ends.Nats in clients["queue"] else "report"
+        table[long_cut] = failure_table.Cell(table[long_cut].effects | {effect})
         # It also allows a repeat if a cut falls between a job and its receipt.
         for (row, column), cell in table.items():
             if column == "queue" and row[1] in ("is cut off for 5 s", "is cut off for 20 s"):
@@ -157,6 +159,10 @@ class FrontEnds(PeerCase):
 
         poll_gently(lambda: not list(violations()), 30, 0.5)  # for late messages and reports
         self.assertEqual(list(violations()), [])
+
+    @full_only
+    def test_a_queue_group_without_nats_members_loses_nothing_in_a_long_cut(self):
+        self.check("subscriber", "cut", 20, {"queue": (front_ends.CommandLine,) * 2})
 
 
 for failure in SAMPLE + OTHERS * FULL:
