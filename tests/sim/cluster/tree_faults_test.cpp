@@ -181,6 +181,42 @@ TEST_P(TreeRepair, MembersGetMessagesAgainAfterTheRootFails) {
   EXPECT_TRUE(view(root(), name).root);
 }
 
+// The parameters say whether the group is ordered, and whether the child's parent is the root.
+class DroppedChild : public TreeFaults,
+                     public testing::WithParamInterface<std::tuple<bool, bool>> {};
+INSTANTIATE_TEST_SUITE_P(OrderedAndRoot, DroppedChild,
+                         testing::Combine(testing::Bool(), testing::Bool()));
+
+// A parent does not tell a child that it takes for dead. Other traffic, such as acknowledgements
+// and the ring's heartbeats, may keep their link alive.
+TEST_P(DroppedChild, RejoinsAlthoughItsParentSendsItOtherTraffic) {
+  const auto [ordered, below_root] = GetParam();
+  config.overlay.scribe.borrows = config.overlay.scribe.path_collapse = false;
+  grow(ordered ? GroupMode::ordered : GroupMode::best_effort);
+  limit_links(100'000'000);  // only such links report what they receive
+  Simulation& simulation = cluster->simulation();
+  const NodeIndex parent = below_root ? root() : 0;
+  expect_forwarder(0);
+  const PeerRef child = view(parent, name).children.back();
+  for (Duration at = {}; at < 10s; at += 100ms)
+    cluster->after(at, [&] { simulation.peer(parent).pastry().measure(child); });
+  publish_for(1s, publisher, name);
+
+  cluster->stall_links_to(parent, 1ms);  // the checker needs a fault that explains the loss
+  simulation.peer(parent).scribe().child_failed(child);
+  publish_for(3s, publisher, name);
+  EXPECT_EQ(std::ranges::count(view(parent, name).children, child), 1);
+  const std::size_t first = sent().size();
+  publish_for(3s, publisher, name);
+  cluster->run_for(4s);
+  for (const VirtualSubscriber* one : subscribers) {
+    const std::set<std::size_t> got = distinct(one->record());
+    EXPECT_EQ(std::distance(got.lower_bound(first), got.end()), 30);
+    const std::uint64_t lost = expect_exact_account(one->record());
+    EXPECT_TRUE(!ordered || lost == 0) << lost;
+  }
+}
+
 class PausedMember : public TreeFaults, public testing::WithParamInterface<bool> {
  protected:
   void SetUp() override {

@@ -29,15 +29,17 @@ void Repair::tick() {
   if (!core_.is_due(table_.neighbors.next_deadline())) return;
   const Neighbors::Due due = table_.neighbors.take_due(core_.now());
   core_.counters.heartbeats_suppressed += due.suppressed;
-  for (const PeerRef peer : due.heartbeats) {
-    ++core_.counters.heartbeats_sent;
-    core_.send(peer, table_.neighbors.heartbeat_for(peer));
-  }
+  for (const PeerRef peer : due.heartbeats) send_heartbeat(peer);
   for (const PeerRef peer : due.quiet_parents) ask(peer);
   for (const PeerRef peer : due.mute_parents) leave_early(peer);
   for (const PeerRef peer : due.doubtful_parents) doubt(peer);
   for (const PeerRef peer : due.silent_parents) {
-    if (core_.pastry.link_is_alive(peer)) continue;  // its heartbeat waits behind other data
+    if (core_.pastry.link_is_alive(peer)) {
+      // Either its heartbeat waits behind other data, or it has dropped this node. In the second
+      // case, it answers a heartbeat with the list of the groups that it still forwards.
+      send_heartbeat(peer);
+      continue;
+    }
     tree_.parent_lost(peer, Tree::Loss::silent,
                       core_.config.heartbeat_interval / rejoin_spread_share);
   }
@@ -45,6 +47,11 @@ void Repair::tick() {
     ++core_.counters.children_expired;
     tree_.strike_children(shared_groups(peer, Side::parent_of), peer);
   }
+}
+
+void Repair::send_heartbeat(PeerRef to) {
+  ++core_.counters.heartbeats_sent;
+  core_.send(to, table_.neighbors.heartbeat_for(to));
 }
 
 // Whatever it answers is a sign of life to Pastry. Roots are replaced by their

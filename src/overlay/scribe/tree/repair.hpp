@@ -27,6 +27,7 @@ class Repair {
   MonoTime next_deadline() const { return core_.due_at(table_.neighbors.next_deadline()); }
 
  private:
+  void send_heartbeat(PeerRef to);
   void ask(PeerRef parent);
   void leave_early(PeerRef parent);
   std::vector<Id> groups_below(PeerRef parent) const;
