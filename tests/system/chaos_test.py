@@ -12,7 +12,7 @@ from unittest import mock
 
 from harness.chaos.overlay import scenario as chaos_overlay
 from harness.chaos.overlay.load import Event
-from harness.chaos.overlay.verdict import covers
+from harness.chaos.overlay.verdict import covers, reports_merge
 from harness.command import NOT_ALLOWED
 from harness.paths import BIN, SOURCE
 from harness.waiting import poll
@@ -104,6 +104,16 @@ class GapTest(unittest.TestCase):
         places = [(2, 4), (2, 5), (2, 900), (3, 1), (3, 2)]
         self.assertEqual([place for place in places if covers(gap, (3, 2), place)],
                          [(2, 5), (2, 900), (3, 1)])
+
+    def test_a_later_one_without_an_end_covers_only_the_epoch_of_another_root(self):
+        def events(last):
+            return [Event(1, "message", ("a", (3, 1), "")), Event(5, "message", ("b", (5, 1), "")),
+                    Event(6, "gap", {"epoch": 5, "first": 2, "last": last})]
+
+        self.assertTrue(reports_merge(events(None), 4, (4, 7)))
+        self.assertFalse(reports_merge(events(None), 7, (4, 7)))
+        self.assertFalse(reports_merge(events(None), 4, (3, 2)))
+        self.assertFalse(reports_merge(events(9), 4, (4, 7)))
 
 
 class Unjudged(chaos_overlay.Chaos):

@@ -35,6 +35,16 @@ def covers(gap, following, place):
     return first <= place < following
 
 
+def reports_merge(events, acked_at, place):
+    """Whether `place` is in another root's epoch, and a gap without an end was reported later.
+
+    The surviving root may have begun a higher epoch before it learns of the other one.
+    """
+    return (all(epoch != place[0] for epoch, _ in places_of(events))
+            and any(event.kind == "gap" and event.data["last"] is None and event.at > acked_at
+                    for event in events))
+
+
 def gaps_of(events):
     """Each gap with the place that was delivered next."""
     following, gaps = (UNKNOWN, 0), []
@@ -142,7 +152,8 @@ class Verdict:
             for at, key, place in self.acked[self.ordered]:
                 if not places[0] <= place <= upto or key in session.delivered[self.ordered]:
                     continue
-                if not any(covers(gap, following, place) for gap, following in gaps):
+                if not (any(covers(gap, following, place) for gap, following in gaps)
+                        or reports_merge(events, at, place)):
                     untold.append(f"{session.daemon.name} lacks {place} of {at - self.begin:.1f} s "
                                   f"{around(events, place)}")
         self.breaks("acknowledged messages of the ordered group neither delivered nor told", untold)
