@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <atomic>
 #include <deque>
+#include <filesystem>
+#include <fstream>
 #include <future>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -54,6 +56,16 @@ ssize_t sendmsg(int socket, const msghdr* message, int flags) {
 namespace canopy {
 namespace {
 
+bool is_another_thread_runnable() {
+  int runnable = 0;
+  for (const auto& thread : std::filesystem::directory_iterator("/proc/self/task")) {
+    std::string status;
+    std::getline(std::ifstream(thread.path() / "stat"), status);
+    if (status.find(") R ") != std::string::npos) ++runnable;
+  }
+  return runnable > 1;
+}
+
 TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
   const auto& later = boost::asio::use_future;
   boost::asio::io_context io;
@@ -82,6 +94,9 @@ TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
     // The first messages pass the root, until the publisher has its loan.
     for (bool is_direct = false; counts.size() < 200; is_direct = is_direct || sends_directly()) {
       std::promise<boost::system::error_code> done;
+      // A thread that was preempted while it delivered the previous message has yet to allocate
+      // its next read.
+      while (is_another_thread_runnable()) std::this_thread::yield();
       counted_allocations = 0;
       counts_allocations = true;
       publisher.async_publish(
@@ -95,11 +110,11 @@ TEST(PublishCost, ALonePublishAllocatesAtMostFiveTimesBeforeItsFirstWrite) {
   }
   work.reset();
   runner.join();
-  // Timers and the other nodes' threads add to a count, on a busy machine even to most of them.
+  // The median leaves out the timers and heartbeats that fall into a count.
   std::ranges::sort(counts);
   EXPECT_GE(counts[counts.size() / 2], 1);
-  EXPECT_LE(counts[counts.size() / 10], 5);
-  RecordProperty("allocations", counts[counts.size() / 10]);
+  EXPECT_LE(counts[counts.size() / 2], 5);
+  RecordProperty("allocations", counts[counts.size() / 2]);
 }
 
 }  // namespace
