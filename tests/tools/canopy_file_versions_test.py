@@ -92,6 +92,9 @@ class Replacing(FileCase):
             finally:
                 done.set()
             worker.result()
+        # A call that began before a swap can end in the old tree, which is searched at its removal.
+        self.send(self.make("app/lib/code").parent.parent, *flags)
+        eventually(lambda: len(list(self.work.glob("b/*/*/retired/*"))) == 1, "old trees to go")
         found = [path.name for path in (self.work / "b/app").rglob("*.log")]
         self.assertGreater(len(made), 100)
         self.assertEqual(set(made) - set(found), set())

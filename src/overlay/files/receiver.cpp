@@ -225,7 +225,7 @@ void Receiver::forget_ended_downloads() {
 }
 
 void Receiver::review() {
-  if (outcome_) return;
+  if (has_stopped()) return;
   if (places() != 0 && !awaits_last_) start_downloads();
   const bool ends = options_.count != 0 || options_.until_current;
   bool reporting = false;
@@ -281,20 +281,28 @@ void Receiver::maintain_disk(bool is_last) {
           .insert(offer.names_hash());
   }
   maintain_at_ = never;
+  const auto warnings = std::make_shared<std::vector<std::string>>();
   env_.offload(
-      [destination = destination_, sweep] {
+      [destination = destination_, sweep, warnings] {
         destination->confirm_sole_use();
-        if (sweep) attempt([&] { destination->sweep(*sweep); });
+        if (sweep) attempt([&] { *warnings = destination->sweep(*sweep); });
       },
-      lifetime_.guard([this](const Problem& problem) {
+      lifetime_.guard([this, warnings, is_last](const Problem& problem) {
+        for (const std::string& warning : *warnings) warn(warning);
         maintain_at_ = env_.now() + maintenance_interval;
-        if (problem && !outcome_) stop(problem);
+        if (problem) stop(problem);
+        if (is_last) outcome_ = stop_reason_;
       }));
 }
 
 void Receiver::stop(const Problem& reason) {
-  if (!outcome_ && has_enough()) maintain_disk(true);
-  outcome_ = reason;
+  if (has_stopped()) return;
+  stop_reason_ = reason;
+  // The job ends only after the last sweep, whose warnings would otherwise be lost.
+  if (has_enough())
+    maintain_disk(true);
+  else
+    outcome_ = reason;
   if (named_) named_->leave();
   status_.reset();
 }
@@ -305,7 +313,7 @@ bool Receiver::run_commands() {
 }
 
 void Receiver::tick() {
-  if (outcome_) return;
+  if (has_stopped()) return;
   named_->tick();
   status_->tick();
   if (commands_.size() != 0 && !run_commands()) context_.changed();

@@ -40,6 +40,7 @@ class Receiver final : public Job {
   void forget_ended_downloads();
   void review();
   void maintain_disk(bool is_last);
+  bool has_stopped() const noexcept { return stop_reason_ || outcome_; }
 
   Env& env_;
   const std::shared_ptr<Destination> destination_;
@@ -52,6 +53,7 @@ class Receiver final : public Job {
   Names damaged_;  // the ids of transfers that were installed here before the start
   std::optional<CatalogWatch> named_;
   std::optional<StatusService> status_;
+  std::optional<Problem> stop_reason_;
   bool awaits_last_ = true;
   bool has_refused_ = false;
   MonoTime restore_at_ = never;

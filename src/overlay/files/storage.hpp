@@ -98,8 +98,8 @@ class Destination {
   virtual void forget(const Offer& offer) = 0;
   virtual Names marks(Marks kind) = 0;
   virtual void set_mark(Marks kind, const std::string& name, bool is_set) = 0;
-  // Slow. Removes abandoned partial files, and versions that are no longer kept.
-  virtual void sweep(const SweepRequest& /*request*/) {}
+  // Slow. Removes abandoned partial files, and versions that are no longer kept. Returns warnings.
+  virtual std::vector<std::string> sweep(const SweepRequest& /*request*/) { return {}; }
 
   // Parallel. Throws unless all entries are installed, with their sizes.
   virtual void check_entries(const Listing& listing, const Names& skipped, bool links_too) = 0;

@@ -83,7 +83,7 @@ class DiskDestination final : public Destination {
     write_mark(*renewed_workspace(), kind, name, is_set);
   }
 
-  void sweep(const SweepRequest& request) override {
+  std::vector<std::string> sweep(const SweepRequest& request) override {
     const auto space = workspace();
     const auto has = [](const Names& hashes, const std::string& stem) {
       return std::ranges::count(hashes, stem,
@@ -103,6 +103,7 @@ class DiskDestination final : public Destination {
       });
     });
     space->remove_retired(request.is_last);
+    return space->take_warnings();
   }
 
   void check_entries(const Listing& listing, const Names& skipped, bool links_too) override {

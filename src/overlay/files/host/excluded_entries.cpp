@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "overlay/files/exclusion.hpp"
+#include "overlay/files/host/late_entries.hpp"
 
 namespace canopy::files {
 namespace {
@@ -109,6 +110,31 @@ void ExcludedEntries::update_twins(const OpenFile& from, Names names, const Open
     if (problem &&
         stamp_of(from.find(name).value_or(Status{})) == stamp_of(status.value_or(Status{})))
       throw FileError(problem.text);
+  }
+}
+
+void ExcludedEntries::describe(CarriedEntries& record) const {
+  const Listing& listing = tree_.listing;
+  const std::vector<std::string>& patterns = listing.options.excluded;
+  record.mutable_patterns()->Assign(patterns.begin(), patterns.end());
+  for (const auto& [index, twins] : twins_) {
+    record.add_directories(listing.path(index));
+    describe_twins(listing.path(index), twins, record);
+    // The replaced tree may have a directory where the transfer has a file.
+    for (const std::size_t child : listing.children(index))
+      if (const std::string path = listing.path(child); is_excluded(patterns, path, true))
+        record.add_sent(path);
+  }
+}
+
+// Either the original or its twin can remain in the replaced tree.
+void ExcludedEntries::describe_twins(const std::string& directory, const Twins& twins,
+                                     CarriedEntries& record) {
+  for (const auto& [name, twin] : twins) {
+    const std::string path = fmt::format("{}/{}", directory, name);
+    add_carried_entry(record, path, twin.original);
+    if (twin.twin != twin.original) add_carried_entry(record, path, twin.twin);
+    describe_twins(path, twin.children, record);
   }
 }
 

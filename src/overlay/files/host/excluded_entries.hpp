@@ -3,7 +3,7 @@
 //
 // Before the swap, the new tree gets a twin of each: a hard link, or a directory of twins. No crash
 // can then lose one. After the swap, what has changed since is applied to the new tree, and the
-// original directories take the place of their twins.
+// original directories take the place of their twins. late_entries.hpp handles later changes.
 #pragma once
 
 #include "overlay/files/host/staged_tree.hpp"
@@ -19,6 +19,8 @@ class ExcludedEntries {
   static void check_movable(const OpenFile& directory, const std::string& name);
   // Before the swap. A further call only brings the twins up to date.
   void make_twins(bool sync);
+  // Adds the entries that have twins, and their directories.
+  void describe(CarriedEntries& record) const;
   // After the swap. What cannot be carried over is moved aside, with a warning.
   void carry_over(std::vector<std::string>& warnings);
 
@@ -34,6 +36,8 @@ class ExcludedEntries {
   Names names_in(const OpenFile& directory, std::size_t index) const;
   static void update_twins(const OpenFile& from, Names names, const OpenFile& to, Twins& twins,
                            bool sync);
+  static void describe_twins(const std::string& directory, const Twins& twins,
+                             CarriedEntries& record);
   void apply_changes(const OpenFile& stale, Names names, const OpenFile& live, const Twins& twins,
                      bool is_twin);
   void apply_change(const OpenFile& stale, const std::string& name, const OpenFile& live,

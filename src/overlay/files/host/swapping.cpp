@@ -8,6 +8,7 @@
 
 #include "overlay/files/exclusion.hpp"
 #include "overlay/files/host/excluded_entries.hpp"
+#include "overlay/files/host/late_entries.hpp"
 
 namespace canopy::files {
 namespace {
@@ -123,8 +124,14 @@ std::vector<std::string> swap_into_place(StagedTree& tree) {
     return from.rename(name, to, name, top.exists ? RENAME_EXCHANGE : RENAME_NOREPLACE);
   };
   tree.sync_all();
+  std::optional<OpenFile> record;
   if (const Problem problem = attempt([&] {
-        for (Survey& survey : changed) survey.excluded.make_twins(false);
+        CarriedEntries carried;
+        for (Survey& survey : changed) {
+          survey.excluded.make_twins(false);
+          survey.excluded.describe(carried);
+        }
+        if (!carried.directories().empty()) record = record_carried_entries(staged, carried);
       })) {
     attempt([&] { tree.workspace->retired().remove(retired); });
     throw FileError(problem.text);
@@ -140,6 +147,7 @@ std::vector<std::string> swap_into_place(StagedTree& tree) {
   }
   std::vector<std::string> warnings;
   for (Survey& survey : changed) survey.excluded.carry_over(warnings);
+  if (record) record->sync();
   root.sync();
   return warnings;
 }

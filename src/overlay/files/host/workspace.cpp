@@ -12,6 +12,7 @@
 
 #include "base/text.hpp"
 #include "io/descriptors.hpp"
+#include "overlay/files/host/late_entries.hpp"
 
 namespace canopy::files {
 namespace {
@@ -155,9 +156,28 @@ void Workspace::remove_retired(bool at_once) {
         newer < 4 * orders.size() && (orders.size() < keep || order > orders.back());
     const bool may_be_read =
         !at_once && newer == 0 && std::abs(unix_time_ns() - retired_at) < retired_grace_ns;
-    if (!is_kept && !may_be_read && !interrupted.contains(stem))
+    if (may_be_read || interrupted.contains(stem)) continue;
+    if (is_kept) {
+      if (searched_.insert(*name).second) save_from_retired(*name);
+    } else if (save_from_retired(*name)) {
       attempt([&] { trees.remove(*name); });
+      searched_.erase(*name);
+    }
   }
+}
+
+// Only a restart tries again, because each attempt can displace an earlier aside folder.
+bool Workspace::save_from_retired(const std::string& name) {
+  if (unsaved_.contains(name)) return false;
+  const Problem problem =
+      attempt([&] { save_late_entries(*this, retired().open(name, O_DIRECTORY), warnings_); });
+  if (!problem) return true;
+  unsaved_.insert(name);
+  warnings_.push_back(fmt::format(
+      "the replaced tree '{}/{}' is not removed, because it may hold new excluded files ({}); "
+      "copy what you need from it, and delete it",
+      retired().path(), name, problem.text));
+  return false;
 }
 
 OpenFile Workspace::make_aside_folder() {

@@ -53,8 +53,11 @@ class Workspace {
   std::string retire_partial(const std::string& stem, std::uint64_t order);
   OpenFile retired() const { return state_.ensure_directory("retired"); }
   // Removes the replaced trees of versions that are not kept. Unless `at_once`, the latest one
-  // stays for a minute, so that its readers can finish.
+  // stays for a minute, so that its readers can finish. A tree's late entries are saved after that
+  // minute, and before it is removed.
   void remove_retired(bool at_once);
+  // What remove_retired() has had to report since the last call.
+  std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
   // Returns a new folder for what a repair replaces. Only the latest ten stay.
   OpenFile make_aside_folder();
@@ -65,9 +68,15 @@ class Workspace {
   const std::uint64_t keep;
 
  private:
+  // Returns false if the tree must stay.
+  bool save_from_retired(const std::string& name);
+
   OpenFile state_;
   std::string token_;
   std::map<std::string, std::weak_ptr<Claim>> claims_;
+  Names searched_;  // retired trees that have been searched for late entries
+  Names unsaved_;   // those whose late entries could not be saved
+  std::vector<std::string> warnings_;
 
  public:
   KeptVersions kept{state_};

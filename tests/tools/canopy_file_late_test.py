@@ -1,0 +1,128 @@
+#!/usr/bin/env python3
+"""Excluded files that a program writes into a tree after `--replace` has swapped it out."""
+
+import os
+import pathlib
+import shlex
+import unittest
+
+from lib.daemon_case import eventually
+from lib.file_case import FileCase
+
+
+def texts(folder):
+    return {str(path.relative_to(folder)): path.read_text()
+            for path in folder.rglob("*") if path.is_file() and path.name != "code"}
+
+
+class LateFiles(FileCase):
+    def release(self):
+        self.send(self.make("app/lib/code").parent.parent,
+                  "--replace", "--exclude", "/data/", "--exclude", "*.log")
+
+    def replace_under_a_program(self, *flags, before=()):
+        """Returns the working directory of a program that started before the latest release."""
+        self.process = self.receiver(self.second, "b", "--allow-replace", *flags, before=before)
+        self.live = self.work / "b/app"
+        self.release()
+        for name in ("a.log", "data/state"):
+            self.write(f"b/app/{name}", "early")
+        directory = os.open(self.live, os.O_DIRECTORY)
+        self.addCleanup(os.close, directory)
+        self.release()
+        return pathlib.Path(f"/proc/self/fd/{directory}").resolve()
+
+    def release_until_removed(self, old, times=1):
+        for _ in range(times):
+            self.release()
+        eventually(lambda: not old.exists(), "the old tree to be removed")
+
+    def set_aside(self):
+        return [texts(folder) for folder in self.work.glob("b/.canopy-files/*/replaced/*")]
+
+    def test_new_and_renamed_files_reach_the_installed_tree(self):
+        old = self.replace_under_a_program()
+        (old / "data/new").mkdir(0o750)
+        for name in ("b.log", "lib/c.log", "data/new/upload", "not-excluded"):
+            (old / name).write_text("late")
+        (old / "a.log").rename(old / "rotated.log")
+        self.release_until_removed(old)
+        self.assertEqual(texts(self.live), {
+            "a.log": "early", "rotated.log": "early", "data/state": "early",
+            "b.log": "late", "lib/c.log": "late", "data/new/upload": "late"})
+        self.assertEqual((self.live / "data/new").stat().st_mode & 0o777, 0o750)
+        self.see(self.process, "(4 in all")
+
+    def test_what_was_deleted_or_replaced_in_the_installed_tree_does_not_return(self):
+        old = self.replace_under_a_program()
+        (self.live / "a.log").unlink()
+        (self.live / "data/state").unlink()
+        (self.live / "data/state").write_text("newer")
+        self.release_until_removed(old)
+        self.assertEqual(texts(self.live), {"data/state": "newer"})
+        self.assertEqual(self.set_aside(), [])
+
+    def test_a_file_whose_name_is_taken_is_set_aside(self):
+        old = self.replace_under_a_program()
+        # On ext4, the late file gets the inode number that the early one had.
+        for tree, text in ((self.live, "newer"), (old, "late")):
+            (tree / "data/state").unlink()
+            (tree / "data/state").write_text(text)
+        self.release_until_removed(old)
+        self.assertEqual((self.live / "data/state").read_text(), "newer")
+        self.assertEqual(self.set_aside(), [{"app/data/state": "late"}])
+        self.see(self.process, "their place is taken or gone")
+
+    def test_nothing_is_saved_through_a_link(self):
+        old = self.replace_under_a_program()
+        (self.live / "data").rename(self.work / "outside")
+        (self.live / "data").symlink_to(self.work / "outside")
+        (old / "data/upload").write_text("late")
+        self.process.wait_or_kill(0)
+        self.assert_exits(self.receiver(self.second, "b", "--allow-replace", "--until-current"))
+        self.assertEqual(os.listdir(self.work / "outside"), ["state"])
+        self.assertEqual(self.set_aside(), [{"app/data/upload": "late"}])
+
+    def test_files_written_while_the_receiver_is_down_are_saved(self):
+        old = self.replace_under_a_program()
+        self.process.wait_or_kill(0)
+        (old / "b.log").write_text("late")
+        self.receiver(self.second, "b", "--allow-replace")
+        self.release_until_removed(old)
+        self.assertEqual((self.live / "b.log").read_text(), "late")
+
+    def test_a_kept_tree_gives_each_file_once(self):
+        old = self.replace_under_a_program("--keep", "3")
+        (old / "b.log").write_text("late")
+        self.release()
+        self.see(self.process, "app/b.log")
+        self.assertTrue((old / "b.log").samefile(self.live / "b.log"))
+        (self.live / "b.log").unlink()
+        (old / "c.log").write_text("later")
+        self.release_until_removed(old, times=2)
+        self.assertEqual(texts(self.live),
+                         {"a.log": "early", "data/state": "early", "c.log": "later"})
+
+    def test_a_receiver_that_ends_saves_the_files_and_warns(self):
+        self.make("b/app/lib/code")
+        trees = shlex.quote(str(self.work / "b/.canopy-files")) + "/*/retired/*"
+        process = self.receiver(self.second, "b", "--allow-replace", "--count", "1",
+                                "--exec", f"cd {trees}/app && printf late > b.log")
+        self.release()
+        self.assert_exits(process)
+        self.assertEqual(texts(self.work / "b/app"), {"b.log": "late"})
+        self.assertIn("app/b.log", process.output())
+
+    def test_a_tree_that_cannot_be_searched_stays(self):
+        plain = ["setpriv", "--bounding-set", "-all"] if os.geteuid() == 0 else []
+        old = self.replace_under_a_program(before=plain)
+        (old / "data/private").mkdir(0)
+        (old / "data/upload").write_text("late")
+        self.release()
+        self.see(self.process, "is not removed")
+        self.assertTrue((old / "lib/code").exists())
+        self.assertEqual((self.live / "data/upload").read_text(), "late")
+
+
+if __name__ == "__main__":
+    unittest.main()
