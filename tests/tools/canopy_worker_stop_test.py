@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import os
 import re
 import signal
 import subprocess
@@ -15,6 +16,13 @@ from lib.flow_case import FULL, FlowCase
 QUEUE = ("--queue-group", "w")
 SLOW = ("--exec", 'read job; sleep 0.05; echo "$job"')
 HUNG = ("--exec", "echo running >&2; sleep 600")
+
+
+def delay_background_threads(process):
+    """They then rarely run unless the main thread waits. One of them is the tunnel of --server."""
+    for thread in map(int, os.listdir(f"/proc/{process.pid}/task")):
+        os.sched_setaffinity(thread, {min(os.sched_getaffinity(0))})
+        os.sched_setscheduler(thread, os.SCHED_BATCH, os.sched_param(0))
 
 
 class WorkerCase(FlowCase):
@@ -112,6 +120,7 @@ class WorkerStopTest(WorkerCase):
         for command in (), SLOW, HUNG:
             self.canopy(self.first, "create", self.group)
             worker = self.subscribe(self.last, *command)
+            delay_background_threads(worker)
             jobs = self.send(7, "--to-one")
             self.canopy(self.first, "delete", self.group)
             if command != HUNG:

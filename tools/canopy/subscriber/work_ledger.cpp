@@ -124,7 +124,7 @@ void WorkLedger::settle() {
   while (recalled_at_) {
     answer_recall();
     recalled_at_.reset();
-    await_outcomes();
+    await_outcomes(Clock::now() + outcome_wait_max);
   }
 }
 
@@ -173,18 +173,31 @@ void WorkLedger::ask(Account& account, std::uint64_t claimed, bool may_keep) {
   if (!send(std::move(progress))) keep(account);
 }
 
+void WorkLedger::read_until(const std::function<bool()>& done, Clock::time_point until) {
+  client_.set_reading(true);
+  while (!done() && !client_.hung_up() && Clock::now() < until &&
+         !stop_overdue(outcome_stop_limit)) {
+    client_.io().restart();
+    client_.io().run_one_for(std::chrono::milliseconds(50));
+  }
+}
+
 // Without an outcome the work stays here, because doing it twice is better than losing it.
-void WorkLedger::await_outcomes() {
-  const Clock::time_point until = Clock::now() + outcome_wait_max;
+void WorkLedger::await_outcomes(Clock::time_point until) {
   for (Account& account : accounts_) {
-    if (account.state == State::asked) client_.set_reading(true);
-    while (account.state == State::asked && !client_.hung_up() && Clock::now() < until &&
-           !stop_overdue(outcome_stop_limit)) {
-      client_.io().restart();
-      client_.io().run_one_for(std::chrono::milliseconds(50));
-    }
+    if (account.state != State::asked) continue;
+    read_until([&] { return account.state != State::asked; }, until);
     if (account.state == State::asked) keep(account);
   }
+}
+
+// The daemon does not answer a confirmation, and exiting drops what the tunnel of --server has not
+// sent yet. An answer to a later request shows that the daemon has read all of them.
+void WorkLedger::await_confirmations(Clock::time_point until) {
+  const auto answered = std::make_shared<bool>(false);
+  client_.start(control::request(&control::Request::mutable_version),
+                [answered](const control::AnswerEnvelope&, bool) { *answered = true; });
+  read_until([&] { return *answered; }, until);
 }
 
 void WorkLedger::close(bool reader_gone) {
@@ -200,8 +213,14 @@ void WorkLedger::close(bool reader_gone) {
         (account.state == State::open && (account.shares || has_had_work)))
       ask(account, account.done, false);
   }
-  if (active_ && std::ranges::any_of(accounts_, &Account::deleted) && send({})) poll();
-  await_outcomes();
+  if (active_ && std::ranges::any_of(accounts_, &Account::deleted)) send({});
+  const Clock::time_point until = Clock::now() + outcome_wait_max;
+  await_outcomes(until);
+  const auto lacks_outcome = [](const Account& account) {
+    return account.state == State::own && account.received != account.earlier;
+  };
+  if (active_ && !client_.hung_up() && std::ranges::any_of(accounts_, lacks_outcome))
+    await_confirmations(until);
   for (Account& account : accounts_) {
     const std::uint64_t held = account.state == State::open ? account.earlier : account.received;
     account.discarded += held - std::min(held, account.done);

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <vector>
 
 #include "canopy/subscriber/subscriber_output.hpp"
@@ -83,7 +84,9 @@ class WorkLedger {
   void answer_recall();
   void set_lines_aside();
   void ask(Account& account, std::uint64_t claimed, bool may_keep);
-  void await_outcomes();
+  void read_until(const std::function<bool()>& done, Clock::time_point until);
+  void await_outcomes(Clock::time_point until);
+  void await_confirmations(Clock::time_point until);
   void keep(Account& account);
 
   Client& client_;
