@@ -47,10 +47,20 @@ bool holds_records(std::string_view body, std::uint32_t count) {
   return body.empty();
 }
 
+// Most of the newest segment can be unused, and each start reads all of it. This function and the
+// next therefore leave their loops over bytes to memcmp() and memchr().
+bool has_only_zeros(std::string_view segment, std::size_t from) {
+  if (from >= segment.size()) return true;
+  const std::string_view rest = segment.substr(from);
+  return rest.front() == '\0' && rest.starts_with(rest.substr(1));
+}
+
 bool was_synced(std::string_view segment, std::size_t from, std::uint64_t number,
                 std::uint64_t index) {
-  for (std::size_t offset = from; offset + frame_header_size <= segment.size();
-       offset += frame_alignment) {
+  constexpr auto first_byte = static_cast<char>(frame_magic >> 24);
+  for (std::size_t offset = segment.find(first_byte, from); offset != std::string_view::npos;
+       offset = segment.find(first_byte, padded(offset + 1))) {
+    if (offset % frame_alignment != 0) continue;
     std::optional<Frame> frame = read_frame(segment, offset, number);
     if (frame && frame->synced >= index) return true;
   }
@@ -134,7 +144,7 @@ Scan scan_frames(std::string_view segment, const SegmentHeader& header, std::uin
 
 SegmentEnd examine_end(std::string_view segment, const SegmentHeader& header, const Scan& scan,
                        std::uint64_t segment_bytes) {
-  if (segment.find_first_not_of('\0', scan.end) == std::string_view::npos) return SegmentEnd::clean;
+  if (has_only_zeros(segment, scan.end)) return SegmentEnd::clean;
   // A segment is made at its full size, and is only ever shortened to the end of a frame.
   if (segment.size() < segment_bytes) return SegmentEnd::truncated;
   const bool may_be_recycled = header.number > 2;

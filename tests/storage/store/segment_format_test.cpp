@@ -101,6 +101,29 @@ TEST_F(SegmentFormatTest, ABadFrameBeforeOneThatKnewItSyncedIsDamage) {
   EXPECT_TRUE(scan().damaged_before);
 }
 
+TEST_F(SegmentFormatTest, ALaterFrameCountsOnlyAtAnAlignedOffset) {
+  for (const char filler : {'\0', '\xCA'}) {
+    for (std::size_t gap = 1; gap <= 40; ++gap) {
+      segment_ = encode(header) + std::string(gap, filler);
+      add_frame({}, 100);
+      EXPECT_EQ(scan().damaged_before, gap % frame_alignment == 0) << gap;
+    }
+  }
+}
+
+TEST_F(SegmentFormatTest, OnlyZerosMakeACleanEndOfANewFile) {
+  const auto end_with = [&](const std::string& rest) {
+    return examine_end(segment_ + rest, {1, 100, {}}, {100, segment_header_size}, 0);
+  };
+  EXPECT_EQ(end_with(""), SegmentEnd::clean);
+  for (std::size_t size = 1; size <= 40; ++size) {
+    EXPECT_EQ(end_with(std::string(size, '\0')), SegmentEnd::clean);
+    EXPECT_EQ(end_with(std::string(size, 'x')), SegmentEnd::incomplete);
+    for (std::size_t i = 0; i < size; ++i)
+      EXPECT_EQ(end_with(std::string(size, '\0').replace(i, 1, "x")), SegmentEnd::incomplete);
+  }
+}
+
 TEST_F(SegmentFormatTest, FramesOfAFormerLifeOfTheFileDoNotCount) {
   add_frame({"first"});
   add_frame({"old"}, 1000, header.number - 1);
