@@ -80,7 +80,11 @@ class SplitTest(PeerCase):
             self.assertIn(f"at #{position}", self.ok(peer, "publish", "orders.eu", peer.name))
         self.wait_for(lambda: at_a()[-1] == at_b()[-1] == "b2", "the later messages")
         self.assertEqual(at_a(), [*older, "lost", *later])
-        self.assertEqual(at_b()[len(newer):], ["lost", *older, *later])
+        first, *rest = at_b()[len(newer):]
+        # A reader that reaches the older log before that log learns of the split is told again.
+        if "lost" in rest:
+            rest.remove("lost")
+        self.assertEqual([first, *rest], ["lost", *older, *later])
         self.wait_for(lambda: b.query("bridge", "list")["bridges"][0]["sent"]
                       == len(newer + older + later), "the bridge to follow")
         self.assertIn(aside, a2.problems()["durable", "warning"])
