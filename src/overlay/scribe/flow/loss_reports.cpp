@@ -1,5 +1,6 @@
 #include "overlay/scribe/flow/loss_reports.hpp"
 
+#include "base/text/daemon_groups.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::scribe {
@@ -136,7 +137,8 @@ void LossReports::schedule_report(const Group& group, const Id& id) {
 
 void LossReports::tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause) {
   if (!group.member) return;
-  if (!is_housekeeping(*group.name()) && !group.durable) {
+  const wire::GroupName& name = *group.name();
+  if (!is_housekeeping(name) && name.name != placement_group_name && !group.durable) {
     core_.counters.multicasts_missed += count;
     if (count == 0) ++core_.counters.losses_unknown;
   }

@@ -1,6 +1,7 @@
 // Credit, admission, batches and loss reports in a small virtual network.
 #include <gtest/gtest.h>
 
+#include "base/text/daemon_groups.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/mini_net.hpp"
 #include "overlay/wire/split.hpp"
@@ -75,6 +76,28 @@ TEST_P(FlowTest, AFullSubscriberHoldsPublishersWithoutTimeoutOrRetry) {
   const auto requests = net.sent("CreditRequest");
   net.run_for(20s);
   EXPECT_EQ(net.sent("CreditRequest"), requests);
+}
+
+TEST(LossCounters, LeaveOutTheNoticesOfGateways) {
+  for (const wire::GroupName& name : {prices, {std::string(placement_group_name), "cluster"}}) {
+    MiniNet net{1};
+    net.build(4);
+    const PeerRef root = net.closest_live(group_id(name, Id::bits));
+    ASSERT_FALSE(net.create(root, name, wire::GroupMode::best_effort));
+    for (Box* box : net.live()) ASSERT_FALSE(net.join(box->ref, name));
+    for (const bool is_dropped : {false, true, false}) {
+      net.lost = [is_dropped](PeerRef, PeerRef, const wire::Message& message) {
+        return is_dropped && std::holds_alternative<wire::Multicast>(message);
+      };
+      ASSERT_FALSE(net.publish(root, name, "notice").error);
+      net.run_for(15s);
+    }
+    for (Box* box : net.live()) {
+      if (box->ref == root) continue;
+      EXPECT_EQ(box->told_lost, 1U);
+      EXPECT_EQ(box->scribe().counters().multicasts_missed, name == prices ? 1U : 0U);
+    }
+  }
 }
 
 TEST_P(FlowTest, LostCreditIsRequestedAgain) {
