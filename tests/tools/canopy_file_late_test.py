@@ -4,7 +4,9 @@
 import os
 import pathlib
 import shlex
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.daemon_case import eventually
 from lib.file_case import FileCase
@@ -112,6 +114,50 @@ class LateFiles(FileCase):
         self.assert_exits(process)
         self.assertEqual(texts(self.work / "b/app"), {"b.log": "late"})
         self.assertIn("app/b.log", process.output())
+
+    def write_during_removal(self, write):
+        """Calls `write` until its directory is gone, and returns the numbers that it wrote."""
+        old = self.replace_under_a_program()
+        # These are deleted first, which leaves time between the search and the other deletions.
+        for number in range(5000):
+            os.link(old / "lib/code", old / f"cache-{number}")
+
+        def keep_writing():
+            for number in range(30000):
+                try:
+                    write(old, str(number))
+                except FileNotFoundError:
+                    return list(map(str, range(number)))
+                time.sleep(0.002)
+            self.fail("the old tree was not removed")
+
+        with ThreadPoolExecutor() as pool:
+            written = pool.submit(keep_writing)
+            self.release_until_removed(old)
+        self.assertTrue(written.result())
+        return written.result()
+
+    def test_files_created_while_the_tree_is_removed_are_saved(self):
+        written = self.write_during_removal(
+            lambda old, text: (old / f"lib/{text}.log").write_text(text))
+        self.assertEqual(texts(self.live / "lib"), {f"{text}.log": text for text in written})
+
+    def test_a_file_replaced_while_the_tree_is_removed_keeps_its_last_version(self):
+        def replace_state(old, text):
+            (self.work / "draft").write_text(text)
+            (self.work / "draft").rename(old / "data/state")
+
+        written = self.write_during_removal(replace_state)
+        (saved,) = self.set_aside()
+        self.assertIn(written[-1], saved.values())
+
+    def test_an_interrupted_removal_loses_nothing(self):
+        old = self.replace_under_a_program()
+        self.process.wait_or_kill(0)
+        (old.parent / ".canopy-files/held").write_text("late")
+        self.receiver(self.second, "b", "--allow-replace")
+        self.release_until_removed(old)
+        self.assertEqual(self.set_aside(), [{"unknown-name": "late"}])
 
     def test_a_tree_that_cannot_be_searched_stays(self):
         plain = ["setpriv", "--bounding-set", "-all"] if os.geteuid() == 0 else []

@@ -14,10 +14,15 @@ void add_carried_entry(CarriedEntries& record, const std::string& path, ino_t in
 // `tree` is a directory in Workspace::retired(). Returns the record's file, which is not synced.
 OpenFile record_carried_entries(const OpenFile& tree, const CarriedEntries& record);
 
+enum class AfterSaving : std::uint8_t { keep_tree, remove_tree };
+
 // Links each late entry into the installed tree, or into an aside folder if that is impossible,
 // and adds warnings about them. It never deletes or overwrites an installed entry, because the
 // application may have used that since. Throws FileError if the tree still holds an only copy.
-void save_late_entries(Workspace& workspace, const OpenFile& tree,
+//
+// `name` is the tree's name in Workspace::retired(). Entries that appear while it is being removed
+// are saved too. What cannot be deleted stays for the next call.
+void save_late_entries(Workspace& workspace, const std::string& name, AfterSaving then,
                        std::vector<std::string>& warnings);
 
 }  // namespace canopy::files

@@ -195,6 +195,16 @@ void OpenFile::write_file(const std::string& name, std::string_view data, bool s
   file.close();
 }
 
+std::optional<OpenFile> OpenFile::open_below(const std::filesystem::path& path) const {
+  OpenFile directory = reopen();
+  for (const auto& name : path) {
+    const auto status = directory.find(name);
+    if (!status || !S_ISDIR(status->st_mode)) return std::nullopt;
+    directory = directory.open(name, O_DIRECTORY);
+  }
+  return directory;
+}
+
 OpenFile OpenFile::ensure_directory(const std::string& name) const {
   if (::mkdirat(fd_, name.c_str(), 0700) != 0 && errno != EEXIST)
     throw_errno("create", path_ + '/' + name);
@@ -225,14 +235,20 @@ void OpenFile::link_or_copy(const std::string& name, const OpenFile& to) const {
   copy.close();
 }
 
+OpenFile OpenFile::open_to_empty(const std::string& name, std::size_t depth) const {
+  if (depth == walk_depth_max || has_mount_at(name))
+    throw FileError(
+        fmt::format("cannot remove '{}/{}', which is a mount or lies too deep", path_, name));
+  OpenFile inner = open(name, O_DIRECTORY);
+  if ((inner.status().st_mode & 0700) != 0700) ::fchmod(inner.fd_, 0700);
+  return inner;
+}
+
 void OpenFile::remove(const std::string& name, std::size_t depth) const {
   const std::string path = path_ + '/' + name;
   if (::unlinkat(fd_, name.c_str(), 0) == 0 || errno == ENOENT) return;
   if (errno != EISDIR) throw_errno("remove", path);
-  if (depth == walk_depth_max || has_mount_at(name))
-    throw FileError(fmt::format("cannot remove '{}', which is a mount or lies too deep", path));
-  const OpenFile inner = open(name, O_DIRECTORY);
-  if ((inner.status().st_mode & 0700) != 0700) ::fchmod(inner.fd_, 0700);
+  const OpenFile inner = open_to_empty(name, depth);
   for (const std::string& child : inner.list()) attempt([&] { inner.remove(child, depth + 1); });
   if (::unlinkat(fd_, name.c_str(), AT_REMOVEDIR) != 0) throw_errno("remove", path);
 }

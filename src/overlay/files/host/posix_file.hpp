@@ -2,6 +2,7 @@
 // Functions block on the disk and throw FileError. Only const functions are thread-safe.
 #pragma once
 
+#include <filesystem>
 #include <map>
 #include <span>
 #include <sys/stat.h>
@@ -42,6 +43,8 @@ class OpenFile {
   // The rest is for a directory.
   OpenFile open(const std::string& name, int flags, mode_t mode = 0600) const;
   OpenFile reopen() const;
+  // Nothing if a part of the relative path is missing, or is not a directory.
+  std::optional<OpenFile> open_below(const std::filesystem::path& path) const;
   Names list() const;
   std::optional<struct stat> find(const std::string& name) const;
   // Empty if it is no link.
@@ -57,6 +60,8 @@ class OpenFile {
               unsigned flags = 0) const noexcept;
   // Gives a file or link the same name in another directory, or else copies it there.
   void link_or_copy(const std::string& name, const OpenFile& to) const;
+  // Opens a subdirectory and makes it writable. Refuses a mount, and a depth of `walk_depth_max`.
+  OpenFile open_to_empty(const std::string& name, std::size_t depth) const;
   // Also removes what is below it, but nothing on another mount. It accepts that it is missing.
   void remove(const std::string& name, std::size_t depth = 0) const;
 

@@ -109,10 +109,10 @@ OpenFile Workspace::open_graft(const std::string& stem, const OpenFile& mount,
 void Workspace::remove_partial(const std::string& stem) {
   for (const std::string& path : recorded_mounts(state_, stem)) {
     attempt([&] {
-      OpenFile mount = open_root();
-      for (const auto& name : std::filesystem::path(path)) mount = mount.open(name, O_DIRECTORY);
-      mount.open(state_folder, O_DIRECTORY).remove(graft_name(stem));
-      ::unlinkat(mount.fd(), state_folder, AT_REMOVEDIR);
+      const auto mount = open_root().open_below(path);
+      if (!mount) return;
+      mount->open(state_folder, O_DIRECTORY).remove(graft_name(stem));
+      ::unlinkat(mount->fd(), state_folder, AT_REMOVEDIR);
     });
   }
   for (const char* suffix : {draft_suffix, repair_suffix, mounts_suffix, partial_suffix})
@@ -134,8 +134,7 @@ std::string Workspace::retire_partial(const std::string& stem, std::uint64_t ord
 // A tree belongs to a kept version if a later transfer than the oldest kept one has replaced it.
 void Workspace::remove_retired(bool at_once) {
   if (!state_.find("retired")) return;
-  const OpenFile trees = retired();
-  const Names names = trees.list();
+  const Names names = retired().list();
   const Names interrupted = stems_with(draft_suffix);  // their new tree may be among these
   const std::vector<Offer> versions = kept.list();
   std::map<std::string, std::size_t> seen;
@@ -157,27 +156,22 @@ void Workspace::remove_retired(bool at_once) {
     const bool may_be_read =
         !at_once && newer == 0 && std::abs(unix_time_ns() - retired_at) < retired_grace_ns;
     if (may_be_read || interrupted.contains(stem)) continue;
-    if (is_kept) {
-      if (searched_.insert(*name).second) save_from_retired(*name);
-    } else if (save_from_retired(*name)) {
-      attempt([&] { trees.remove(*name); });
-      searched_.erase(*name);
-    }
+    if (!is_kept) searched_.erase(*name);
+    if (!is_kept || searched_.insert(*name).second) save_from_retired(*name, is_kept);
   }
 }
 
 // Only a restart tries again, because each attempt can displace an earlier aside folder.
-bool Workspace::save_from_retired(const std::string& name) {
-  if (unsaved_.contains(name)) return false;
-  const Problem problem =
-      attempt([&] { save_late_entries(*this, retired().open(name, O_DIRECTORY), warnings_); });
-  if (!problem) return true;
+void Workspace::save_from_retired(const std::string& name, bool is_kept) {
+  if (unsaved_.contains(name)) return;
+  const AfterSaving then = is_kept ? AfterSaving::keep_tree : AfterSaving::remove_tree;
+  const Problem problem = attempt([&] { save_late_entries(*this, name, then, warnings_); });
+  if (!problem) return;
   unsaved_.insert(name);
   warnings_.push_back(fmt::format(
       "the replaced tree '{}/{}' is not removed, because it may hold new excluded files ({}); "
       "copy what you need from it, and delete it",
       retired().path(), name, problem.text));
-  return false;
 }
 
 OpenFile Workspace::make_aside_folder() {

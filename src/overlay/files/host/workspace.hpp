@@ -68,8 +68,7 @@ class Workspace {
   const std::uint64_t keep;
 
  private:
-  // Returns false if the tree must stay.
-  bool save_from_retired(const std::string& name);
+  void save_from_retired(const std::string& name, bool is_kept);
 
   OpenFile state_;
   std::string token_;
