@@ -213,7 +213,8 @@ MonoTime Leases::ask_at(const Neighbor& neighbor) const {
   if (!neighbor.peer) return never;
   if (const auto interval = distant_renewal(neighbor)) return neighbor.asked + *interval;
   if (neighbor.waiting_since != never || is_probed(neighbor)) return never;
-  return neighbor.since == MonoTime::min() ? state_.now() : neighbor.since + age_allowed(neighbor);
+  // Without a lease, the request is overdue. now() would not be due at an earlier clock reading.
+  return neighbor.since == MonoTime::min() ? MonoTime{} : neighbor.since + age_allowed(neighbor);
 }
 
 MonoTime Leases::probe_at(const Neighbor& neighbor) const {

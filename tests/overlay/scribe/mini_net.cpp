@@ -20,7 +20,7 @@ Box::Box(MiniNet& owner, PeerRef self, const OverlayConfig& config, std::uint64_
   peer = std::make_unique<OverlayPeer>(config, self, *this, *this);
 }
 
-MonoTime Box::now() const { return net.now_; }
+MonoTime Box::now() const { return net.now_ += net.clock_step; }
 PeerTable& Box::peers() { return net.table_; }
 
 void Box::send(PeerRef to, wire::Message message) {
@@ -151,6 +151,7 @@ void MiniNet::kill(PeerRef ref) { boxes_.at(ref)->alive = false; }
 void MiniNet::hang(PeerRef ref) { boxes_.at(ref)->hung = true; }
 
 void MiniNet::tick(Box& box) {
+  ++box.ticks;
   box.wake = never;
   box.peer->tick();
   if (box.upper) box.upper->tick();
@@ -224,7 +225,7 @@ bool MiniNet::run_until(const std::function<bool()>& done, Duration limit) {
   const MonoTime deadline = now_ + limit;
   while (!done()) {
     if (events_.empty() || events_.top().at > deadline) {
-      now_ = deadline;
+      now_ = std::max(now_, deadline);
       return done();
     }
     Event event = events_.top();

@@ -114,6 +114,7 @@ class Box final : public wire::Env, public Events {
   std::map<Id, wire::GroupState> disk;                  // Config::keeps_states
   bool disk_works = true;
   MonoTime wake = never;
+  std::uint64_t ticks = 0;
   std::unique_ptr<OverlayPeer> peer;
 
   Scribe& scribe() { return peer->scribe(); }
@@ -153,6 +154,9 @@ class MiniNet {
   // Whether bulk messages wait for the control messages that were sent before them, as on a real
   // link.
   bool control_goes_first = false;
+
+  // How far the clock advances each time that a peer reads it.
+  Duration clock_step{};
 
   void run_for(Duration span);
   // Whether it came true before the deadline.

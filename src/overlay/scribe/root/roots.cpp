@@ -761,7 +761,7 @@ MonoTime Roots::next_deadline() const {
   return std::min({core_.now() < orphans_until_ ? orphans_until_ : never,
                    review_from_ ? std::max(core_.now(), review_resumes_at_) : review_at_,
                    refresh_at_, transfers_.next_deadline(), keeping_.next_deadline(),
-                   search_.next_deadline(), eviction_deadline()});
+                   search_.next_deadline(), std::max(core_.now(), eviction_deadline())});
 }
 
 }  // namespace canopy::scribe

@@ -16,12 +16,13 @@ void Roots::note_empty(const Id& id, bool left) {
   if (record) record->was_left |= left;
   if (!record || record->state.created || empty_.contains(id)) return;
   empty_.schedule(id, core_.now() + (left ? Duration::zero() : core_.config.child_expiry));
-  core_.wake_at(eviction_deadline());
+  core_.wake_at(std::max(core_.now(), eviction_deadline()));
 }
 
+// The result may be in the past. It must not depend on the clock, which advances during a tick.
 MonoTime Roots::eviction_deadline() const {
   if (empty_.size() <= core_.config.empty_groups_max) return never;
-  return core_.due_at(std::max(core_.now(), empty_.next()));
+  return core_.due_at(empty_.next());
 }
 
 bool Roots::evict_empty_group(MonoTime time) {
