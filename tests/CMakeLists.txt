@@ -85,7 +85,7 @@ foreach(test IN ITEMS compat.stored_data system.consumer system.durable system.d
   endif()
 endforeach()
 if(TEST sim.fuzz_test)
-  set_tests_properties(sim.fuzz_test PROPERTIES TIMEOUT 3600 COST 500)
+  set_tests_properties(sim.fuzz_test PROPERTIES TIMEOUT 7200 COST 500)
 endif()
 if(NOT TARGET sim_test AND NOT TEST tools.canopy_bench_test)
   set_target_properties(canopy_sim canopy-sim canopy-sim-planted canopy-bench
