@@ -33,6 +33,8 @@ class FullPipe(unittest.TestCase):
         self.assertEqual(daemon.process.returncode, 0)
         self.assertFalse(daemon.control.exists())
 
+    @unittest.skipIf(os.environ.get("CANOPY_SANITIZE") == "thread",
+                     "ThreadSanitizer's _exit() waits to flush the blocked stream")
     def test_the_log(self):
         self.check_stop("stderr")
 

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
+#include <dlfcn.h>
 #include <unistd.h>
 
 namespace {
@@ -57,7 +58,9 @@ int fsync(int fd) {
 int close(int fd) {
   const std::string name = setting("CLOSE_FAILS");
   const bool fails = !name.empty() && path_of(fd).ends_with(".partial/" + name);
-  const auto result = static_cast<int>(::syscall(SYS_close, fd));
+  // ThreadSanitizer must see the call, or it reports a race when the descriptor is reused.
+  static const auto next_close = reinterpret_cast<int (*)(int)>(::dlsym(RTLD_NEXT, "close"));
+  const int result = next_close(fd);
   if (fails) errno = EIO;
   return fails ? -1 : result;
 }
