@@ -204,3 +204,18 @@ function(canopy_tests folder)
       ENVIRONMENT "${environment}")
   endforeach()
 endfunction()
+
+# Compiles the files that edited-sources.txt in the build directory lists outside their unity
+# units, so that another edit recompiles only that file. `scripts/test PATH` maintains the list.
+function(canopy_separate_edited_sources)
+  if(NOT EXISTS ${PROJECT_BINARY_DIR}/edited-sources.txt)
+    return()
+  endif()
+  file(STRINGS ${PROJECT_BINARY_DIR}/edited-sources.txt edited)
+  list(TRANSFORM edited PREPEND ${PROJECT_SOURCE_DIR}/)
+  get_directory_property(directories SUBDIRECTORIES)
+  if(edited)
+    set_source_files_properties(${edited} DIRECTORY ${directories}
+      PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  endif()
+endfunction()
