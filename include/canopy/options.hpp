@@ -57,6 +57,7 @@ struct TlsOptions {
 
 struct NodeOptions {
   // The peer's name, unique in its cluster: its SHA-1 is the place on the ring.
+  // With TLS, it defaults to the name in the certificate.
   std::string name = {};
 
   // HOST:PORT to listen on; port 0 lets the system choose. [::1]:7000 for IPv6.
@@ -134,6 +135,16 @@ struct NodeOptions {
   // Whether this node sends straight to the members of a best-effort group while no other node
   // publishes to it (docs/routes.md). Its crash is then reported to them as a possible loss.
   bool sole_publisher_routes = true;
+
+  // Whether the node takes the settings that all peers should share (docs/monitoring.md) from its
+  // seed, as far as they have their defaults here.
+  bool settings_from_seed = true;
+  // Settings that keep even their default, by their flag in canopyd, such as "limit-payload".
+  std::vector<std::string> own_settings = {};
+
+  // Whether up to three seeds also manage the groups that this node creates without naming a
+  // manager. Set it if the node's name will not be used again.
+  bool seeds_manage_groups = false;
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

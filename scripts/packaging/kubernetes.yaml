@@ -57,6 +57,9 @@ spec:
           image: localhost/canopy
           imagePullPolicy: IfNotPresent
           args:
+            # Volumes keep their cluster's name: write `canopy` here if they began without it.
+            - --cluster=$(POD_NAMESPACE)
+            - --listen=[::]:7400
             - --advertise=$(CANOPY_NAME).canopy.$(POD_NAMESPACE).svc:7400
             - --join=canopy-0.canopy.$(POD_NAMESPACE).svc:7400
             - --join=canopy-1.canopy.$(POD_NAMESPACE).svc:7400
@@ -68,15 +71,15 @@ spec:
             - --tls-crl=/etc/canopy/crl.pem
             - --tls-certificate=/etc/canopy/$(CANOPY_NAME).pem
             - --tls-key=/etc/canopy/$(CANOPY_NAME).key
-            - --http=0.0.0.0:7480
+            - --http=[::]:7480
             - --http-token-file=/etc/canopy/tokens
             - --http-certificate=/etc/canopy/$(CANOPY_NAME).pem
             - --http-key=/etc/canopy/$(CANOPY_NAME).key
-            - --nats=0.0.0.0:4222
+            - --nats=[::]:4222
             - --nats-no-advertise
             - --nats-certificate=/etc/canopy/$(CANOPY_NAME).pem
             - --nats-key=/etc/canopy/$(CANOPY_NAME).key
-            - --gateway=0.0.0.0:9324
+            - --gateway=[::]:9324
             - --credentials=/etc/canopy/credentials
             - --gateway-certificate=/etc/canopy/$(CANOPY_NAME).pem
             - --gateway-key=/etc/canopy/$(CANOPY_NAME).key
@@ -106,7 +109,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
+            httpGet: {path: "/readyz?seeds=majority", port: http, scheme: HTTPS}
+          # The daemon keeps serving until the Service has stopped sending it clients.
+          lifecycle:
+            preStop:
+              exec: {command: [sleep, "5"]}
           resources:
             requests: {cpu: 250m, memory: 512Mi}
           securityContext:

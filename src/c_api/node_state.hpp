@@ -65,7 +65,7 @@ class NodeState {
 
   const HomeProcess home;
   const std::string cluster;
-  const std::size_t payload_bytes_max;
+  std::size_t payload_bytes_max;  // constant once the node has joined
   PublishWindow window;
   std::mutex gateway_mutex;
   std::weak_ptr<Part> gateway;

@@ -12,6 +12,7 @@
 #include "io/entropy.hpp"
 #include "io/log.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
+#include "overlay/node/overlay_config.hpp"
 
 namespace canopy::c_api {
 namespace {
@@ -21,7 +22,7 @@ namespace json = boost::json;
 constexpr int implicit_close_ms = 5000;
 
 // A data directory belongs to one name.
-std::string default_name(const node::DaemonSettings& settings) {
+std::string lasting_name(const node::DaemonSettings& settings) {
   const std::string identity = settings.data + "/node.json";
   std::error_code ignored;
   if (!settings.data.empty() && std::filesystem::exists(identity, ignored)) {
@@ -30,6 +31,10 @@ std::string default_name(const node::DaemonSettings& settings) {
     const json::value* name = stored.is_object() ? stored.as_object().if_contains("name") : nullptr;
     if (name != nullptr && name->is_string()) return std::string(name->as_string());
   }
+  return node::certified_name(settings.tls);
+}
+
+std::string made_up_name(const node::DaemonSettings& settings) {
   return fmt::format("{}-{:012x}", node::node_name(settings).substr(0, 200),
                      node::system_entropy() >> 16);
 }
@@ -45,6 +50,27 @@ Endpoint default_listen_address(const std::vector<Endpoint>& seeds) {
   return {has_ipv6 ? "::1" : "127.0.0.1", 0};
 }
 
+// The option table has filled in every default, so only `given` shows what the caller has chosen.
+void leave_defaults_to_seed(NodeOptions& chosen, const Options& given) {
+  chosen.settings_from_seed = true;
+  for (const auto& [flag, value] : node::shared_settings(chosen))
+    if (given.has(flag)) chosen.own_settings.push_back(flag);
+  const auto unset = [&](const char* flag, auto& value) {
+    if (!given.has(flag)) value.reset();
+  };
+  Tuning& tuning = chosen.tuning;
+  unset("pastry-heartbeat", tuning.leaf_heartbeat);
+  unset("pastry-lease", tuning.lease);
+  unset("pastry-probe-timeout", tuning.probe_timeout);
+  unset("pastry-probe-retries", tuning.probe_retries);
+  unset("scribe-heartbeat", tuning.parent_heartbeat);
+  unset("scribe-heartbeats-missed", tuning.parent_heartbeats_missed);
+  unset("scribe-child-refresh", tuning.child_refresh);
+  unset("scribe-child-expiry", tuning.child_expiry);
+  unset("scribe-request-timeout", tuning.request_timeout);
+  unset("scribe-root-replicas", tuning.root_replicas);
+}
+
 NodeOptions node_options_from(const Options& options) {
   for (const char* name : {"auto-reload", "check-config", "check-store", "config", "control",
                            "control-group", "json", "limit-clients", "log-level"})
@@ -53,10 +79,14 @@ NodeOptions node_options_from(const Options& options) {
   OptionTable table("canopyd");
   node::declare_options(table, settings);
   options.apply_to(table);
-  if (settings.name.empty()) settings.name = default_name(settings);
+  if (settings.name.empty()) settings.name = lasting_name(settings);
+  const bool is_nameless = settings.name.empty();
+  if (is_nameless) settings.name = made_up_name(settings);
   if (!options.has("listen")) settings.listen = default_listen_address(settings.join);
   NodeOptions chosen = node::to_node_options(settings);
   if (!options.has("transient")) chosen.transient.reset();
+  chosen.seeds_manage_groups = is_nameless;
+  leave_defaults_to_seed(chosen, options);
   return chosen;
 }
 
@@ -128,6 +158,8 @@ int canopy_open(const char* const* options, int timeout_ms, canopy_node** node) 
     const canopy::NodeOptions chosen = node_options_from(Options(options));
     auto state = std::make_shared<NodeState>(chosen);
     join_cluster(*state, chosen, deadline);
+    state->with_node(
+        [&](canopy::Node& joined) { state->payload_bytes_max = joined.payload_bytes_max(); });
     result = new canopy_node{std::move(state)};
   });
 }

@@ -429,6 +429,8 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.profile = settings.profile;
   options.zone = settings.zone;
   options.transient = settings.transient;
+  // Otherwise a rolling restart could never take a setting back to its default.
+  options.settings_from_seed = false;
   options.digit_bits = settings.digit_bits;
   options.leaf_set_size = settings.leaf_set_size;
   const scribe::OverlayConfig& overlay = settings.overlay;

@@ -143,8 +143,11 @@ void GatewayCore::start_health() {
           node::shared_settings(options_), std::bind_front(&GatewayCore::counters, this),
           std::bind_front(&GatewayCore::measure_logs, this),
           std::bind_front(&GatewayCore::measure_topics, this)});
-  node_->mailbox().post_always(
-      [core = node_.get(), health = health_] { core->overlay().set_gateway_probe(health); });
+  const bool is_private = !node_->data_directory().empty() && !queues_->is_clustered();
+  node_->mailbox().post_always([core = node_.get(), health = health_, is_private] {
+    core->overlay().set_gateway_probe(health);
+    if (is_private) core->overlay().announce_private_store();
+  });
 }
 
 void GatewayCore::announce_url(std::string url) const {
@@ -320,7 +323,9 @@ void GatewayCore::reload_certificate() {
     log::info("reloaded the certificate in {}", options_.certificate_file);
 }
 
-std::uint64_t GatewayCore::certificate_expiry() const { return server_->certificate_expiry(); }
+CertificateTerm GatewayCore::certificate_term() const {
+  return tls() ? tls()->term() : CertificateTerm();
+}
 
 bool GatewayCore::drain(std::chrono::milliseconds time_max) {
   using std::chrono::milliseconds;

@@ -12,6 +12,7 @@
 
 #include <canopy/gateway.hpp>
 
+#include "base/certificate_term.hpp"
 #include "base/process.hpp"
 #include "gateway/bridges/cluster_bridges.hpp"
 #include "gateway/cluster/storage_calls.hpp"
@@ -45,7 +46,7 @@ class GatewayCore {
   std::string backup_omission() const;
   void reload_credentials();
   void reload_certificate();
-  std::uint64_t certificate_expiry() const;
+  CertificateTerm certificate_term() const;
   const gateway::TlsContext* tls() const;  // null without a certificate
   bool drain(std::chrono::milliseconds time_max);
   std::vector<Counter> counters() const;

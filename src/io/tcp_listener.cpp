@@ -59,6 +59,11 @@ TcpListener::TcpListener(asio::io_context& io, const Endpoint& where, const Acce
     address.port(endpoint_.port);  // the first one chooses for all
     error_code error;
     Tcp::acceptor acceptor = open(io, address, error);
+    // "::" means every address, also on a kernel without IPv6.
+    if (error == asio::error::address_family_not_supported && address.address().is_unspecified()) {
+      error.clear();
+      acceptor = open(io, {Tcp::v4(), endpoint_.port}, error);
+    }
     if (error == asio::error::address_in_use) throw ListenError(text_of(endpoint_, option, error));
     if (error) {
       // A name may stand for addresses of a family that this machine lacks.

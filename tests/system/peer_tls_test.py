@@ -151,6 +151,10 @@ class LinkTest(TlsCase):
         self.reload(b)
         self.wait_for(lambda: a.counter("tls.links") == 1, "a new link")
         self.wait_for_ring(a, b)
+        for peer in (a, b):
+            self.assertNotIn(("certificate", "warning"), peer.problems())
+        self.issue_with_openssl("b", validity="-startdate 20200101000000Z -days 7")
+        self.reload(b)
         self.assertIn("peer 'b' expires", a.problems()["certificate", "warning"])
 
     def test_broken_files_leave_the_old_ones_in_force(self):

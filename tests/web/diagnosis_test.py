@@ -46,9 +46,11 @@ class Peers(DiagnosisCase):
 
     def test_a_crashed_peer_is_reported_until_it_is_forgotten(self):
         a = self.daemon("a")
-        b, c, d = (self.daemon(name, "--join", a.address) for name in "bcd")
-        self.wait_for_ring(a, b, c, d)
+        b, c, e = (self.daemon(name, "--join", a.address) for name in "bce")
+        d = self.daemon("d", "--join", a.address, *GATEWAY)
+        self.wait_for_ring(a, b, c, d, e)
         self.leave(d)
+        self.leave(e)
         self.kill(c)
         for peer in (a, b):
             until(lambda: self.gone(peer) == {"c": "failed", "d": "left"})
@@ -93,8 +95,7 @@ class Peers(DiagnosisCase):
         self.assertEqual(kinds(a.query("status")["findings"]), {"outbound warning"})
         self.assert_diagnosis(a, ["outbound warning"], "(?s)'k2'.*'k3'")
         self.assert_alerts([scrape([a])], [WARNING])
-        for name in ("k2", "k3"):
-            a.canopy("ring", "--forget", name)
+        self.assertFalse(a.succeeds("ring", "--forget", "k2", "unknown", "k3"))
         self.assert_diagnosis(a, [])
 
     def test_a_hung_peer_is_evicted_although_the_kernel_reports_no_silence(self):
@@ -156,8 +157,23 @@ class Peers(DiagnosisCase):
         a.process.send_signal(signal.SIGHUP)
         self.assert_diagnosis(a, [])
 
-    def test_expiring_certificates(self):
+    def old_certificate(self):
+        """A self-signed one for the name "test", which has 20 days of several years left."""
         certificate, key = self.certificate(20)
+        (self.folder / "index").touch()
+        (self.folder / "ca.cnf").write_text("[old]\ndatabase=index\nserial=serial\npolicy=any\n"
+                                            "copy_extensions=copy\n[any]\ncommonName=supplied\n")
+        for words in (f"req -new -key {key} -subj /CN=test -addext subjectAltName=IP:127.0.0.1 "
+                      "-out old.csr",
+                      "ca -batch -config ca.cnf -name old -selfsign -rand_serial -outdir . -notext "
+                      f"-keyfile {key} -in old.csr -startdate 20200101000000Z -days 20 "
+                      f"-out {certificate}"):
+            subprocess.run(["openssl", *words.split()], cwd=self.folder, check=True,
+                           capture_output=True)
+        return certificate, key
+
+    def test_expiring_certificates(self):
+        certificate, key = self.old_certificate()
         a = self.daemon("listeners", *GATEWAY, "--nats", "127.0.0.1:0", "--gateway-certificate",
                         certificate, "--gateway-key", key, "--nats-certificate", certificate,
                         "--nats-key", key)
@@ -170,6 +186,9 @@ class Peers(DiagnosisCase):
         a.canopy("ca", "issue", pki, "tls", "--days", "7")
         b = self.daemon("tls", "--tls-ca", pki / "ca.pem", "--tls-certificate", pki / "tls.pem",
                         "--tls-key", pki / "tls.key")
+        self.assert_healthy(b)
+        b = self.daemon("test", "--tls-ca", certificate, "--tls-certificate", certificate,
+                        "--tls-key", key)
         self.assert_diagnosis(b, ["certificate warning"], "this peer's certificate expires")
         self.assert_alerts([scrape([b])], ["CanopyCertificateExpiring", WARNING])
 

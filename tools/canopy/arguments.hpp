@@ -29,7 +29,7 @@ struct StatusCommand {
   bool counters = false;
 };
 struct RingCommand {
-  std::optional<std::string> forget;
+  std::vector<std::string> forget;
 };
 struct DoctorCommand {
   bool strict = false;

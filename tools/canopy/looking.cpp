@@ -110,13 +110,24 @@ control::Ring walk(Context& context, const Client::Deadline& deadline) {
   }
 }
 
-int forget_peer(Context& context, const std::string& name) {
-  const json::object result = call_verb(context, "forget-peer", {}, {}, {{"name", escaped(name)}});
-  if (context.json)
-    print_json(result);
-  else
-    print_line(fmt::format("forgot {}; the other peers follow within a minute", escaped(name)));
-  return 0;
+// A name that fails does not keep the others from being forgotten.
+int forget_peers(Context& context, const std::vector<std::string>& names) {
+  int status = 0;
+  for (const std::string& name : names) {
+    try {
+      const json::object result =
+          call_verb(context, "forget-peer", {}, {}, {{"name", escaped(name)}});
+      if (context.json)
+        print_json(result);
+      else
+        print_line(fmt::format("forgot {}; the other peers follow within a minute", escaped(name)));
+    } catch (const Failure& failure) {
+      if (&name == &names.back()) throw;
+      complain(failure, context.json);
+      status = 1;
+    }
+  }
+  return status;
 }
 
 Id key_of(Context& context, const RouteCommand& command) {
@@ -182,7 +193,7 @@ int run(Context& context, const StatusCommand& command) {
 }
 
 int run(Context& context, const RingCommand& command) {
-  if (command.forget) return forget_peer(context, *command.forget);
+  if (!command.forget.empty()) return forget_peers(context, command.forget);
   const Client::Deadline deadline = context.deadline();
   const std::string self =
       context.client

@@ -46,8 +46,9 @@ groups:
         expr: >-
           min by (instance) ({__name__=~"canopy_.+_certificate_expiry_timestamp_seconds"})
           - time() < 30 * 86400
+          and on (instance) canopy_findings{check="certificate"} > 0
         labels: {severity: warning}
-        annotations: {summary: "A certificate of {{ $labels.instance }} expires within 30 days."}
+        annotations: {summary: "A certificate of {{ $labels.instance }} is due for renewal."}
 
   # The other findings of `canopy doctor`. Running without TLS is a choice, and raises no alert.
   - name: canopy-doctor

@@ -74,7 +74,7 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
                    .needs_tls = listener_.tls() != nullptr};
   hub.nats = this;
   if (listener_.tls())
-    hub.certificates["--nats-certificate"] = [this] { return listener_.tls()->expiry(); };
+    hub.certificates["--nats-certificate"] = [this] { return listener_.tls()->term(); };
   if (settings.allow_anonymous)
     log::warn("NATS clients are accepted without a token (--nats-allow-anonymous)");
 }

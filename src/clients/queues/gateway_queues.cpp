@@ -225,8 +225,8 @@ std::future<void> GatewayQueues::checkpoint(const std::string& directory) {
 
 std::string GatewayQueues::checkpoint_omission() const { return gateway_.core().backup_omission(); }
 
-std::uint64_t GatewayQueues::certificate_expiry() const {
-  return gateway_.core().certificate_expiry();
+CertificateTerm GatewayQueues::certificate_term() const {
+  return gateway_.core().certificate_term();
 }
 
 boost::json::object GatewayQueues::describe() const {

@@ -7,6 +7,7 @@
 
 #include <canopy/gateway.hpp>
 
+#include "base/certificate_term.hpp"
 #include "clients/queues/shared_reading.hpp"
 #include "clients/session/queues.hpp"
 #include "gateway/aws/front.hpp"
@@ -56,8 +57,7 @@ class GatewayQueues final : public Queues {
   std::vector<Counter> counters() const override { return gateway_.counters(); }
   std::string problem() const override { return gateway_.problem(); }
   boost::json::object describe() const override;
-  // In seconds since 1970; 0 without TLS.
-  std::uint64_t certificate_expiry() const;
+  CertificateTerm certificate_term() const;
   const gateway::Statistics& statistics() const noexcept { return shared_.statistics; }
 
  private:

@@ -25,10 +25,12 @@ std::vector<Counter> listener_counters(const Hub& hub) {
   return all;
 }
 
-void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done) {
+void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done,
+            bool needs_seed_majority) {
   node::DaemonFacts daemon{.stopping = hub.stopping, .reload_problems = hub.reload_problems};
-  for (const auto& [option, expiry] : hub.certificates)
-    daemon.certificates.push_back({option, WallTime(std::chrono::seconds(expiry()))});
+  for (const auto& [option, term] : hub.certificates)
+    daemon.certificates.push_back({option, term()});
+  daemon.needs_seed_majority = needs_seed_majority;
   daemon.counters = listener_counters(hub);
   if (hub.changed_files) daemon.changed_files = hub.changed_files();
   daemon.transfer_problems = hub.transfers.receiver_problems(net::mono_now());

@@ -12,7 +12,8 @@ namespace canopy::clients {
 std::vector<Counter> listener_counters(const Hub& hub);
 
 // Adds what the hub knows to the facts of the node and its gateway.
-void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done);
+void assess(const Hub& hub, node::Effort effort, detail::Completion<node::Health> done,
+            bool needs_seed_majority = false);
 
 // {"ready": BOOLEAN, "findings": [...]}, with the worst findings first.
 boost::json::object describe_health(const node::Assessment& assessment, bool problems_only);

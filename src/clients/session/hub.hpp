@@ -11,6 +11,7 @@
 
 #include <canopy/node.hpp>
 
+#include "base/certificate_term.hpp"
 #include "clients/session/group_access.hpp"
 #include "clients/session/queues.hpp"
 #include "clients/session/transfer_board.hpp"
@@ -39,8 +40,8 @@ struct Hub {
   std::shared_ptr<Queues> queues = {};     // null without a gateway, and once it closes
   ClientDirectory* nats = nullptr;         // null without --nats
   node::ControlServer* control = nullptr;  // null once it closes
-  // When the listeners' certificates expire, in seconds since 1970, by the name of their option.
-  std::map<std::string, std::function<std::uint64_t()>> certificates = {};
+  // The terms of the listeners' certificates, by the name of their option.
+  std::map<std::string, std::function<CertificateTerm()>> certificates = {};
   // The counters of the control socket and of --http, by the name of their option.
   std::map<std::string, std::function<std::vector<Counter>()>> counters = {};
   std::vector<std::string> reload_problems = {};              // of the last reload

@@ -57,7 +57,7 @@ struct Server::Parts {
           {"http.stalled", traffic.stalled}};
     };
     if (listener.tls())
-      hub.certificates["--http-certificate"] = [this] { return listener.tls()->expiry(); };
+      hub.certificates["--http-certificate"] = [this] { return listener.tls()->term(); };
   }
   ~Parts() {
     backend.hub.certificates.erase("--http-certificate");

@@ -56,8 +56,8 @@ class GatewayModule final : public Module {
     host_.emplace(host);
     gateway_.emplace(host.hub.node, to_gateway_options(settings_));
     host.hub.queues = queues_ = std::make_shared<clients::GatewayQueues>(host.io, *gateway_);
-    if (queues_->certificate_expiry() != 0)
-      host.hub.certificates[certificate_option] = [this] { return queues_->certificate_expiry(); };
+    if (queues_->certificate_term().expiry != WallTime{})
+      host.hub.certificates[certificate_option] = [this] { return queues_->certificate_term(); };
     if (!gateway_->durable())
       log::warn(
           "queues are kept in memory and will be lost on exit: use --data to store them on disk");

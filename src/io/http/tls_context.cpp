@@ -79,10 +79,19 @@ std::shared_ptr<boost::asio::ssl::context> TlsContext::current() const {
 }
 
 std::uint64_t TlsContext::expiry() const {
+  return static_cast<std::uint64_t>(term().expiry.time_since_epoch() / std::chrono::seconds(1));
+}
+
+CertificateTerm TlsContext::term() const {
+  const auto wall_time = [](const ASN1_TIME* time) {
+    std::tm parts{};
+    ASN1_TIME_to_tm(time, &parts);
+    return WallTime(std::chrono::seconds(std::max<std::time_t>(::timegm(&parts), 1)));
+  };
   const auto context = current();
-  std::tm time{};
-  ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(context->native_handle())), &time);
-  return static_cast<std::uint64_t>(std::max<std::time_t>(::timegm(&time), 1));
+  const X509* certificate = SSL_CTX_get0_certificate(context->native_handle());
+  return CertificateTerm::between(wall_time(X509_get0_notBefore(certificate)),
+                                  wall_time(X509_get0_notAfter(certificate)));
 }
 
 bool TlsContext::covers(const std::string& host) const {

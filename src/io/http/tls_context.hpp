@@ -8,6 +8,8 @@
 
 #include <boost/asio/ssl/context.hpp>
 
+#include "base/certificate_term.hpp"
+
 namespace canopy::gateway {
 
 class TlsContext {
@@ -23,6 +25,7 @@ class TlsContext {
 
   // When the current certificate expires, in seconds since 1970.
   std::uint64_t expiry() const;
+  CertificateTerm term() const;
 
   // Whether a client that connects to this name or address accepts the current certificate.
   bool covers(const std::string& host) const;

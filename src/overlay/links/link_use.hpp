@@ -3,6 +3,8 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include <boost/system/error_code.hpp>
@@ -30,6 +32,9 @@ struct AddressDial {
   // Receives the other side's refusal, just before `done` reports it as an error.
   std::function<void(const wire::HelloReject&)> refused = {};
   wire::Check check = wire::Check::none;  // a check always ends in a refusal
+  std::string callee = {};                // if set, only the peer with this name is accepted
+  // If set, it is called instead of LinkEvents::screen().
+  std::function<std::optional<wire::HelloReject>(const wire::Hello&)> screen = {};
 };
 
 struct LinkUse {
@@ -38,6 +43,7 @@ struct LinkUse {
   AddressDial request;         // the link is dialled to whoever is there
   PeerEntry* challenged = nullptr;  // waits until this peer answers or does not
   bool handshake_counted = false;
+  bool wants_settings = false;
   bool given_up = false;            // for want of progress
   std::weak_ptr<Link> successor;    // waits with reading until this link has been read to its end
   std::uint64_t features = 0;       // the bits of wire::feature that both ends support

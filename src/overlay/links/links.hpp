@@ -60,6 +60,8 @@ class Links final : private LinkHost {
   // Handshakes from now on say this. The id stays.
   void set_self(wire::Hello self);
   const wire::Hello& self() const noexcept { return self_; }
+  // For new links. The options of dials stay as they are.
+  void set_options(const LinkOptions& options) { options_ = options; }
 
   // Turns TLS on or replaces the credentials, and closes links that they would refuse. Unless TLS
   // is `required`, plain connections remain possible with peers that lack it.
@@ -168,7 +170,7 @@ class Links final : private LinkHost {
   PeerTable& peers_;
   LinkEvents& events_;
   wire::Hello self_;
-  const LinkOptions options_;
+  LinkOptions options_;
   Random random_;
   LinkCounters counters_;
   TlsPolicy tls_;

@@ -41,6 +41,11 @@ HelloReject name_in_use(const PeerDescriptor& holder, const Endpoint& remote) {
                                                   holder.name, place_of(holder, remote))};
 }
 
+HelloReject unexpected_peer(const std::string& wanted, const std::string& found) {
+  return {RejectCode::wrong_peer,
+          fmt::format("expected {} at this address, but found {}", wanted, found)};
+}
+
 }  // namespace
 
 void Links::link_hello(Link& link, wire::Hello hello) {
@@ -48,7 +53,15 @@ void Links::link_hello(Link& link, wire::Hello hello) {
     return refuse(link, {RejectCode::wrong_peer, problem->text});
   if (hello.check != wire::Check::none && link.side() == Link::Side::accepted)
     return answer_check(link, std::move(hello));
-  if (const auto reject = events_.screen(hello)) return refuse(link, *reject);
+  if (!hello.callee.empty() && hello.callee != self_.peer.name && hello.peer.id != self_.peer.id)
+    return refuse(link, unexpected_peer(hello.callee, self_.peer.name));
+  // Up to version 0.4.0, a peer also answers calls that are meant for another.
+  const AddressDial& request = link.use.request;
+  if (!request.callee.empty() && request.callee != hello.peer.name)
+    return refuse(link, unexpected_peer(request.callee, hello.peer.name));
+  if (const auto reject = request.screen ? request.screen(hello) : events_.screen(hello))
+    return refuse(link, *reject);
+  link.use.wants_settings = (hello.features & wire::feature::wants_settings) != 0;
   link.use.features = hello.features & self_.features;
   if (const auto reject = refusal_of(link, hello)) return refuse(link, *reject);
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
@@ -68,9 +81,7 @@ std::optional<HelloReject> Links::refusal_of(const Link& link, const wire::Hello
   if (reject && reject->code != RejectCode::duplicate_name) return reject;
   const PeerEntry* wanted = link.use.entry;
   if (wanted && wanted->id != hello.peer.id)
-    return HelloReject{RejectCode::wrong_peer,
-                       fmt::format("expected {} at this address, but found {}",
-                                   peers_[wanted->peer()].name, hello.peer.name)};
+    return unexpected_peer(peers_[wanted->peer()].name, hello.peer.name);
   return std::nullopt;
 }
 
@@ -207,7 +218,9 @@ PeerEntry* Links::establish(Link& link, PeerEntry& entry, PeerRef peer) {
   link.use.peer = peer;
   link.use.established_at = link.use.last_used = mono_now();
   end_handshake(link);
-  link.establish(link.side() == Link::Side::accepted ? &self_ : nullptr);
+  wire::Hello answer = self_;
+  if (!link.use.wants_settings) answer.settings.clear();
+  link.establish(link.side() == Link::Side::accepted ? &answer : nullptr);
   ++counters_.established;
   return wanted == &entry ? nullptr : wanted;
 }

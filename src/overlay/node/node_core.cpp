@@ -23,6 +23,8 @@ wire::Hello hello_of(const node::Identity& identity, const NodeOptions& options)
   hello.features |= wire::feature::checks | wire::feature::fragments | wire::feature::relay_plans;
   hello.features |= wire::feature::interest_table | wire::feature::routes;
   hello.features |= wire::feature::shared_rounds;
+  hello.features |= wire::feature::no_private_store;
+  if (options.settings_from_seed) hello.features |= wire::feature::wants_settings;
   hello.peer.id = identity.id;
   hello.peer.incarnation = identity.incarnation;
   hello.peer.name = identity.name;
@@ -46,6 +48,7 @@ Beginning to_beginning(node::FoundingStep step) {
 }  // namespace
 
 NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
+  if (options.name.empty()) options.name = node::certified_name(options.tls);
   std::string problem = node::problem_with(options);
   if (!problem.empty()) throw StartError(problem);
   TlsOptions& tls = options.tls;
@@ -154,6 +157,10 @@ node::OverlayHooks NodeCore::hooks() {
         std::move(kept));
   };
   hooks.failed = [this](const std::string& text) { failed(text); };
+  hooks.reconfigured = [this](const NodeOptions& options) {
+    payload_bytes_max_ = options.payload_bytes_max;
+    intake_->limit_payload(options.payload_bytes_max);
+  };
   return hooks;
 }
 

@@ -2,6 +2,7 @@
 // overlay on its loop. Thread-safe but for constructor and close().
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -76,7 +77,7 @@ class NodeCore {
   node::Identity identity_;
   PeerInfo self_;
   std::string listen_address_;
-  std::size_t payload_bytes_max_ = 0;
+  std::atomic<std::size_t> payload_bytes_max_ = 0;
   TlsOptions tls_;
   Beginning beginning_ = Beginning::founds;
   mutable std::mutex mutex_;

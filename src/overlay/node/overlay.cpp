@@ -12,6 +12,7 @@
 #include "overlay/node/bootstrap/advertise.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/node/overlay_counters.hpp"
+#include "overlay/node/seed_settings.hpp"
 #include "overlay/peer/common/values.hpp"
 
 namespace canopy::node {
@@ -53,10 +54,11 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       self_(advertise()),
       inspector_(context(), peer_.memberships(), *this, {.walk_peers_max = options.walk_peers_max}),
       tls_(options_, links_, timers_),
-      bootstrap_({loop, options_, peers_, timers_, links_, peer_.pastry(), *this}, random_.fork(),
-                 hooks_.keep_cluster, hooks_.keep_peers),
+      bootstrap_({loop, options_, peers_, timers_, links_, peer_.pastry(), *this,
+                  [this](const wire::Hello& seed) { seed_accepted(seed); }},
+                 random_.fork(), hooks_.keep_cluster, hooks_.keep_peers),
       name_guard_(peer_.overlay(), peers_, links_, *this),
-      neighbors_(peer_.pastry(), peers_, links_, timers_,
+      neighbors_(peer_.pastry(), peers_, links_, timers_, bootstrap_.life().gone(),
                  [this](PeerRef found) { peer_.pastry().meet(found); }),
       doctor_(options_, shared_settings(options_), links_, neighbors_.gone(),
               [this] { monitor_.suspect(); }),
@@ -82,8 +84,31 @@ void Overlay::returned(const KnownPeers& peers) {
 PeerRef Overlay::advertise() {
   wire::Hello hello = links_.self();
   hello.peer.addresses = advertised(options_.advertise, bound_, options_.join);
+  hello.settings = offered_settings(options_);
   links_.set_self(hello);
   return peers_.intern(hello.peer);
+}
+
+void Overlay::seed_accepted(const wire::Hello& seed) {
+  if (options_.seeds_manage_groups) admin().add_default_manager(to_key(seed.peer.id));
+  if (seed.settings.empty() || !std::exchange(options_.settings_from_seed, false)) return;
+  adopt_settings(options_, seed.settings);
+  config_ = overlay_config(options_);
+  wire::Hello hello = links_.self();
+  hello.features &= ~wire::feature::wants_settings;
+  hello.settings = offered_settings(options_);
+  if (hello.settings != links_.self().settings)
+    log::info("{}: took the shared settings of its seed '{}'", options_.name, seed.peer.name);
+  links_.set_self(std::move(hello));
+  links_.set_options(link_options(options_));
+  doctor_.set_settings(shared_settings(options_));
+  hooks_.reconfigured(options_);
+}
+
+void Overlay::announce_private_store() {
+  wire::Hello hello = links_.self();
+  hello.features &= ~wire::feature::no_private_store;
+  links_.set_self(std::move(hello));
 }
 
 // --- The operations of the public interface ---
@@ -194,13 +219,17 @@ Health Overlay::current_health(NodeFacts facts) {
   facts.software = CANOPY_VERSION;
   facts.now = net::wall_now();
   facts.tls = tls_facts(options_, links_);
+  facts.seed_problem = bootstrap_.life().obstacle();
+  if (facts.daemon.needs_seed_majority && !bootstrap_.life().await_majority(net::mono_now()) &&
+      facts.seed_problem.empty())
+    facts.seed_problem = "this peer has not met a majority of its seeds yet";
   NodeStatus status = current_status();
   monitor_.observe(status.counters);
   monitor_.add_facts(facts);
   Health health{std::move(status), node::assess(facts), {}};
   const MonoTime at = net::mono_now();
   for (const GonePeer& gone : neighbors_.gone().list(at))
-    if (gone.reason != GonePeer::Reason::forgotten)
+    if (gone.is_listed())
       health.gone.push_back(
           {to_peer_info(gone.peer), gone.reason == GonePeer::Reason::failed,
            facts.now - std::chrono::duration_cast<std::chrono::milliseconds>(at - gone.since)});

@@ -56,6 +56,8 @@ struct OverlayHooks {
   PeerRecord::Keep keep_peers;
   // The node ends of itself; why, in words for people.
   std::function<void(const std::string& text)> failed;
+  // The node has taken settings from its seed.
+  std::function<void(const NodeOptions&)> reconfigured;
 };
 
 class Overlay final : private peer::Host, private net::LinkEvents, private BootstrapHost {
@@ -104,6 +106,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void set_gateway_probe(std::shared_ptr<GatewayProbe> probe) {
     monitor_.set_gateway(std::move(probe));
   }
+  // Tells the peers that link from now on that only this node knows of its stored queues.
+  void announce_private_store();
   // Ends the node with this error, as a failed start does.
   void give_up(boost::system::error_code error, const std::string& text) override;
 
@@ -171,6 +175,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void after_input() override { peer_.after_input(); }
 
   PeerRef advertise();
+  void seed_accepted(const wire::Hello& seed);
   void tick();
   void skip_timeouts();
   void sweep_peers();
@@ -183,8 +188,9 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   std::vector<Counter> counters(const net::LinkCounters& links) const;
 
   MonoTime step_time_ = never;  // within at_one_time()
-  const NodeOptions options_;
-  const scribe::OverlayConfig config_;
+  // The layers refer to these two, which change only in seed_accepted().
+  NodeOptions options_;
+  scribe::OverlayConfig config_;
   const OverlayHooks hooks_;
   std::shared_ptr<Mailbox> mailbox_;
   const std::shared_ptr<const peer::HostHandle> handle_;

@@ -8,6 +8,7 @@
 #include "base/text.hpp"
 #include "base/uuid.hpp"
 #include "overlay/node/convert/access_text.hpp"
+#include "overlay/node/peer_tls.hpp"
 
 namespace canopy::node {
 namespace {
@@ -102,6 +103,11 @@ std::optional<std::string> tls_options_problem(const TlsOptions& tls) {
   const int given = !tls.ca_file.empty() + !tls.certificate_file.empty() + !tls.key_file.empty();
   if (given == 3 || (given == 0 && tls.crl_file.empty())) return std::nullopt;
   return "peer TLS needs all of --tls-ca, --tls-certificate and --tls-key";
+}
+
+std::string certified_name(const TlsOptions& tls) {
+  const auto credentials = tls_options_problem(tls) ? nullptr : load_credentials(tls);
+  return credentials ? credentials->name() : "";
 }
 
 std::string problem_with(const NodeOptions& options) {

@@ -30,6 +30,9 @@ std::optional<std::string> lease_problem(const pastry::Config& ring, const Lease
 // What is missing among the TLS options, if anything.
 std::optional<std::string> tls_options_problem(const TlsOptions& tls);
 
+// The peer name in the certificate; empty without TLS. Blocks on the disk, and throws StartError.
+std::string certified_name(const TlsOptions& tls);
+
 // Nothing if the options can be used together; else what is wrong and what to
 // do. For options that did not come through the option table.
 std::string problem_with(const NodeOptions& options);

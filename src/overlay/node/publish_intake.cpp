@@ -269,7 +269,7 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
         recipients, labels);
   };
   const Mailbox::Posted posted =
-      mailbox_->post(std::move(call), std::min(bytes, payload_bytes_max_));
+      mailbox_->post(std::move(call), std::min(bytes, payload_bytes_max_.load()));
   if (posted == Mailbox::Posted::taken) return;
   break_chain(chain);
   done->report(

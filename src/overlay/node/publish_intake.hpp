@@ -11,6 +11,7 @@
 // Thread-safe. It uses the overlay only from mailbox calls, so it may outlive the overlay.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -37,6 +38,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
                 boost::asio::any_io_executor executor, const NodeOptions& options);
 
   static PublishIntake& of(Node& node);
+  void limit_payload(std::size_t bytes) noexcept { payload_bytes_max_ = bytes; }
 
   // `condition` is as in wire::LogLabels.
   void publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
@@ -112,7 +114,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   const boost::asio::any_io_executor executor_;
   const boost::asio::any_completion_executor handler_executor_;
   const Mailbox::Limits limits_;
-  const std::size_t payload_bytes_max_;
+  std::atomic<std::size_t> payload_bytes_max_;
   const std::string cluster_;
   const std::shared_ptr<const SharedIndex> index_;
   TimerQueue::Entry timer_ = TimerQueue::none;  // of the overlay's thread

@@ -52,6 +52,11 @@ bool has_access_list(const wire::GroupState& group, const AccessList& wished) {
 
 }  // namespace
 
+void GroupAdmin::add_default_manager(const Key& peer) {
+  if (default_managers_.size() < 3 && std::ranges::count(default_managers_, peer) == 0)
+    default_managers_.push_back(peer);
+}
+
 void GroupAdmin::create(const GroupName& group, GroupMode mode,
                         const std::shared_ptr<Promise<>>& done) {
   const wire::GroupName name = node_.full_name(group);
@@ -68,8 +73,11 @@ void GroupAdmin::create(const GroupName& group, const CreateOptions& options,
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
   AccessList access = options.access;
-  if (access.manage == Grant{.everybody = false})
+  if (access.manage == Grant{.everybody = false}) {
     access.manage.peers.push_back(node_.info(node_.peer.pastry().self()).id);
+    for (const Key& peer : default_managers_)
+      if (wire::grants_of(*to_wire(access)) < wire::grants_max) access.manage.peers.push_back(peer);
+  }
   if (const errc error = check_subjects(options); error != errc{}) return done->fail(error);
   if (!options.subjects.empty() && !interest_.is_table_usable())
     return done->complete(too_old_for_subjects(), {});

@@ -28,6 +28,9 @@ class GroupAdmin {
   void delete_group(const GroupName& group, const std::string& secret,
                     const std::shared_ptr<Promise<>>& done);
 
+  // This peer also manages the groups that are created here without a manager. Only three count.
+  void add_default_manager(const Key& peer);
+
  private:
   // Wraps the completion of a change to a group, so that publishers and patterns know of it first.
   template <class Done>
@@ -54,6 +57,7 @@ class GroupAdmin {
   const OperationContext& node_;
   delivery::Parts& interest_;
   durable::Client& logs_;
+  std::vector<Key> default_managers_;
 };
 
 }  // namespace canopy::node

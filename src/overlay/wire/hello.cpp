@@ -49,6 +49,23 @@ Candidates read_candidates(detail::Reader& reader, const Proto& from) {
   return candidates;
 }
 
+template <class Proto>
+void put_settings(Proto& to, const std::map<std::string, std::string>& settings) {
+  for (const auto& [name, value] : settings) {
+    overlay::Setting& setting = *to.add_settings();
+    setting.set_name(name);
+    setting.set_value(value);
+  }
+}
+
+template <class Proto>
+std::map<std::string, std::string> read_settings(detail::Reader& reader, const Proto& from) {
+  std::map<std::string, std::string> settings;
+  for (const overlay::Setting& setting : from.settings())
+    settings[reader.text(setting.name(), "setting")] = reader.text(setting.value(), "setting");
+  return settings;
+}
+
 WallTime read_wall_time(std::uint64_t ms) {
   constexpr std::uint64_t end_of_year_9999 = 253'402'300'799'000;
   return WallTime(std::chrono::milliseconds(std::min(ms, end_of_year_9999)));
@@ -152,6 +169,9 @@ EncodedFrame encode(const Hello& hello) {
   to.set_leaf_set_size(hello.leaf_set_size);
   put_candidates(to, hello.candidates);
   to.set_check(static_cast<std::uint32_t>(hello.check));
+  to.set_callee(hello.callee);
+  to.set_seed_list(hello.seed_list);
+  put_settings(to, hello.settings);
   return frame_of(frame_kind::hello, to);
 }
 
@@ -164,11 +184,8 @@ EncodedFrame encode(const HelloReject& reject) {
   to.set_software(reject.software);
   to.set_time_ms(reject.time.time_since_epoch().count());
   to.set_certificate_expiry_ms(reject.certificate_expiry.time_since_epoch().count());
-  for (const auto& [name, value] : reject.settings) {
-    overlay::Setting& setting = *to.add_settings();
-    setting.set_name(name);
-    setting.set_value(value);
-  }
+  put_settings(to, reject.settings);
+  to.set_certificate_margin_s(reject.certificate_margin_s);
   return frame_of(frame_kind::hello_reject, to);
 }
 
@@ -198,6 +215,9 @@ Decoded<Hello> decode_hello(const Frame& frame) {
   to.candidates = read_candidates(reader, from);
   reader.bound(from.check(), UINT8_MAX, "check");
   to.check = static_cast<Check>(from.check());
+  to.callee = reader.text(from.callee(), "callee");
+  to.seed_list = reader.text(from.seed_list(), "seed list");
+  to.settings = read_settings(reader, from);
   if (!reader.problem().empty()) return malformed("Hello", reader.problem());
   return to;
 }
@@ -220,8 +240,8 @@ Decoded<HelloReject> decode_hello_reject(const Frame& frame) {
   to.software = reader.text(from.software(), "software");
   to.time = read_wall_time(from.time_ms());
   to.certificate_expiry = read_wall_time(from.certificate_expiry_ms());
-  for (const overlay::Setting& setting : from.settings())
-    to.settings[reader.text(setting.name(), "setting")] = reader.text(setting.value(), "setting");
+  to.settings = read_settings(reader, from);
+  to.certificate_margin_s = from.certificate_margin_s();
   if (!reader.problem().empty()) return malformed("HelloReject", reader.problem());
   return to;
 }

@@ -34,6 +34,9 @@ inline constexpr std::uint64_t checks = 1U << 8;  // answers a Check
 inline constexpr std::uint64_t interest_table = 1U << 9;
 inline constexpr std::uint64_t routes = 1U << 11;         // and loans; bit 10 is retired
 inline constexpr std::uint64_t shared_rounds = 1U << 12;  // of the interest table
+// These two describe the sender, so they count even if the receiver lacks them.
+inline constexpr std::uint64_t wants_settings = 1U << 20;    // see Hello::settings
+inline constexpr std::uint64_t no_private_store = 1U << 21;  // no queues that only it knows of
 }  // namespace feature
 
 // A peer that has no cluster yet and takes part in the election of a founder.
@@ -66,6 +69,11 @@ struct Hello {
   std::uint16_t leaf_set_size = 16;
   Candidates candidates = {};  // only while `cluster` is nil
   Check check = Check::none;
+  // The following are empty up to version 0.4.0.
+  std::string callee = {};     // the name of the peer that the caller wants, unless any will do
+  std::string seed_list = {};  // a digest of the sender's seeds
+  // In the answer to a caller that wants them: the settings that must be equal on all peers.
+  std::map<std::string, std::string> settings = {};
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };
@@ -96,6 +104,8 @@ struct HelloReject {
   WallTime certificate_expiry = {};
   // With checked: the settings that must be equal on all peers. Empty up to release ae117b8c.
   std::map<std::string, std::string> settings = {};
+  // With checked: how long before its expiry the certificate is due. Zero up to version 0.4.0.
+  std::uint32_t certificate_margin_s = 0;
 
   friend bool operator==(const HelloReject&, const HelloReject&) = default;
 };

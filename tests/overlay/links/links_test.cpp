@@ -260,7 +260,7 @@ TEST(Links, AnotherPeerAtTheDialledAddressIsRefused) {
   ASSERT_EQ(a.rejections.size(), 1u);
   EXPECT_EQ(a.rejections[0].code, wire::RejectCode::wrong_peer);
   EXPECT_EQ(a.rejections[0].text, "expected c at this address, but found b");
-  ASSERT_TRUE(run_until(io, [&] { return b.links->counters().rejects_received == 1; }));
+  ASSERT_TRUE(run_until(io, [&] { return b.links->counters().rejects_sent >= 1; }));
   EXPECT_TRUE(b.inbox.empty());
 }
 

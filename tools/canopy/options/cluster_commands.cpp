@@ -52,7 +52,8 @@ class ClusterCommands final : public CommandSet {
     command = add("ring", "List every peer of the cluster, in id order",
                   [this] { arguments_.command = ring_; });
     command
-        .option("--forget", ring_.forget, "Stop reporting this failed peer, which is dead for good")
+        .option("--forget", ring_.forget,
+                "Stop reporting these failed peers, which are dead for good")
         .value_name("NAME");
 
     command = add("route", "Show the route to a key", [this] { finish_route(); });

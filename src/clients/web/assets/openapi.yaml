@@ -714,6 +714,11 @@ paths:
     get:
       operationId: getReadiness
       security: []
+      parameters:
+        - name: seeds
+          in: query
+          description: With majority, most seeds must have been in its ring since it started.
+          schema: {type: string, enum: [any, majority]}
       responses:
         "200": {description: The daemon is in the ring and its queue store works.}
         "503": {description: It is not ready. The JSON field `reason` says why.}

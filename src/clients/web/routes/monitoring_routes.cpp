@@ -61,10 +61,13 @@ void get_health(Exchange& exchange) {
 }
 
 void get_readiness(Exchange& exchange) {
-  assess(exchange.backend.hub, node::Effort::none,
-         [session = exchange.http](error_code error, const node::Health& health) {
-           session->respond(probe_result(error ? error.message() : health.assessment.not_ready));
-         });
+  const bool needs_majority = exchange.query.choice("seeds", {"any", "majority"}) == 1;
+  assess(
+      exchange.backend.hub, node::Effort::none,
+      [session = exchange.http](error_code error, const node::Health& health) {
+        session->respond(probe_result(error ? error.message() : health.assessment.not_ready));
+      },
+      needs_majority);
 }
 
 void get_metrics(Exchange& exchange) {

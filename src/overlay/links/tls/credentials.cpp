@@ -48,6 +48,11 @@ OpenSslPtr<SSL_CTX> new_peer_context() {
   return owner;
 }
 
+CertificateTerm term_of(const X509& certificate) {
+  return CertificateTerm::between(to_wall_time(*X509_get0_notBefore(&certificate)),
+                                  expiry_of(certificate));
+}
+
 }  // namespace
 
 TlsProblem verification_problem(long code) {
@@ -76,7 +81,7 @@ TlsCredentials::TlsCredentials(const TlsFiles& files)
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   X509_STORE_set_verify_cb(store, tolerate_list_age);
   if (!files.crl.empty()) use_revocation_lists(files, authorities);
-  expiry_ = verify_for(X509_PURPOSE_SSL_SERVER, own_chain()).expiry;
+  term_ = verify_for(X509_PURPOSE_SSL_SERVER, own_chain()).term;
 }
 
 void TlsCredentials::use_identity(const TlsFiles& files) {
@@ -112,7 +117,7 @@ void TlsCredentials::use_revocation_lists(const TlsFiles& files, const Certifica
 
 TlsCredentials::Verification TlsCredentials::verify_for(int purpose,
                                                         const std::vector<X509*>& chain) const {
-  Verification result{X509_V_ERR_UNSPECIFIED, expiry_of(*chain.front())};
+  Verification result{X509_V_ERR_UNSPECIFIED, term_of(*chain.front())};
   STACK_OF(X509)* untrusted = sk_X509_new_null();
   for (X509* certificate : chain) sk_X509_push(untrusted, certificate);
   const OpenSslPtr<X509_STORE_CTX> check(X509_STORE_CTX_new());
@@ -125,7 +130,8 @@ TlsCredentials::Verification TlsCredentials::verify_for(int purpose,
     if (valid || code != X509_V_OK) result.code = code;
     const STACK_OF(X509)* path = X509_STORE_CTX_get0_chain(check.get());
     for (int i = 0; i < sk_X509_num(path); ++i)
-      result.expiry = std::min(result.expiry, expiry_of(*sk_X509_value(path, i)));
+      result.term = std::ranges::min(result.term, term_of(*sk_X509_value(path, i)), {},
+                                     &CertificateTerm::expiry);
   }
   sk_X509_free(untrusted);
   ERR_clear_error();
@@ -144,6 +150,11 @@ std::optional<TlsProblem> TlsCredentials::own_problem(const std::string& name) c
   std::string mismatch = name_mismatch(*chain_.front(), name);
   if (!mismatch.empty()) return TlsProblem{TlsProblem::Kind::wrong_name, std::move(mismatch)};
   return verify(own_chain());
+}
+
+std::string TlsCredentials::name() const {
+  const std::vector<std::string> names = certified_names(*chain_.front());
+  return names.empty() ? "" : names.front();
 }
 
 std::vector<X509*> TlsCredentials::own_chain() const {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/certificate_term.hpp"
 #include "overlay/links/tls/x509.hpp"
 
 namespace canopy::net {
@@ -51,14 +52,18 @@ class TlsCredentials {
   std::optional<TlsProblem> own_problem(const std::string& name) const;
 
   // The earliest expiry from this peer's certificate up to its CA.
-  WallTime expiry() const noexcept { return expiry_; }
+  WallTime expiry() const noexcept { return term_.expiry; }
+  // The term of the certificate that expires then.
+  const CertificateTerm& term() const noexcept { return term_; }
+  // The first peer name in the certificate, or an empty text.
+  std::string name() const;
   // When the first revocation list is due for an update; zero if there is none.
   WallTime crl_expiry() const noexcept { return crl_expiry_; }
 
  private:
   struct Verification {
     int code = 0;
-    WallTime expiry = WallTime::max();
+    CertificateTerm term;
   };
 
   void use_identity(const TlsFiles& files);
@@ -68,7 +73,7 @@ class TlsCredentials {
 
   OpenSslPtr<SSL_CTX> context_;
   Certificates chain_;
-  WallTime expiry_{};
+  CertificateTerm term_;
   WallTime crl_expiry_{};
 };
 

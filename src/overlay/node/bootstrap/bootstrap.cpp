@@ -11,11 +11,14 @@
 namespace canopy::node {
 namespace {
 
-Arrival::Config arrival_config(const NodeOptions& options) {
-  Arrival::Config config;
+LifeCycle::Config life_cycle_config(const NodeOptions& options, const pastry::Config& ring) {
+  LifeCycle::Config config;
+  config.gone.detection_time =
+      2 * (ring.heartbeat_interval + (ring.probe_retries + 1) * ring.probe_timeout);
   config.seeds.dials_max = 16;
   if (options.profile == Profile::wan) {
     config.patience = std::chrono::seconds(15);
+    config.survey_time = std::chrono::seconds(3);
   } else {
     config.seeds.pause_max = std::chrono::seconds(2);
     config.lonely_pause = std::chrono::seconds(1);
@@ -29,83 +32,120 @@ Bootstrap::Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save
                      PeerRecord::Keep save_peers)
     : options_(parts.options),
       peers_(parts.peers),
+      timers_(parts.timers),
       links_(parts.links),
       pastry_(parts.pastry),
       host_(parts.host),
+      seed_accepted_(parts.seed_accepted),
       save_cluster_(std::move(save_cluster)),
       left_cluster_(Uuid::parse(options_.leave_cluster)),
-      arrival_({!options_.join.empty(), options_.found, !links_.self().cluster.is_nil()},
-               options_.name, options_.join, arrival_config(options_), parts.timers, random, *this),
-      resolver_(parts.loop, parts.timers, options_.join, arrival_),
+      life_({options_.name, options_.join, options_.found, !options_.data_directory.empty(),
+             !links_.self().cluster.is_nil()},
+            life_cycle_config(options_, pastry_.config()), random, *this),
+      resolver_(parts.loop, parts.timers, options_.join, life_),
       cluster_record_(options_.name, parts.timers, save_cluster_),
       peer_record_(options_.name, parts.timers, std::move(save_peers),
-                   [this] { return nearest_addresses(); }) {}
+                   [this] { return nearest_peers(); }) {
+  wire::Hello hello = links_.self();
+  hello.seed_list = life_.seed_list();
+  links_.set_self(std::move(hello));
+}
 
 void Bootstrap::remember(const KnownPeers& peers) {
   has_met_peers_ |= !peers.empty();
-  arrival_.remember(addresses_of(peers));
+  remembered_ = peers;
+  life_.remember(addresses_of(peers));
   peer_record_.restore(peers);
 }
 
 void Bootstrap::start() {
-  resolver_.start([this] { arrival_.start(); });
+  resolver_.start([this] { life_.start(net::mono_now()); });
 }
 
 void Bootstrap::activated() {
-  arrival_.activated();
+  life_.activated(net::mono_now());
+  life_.gone().arrived(self(), net::mono_now());
   peer_record_.start();
 }
 
 void Bootstrap::stop() {
-  stopped_ = true;
   resolver_.stop();
-  arrival_.stop();
+  life_.stop();
   peer_record_.stop();
   if (pastry_.active()) peer_record_.look_now();
 }
 
+void Bootstrap::wake_at(MonoTime deadline) {
+  timers_.cancel(timer_);
+  if (deadline != never) timer_ = timers_.at(deadline, [this] { life_.tick(net::mono_now()); });
+}
+
+void Bootstrap::info(const std::string& text) { log::info("{}: {}", options_.name, text); }
+void Bootstrap::warn(const std::string& text) { log::warn("{}: {}", options_.name, text); }
+
 std::optional<wire::HelloReject> Bootstrap::screen(const wire::Hello& hello) {
-  if (!hello.cluster.is_nil() && hello.cluster == left_cluster_)
-    return wire::HelloReject{wire::RejectCode::wrong_cluster,
-                             fmt::format("{} has left the cluster {} of {} (--leave-cluster)",
-                                         options_.name, options_.leave_cluster, hello.peer.name)};
   if (hello.cluster.is_nil()) {
     const auto reject = wire::check_compatible(links_.self(), hello);
     if (reject && reject->code == wire::RejectCode::not_member)
-      arrival_.caller_joining(hello.candidates);
-  } else if (provisional_ && hello.cluster != links_.self().cluster) {
-    wire::Hello as_member = links_.self();
-    as_member.cluster = hello.cluster;
-    if (!wire::check_compatible(as_member, hello)) join_cluster(hello.cluster);
+      life_.caller_joining(hello.candidates, net::mono_now());
   }
-  return std::nullopt;
+  return screen(hello, [&] { return life_.caller_offers(hello, net::mono_now()); });
+}
+
+// The links themselves refuse incompatible peers, and those of another cluster than this node's.
+std::optional<wire::HelloReject> Bootstrap::screen(const wire::Hello& hello,
+                                                   const std::function<bool()>& adopt) {
+  if (hello.cluster.is_nil() || hello.cluster == links_.self().cluster) return std::nullopt;
+  if (hello.cluster == left_cluster_)
+    return wire::HelloReject{wire::RejectCode::wrong_cluster,
+                             fmt::format("{} has left the cluster {} of {} (--leave-cluster)",
+                                         options_.name, options_.leave_cluster, hello.peer.name)};
+  wire::Hello as_member = links_.self();
+  as_member.cluster = hello.cluster;
+  if (wire::check_compatible(as_member, hello) || adopt() || !links_.self().cluster.is_nil())
+    return std::nullopt;
+  return wire::HelloReject{wire::RejectCode::not_member,
+                           options_.name + " is waiting for its seeds: try again later",
+                           options_.name, links_.self().candidates};
 }
 
 void Bootstrap::connected(PeerRef peer, const wire::Hello& hello) {
   has_met_peers_ = true;
-  const bool was_provisional = std::exchange(provisional_, false);
-  if (hello.cluster.is_nil()) return;
-  if (links_.self().cluster.is_nil()) join_cluster(hello.cluster);
-  if (was_provisional) pastry_.meet(peer);
-  arrival_.member_met(peer);
-  pastry_.met(peer);
+  life_.gone().set_stores(hello.peer.id, (hello.features & wire::feature::no_private_store) == 0);
+  life_.linked(peer, !hello.cluster.is_nil(), net::mono_now());
+  if (!hello.cluster.is_nil()) pastry_.met(peer);
 }
 
 void Bootstrap::dial_seed(const std::string& seed) {
-  const auto candidates = std::make_shared<wire::Candidates>();
-  const auto done = [this, seed, candidates](boost::system::error_code error, PeerRef peer,
-                                             std::string_view text) {
+  struct Answer {
+    wire::Candidates candidates;
+    bool declined = false;
+  };
+  const auto answer = std::make_shared<Answer>();
+  net::AddressDial dial;
+  dial.refused = [answer](const wire::HelloReject& reject) {
+    answer->candidates = reject.candidates;
+  };
+  dial.screen = [this, seed, answer](const wire::Hello& hello) {
+    auto reject =
+        screen(hello, [&] { return life_.seed_offers(seed, hello.cluster, net::mono_now()); });
+    answer->declined = reject && reject->code == wire::RejectCode::not_member;
+    if (!reject && !wire::check_compatible(links_.self(), hello)) seed_accepted_(hello);
+    return reject;
+  };
+  dial.done = [this, seed, answer](boost::system::error_code error, PeerRef peer,
+                                   std::string_view text) {
     if (!error)
-      arrival_.seed_answered(seed, peer);
-    else if (!candidates->empty())
-      arrival_.seed_joining(seed, *candidates);
-    else
-      arrival_.seed_failed(seed, error, text);
+      life_.seed_answered(seed, peer, net::mono_now());
+    else if (!answer->candidates.empty())
+      life_.seed_joining(seed, answer->candidates, net::mono_now());
+    else if (!answer->declined)
+      life_.seed_failed(seed, error, text, net::mono_now());
     host_.after_input();
   };
-  links_.dial_address(
-      {*parse_endpoint(seed)},
-      {done, [candidates](const wire::HelloReject& reject) { *candidates = reject.candidates; }});
+  const auto known = std::ranges::find(remembered_, seed, &KnownPeer::address);
+  if (known != remembered_.end() && life_.is_remembered(seed)) dial.callee = known->name;
+  links_.dial_address({*parse_endpoint(seed)}, std::move(dial));
 }
 
 void Bootstrap::announce(wire::Candidates candidates) {
@@ -129,14 +169,13 @@ Uuid Bootstrap::new_cluster_uuid() const {
 void Bootstrap::found_cluster() {
   const Uuid cluster = new_cluster_uuid();
   founded_ = true;
-  provisional_ = options_.data_directory.empty() && !arrival_.has_other_seeds();
   log::info("{}: created the cluster {} ({})", options_.name, options_.cluster,
             cluster.to_string());
   set_cluster(cluster);  // before the write, so that no other peer is elected meanwhile
   save_cluster_(cluster, [this](boost::system::error_code error) {
     if (error)
       return give_up(error, fmt::format("cannot save the new cluster's UUID: {}", error.message()));
-    if (!stopped_) resume_alone();
+    if (life_.phase() != LifeCycle::Phase::stopped) resume_alone();
   });
 }
 
@@ -150,10 +189,9 @@ void Bootstrap::set_cluster(const Uuid& cluster) {
   hello.cluster = cluster;
   hello.candidates.clear();
   links_.set_self(std::move(hello));
-  arrival_.became_member();
 }
 
-void Bootstrap::join_cluster(const Uuid& cluster) {
+void Bootstrap::adopt_cluster(const Uuid& cluster) {
   founded_ = false;
   set_cluster(cluster);
   log::info("{}: joining the cluster {} ({})", options_.name, options_.cluster,
@@ -175,14 +213,19 @@ double Bootstrap::ring_size() const {
   return pastry::estimated_nodes(pastry_.leaf_set(), self().id);
 }
 
-std::vector<std::string> Bootstrap::nearest_addresses() const {
+bool Bootstrap::shares_ring_with(PeerRef peer) const {
   const pastry::LeafSet& leaves = pastry_.leaf_set();
-  std::vector<std::string> addresses;
+  return leaves.contains(peer) || (leaves.full() && !leaves.would_take(peers_.id(peer)));
+}
+
+KnownPeers Bootstrap::nearest_peers() const {
+  const pastry::LeafSet& leaves = pastry_.leaf_set();
+  KnownPeers nearest;
   for (std::size_t i = 0; i < leaves.side_size(); ++i)
     for (const PeerRef peer : {leaves.larger(i).peer, leaves.smaller(i).peer})
       if (const auto& of_peer = peers_[peer].addresses; !of_peer.empty())
-        addresses.push_back(format_endpoint(of_peer.front()));
-  return addresses;
+        nearest.push_back({format_endpoint(of_peer.front()), {}, peers_[peer].name});
+  return nearest;
 }
 
 }  // namespace canopy::node

@@ -1,8 +1,5 @@
-// Gets a node into its cluster, and owns the decision of which cluster that is. It carries out the
-// steps that Arrival chooses, and stores the cluster's UUID and the peers to ask after a restart.
-//
-// A cluster is provisional while its founder has no data directory, no other seed, and has never
-// had a link. Such a founder joins a cluster of the same name that contacts it.
+// Connects a node's LifeCycle to its links, timers and Pastry, and stores the cluster's UUID and
+// the peers to ask after a restart.
 //
 // Runs on the overlay's thread. Everything in Parts must outlive it.
 #pragma once
@@ -14,8 +11,8 @@
 #include <canopy/options.hpp>
 
 #include "overlay/links/links.hpp"
-#include "overlay/node/bootstrap/arrival.hpp"
 #include "overlay/node/bootstrap/bootstrap_host.hpp"
+#include "overlay/node/bootstrap/life_cycle.hpp"
 #include "overlay/node/bootstrap/seed_resolver.hpp"
 #include "overlay/node/disk/cluster_record.hpp"
 #include "overlay/node/disk/peer_record.hpp"
@@ -23,7 +20,7 @@
 
 namespace canopy::node {
 
-class Bootstrap final : private ArrivalHost {
+class Bootstrap final : private LifeCycleHost {
  public:
   struct Parts {
     boost::asio::io_context& loop;
@@ -33,10 +30,13 @@ class Bootstrap final : private ArrivalHost {
     net::Links& links;
     pastry::Pastry& pastry;
     BootstrapHost& host;
+    // Receives the handshake of a seed of this cluster, before the link is used.
+    std::function<void(const wire::Hello&)> seed_accepted;
   };
 
   Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save_cluster,
             PeerRecord::Keep save_peers);
+  ~Bootstrap() { timers_.cancel(timer_); }
 
   // Peers from the data directory; before start().
   void remember(const KnownPeers& peers);
@@ -47,18 +47,24 @@ class Bootstrap final : private ArrivalHost {
   // Events of the links.
   std::optional<wire::HelloReject> screen(const wire::Hello& hello);
   void connected(PeerRef peer, const wire::Hello& hello);
-  void disconnected(PeerRef peer) { arrival_.peer_lost(peer); }
+  void disconnected(PeerRef peer) { life_.peer_lost(peer, net::mono_now()); }
 
-  FoundingStep first_step() const noexcept { return arrival_.first(); }
+  LifeCycle& life() noexcept { return life_; }
+  FoundingStep first_step() const noexcept { return life_.first(); }
   bool has_always_been_alone() const noexcept { return !has_met_peers_ && options_.join.empty(); }
   bool founded() const noexcept { return founded_; }
   std::uint64_t disk_failures() const {
     return cluster_record_.failures() + peer_record_.failures();
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const { arrival_.collect_peers(in_use); }
+  void collect_peers(std::vector<PeerRef>& in_use) const { life_.collect_peers(in_use); }
 
  private:
-  // ArrivalHost
+  // LifeCycleHost
+  void wake_at(MonoTime deadline) override;
+  void info(const std::string& text) override;
+  void warn(const std::string& text) override;
+  void adopt_cluster(const Uuid& cluster) override;
+  bool shares_ring_with(PeerRef peer) const override;
   void dial_seed(const std::string& seed) override;
   void found_cluster() override;
   void resume_alone() override;
@@ -78,25 +84,29 @@ class Bootstrap final : private ArrivalHost {
   const PeerDescriptor& self() const { return links_.self().peer; }
   Uuid new_cluster_uuid() const;
   void set_cluster(const Uuid& cluster);
-  void join_cluster(const Uuid& cluster);
-  std::vector<std::string> nearest_addresses() const;
+  // `adopt` is asked if the peer is compatible except for its cluster's UUID.
+  std::optional<wire::HelloReject> screen(const wire::Hello& hello,
+                                          const std::function<bool()>& adopt);
+  KnownPeers nearest_peers() const;
 
   const NodeOptions& options_;
   const PeerTable& peers_;
+  TimerQueue& timers_;
   net::Links& links_;
   pastry::Pastry& pastry_;
   BootstrapHost& host_;
+  const std::function<void(const wire::Hello&)> seed_accepted_;
   const ClusterRecord::Keep save_cluster_;
   const std::optional<Uuid> left_cluster_;
-  Arrival arrival_;
+  LifeCycle life_;
   SeedResolver resolver_;
   ClusterRecord cluster_record_;
   PeerRecord peer_record_;
   bool founded_ = false;
   bool has_met_peers_ = false;
-  bool provisional_ = false;
   bool join_begun_ = false;
-  bool stopped_ = false;
+  KnownPeers remembered_;
+  TimerQueue::Entry timer_ = TimerQueue::none;
 };
 
 }  // namespace canopy::node

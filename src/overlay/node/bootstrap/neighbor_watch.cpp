@@ -20,14 +20,23 @@ std::string neighbor_label(const PeerDescriptor& peer) {
 }  // namespace
 
 NeighborWatch::NeighborWatch(const pastry::Pastry& pastry, const PeerTable& peers,
-                             net::Links& links, TimerQueue& timers,
+                             net::Links& links, TimerQueue& timers, GonePeers& gone,
                              std::function<void(PeerRef)> found)
-    : pastry_(pastry), peers_(peers), links_(links), timers_(timers), found_(std::move(found)) {}
+    : pastry_(pastry),
+      peers_(peers),
+      links_(links),
+      timers_(timers),
+      gone_(gone),
+      found_(std::move(found)) {}
 
 void NeighborWatch::update() {
   const auto leaves = pastry_.leaf_set().all();
   if (!std::ranges::equal(leaves, neighbors_, {}, &pastry::Leaf::peer)) {
     const std::vector<PeerRef> before = std::exchange(neighbors_, {});
+    std::set<Id> lasting;
+    for (const pastry::Leaf& leaf : leaves)
+      if (!is_transient(peers_[leaf.peer])) lasting.insert(peers_.id(leaf.peer));
+    gone_.set_neighbors(std::move(lasting), pastry_.leaf_set().full(), net::mono_now());
     for (const PeerRef peer : before)
       if (!pastry_.leaf_set().contains(peer)) removed(peers_[peer]);
     for (const pastry::Leaf& leaf : leaves) {
@@ -41,8 +50,12 @@ void NeighborWatch::update() {
 }
 
 void NeighborWatch::added(const PeerDescriptor& peer) {
-  std::erase_if(absent_, [&](const Absent& absent) { return absent.peer.id == peer.id; });
-  gone_.returned(peer);
+  const bool is_back =
+      std::erase_if(absent_, [&](const Absent& absent) { return absent.peer.id == peer.id; }) != 0;
+  if (is_back || peer.incarnation < links_.self().peer.incarnation)
+    gone_.returned(peer);
+  else
+    gone_.arrived(peer, net::mono_now());
   log::info("{}: {} joined", links_.self().peer.name, neighbor_label(peer));
 }
 
@@ -94,10 +107,11 @@ void NeighborWatch::call_due() {
       // Pastry itself notices when a hung process resumes on its old link.
       call_ended(peer.id, {}, peers_[linked].incarnation == peer.incarnation ? PeerRef() : linked);
     } else {
-      links_.dial_address(peer.addresses, {[this, id = peer.id](boost::system::error_code error,
-                                                                PeerRef found, std::string_view) {
-                            call_ended(id, error, found);
-                          }});
+      links_.dial_address(
+          peer.addresses,
+          {.done = [this, id = peer.id](boost::system::error_code error, PeerRef found,
+                                        std::string_view) { call_ended(id, error, found); },
+           .callee = peer.name});
     }
   }
   schedule();
@@ -110,8 +124,7 @@ void NeighborWatch::call_ended(const Id& id, boost::system::error_code error, Pe
   const MonoTime now = net::mono_now();
   const Duration away = now - absent->since;
   absent->next_call = now + std::clamp(away / 20, pause_min, pause_max);
-  const bool address_reused = error == errc::wrong_cluster || (peer && peers_.id(peer) != id);
-  if (peer && peers_.id(peer) != id) gone_.returned(peers_[peer]);
+  const bool address_reused = error == errc::wrong_cluster || error == errc::unreachable;
   if (address_reused || away > memory || (peer && ++absent->meetings == meetings_max))
     absent_.erase(absent);
   schedule();

@@ -18,7 +18,7 @@ class NeighborWatch {
  public:
   // `found` receives a peer of this cluster that may be in another ring.
   NeighborWatch(const pastry::Pastry& pastry, const PeerTable& peers, net::Links& links,
-                TimerQueue& timers, std::function<void(PeerRef)> found);
+                TimerQueue& timers, GonePeers& gone, std::function<void(PeerRef)> found);
   ~NeighborWatch() { stop(); }
   NeighborWatch(const NeighborWatch&) = delete;
   NeighborWatch& operator=(const NeighborWatch&) = delete;
@@ -54,12 +54,12 @@ class NeighborWatch {
   const PeerTable& peers_;
   net::Links& links_;
   TimerQueue& timers_;
+  GonePeers& gone_;
   const std::function<void(PeerRef)> found_;
   std::vector<PeerRef> neighbors_;
   // Pastry's counters before the last input, which show why a neighbour was removed.
   std::uint64_t departures_ = 0;
   std::uint64_t replacements_ = 0;
-  GonePeers gone_;
   std::vector<Absent> absent_;  // oldest first
   TimerQueue::Entry timer_ = TimerQueue::none;
 };

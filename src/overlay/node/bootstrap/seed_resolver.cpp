@@ -8,8 +8,8 @@
 namespace canopy::node {
 
 SeedResolver::SeedResolver(boost::asio::io_context& loop, TimerQueue& timers,
-                           const std::vector<std::string>& seeds, Arrival& arrival)
-    : timers_(timers), arrival_(arrival), resolver_(loop) {
+                           const std::vector<std::string>& seeds, LifeCycle& life)
+    : timers_(timers), life_(life), resolver_(loop) {
   for (const std::string& seed : seeds) {
     boost::system::error_code not_numeric;
     boost::asio::ip::make_address(parse_endpoint(seed)->host, not_numeric);
@@ -29,7 +29,7 @@ void SeedResolver::stop() {
 }
 
 void SeedResolver::refresh() {
-  if (arrival_.searching() || net::mono_now() >= refreshed_ + settled_interval) {
+  if (life_.searching(net::mono_now()) || net::mono_now() >= refreshed_ + settled_interval) {
     refreshed_ = net::mono_now();
     for (const std::string& name : names_) look_up(name);
   }
@@ -51,7 +51,7 @@ void SeedResolver::look_up(const std::string& name) {
             addresses.push_back(format_endpoint({address.address().to_string(), address.port()}));
           std::ranges::sort(addresses);  // so that all peers keep the same ones
           addresses.resize(std::min(addresses.size(), addresses_max));
-          arrival_.seed_resolved(name, addresses);
+          life_.seed_resolved(name, addresses, net::mono_now());
         }
         if (lookups_.empty()) report_ready();
       });

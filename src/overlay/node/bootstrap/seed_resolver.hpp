@@ -7,15 +7,16 @@
 #include <string>
 #include <vector>
 
+#include "io/timer_queue.hpp"
 #include "overlay/links/resolver.hpp"
-#include "overlay/node/bootstrap/arrival.hpp"
+#include "overlay/node/bootstrap/life_cycle.hpp"
 
 namespace canopy::node {
 
 class SeedResolver {
  public:
   SeedResolver(boost::asio::io_context& loop, TimerQueue& timers,
-               const std::vector<std::string>& seeds, Arrival& arrival);
+               const std::vector<std::string>& seeds, LifeCycle& life);
   ~SeedResolver() { stop(); }
   SeedResolver(const SeedResolver&) = delete;
   SeedResolver& operator=(const SeedResolver&) = delete;
@@ -35,7 +36,7 @@ class SeedResolver {
   void report_ready();
 
   TimerQueue& timers_;
-  Arrival& arrival_;
+  LifeCycle& life_;
   net::Resolver resolver_;
   std::vector<std::string> names_;
   std::map<std::string, net::Resolver::Number> lookups_;  // in progress

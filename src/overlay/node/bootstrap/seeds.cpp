@@ -92,9 +92,10 @@ Duration Seeds::failed(std::string_view address, MonoTime now) {
   pause = random_.jittered(std::min(pause, config_.pause_max), 0.25);
   ++seed->failures;
   seed->joining.reset();
+  seed->offer.reset();
   seed->state = State::waiting;
   seed->tried = true;
-  seed->refuses = false;
+  seed->refuses = seed->distrusts = false;
   seed->next = now + pause;
   return pause;
 }
@@ -111,7 +112,7 @@ void Seeds::connected(std::string_view address) {
   if (!seed) return;
   seed->state = State::connected;
   seed->tried = true;
-  seed->refuses = false;
+  seed->refuses = seed->distrusts = false;
   seed->failures = 0;
 }
 
@@ -125,33 +126,77 @@ void Seeds::joining(std::string_view address, const Id& peer, MonoTime now) {
 
 // Each given seed counts once, because a host may listen on only one of its addresses. If a single
 // name is given, its addresses stand for the hosts, except for an IP version on which none answers.
+template <class Matches>
+Seeds::Tally Seeds::tally(Matches matches) const {
+  std::set<std::string_view> names;
+  std::set<std::string_view> matching_names;
+  bool ipv6 = true;
+  for (const Seed& seed : seeds_) {
+    if (seed.remembered) continue;
+    names.insert(seed.name);
+    if (!matches(seed)) continue;
+    matching_names.insert(seed.name);
+    ipv6 &= seed.address.starts_with('[');
+  }
+  if (names.size() != 1 || matching_names.empty())
+    return {matching_names.size(), names.size() - matching_names.size()};
+  Tally hosts;
+  for (const Seed& seed : seeds_)
+    if (!seed.remembered && seed.address.starts_with('[') == ipv6)
+      ++(matches(seed) ? hosts.matching : hosts.others);
+  return hosts;
+}
+
 SeedSurvey Seeds::survey() const {
   SeedSurvey survey{.all_tried = all_tried()};
   std::set<Id> peers;
-  std::set<std::string_view> names;
-  std::set<std::string_view> answering_names;
-  std::set<bool> answering_versions;
   for (const Seed& seed : seeds_) {
-    names.insert(seed.name);
-    if (!seed.answers()) continue;
-    answering_names.insert(seed.name);
-    answering_versions.insert(seed.address.starts_with('['));
+    survey.has_incompatible |= seed.refuses;
     if (seed.state == State::self) {
       survey.includes_self = true;
-    } else {
+    } else if (seed.joining) {
       peers.insert(*seed.joining);
       survey.oldest_answer = std::min(survey.oldest_answer, seed.answered);
     }
   }
   survey.joining = peers.size();
-  survey.missing = names.size() - answering_names.size();
-  if (names.size() == 1 && survey.missing == 0) {
-    const bool ipv6 = *answering_versions.begin();
-    survey.missing = static_cast<std::size_t>(std::ranges::count_if(seeds_, [&](const Seed& seed) {
-      return !seed.answers() && seed.address.starts_with('[') == ipv6;
-    }));
-  }
+  survey.missing = tally([](const Seed& seed) { return seed.answers(); }).others;
   return survey;
+}
+
+bool Seeds::are_majority(const std::vector<std::string>& addresses) const {
+  const Tally count = tally([&](const Seed& seed) {
+    return seed.state == State::self || std::ranges::count(addresses, seed.address) != 0;
+  });
+  return count.matching > count.others;
+}
+
+bool Seeds::any_rejects() const { return std::ranges::any_of(seeds_, &Seed::rejects); }
+
+bool Seeds::all_reject() const {
+  const auto is_no_help = [](const Seed& seed) {
+    return seed.state == State::self || seed.rejects();
+  };
+  return any_rejects() && tally(is_no_help).others == 0;
+}
+
+Duration Seeds::distrusted(std::string_view address, MonoTime now) {
+  const Duration pause = failed(address, now);
+  if (Seed* seed = find(address)) seed->distrusts = true;
+  return pause;
+}
+
+void Seeds::offers(std::string_view address, const Uuid& cluster, MonoTime now) {
+  failed(address, now);
+  if (Seed* seed = find(address)) seed->offer = cluster;
+}
+
+std::vector<Uuid> Seeds::offered() const {
+  std::vector<Uuid> clusters;
+  for (const Seed& seed : seeds_)
+    if (seed.offer && std::ranges::count(clusters, *seed.offer) == 0)
+      clusters.push_back(*seed.offer);
+  return clusters;
 }
 
 void Seeds::hurry(MonoTime deadline) {
@@ -186,9 +231,11 @@ bool Seeds::all_tried() const noexcept {
 bool Seeds::all_refuse() const noexcept {
   bool one_refuses = false;
   for (const Seed& seed : seeds_) {
-    if (seed.state == State::self) continue;
     const bool name_refuses = std::ranges::any_of(
         seeds_, [&](const Seed& other) { return other.name == seed.name && other.refuses; });
+    if (seed.state == State::self && !name_refuses) continue;
+    // If a name also leads to a usable peer, the address that refuses is only out of date.
+    if (!seed.remembered && (seed.answers() || seed.offer)) return false;
     const bool no_help =
         (seed.remembered || name_refuses) && seed.tried && seed.state != State::connected;
     if (!no_help) return false;

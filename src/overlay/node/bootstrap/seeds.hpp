@@ -15,6 +15,7 @@
 #include "base/id.hpp"
 #include "base/random.hpp"
 #include "base/time.hpp"
+#include "base/uuid.hpp"
 
 namespace canopy::node {
 
@@ -25,6 +26,7 @@ struct SeedSurvey {
   bool includes_self = false;
   bool all_tried = false;
   MonoTime oldest_answer = never;  // of the joining ones
+  bool has_incompatible = false;
 };
 
 class Seeds {
@@ -64,7 +66,21 @@ class Seeds {
   // The dial led to a peer of another cluster, which a later one need not.
   Duration refused(std::string_view address, MonoTime now);
 
+  // A peer is there, but one side does not accept the other's certificate.
+  Duration distrusted(std::string_view address, MonoTime now);
+
   void connected(std::string_view address);
+
+  // The peer there belongs to this cluster, but no link was made. It is dialled again.
+  void offers(std::string_view address, const Uuid& cluster, MonoTime now);
+  // The distinct clusters in the seeds' latest answers.
+  std::vector<Uuid> offered() const;
+
+  // Whether these addresses and this node itself are a majority of the given seeds.
+  bool are_majority(const std::vector<std::string>& addresses) const;
+  // Whether the latest dials of the given seeds were refused or distrusted.
+  bool any_rejects() const;
+  bool all_reject() const;
 
   // The peer there answers, but has no cluster either. It is dialled again after a pause.
   void joining(std::string_view address, const Id& peer, MonoTime now);
@@ -96,6 +112,8 @@ class Seeds {
     unsigned failures = 0;
     bool tried = false;
     bool refuses = false;  // said so at the last dial
+    bool distrusts = false;
+    std::optional<Uuid> offer;
     bool remembered = false;
     std::string name;           // as given; the addresses of a host name share it
     std::optional<Id> joining;  // the peer that answered the last dial, without a cluster
@@ -104,7 +122,14 @@ class Seeds {
     MonoTime logged_at{};
 
     bool answers() const { return joining || state == State::self; }
+    bool rejects() const { return !remembered && state != State::self && (refuses || distrusts); }
   };
+  struct Tally {
+    std::size_t matching = 0;
+    std::size_t others = 0;
+  };
+  template <class Matches>
+  Tally tally(Matches matches) const;
   void add(const std::string& address, bool remembered);
   std::size_t dialling() const noexcept;
   Seed* find(std::string_view address);

@@ -5,9 +5,8 @@
 
 #include <fmt/core.h>
 
-#include "base/options/option_value.hpp"
 #include "overlay/links/tls/x509.hpp"
-#include "overlay/node/bootstrap/gone_peers.hpp"
+#include "overlay/node/diagnostics/absence_assessment.hpp"
 #include "overlay/node/diagnostics/gateway_assessment.hpp"
 
 namespace canopy {
@@ -28,7 +27,6 @@ using Severity = Finding::Severity;
 using PeerOutcome = PeerFacts::Outcome;
 using Findings = std::vector<Finding>;
 
-constexpr auto expiry_warning = std::chrono::days(30);
 constexpr auto clock_warning = std::chrono::seconds(2);
 constexpr auto clock_error = std::chrono::minutes(5);
 constexpr std::uintmax_t disk_reserve_max = 256U << 20;  // below the reserve, queues refuse sends
@@ -36,11 +34,9 @@ constexpr std::uintmax_t disk_reserve_max = 256U << 20;  // below the reserve, q
 constexpr const char* renew_remedy =
     "Install a new certificate (canopy ca issue DIR NAME --renew) and send SIGHUP to the daemon.";
 
-constexpr const char* forget_remedy =
-    "If a peer is dead for good or was excluded, run `canopy ring --forget NAME`.";
-
 std::string readiness_problem(const NodeFacts& facts) {
   if (facts.daemon.stopping) return "the daemon is shutting down";
+  if (!facts.seed_problem.empty()) return facts.seed_problem;
   if (facts.state == NodeState::active) return facts.gateway ? facts.gateway->problem : "";
   return fmt::format("this peer is not a member of the ring: it is {}", to_string(facts.state));
 }
@@ -48,55 +44,15 @@ std::string readiness_problem(const NodeFacts& facts) {
 Finding assess_ring(const NodeFacts& facts) {
   if (facts.daemon.stopping || facts.state > NodeState::active)
     return {"ring", Severity::error, "the daemon is shutting down", "Start it again."};
+  if (!facts.seed_problem.empty())
+    return {"ring", Severity::error, facts.seed_problem,
+            "The log has each seed's answer. Check that --join leads only to this cluster, and "
+            "that all peers have the same --cluster and certificate authority."};
   if (facts.state == NodeState::active)
     return {"ring", Severity::ok, fmt::format("active, with {} neighbour(s)", facts.neighbors)};
   return {"ring", Severity::error, "this peer has not joined a ring",
           "Check --join. An existing cluster needs one reachable seed, and a new one needs a "
           "majority of its seeds."};
-}
-
-std::string absence_remedy(const PeerDescriptor& peer) {
-  if (is_transient(peer))
-    return "If it is still running, repair the network. It is a transient peer, so this warning "
-           "ends by itself.";
-  return fmt::format("Start it again. If it is running, a firewall has split it from the ring. {}",
-                     forget_remedy);
-}
-
-std::string name_and_address(const PeerDescriptor& peer) {
-  return fmt::format("'{}' ({})", peer.name,
-                     peer.addresses.empty() ? "" : format_endpoint(peer.addresses.front()));
-}
-
-// A peer cannot tell a split from the failure of other hosts. A host that refuses connections can
-// be reached, however, so its peer has ended.
-void assess_split(const NodeFacts& facts, Findings& findings) {
-  std::string names;
-  for (const PeerDescriptor& peer : facts.failed) {
-    if (is_transient(peer)) continue;
-    const auto checked = std::ranges::find_if(facts.peers, [&](const PeerFacts& one) {
-      return one.role == PeerFacts::Role::failed && one.peer.id == peer.id;
-    });
-    if (checked == facts.peers.end())
-      findings.push_back({"outbound", Severity::warning,
-                          fmt::format("former neighbour {} has failed", name_and_address(peer)),
-                          absence_remedy(peer)});
-    else if (checked->outcome != PeerOutcome::closed)
-      names += (names.empty() ? "" : ", ") + name_and_address(peer);
-  }
-  const bool is_cut_off =
-      facts.state == NodeState::active && facts.neighbors == 0 &&
-      std::ranges::any_of(facts.peers, [](const PeerFacts& peer) {
-        return peer.role == PeerFacts::Role::seed && peer.outcome == PeerOutcome::unreachable;
-      });
-  if (names.empty() && !is_cut_off) return;
-  findings.push_back(
-      {"split", Severity::error,
-       names.empty()
-           ? "the ring may be split: this peer is alone, and cannot reach a seed"
-           : fmt::format("the ring is split, or peers are down: this peer has lost {}", names),
-       fmt::format("Repair the network or start the peers; the ring then merges by itself. {}",
-                   forget_remedy)});
 }
 
 void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
@@ -116,23 +72,16 @@ void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& find
                      std::chrono::round<std::chrono::seconds>(offset).count(),
                      peer.clock_offset == offset ? "ahead" : "behind"),
          "Synchronise all clocks with NTP. Certificates and request signatures depend on them."});
-  if (peer.certificate_expiry == WallTime{}) {
+  if (peer.certificate.expiry == WallTime{}) {
     if (facts.tls.enabled)
       findings.push_back({"certificate", Severity::warning, peer.label + " does not use TLS",
                           "Restart it with --tls-ca, --tls-certificate and --tls-key."});
-  } else if (peer.certificate_expiry < facts.now + expiry_warning) {
+  } else if (peer.certificate.is_due(facts.now)) {
     findings.push_back({"certificate", Severity::warning,
                         fmt::format("the certificate of {} expires at {}", peer.label,
-                                    net::format_utc(peer.certificate_expiry)),
+                                    net::format_utc(peer.certificate.expiry)),
                         renew_remedy});
   }
-}
-
-// An error begins with the address that was tried, which is left out if the label names it too.
-std::string connection_failure(const PeerFacts& peer) {
-  const std::string address = peer.error.substr(0, peer.error.find(": "));
-  if (peer.label == "seed " + address) return "cannot connect to seed " + peer.error;
-  return fmt::format("cannot connect to {}: {}", peer.label, peer.error);
 }
 
 void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findings) {
@@ -144,16 +93,7 @@ void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findin
     case PeerOutcome::self: return;
     case PeerOutcome::answered: return assess_answer(facts, peer, findings);
     case PeerOutcome::closed:
-    case PeerOutcome::unreachable:
-      if (peer.role == PeerFacts::Role::failed) {
-        if (is_transient(peer.peer) && peer.outcome == PeerOutcome::closed) return;
-        return outbound(Severity::warning, absence_remedy(peer.peer));
-      }
-      return outbound(peer.role == PeerFacts::Role::neighbor || facts.state != NodeState::active
-                          ? Severity::error
-                          : Severity::warning,
-                      "Check that it is running, that its address is correct, and that no firewall "
-                      "blocks the port.");
+    case PeerOutcome::unreachable: return outbound(Severity::error, connection_remedy);
     case PeerOutcome::refused:
       return outbound(
           Severity::error,
@@ -173,7 +113,8 @@ void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findin
 }
 
 void assess_peers(const NodeFacts& facts, Findings& findings) {
-  for (const PeerFacts& peer : facts.peers) assess_peer(facts, peer, findings);
+  for (const PeerFacts& peer : facts.peers)
+    if (!is_absent(facts, peer)) assess_peer(facts, peer, findings);
   const auto answered = std::ranges::count(facts.peers, PeerOutcome::answered, &PeerFacts::outcome);
   const auto confirm = [&](const std::string& check, const std::string& result) {
     if (std::ranges::count(findings, check, &Finding::check) != 0) return;
@@ -204,12 +145,12 @@ Finding assess_disk(const FileFacts& files) {
 }
 
 void assess_listeners(const NodeFacts& facts, Findings& findings) {
-  for (const auto& [option, expiry] : facts.daemon.certificates) {
-    if (expiry >= facts.now + expiry_warning) continue;
-    const bool expired = expiry < facts.now;
+  for (const auto& [option, term] : facts.daemon.certificates) {
+    if (!term.is_due(facts.now)) continue;
+    const bool expired = term.expiry < facts.now;
     findings.push_back({"certificate", expired ? Severity::error : Severity::warning,
                         fmt::format("the certificate of {} {} at {}", option,
-                                    expired ? "expired" : "expires", net::format_utc(expiry)),
+                                    expired ? "expired" : "expires", net::format_utc(term.expiry)),
                         "Install a new certificate and send SIGHUP to the daemon."});
   }
 }
@@ -282,11 +223,11 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
         "Create certificates with `canopy ca`, and set --tls-ca, --tls-certificate and --tls-key.");
   else if (!tls.problem.empty())
     add(Severity::error, "other peers will refuse this peer: " + tls.problem, renew_remedy);
-  else if (tls.expiry < now + expiry_warning)
-    add(Severity::warning, "this peer's certificate expires at " + net::format_utc(tls.expiry),
+  else if (tls.term.is_due(now))
+    add(Severity::warning, "this peer's certificate expires at " + net::format_utc(tls.term.expiry),
         renew_remedy);
   else
-    add(Severity::ok, "valid until " + net::format_utc(tls.expiry));
+    add(Severity::ok, "valid until " + net::format_utc(tls.term.expiry));
   if (tls.enabled && !tls.required)
     add(Severity::warning, "TLS is optional, so peers without a certificate can still join",
         "Remove --tls-mode optional once every peer has a certificate.");
@@ -299,7 +240,7 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
 
 Assessment assess(const NodeFacts& facts) {
   Findings findings{assess_ring(facts)};
-  assess_split(facts, findings);
+  assess_absences(facts, findings);
   assess_peers(facts, findings);
   for (Finding& finding : assess_certificate(facts.tls, facts.now))
     findings.push_back(std::move(finding));

@@ -13,6 +13,7 @@
 
 #include <canopy/inspect.hpp>
 
+#include "base/certificate_term.hpp"
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "overlay/node/diagnostics/gateway_facts.hpp"
@@ -45,7 +46,7 @@ struct TlsFacts {
   bool required = false;
   bool loopback_only = false;  // the peer port cannot be reached from other hosts
   std::string problem = {};    // of the certificate in use
-  WallTime expiry = {};
+  CertificateTerm term = {};
   WallTime crl_expiry = {};
 };
 
@@ -69,8 +70,10 @@ struct PeerFacts {
   std::string error = {};  // if it answered: why it could not connect back
   std::string software = {};
   std::chrono::milliseconds clock_offset = {};  // positive if its clock is ahead
-  WallTime certificate_expiry = {};
+  CertificateTerm certificate = {};
   SharedSettings settings = {};  // empty if unknown
+  bool is_suspected = false;     // a neighbour that is about to be evicted unless it answers
+  bool is_replaced = false;      // see GonePeer
 };
 
 // A durable group that no gateway serves, or that was set aside after a split.
@@ -82,7 +85,7 @@ struct LogFacts {
 
 struct ListenerCertificate {
   std::string option;  // as in "--http-certificate"
-  WallTime expiry;
+  CertificateTerm term;
 };
 
 // What only the program around the node knows.
@@ -93,12 +96,14 @@ struct DaemonFacts {
   std::vector<Counter> counters = {};               // of its listeners
   std::set<std::string> changed_files = {};         // since they were loaded
   std::vector<std::string> transfer_problems = {};  // of its file receivers
+  bool needs_seed_majority = false;                 // in order to be ready
 };
 
 struct NodeFacts {
   NodeState state = NodeState::created;
   std::string name = {};
   std::size_t neighbors = 0;
+  std::string seed_problem = {};  // why its seeds keep it from being ready
   std::string software = {};
   WallTime now = {};
   FileFacts files = {};

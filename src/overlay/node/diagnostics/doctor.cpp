@@ -39,7 +39,9 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
   facts.software = answer.software;
   facts.settings = answer.settings;
   facts.clock_offset = answer.time - net::wall_now();
-  facts.certificate_expiry = answer.certificate_expiry;
+  facts.certificate.expiry = answer.certificate_expiry;
+  if (answer.certificate_margin_s != 0)
+    facts.certificate.margin = std::chrono::seconds(answer.certificate_margin_s);
   return facts;
 }
 
@@ -52,7 +54,7 @@ TlsFacts tls_facts(const NodeOptions& options, const net::Links& links) {
   facts.enabled = true;
   facts.required = links.tls().required();
   facts.problem = credentials->own_problem(options.name).value_or(net::TlsProblem{}).text;
-  facts.expiry = credentials->expiry();
+  facts.term = credentials->term();
   facts.crl_expiry = credentials->crl_expiry();
   return facts;
 }
@@ -93,7 +95,9 @@ wire::HelloReject Doctor::report(std::string error) const {
           .software = CANOPY_VERSION,
           .time = net::wall_now(),
           .certificate_expiry = credentials ? credentials->expiry() : WallTime{},
-          .settings = settings_};
+          .settings = settings_,
+          .certificate_margin_s =
+              credentials ? static_cast<std::uint32_t>(credentials->term().margin.count()) : 0};
 }
 
 void Doctor::answer(const wire::Hello& request, const net::LinkEvents::CheckReply& reply) {

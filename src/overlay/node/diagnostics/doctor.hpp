@@ -30,6 +30,7 @@ class Doctor {
         suspect_(std::move(suspect)) {}
 
   const SharedSettings& settings() const noexcept { return settings_; }
+  void set_settings(SharedSettings settings) { settings_ = std::move(settings); }
 
   // Reports the facts and the name of the peer that answered. An unnamed `peer` matches any.
   using Checked = std::function<void(PeerFacts, const std::string& name)>;
@@ -46,7 +47,7 @@ class Doctor {
   wire::HelloReject report(std::string error) const;
 
   const NodeOptions& options_;
-  const SharedSettings settings_;
+  SharedSettings settings_;
   net::Links& links_;
   GonePeers& gone_;
   const std::function<void()> suspect_;

@@ -10,6 +10,7 @@
 #include "io/clock.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
+#include "overlay/node/diagnostics/absence_assessment.hpp"
 
 namespace canopy::node {
 namespace {
@@ -195,10 +196,18 @@ bool HealthMonitor::is_current(const PeerFacts& subject) const {
 void HealthMonitor::add_facts(NodeFacts& facts) {
   facts.state = parts_.state;
   facts.neighbors = parts_.pastry.leaf_set().all().size();
-  for (const GonePeer& gone : parts_.gone.list(net::mono_now()))
+  std::set<Id> replaced;
+  for (const GonePeer& gone : parts_.gone.list(net::mono_now())) {
     if (gone.reason == GonePeer::Reason::failed) facts.failed.push_back(gone.peer);
-  for (const PeerFacts& peer : peers_)
-    if (is_current(peer)) facts.peers.push_back(peer);
+    if (gone.replaced) replaced.insert(gone.peer.id);
+  }
+  for (PeerFacts peer : peers_) {
+    if (!is_current(peer)) continue;
+    const PeerRef leaf = parts_.pastry.leaf_set().find(peer.peer.id);
+    peer.is_suspected = leaf && parts_.pastry.suspected(leaf);
+    peer.is_replaced = replaced.contains(peer.peer.id);
+    facts.peers.push_back(std::move(peer));
+  }
   facts.logs = logs_;
   facts.peers_postponed = peer_turns_.postponed();
   facts.logs_postponed = log_turns_.postponed();
@@ -272,6 +281,8 @@ void HealthMonitor::check_peer(const ExaminationPtr& run, const PeerFacts& subje
                         facts.label = subject.label;
                         facts.role = subject.role;
                         facts.peer = subject.peer;
+                        if (facts.role == PeerFacts::Role::failed)
+                          parts_.gone.set_ended(facts.peer.id, has_ended(facts));
                         if (facts.outcome == PeerFacts::Outcome::answered) {
                           if (facts.role == PeerFacts::Role::failed) look_for(facts.peer);
                           if (facts.role == PeerFacts::Role::seed)

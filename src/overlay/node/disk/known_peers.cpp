@@ -14,6 +14,7 @@
 
 #include "base/json_text.hpp"
 #include "base/options/option_value.hpp"
+#include "base/text.hpp"
 #include "base/user_file.hpp"
 #include "io/durable_file.hpp"
 #include "io/log.hpp"
@@ -32,7 +33,9 @@ constexpr std::size_t address_max = 300;  // a host's name has 253 at most
 std::string to_text(const Uuid& cluster, const KnownPeers& peers) {
   json::array entries;
   for (const KnownPeer& peer : peers)
-    entries.push_back({{"address", peer.address}, {"seen", peer.seen.time_since_epoch().count()}});
+    entries.push_back({{"address", peer.address},
+                       {"seen", peer.seen.time_since_epoch().count()},
+                       {"name", peer.name}});
   const json::value value{
       {"format", peers_format}, {"cluster", cluster.to_string()}, {"peers", std::move(entries)}};
   return json::serialize(value) + "\n";
@@ -49,6 +52,9 @@ KnownPeers from_text(const std::string& text, const Uuid& cluster) {
     KnownPeer peer;
     peer.address = json::value_to<std::string>(entry.at("address"));
     peer.seen = WallTime(WallTime::duration(entry.at("seen").to_number<std::int64_t>()));
+    if (const json::value* name = entry.as_object().if_contains("name"))
+      peer.name = json::value_to<std::string>(*name);
+    if (!is_valid_name(peer.name)) peer.name.clear();
     const bool usable = peer.address.size() <= address_max && parse_endpoint(peer.address);
     if (usable && peers.size() < known_peers_max) peers.push_back(std::move(peer));
   }
@@ -68,7 +74,8 @@ KnownPeers updated(const KnownPeers& before, const std::vector<std::string>& in_
   };
   for (const std::string& address : in_ring) add({address, now});
   for (const KnownPeer& peer : before)
-    if (peer.seen > now - known_peers_age_max) add({peer.address, std::min(peer.seen, now)});
+    if (peer.seen > now - known_peers_age_max)
+      add({peer.address, std::min(peer.seen, now), peer.name});
   return peers;
 }
 
@@ -80,7 +87,7 @@ std::vector<std::string> addresses_of(const KnownPeers& peers) {
 
 bool are_news(const KnownPeers& peers, const KnownPeers& on_disk) {
   const auto same = [](const KnownPeer& one, const KnownPeer& other) {
-    return one.address == other.address;
+    return one.address == other.address && one.name == other.name;
   };
   if (!std::ranges::is_permutation(peers, on_disk, same)) return true;
   if (peers.empty() || peers.front().seen <= on_disk.front().seen) return false;

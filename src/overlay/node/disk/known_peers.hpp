@@ -6,7 +6,7 @@
 // is news. The file's functions block on the disk, and are not for the overlay's thread.
 //
 // The file: {"format": 1, "cluster": UUID, "peers": [{"address": HOST:PORT, "seen": TIME}]},
-// nearest first, the time in milliseconds since 1970.
+// nearest first, the time in milliseconds since 1970. An entry may also have a "name".
 #pragma once
 
 #include <chrono>
@@ -24,6 +24,7 @@ namespace canopy::node {
 struct KnownPeer {
   std::string address;  // endpoint, as text
   WallTime seen{};      // in the ring, last
+  std::string name{};   // empty up to version 0.4.0
   bool operator==(const KnownPeer&) const = default;
 };
 

@@ -21,7 +21,11 @@ void PeerRecord::start() {
 }
 
 void PeerRecord::look_now() {
-  peers_ = updated(peers_, look_(), net::wall_now());
+  const KnownPeers in_ring = look_();
+  peers_ = updated(peers_, addresses_of(in_ring), net::wall_now());
+  for (KnownPeer& peer : peers_)
+    for (const KnownPeer& member : in_ring)
+      if (member.address == peer.address) peer.name = member.name;
   if (!under_way_ && are_news(peers_, on_disk_)) write();
 }
 

@@ -22,8 +22,8 @@ class PeerRecord {
   // Tries once, then calls `kept` on the overlay's thread.
   using Keep =
       std::function<void(KnownPeers peers, std::function<void(boost::system::error_code)> kept)>;
-  // The addresses of the ring's peers, nearest first; none if it is alone.
-  using Look = std::function<std::vector<std::string>()>;
+  // The ring's peers, nearest first; none if it is alone.
+  using Look = std::function<KnownPeers()>;
 
   // `name`: this node's, for the log.
   PeerRecord(std::string name, TimerQueue& timers, Keep keep, Look look);

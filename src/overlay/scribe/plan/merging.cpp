@@ -122,7 +122,7 @@ bool Merging::advance_stream(GroupPlans& plans, PlanStream& stream) {
 
 bool Merging::may_deliver_tracked(const GroupPlans& plans, const PlanStream& stream,
                                   const ChunkStore::Stored& head) const {
-  return core_.now() >= head.arrived + table_.times.starvation || is_awaited(plans, stream);
+  return core_.now() >= head.arrived + table_.times().starvation || is_awaited(plans, stream);
 }
 
 bool Merging::is_awaited(const GroupPlans& plans, const PlanStream& stream) {
@@ -217,9 +217,9 @@ void Merging::fetch(GroupPlans& plans, PlanStream& stream) {
        stream.next != 0 && number <= last && request.missing.size() < fetch_chunks_max;
        number = stream.chunks.first_missing(number + 1)) {
     PlanStream::Supply& supply = stream.supplies[stream.stripe_of(number)];
-    supply.fetching |=
-        supply.since != never &&
-        now >= supply.since + table_.times.starvation + 8 * stream.distance + 4 * table_.turn_time;
+    supply.fetching |= supply.since != never && now >= supply.since + table_.times().starvation +
+                                                           8 * stream.distance +
+                                                           4 * table_.turn_time;
     if (!supply.fetching) break;
     request.missing.push_back(number);
   }
@@ -241,11 +241,11 @@ void Merging::review(GroupPlans& plans) {
   const MonoTime now = core_.now();
   for (PlanStream& stream : plans.streams) {
     if (plans.held.empty() || core_.clock.is_stale(now)) stream.chunk_at = now;
-    if (now >=
-        stream.chunk_at + table_.times.abandonment + 12 * stream.distance + 8 * table_.turn_time) {
+    if (now >= stream.chunk_at + table_.times().abandonment + 12 * stream.distance +
+                   8 * table_.turn_time) {
       give_up(plans, stream);
     } else if (stream.fetched_last == 0 || now >= std::max(stream.fetched_at, stream.chunk_at) +
-                                                      table_.times.round + 2 * stream.distance) {
+                                                      table_.times().round + 2 * stream.distance) {
       fetch(plans, stream);
     }
   }
@@ -267,7 +267,7 @@ void Merging::count_intake(std::size_t bytes) {
 // The allowance lets the root replace a failed relay first.
 bool Merging::receives_slowly(const GroupPlans& plans) const {
   const Duration allowance = std::max<Duration>(2 * core_.config.flow.period,
-                                                table_.times.starvation + table_.times.round);
+                                                table_.times().starvation + table_.times().round);
   return !plans.held.empty() && table_.turn_time == Duration::zero() &&
          core_.now() >= std::max(plans.kept_up_at, intake_fast_at_) + allowance;
 }

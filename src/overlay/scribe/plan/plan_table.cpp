@@ -52,7 +52,7 @@ PlanStream* PlanTable::add(const Id& group, std::uint64_t stream, std::uint32_t 
   groups_.find(group)->has_plans = true;
   PlanStream& added = plans[group].streams.emplace_back(group, stream, stripes, chunk_bytes);
   added.active_at = added.chunk_at = core_.now();
-  wake_at(core_.now() + times.review);
+  wake_at(core_.now() + times().review);
   return &added;
 }
 

@@ -119,8 +119,7 @@ struct GroupPlans {
 
 class PlanTable {
  public:
-  PlanTable(Environment& core, GroupTable& groups)
-      : times(core.config), core_(core), groups_(groups) {}
+  PlanTable(Environment& core, GroupTable& groups) : core_(core), groups_(groups) {}
 
   // Null also if this node has left the group's tree since.
   GroupPlans* find(const Id& group);
@@ -131,7 +130,8 @@ class PlanTable {
   void wake_at(MonoTime deadline);
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
-  const PlanTimes times;
+  PlanTimes times() const { return PlanTimes(core_.config); }
+
   std::size_t chunk_bytes = 0;
   std::map<Id, GroupPlans> plans;
   UplinkMeter uplink;

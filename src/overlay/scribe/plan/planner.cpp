@@ -49,9 +49,9 @@ std::uint64_t access_mark_of(const Group& group) { return mark_of(group.list()) 
 GroupLoad& Planner::load_of(const Id& id) {
   const MonoTime now = core_.now();
   if (now >= sweep_at_) {
-    sweep_at_ = now + table_.times.expiry;
+    sweep_at_ = now + table_.times().expiry;
     boost::unordered::erase_if(loads_, [&](const auto& load) {
-      return now >= load.second.sent_at() + table_.times.expiry && !plans_.contains(load.first);
+      return now >= load.second.sent_at() + table_.times().expiry && !plans_.contains(load.first);
     });
     not_before_.take_due(now, SIZE_MAX);
   }
@@ -125,7 +125,7 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
                    .emplace(publish.group, Plan{id, Chunker(id, stripes),
                                                 Roster(core_.self, stripes, config.plan_peers_max),
                                                 access_mark_of(group), now,
-                                                now + table_.times.survey + 3 * distance})
+                                                now + table_.times().survey + 3 * distance})
                    .first->second;
   plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
                      distance);
@@ -139,10 +139,10 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
 void Planner::announce(Plan& plan, PlanStream& stream) {
   const MonoTime now = core_.now();
   const auto spacing = static_cast<std::int64_t>(1 + plan.roster.size() / reports_per_round);
-  plan.announce_at = now + table_.times.round;
+  plan.announce_at = now + table_.times().round;
   plan.roster.update_shares();
   if (!core_.clock.is_stale(now))
-    plan.roster.expire(now - missed_reports_max * spacing * table_.times.round);
+    plan.roster.expire(now - missed_reports_max * spacing * table_.times().round);
   signalling_.announce(stream, plan.rounds++ % static_cast<std::uint64_t>(spacing) == 0);
 }
 
@@ -155,10 +155,10 @@ void Planner::on_entry(const PlanStream& stream, const wire::PlanEntry& entry) {
   const bool news = present != plan.roster.contains(entry.peer);
   if (news && present) plan.unanswered += std::int64_t{entry.invited} - 1;
   if (news && !present) ++core_.counters.plan_peers_lost;
-  plan.roster.take(entry, now, now + table_.times.probation);
+  plan.roster.take(entry, now, now + table_.times().probation);
   if (plan.surveying ? plan.unanswered > 0 : !news) return;
   plan.update_at =
-      std::min(plan.update_at, now + (plan.surveying ? Duration() : table_.times.gathering));
+      std::min(plan.update_at, now + (plan.surveying ? Duration() : table_.times().gathering));
   table_.wake_at(plan.update_at);
 }
 
@@ -197,15 +197,15 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
 bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   const MonoTime now = core_.now();
   const MonoTime busy_at = plan.surveying ? now : std::max(load_of(id).busy_at(), plan.began);
-  if (now >= busy_at + table_.times.quiet && flow_.in_flight(id) == 0) return false;
+  if (now >= busy_at + table_.times().quiet && flow_.in_flight(id) == 0) return false;
   if (now >= plan.announce_at) announce(plan, stream);
   if (now < plan.update_at) return true;
-  plan.update_at = now + table_.times.review;
+  plan.update_at = now + table_.times().review;
   const auto places = plan.roster.update(groups_.peers(), table_.uplink.estimate(now),
                                          plan.chunker.next_number(), now);
   if (!places || (plan.surveying && plan.roster.size() < 2)) {
     rare<"plans: too few peers take part">();
-    not_before_.schedule(id, now + (places ? table_.times.quiet : table_.times.probation));
+    not_before_.schedule(id, now + (places ? table_.times().quiet : table_.times().probation));
     return false;
   }
   if (std::exchange(plan.surveying, false)) ++core_.counters.plans_started;

@@ -45,9 +45,9 @@ bool Plans::is_draining(const Id& group) {
   const MonoTime now = core_.now();
   return plans && std::ranges::any_of(plans->streams, [&](const PlanStream& stream) {
            const bool ended = &stream != &plans->streams.back() ||
-                              now > stream.announced_at + 3 * table_.times.round / 2;
+                              now > stream.announced_at + 3 * table_.times().round / 2;
            return ended && stream.next != 0 && stream.next <= stream.highest &&
-                  now < stream.active_at + table_.times.starvation + 8 * stream.distance;
+                  now < stream.active_at + table_.times().starvation + 8 * stream.distance;
          });
 }
 
@@ -203,7 +203,7 @@ bool Plans::review(const Id& id, GroupPlans& plans) {
   }
   merging_.review(plans);
   plans.streams.remove_if([&](PlanStream& stream) {
-    if (now < stream.active_at + table_.times.expiry + 4 * table_.turn_time ||
+    if (now < stream.active_at + table_.times().expiry + 4 * table_.turn_time ||
         Merging::is_awaited(plans, stream))
       return false;
     while (!stream.feeds.empty()) feeds_.end(stream, stream.feeds.begin()->first, false);
@@ -217,7 +217,7 @@ void Plans::tick() {
   if (now < table_.wake) return;
   table_.wake = never;
   if (now >= review_at_) {
-    review_at_ = now + table_.times.review;
+    review_at_ = now + table_.times().review;
     table_.turn_time = flow_.turn_time();
     for (auto plans = table_.plans.begin(); plans != table_.plans.end();)
       plans = review(plans->first, plans->second) ? std::next(plans) : table_.plans.erase(plans);

@@ -195,7 +195,7 @@ wire::Peers Relaying::review(PlanStream& stream) {
       continue;
     }
     if (stream.place.version == 0 || now < std::max(supply.since, supply.asked_at) +
-                                               table_.times.patience + 2 * stream.distance +
+                                               table_.times().patience + 2 * stream.distance +
                                                table_.turn_time / 4)
       continue;
     const PeerRef source = stream.place.sources[stripe];

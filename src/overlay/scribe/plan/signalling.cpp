@@ -36,7 +36,7 @@ void Signalling::child_acknowledged(const Id& id, PeerRef child) {
   for (PlanStream& stream : plans->streams) {
     // The child may have lost its state. Its report shows whether it still has a place.
     feeds_.end(stream, child, false);
-    if (stream.announced_at + table_.times.quiet > core_.now() &&
+    if (stream.announced_at + table_.times().quiet > core_.now() &&
         may_invite(group, *group.children.find(child)))
       core_.send(child, wire::PlanUpdate{id, stream.id, stream.stripes(), true});
   }
@@ -54,7 +54,7 @@ void Signalling::on_update(PeerRef from, const wire::PlanUpdate& update) {
   if (!update.places.empty()) return hand_out(*stream, update.places);
   // An announcement must not circle in a loop that the tree has yet to notice.
   const bool moved = std::exchange(stream->announcer, from) != from;
-  if (moved || now >= stream->announced_at + table_.times.review)
+  if (moved || now >= stream->announced_at + table_.times().review)
     announce(*stream, update.wants_reports || moved);
   if (update.wants_reports || moved) report_self(*stream);
 }
@@ -103,7 +103,7 @@ void Signalling::report(PlanStream& stream, const wire::PlanEntry& entry) {
   if (stream.reports.size() >= 2 * std::size_t{core_.config.plan_peers_max}) return;
   stream.reports.push_back(entry);
   if (stream.report_at != never) return;
-  stream.report_at = core_.now() + (stream.invited == 0 ? Duration() : table_.times.gathering);
+  stream.report_at = core_.now() + (stream.invited == 0 ? Duration() : table_.times().gathering);
   table_.wake_at(stream.report_at);
 }
 

@@ -71,6 +71,27 @@ TEST_F(AssessmentTest, ClosedPortsAreNoSplit) {
             std::string::npos);
 }
 
+TEST_F(AssessmentTest, AbsentPeersAndSeedsShareOneWarning) {
+  for (int i = 0; i < 50; ++i) {
+    fail_peer(std::to_string(i),
+              i % 2 ? PeerFacts::Outcome::unreachable : PeerFacts::Outcome::other_cluster);
+    facts_.peers.back().is_replaced = i % 2 != 0;
+  }
+  facts_.peers.push_back({.label = "seed s"});
+  facts_.peers.push_back({.role = PeerFacts::Role::neighbor, .is_suspected = true});
+  EXPECT_TRUE(problems().starts_with("outbound warning: 52 peers are absent: '42'"));
+  EXPECT_TRUE(problems().ends_with("'49' (49:7400), and 44 more"));
+}
+
+TEST_F(AssessmentTest, TheMarginOfACertificateShrinksWithItsLifetime) {
+  facts_.daemon.certificates = {
+      {"--x", CertificateTerm::between({}, WallTime(std::chrono::days(7)))}};
+  facts_.now += std::chrono::days(5);
+  EXPECT_EQ(problems(), "");
+  facts_.now += std::chrono::days(1);
+  EXPECT_TRUE(problems().starts_with("certificate warning"));
+}
+
 TEST_F(AssessmentTest, TransientPeersAreNoSplit) {
   fail_peer("c", PeerFacts::Outcome::closed, role::transient);
   EXPECT_EQ(problems(), "");
@@ -108,7 +129,7 @@ TEST_F(AssessmentTest, NamesTheAddressOfASeedOnce) {
 }
 
 TEST_F(AssessmentTest, GradesTheCertificatesOfListeners) {
-  facts_.daemon.certificates = {{"--x", facts_.now + std::chrono::days(30)}};
+  facts_.daemon.certificates = {{"--x", {facts_.now + std::chrono::days(30)}}};
   EXPECT_EQ(problems(), "");
   facts_.now += std::chrono::days(1);
   EXPECT_EQ(problems(),
@@ -138,6 +159,7 @@ TEST_F(AssessmentTest, NoProblemGoesUnreportedOrUnexported) {
   for (int round = 0; round < 2'000; ++round) {
     facts_.state =
         random.below(4) != 0 ? NodeState::active : static_cast<NodeState>(random.below(5));
+    facts_.seed_problem = text();
     facts_.daemon.stopping = random.below(8) == 0;
     const PoolFacts pool{.is_embedded = random.below(2) == 0,
                          .problem = text(),

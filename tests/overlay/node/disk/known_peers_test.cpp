@@ -152,7 +152,7 @@ class PeerRecordTest : public testing::Test {
                     [this](const KnownPeers& peers, Kept kept) {
                       writes.emplace_back(addresses_of(peers), std::move(kept));
                     },
-                    [this] { return in_ring; }};
+                    [this] { return updated({}, in_ring, {}); }};
 };
 
 TEST_F(PeerRecordTest, WritesWhenThereAreOthersThanBefore) {
