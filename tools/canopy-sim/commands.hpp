@@ -72,6 +72,7 @@ struct FailuresCommand {
 struct FuzzCommand {
   bool overload = false;
   bool patterns = false;
+  bool turnover = false;
   bool plans = false;
   std::string seeds;
   std::string trace;

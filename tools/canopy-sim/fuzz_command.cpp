@@ -41,7 +41,8 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
   return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
-                     command.patterns   ? " --whole"
+                     command.turnover   ? " --turnover"
+                     : command.patterns ? " --whole"
                      : command.overload ? " --overload"
                                         : "",
                      command.plans ? " --plans" : "");
@@ -83,6 +84,7 @@ struct Totals {
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
   std::uint64_t pattern_deliveries = 0;
+  std::uint64_t group_changes = 0;
   sim::DeliveryTally guarantees;
 
   void add(const sim::FuzzOutcome& outcome) {
@@ -97,6 +99,7 @@ struct Totals {
     replies += outcome.replies;
     overload_deliveries += outcome.overload_deliveries;
     pattern_deliveries += outcome.pattern_deliveries;
+    group_changes += outcome.group_changes;
     guarantees += outcome.guarantees;
   }
 };
@@ -108,11 +111,12 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
       fmt::print(
           "{} seeds without a finding: {:.1f} virtual hours, {} events, {} messages and {} "
           "gaps in ordered groups, {} of {} tracked publishes complete, {} anycasts taken, {} "
-          "replies to requests, {} deliveries under overload, {} by whole peers\n",
+          "replies to requests, {} deliveries under overload, {} by whole peers, {} changes of "
+          "groups during turnover\n",
           totals.seeds, totals.virtual_seconds / 3600, totals.events, totals.ordered_deliveries,
           totals.ordered_gaps, totals.tracked_complete, totals.tracked_answers,
           totals.anycasts_taken, totals.replies, totals.overload_deliveries,
-          totals.pattern_deliveries);
+          totals.pattern_deliveries, totals.group_changes);
       fmt::print(
           "acknowledged messages owed to subscribers: {} delivered, {} counted as lost, {} under a "
           "report of unknown size, {} exempt, {} not judged\n",
@@ -132,6 +136,7 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
       .add("replies", totals.replies)
       .add("overload_deliveries", totals.overload_deliveries)
       .add("pattern_deliveries", totals.pattern_deliveries)
+      .add("group_changes", totals.group_changes)
       .add("owed_delivered", owed.delivered)
       .add("owed_counted", owed.counted)
       .add("owed_told", owed.told)
@@ -177,11 +182,13 @@ int run(const FuzzCommand& command) {
     const double of_all = static_cast<double>(range.last - range.first + 1);
     bar.show("fuzzing", static_cast<double>(seed - range.first) / of_all);
     prepare_for_abort(command, seed);
-    sim::FuzzOutcome outcome = sim::run_fuzz({seed, command.hard, command.encode, trace.stream(),
-                                              command.overload, command.plans, command.patterns});
+    sim::FuzzOutcome outcome =
+        sim::run_fuzz({seed, command.hard, command.encode, trace.stream(), command.overload,
+                       command.plans, command.patterns, command.turnover});
     if (command.twice && outcome.findings.empty()) {
-      const auto again = sim::run_fuzz({seed, command.hard, command.encode, nullptr,
-                                        command.overload, command.plans, command.patterns});
+      const auto again =
+          sim::run_fuzz({seed, command.hard, command.encode, nullptr, command.overload,
+                         command.plans, command.patterns, command.turnover});
       if (again.trace_hash != outcome.trace_hash) {
         outcome.findings.emplace_back("a second run has another trace hash");
       }

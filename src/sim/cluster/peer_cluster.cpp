@@ -74,7 +74,7 @@ NodeIndex PeerCluster::add_peer(const PeerSetup& setup) {
     history_.gateways.insert(node);
   }
   const Id id = setup.id.value_or(Id::hash_of(fmt::format("{}@{}", node, seed_)));
-  simulation_.add_node(std::to_string(node), id, setup.zone);
+  simulation_.add_node(std::to_string(node), id, setup.zone, setup.transient ? role::transient : 0);
   enter_ring(node, setup.seed);
   return node;
 }
@@ -179,6 +179,10 @@ bool PeerCluster::serves(NodeIndex node) const {
   return simulation_.state(node) == NodeState::running &&
          processes_[node]->peer().state() == canopy::NodeState::active;
 }
+
+bool PeerCluster::is_ready(NodeIndex node) const { return serves(node); }
+
+peer::Peer& PeerCluster::peer(NodeIndex node) { return processes_[node]->peer(); }
 
 bool PeerCluster::uses_interest_table(NodeIndex node) const {
   return processes_[node]->peer().interest().is_table_usable();

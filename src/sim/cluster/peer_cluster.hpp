@@ -17,6 +17,10 @@
 #include "sim/engine/simulation.hpp"
 #include "sim/topology/plane.hpp"
 
+namespace canopy::peer {
+class Peer;
+}
+
 namespace canopy::sim {
 
 class MemoryLogs;
@@ -29,6 +33,7 @@ struct PeerSetup {
   std::optional<Id> id = {};
   std::string zone = {};
   NodeIndex seed = 0;  // it joins through this peer, or the next one that it can reach
+  bool transient = false;
 };
 
 // How a subscriber joins and reads.
@@ -82,6 +87,9 @@ class PeerCluster {
   NodeIndex size() const { return static_cast<NodeIndex>(simulation_.size()); }
   // Whether clients can use it: it is in the ring, and neither paused nor stopping.
   bool serves(NodeIndex node) const;
+  // It serves, and has received its copies of the groups' states.
+  bool is_ready(NodeIndex node) const;
+  peer::Peer& peer(NodeIndex node);
   bool uses_interest_table(NodeIndex node) const;
   delivery::Counters interest_counters(NodeIndex node) const;
   static wire::GroupName full_name(const std::string& name) { return {name, "sim"}; }

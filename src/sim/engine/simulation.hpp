@@ -70,7 +70,7 @@ class Simulation {
 
   // --- Nodes ---
   // Running, in no ring yet.
-  NodeIndex add_node(std::string name, const Id& id, std::string zone = {});
+  NodeIndex add_node(std::string name, const Id& id, std::string zone = {}, std::uint8_t roles = 0);
   void found(NodeIndex node);
   void join(NodeIndex node, const std::vector<NodeIndex>& contacts);
   void add_contact(NodeIndex joiner, NodeIndex contact);

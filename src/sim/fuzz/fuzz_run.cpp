@@ -15,6 +15,7 @@
 
 #include "sim/fuzz/fuzz_overload.hpp"
 #include "sim/fuzz/fuzz_runner.hpp"
+#include "sim/fuzz/fuzz_turnover.hpp"
 #include "sim/fuzz/fuzz_whole.hpp"
 #include "sim/fuzz/fuzz_work.hpp"
 #include "sim/topology/plane.hpp"
@@ -596,9 +597,9 @@ void FuzzRunner::end_faults() {
 }
 
 FuzzOutcome run_fuzz(const FuzzOptions& options) {
-  if (options.patterns_only) {
+  if (options.patterns_only || options.turnover_only) {
     FuzzOutcome outcome;
-    run_whole_peers(options, outcome);
+    options.turnover_only ? run_turnover(options, outcome) : run_whole_peers(options, outcome);
     return outcome;
   }
   FuzzOutcome outcome = options.overload_only ? FuzzOutcome{} : FuzzRunner(options).run();
@@ -608,6 +609,9 @@ FuzzOutcome run_fuzz(const FuzzOptions& options) {
   if (outcome.findings.empty()) run_overload(planned, outcome);
   if (outcome.findings.empty()) run_shared_work(options, outcome);
   if (outcome.findings.empty() && !options.overload_only) run_whole_peers(options, outcome);
+  // The other options change nothing in this part.
+  if (outcome.findings.empty() && !options.overload_only && !options.hard && !options.plans)
+    run_turnover(options, outcome);
   return outcome;
 }
 

@@ -28,6 +28,7 @@ struct FuzzOptions {
   bool overload_only = false;     // skip the schedule of faults; see fuzz_overload.hpp
   bool plans = false;             // relay plans for all traffic; the overload part has them anyway
   bool patterns_only = false;     // see fuzz_whole.hpp
+  bool turnover_only = false;     // see fuzz_turnover.hpp
 };
 
 struct FuzzOutcome {
@@ -43,6 +44,7 @@ struct FuzzOutcome {
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
   std::uint64_t pattern_deliveries = 0;
+  std::uint64_t group_changes = 0;  // acknowledged during a turnover
   DeliveryTally guarantees = {};
 };
 
