@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 
-project(canopy VERSION 0.4.0 LANGUAGES CXX
+project(canopy VERSION 0.5.0 LANGUAGES CXX
         DESCRIPTION "Peer-to-peer publish-subscribe overlay with durable queues")
 
 set(CMAKE_CXX_STANDARD 20)
@@ -22,6 +22,7 @@ list(PREPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/scripts/cmake)
 include(CanopyOptions)
 include(CanopyDependencies)
 include(CanopyTargets)
+include(CanopyTestFiles)
 include(CanopyPrecompiled)
 include(CanopyQuickBuild)
 

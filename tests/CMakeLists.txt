@@ -14,6 +14,17 @@ target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR
 target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
 target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
 
+# What `scripts/test PATH` builds for the Python tests of each folder.
+set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c canopy-sim canopy-bench)
+set(CANOPY_SCRIPT_TARGETS_embedding canopyd canopy canopy_c guest)
+set(CANOPY_SCRIPT_TARGETS_gateway canopyd canopy gateway_test_server)
+set(CANOPY_SCRIPT_TARGETS_nats canopyd canopy)
+set(CANOPY_SCRIPT_TARGETS_sim canopy-sim canopy-sim-planted)
+set(CANOPY_SCRIPT_TARGETS_system canopyd canopy canopy_c canopy-bench delay-router)
+set(CANOPY_SCRIPT_TARGETS_tools ${CANOPY_SCRIPT_TARGETS_system} canopy-sim embedding_example
+  gateway_test_server)
+set(CANOPY_SCRIPT_TARGETS_web canopyd canopy)
+
 get_property(libraries GLOBAL PROPERTY CANOPY_LIBRARIES)
 foreach(library IN LISTS libraries)
   canopy_tests(${library} DEPENDS ${library})
@@ -121,3 +132,4 @@ canopy_link_first(queue_test base io store queue)
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)
 endif()
+canopy_finish_test_files(${CMAKE_CURRENT_SOURCE_DIR})

@@ -178,6 +178,7 @@ function(canopy_tests folder)
     if(programs)
       add_dependencies(${folder}_test ${programs})
     endif()
+    canopy_register_test_files(${folder} FILES ${sources} TARGETS ${folder}_test)
     gtest_discover_tests(${folder}_test
       TEST_PREFIX "${folder}."
       DISCOVERY_MODE PRE_TEST
@@ -186,6 +187,7 @@ function(canopy_tests folder)
   endif()
 
   canopy_sources(scripts tests FOLDERS ${folder} PATTERNS *_test.py)
+  canopy_register_test_files(${folder} FILES ${scripts} TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}})
   foreach(script IN LISTS scripts)
     cmake_path(GET script STEM stem)
     add_test(NAME ${folder}.${stem} COMMAND Python3::Interpreter -B ${script})

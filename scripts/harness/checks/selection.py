@@ -1,0 +1,82 @@
+"""Finds what `scripts/test PATH` has to build and run.
+
+    python3 -m harness.checks.selection edited BUILD         updates BUILD/edited-sources.txt
+    python3 -m harness.checks.selection tests BUILD PATH...  prints a ctest filter, then targets
+"""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+from harness.paths import SOURCE
+
+# A changed header recompiles each separate file, which is slower than one unity unit.
+EDITED_MAX = 24
+CASE = re.compile(r"^\s*(?:TYPED_)?TEST(?:_F|_P)?\(\s*(\w+),", re.MULTILINE)
+
+
+def record_edited_sources(root: Path, build: Path) -> None:
+    """A file stays listed after its commit, because a change of the list recompiles its unit."""
+    listing = build / "edited-sources.txt"
+    names = set(listing.read_text().splitlines() if listing.exists() else [])
+    for command in (["diff", "--name-only", "HEAD"], ["ls-files", "-o", "--exclude-standard"]):
+        result = subprocess.run(["git", *command, "--", "*.cpp"], cwd=root, text=True,
+                                capture_output=True, check=False)
+        names.update(result.stdout.splitlines())
+    by_age = sorted(((root / name).stat().st_mtime, name) for name in names
+                    if (root / name).exists())
+    build.mkdir(parents=True, exist_ok=True)
+    listing.write_text("".join(f"{name}\n" for _, name in by_age[-EDITED_MAX:]))
+
+
+def tests_for(root: Path, path: Path, registered: list[Path]) -> list[Path]:
+    """A source stands for its own test file, or else for the nearest folder that mirrors it."""
+    if not path.exists() or not path.is_relative_to(root):
+        raise ValueError(f"{path} is not a file or folder in {root}")
+    places = [path]
+    for sources, tests in (("src", "tests"), ("tools", "tests/tools")):
+        if path.is_relative_to(root / sources):
+            mirror = root / tests / path.relative_to(root / sources)
+            places = [mirror.with_name(f"{mirror.stem}_test.cpp"), mirror, *mirror.parents]
+    for place in places:
+        if found := [file for file in registered if file.is_relative_to(place)]:
+            return found
+    raise ValueError(f"{path} has no tests in this build")
+
+
+def select(root: Path, build: Path, paths: list[Path]) -> tuple[str, list[str]]:
+    """Returns the filter and the targets. Files that share a GoogleTest suite run together."""
+    rows = (line.split("\t") for line in (build / "test-files.tsv").read_text().splitlines())
+    registered = {Path(file): (prefix, targets.split()) for file, prefix, targets in rows}
+    patterns: set[str] = set()
+    targets: set[str] = set()
+    for path in paths:
+        for file in tests_for(root, path.resolve(), list(registered)):
+            prefix, needed = registered[file]
+            targets.update(needed)
+            if file.suffix == ".py":
+                patterns.add(rf"^{prefix}\.{file.stem}$")
+                continue
+            for suite in CASE.findall(file.read_text()):
+                patterns.update([rf"^{prefix}\.{suite}[./]", rf"^{prefix}\.[^.]*/{suite}\."])
+    if not patterns:
+        raise ValueError("these files define no test cases")
+    return "|".join(sorted(patterns)), sorted(targets)
+
+
+def main(action: str, build: str, *paths: str) -> int:
+    if action == "edited":
+        record_edited_sources(SOURCE, Path(build))
+        return 0
+    try:
+        pattern, targets = select(SOURCE, Path(build), [Path(path) for path in paths])
+    except ValueError as error:
+        print(f"test: {error}", file=sys.stderr)
+        return 2
+    print(pattern, *targets, sep="\n")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,0 +1,89 @@
+"""`scripts/test PATH` finds a path's tests and targets, and no test file goes unregistered."""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
+sys.path.insert(0, str(SOURCE / "scripts"))
+from harness.checks import selection  # noqa: E402
+
+PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+project(sample NONE)
+include("{SOURCE}/scripts/cmake/CanopyTestFiles.cmake")
+set(CANOPY_STYLE_CHECKS ON)
+file(GLOB sources tests/tree/*.cpp)
+canopy_register_test_files(tree FILES ${{sources}} TARGETS tree_test)
+file(GLOB scripts tests/system/*.py)
+canopy_register_test_files(system FILES ${{scripts}} TARGETS canopyd canopy)
+canopy_finish_test_files(${{PROJECT_SOURCE_DIR}}/tests)
+"""
+
+
+class Selection(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.build = self.root / "build"
+        self.write("CMakeLists.txt", PROJECT)
+        self.write("tests/tree/leaf_test.cpp", "TEST(Leaf, Falls) {}\nTEST_P(\n  Sizes, Fit) {}\n")
+        self.write("tests/tree/branch_test.cpp", "TEST_F(LeafyBranch, Grows) {}\n")
+        for name in ("tests/system/ring_test.py", "src/tree/leaf.cpp", "src/tree/bark.cpp"):
+            self.write(name)
+        self.assertEqual(self.configure().returncode, 0)
+
+    def write(self, name, text=""):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def configure(self):
+        return subprocess.run(["cmake", "-GNinja", "-S", self.root, "-B", self.build],
+                              capture_output=True, text=True, check=False)
+
+    def select(self, path):
+        return selection.select(self.root, self.build, [self.root / path])
+
+    def test_a_file_selects_its_own_cases_and_targets(self):
+        pattern, targets = self.select("tests/tree/leaf_test.cpp")
+        self.assertEqual(targets, ["tree_test"])
+        self.assertRegex("tree.Leaf.Falls", pattern)
+        self.assertRegex("tree.All/Sizes.Fit/3", pattern)
+        self.assertNotRegex("tree.LeafyBranch.Grows", pattern)
+        self.assertEqual(self.select("tests/system"),
+                         (r"^system\.ring_test$", ["canopy", "canopyd"]))
+
+    def test_a_source_selects_its_test_or_else_its_folder(self):
+        self.assertEqual(self.select("src/tree/leaf.cpp"), self.select("tests/tree/leaf_test.cpp"))
+        self.assertEqual(self.select("src/tree/bark.cpp"), self.select("tests/tree"))
+
+    def test_a_path_without_tests_is_an_error(self):
+        for path in ("CMakeLists.txt", "tests/tree/missing_test.cpp", ".."):
+            self.assertRaises(ValueError, self.select, path)
+
+    def test_an_unregistered_file_fails_the_configuration(self):
+        self.write("tests/system/nested/lost_test.py")
+        result = self.configure()
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn("nested/lost_test.py", result.stderr)
+
+    def test_an_edited_source_stays_separate_after_its_commit(self):
+        def edited():
+            selection.record_edited_sources(self.root, self.build)
+            return (self.build / "edited-sources.txt").read_text()
+
+        def commit():
+            for command in (["init"], ["add", "src", "tests"], ["commit", "-m", "Change"]):
+                subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost",
+                                *command], cwd=self.root, check=True, capture_output=True)
+
+        commit()
+        self.assertEqual(edited(), "")
+        self.write("src/tree/leaf.cpp", "// edited\n")
+        self.assertEqual(edited(), "src/tree/leaf.cpp\n")
+        commit()
+        self.assertEqual(edited(), "src/tree/leaf.cpp\n")
+
+
+if __name__ == "__main__":
+    unittest.main()
