@@ -44,6 +44,8 @@ struct PeerDescriptor {
   friend bool operator==(const PeerDescriptor&, const PeerDescriptor&) = default;
 };
 
+inline bool is_transient(const PeerDescriptor& peer) { return (peer.roles & role::transient) != 0; }
+
 // Names a descriptor of one PeerTable. Ordered by first sight: fit for
 // deterministic iteration, without other meaning.
 class PeerRef {

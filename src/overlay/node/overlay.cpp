@@ -329,7 +329,7 @@ void Overlay::rejected(const net::Rejection& rejection) {
 
 bool Overlay::wanted(PeerRef peer) {
   const pastry::Pastry& pastry = peer_.pastry();
-  return pastry.leaf_set().contains(peer) ||
+  return pastry.leaf_set().contains(peer) || pastry.lasting_leaves().contains(peer) ||
          pastry.routing_table().contains(peer, peers_.id(peer)) ||
          peer_.scribe().is_tree_neighbor(peer);
 }

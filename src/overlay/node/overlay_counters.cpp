@@ -75,7 +75,8 @@ void add_trees(Names& names, const scribe::Counters& trees) {
                replies_dropped, roots_founded, takeovers, handovers, replica_updates_sent,
                replica_mismatches, roots_merged, root_states_lost, groups_forgotten, groups_deleted,
                changes_denied, access_conflicts, malformed, limits_met, child_limits_met);
-  ADD_COUNTERS("tree.", trees, groups_refused, deletions_forgotten, losses_unknown);
+  ADD_COUNTERS("tree.", trees, groups_refused, deletions_forgotten, losses_unknown,
+               groups_under_replicated);
 }
 
 }  // namespace

@@ -56,6 +56,7 @@ void Membership::admit_leaf(PeerRef peer) {
   const bool there = static_cast<bool>(state_.leaves.find(id));
   if (!there && state_.leaves.full()) state_.met_beyond_leaves = true;
   takeovers_.remove(id);
+  lasting_.admit(peer);
   if (!state_.leaves.insert(peer, id)) return;
   state_.proximity.track(peer, state_.now());
   state_.leaf_set_changed = true;
@@ -65,6 +66,7 @@ void Membership::admit_leaf(PeerRef peer) {
 // named or asked already were alive. While it is open who of the other side lives,
 // nobody is asked in their stead: each would name others farther on, around the ring.
 void Membership::consider_leaves(const wire::Peers& candidates) {
+  lasting_.consider(candidates);
   std::vector<PeerRef> fresh;
   for (const PeerRef peer : candidates) {
     const Id& id = state_.id(peer);
@@ -129,6 +131,7 @@ void Membership::drop(PeerRef peer, Loss loss) {
   const bool had_leases = silence && leases_.neighbor_since(peer, state_.now() - *silence);
   const bool known_gone = state_.departed.contains(peer);
   const bool was_leaf = state_.leaves.remove(peer);
+  lasting_.remove(peer);
   if (loss != Loss::failed) {
     takeovers_.remove(id);
   } else if (!known_gone && (was_leaf || !state_.active)) {
@@ -221,6 +224,9 @@ void Membership::ask_vouched_for(PeerRef lost_neighbor) {
 // Asks the live extreme of the side that lost a leaf for its leaf set. Who
 // watched the lost peer tells all others of its death, by probes that name it.
 void Membership::repair_leaf_set(const Id& lost, bool was_full, bool was_watched) {
+  // Transient peers often fail together, and the tables may name nobody else.
+  if (state_.leaves.size() <= state_.leaves.capacity() / 2)
+    consider_leaves(state_.distant_lasting_peers());
   if (state_.leaves.empty()) return;
   if (was_watched) {
     announce_failure_ = true;
@@ -247,6 +253,7 @@ void Membership::consider_known() {
   };
   for (const auto& entry : state_.table.all()) consider(entry.peer);
   for (const auto& entry : state_.neighborhood.all()) consider(entry.peer);
+  for (const PeerRef peer : state_.distant_lasting_peers()) consider(peer);
   consider_leaves(near);
 }
 

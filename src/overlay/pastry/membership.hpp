@@ -3,6 +3,7 @@
 #pragma once
 
 #include "overlay/pastry/activation.hpp"
+#include "overlay/pastry/lasting_leaves.hpp"
 #include "overlay/pastry/meeting.hpp"
 #include "overlay/pastry/table_repair.hpp"
 
@@ -42,6 +43,7 @@ class Membership {
   void probe_all_leaves();
   // Whether the neighbour that this node watches has failed, which all leaves must be told.
   bool take_failure_to_announce() { return std::exchange(announce_failure_, false); }
+  LastingLeaves& lasting() { return lasting_; }
 
  private:
   void came_back(PeerRef from);
@@ -59,6 +61,7 @@ class Membership {
   Meeting& meeting_;
   Forwarder& forwarder_;
   Activation& activation_;
+  LastingLeaves lasting_{state_, prober_};
   bool announce_failure_ = false;
 };
 

@@ -44,7 +44,8 @@ std::uint32_t NodeState::next_nonce() noexcept {
 }
 
 bool NodeState::holds(PeerRef peer) const {
-  return leaves.contains(peer) || table.contains(peer, id(peer)) || neighborhood.contains(peer);
+  return leaves.contains(peer) || table.contains(peer, id(peer)) || neighborhood.contains(peer) ||
+         (lasting && lasting->contains(peer));
 }
 
 std::size_t NodeState::watched() const {
@@ -58,6 +59,7 @@ std::size_t NodeState::watched() const {
 PeerRef NodeState::find(const Id& peer_id) const {
   if (peer_id == self_id) return {};
   if (const PeerRef leaf = leaves.find(peer_id)) return leaf;
+  if (const PeerRef leaf = lasting ? lasting->find(peer_id) : PeerRef()) return leaf;
   const PeerRef entry = table.towards(peer_id);
   if (entry && id(entry) == peer_id) return entry;
   const auto all = neighborhood.all();
@@ -74,6 +76,14 @@ bool NodeState::knows_beyond_leaves() const {
   const auto near = neighborhood.all();
   return !std::all_of(entries.begin(), entries.end(), is_leaf) ||
          !std::all_of(near.begin(), near.end(), is_leaf);
+}
+
+wire::Peers NodeState::distant_lasting_peers() const {
+  wire::Peers peers;
+  if (!lasting) return peers;
+  for (const Leaf& leaf : lasting->all())
+    if (!leaves.contains(leaf.peer)) peers.push_back(leaf.peer);
+  return peers;
 }
 
 // A full leaf set reaches one place farther than the neighbour's, on the side away from it.
@@ -98,6 +108,7 @@ wire::LeafProbe NodeState::leaf_probe(std::uint32_t nonce, bool reply) const {
       nonce, reply, active, {}, departed.in_quarantine(now()), tuning.own_seconds()};
   probe.leaves.reserve(leaves.size());
   for (const Leaf& leaf : leaves.all()) probe.leaves.push_back(leaf.peer);
+  probe.lasting = distant_lasting_peers();
   return probe;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <utility>
 
 #include "base/peer.hpp"
@@ -44,15 +45,17 @@ struct NodeState {
     return now() + config.probe_timeout + round_trips.for_answer(peer);
   }
 
-  // Whether any of the three sets holds the peer.
+  // Whether any of the sets holds the peer.
   bool holds(PeerRef peer) const;
   // How many are in the leaf set or the table.
   std::size_t watched() const;
-  // The peer with this id in any of the three sets, whatever its incarnation.
+  // The peer with this id in any of the sets, whatever its incarnation.
   PeerRef find(const Id& peer_id) const;
   // Whether somebody is known who is not a leaf. If not, the leaf set holds
   // everybody this node knows: it covers the whole ring.
   bool knows_beyond_leaves() const;
+  // The lasting leaves that transient peers have displaced from the leaf set.
+  wire::Peers distant_lasting_peers() const;
 
   // Of the part of the ring that both this node and its neighbour should have in
   // their leaf sets: the same at both if they agree on who is there. Never 0.
@@ -76,6 +79,7 @@ struct NodeState {
   wire::Env& env;
 
   LeafSet leaves;
+  std::unique_ptr<LeafSet> lasting;  // see lasting_leaves.hpp; null while it equals `leaves`
   RoutingTable table;
   NeighborhoodSet neighborhood;
   Proximity proximity;

@@ -60,7 +60,7 @@ void Pastry::depart() {
   parts_.inspections.cancel_all();
   parts_.activation.cancel();
   // Whom a joiner has probed counts it in before it hears of the answer.
-  std::vector<PeerRef> everybody;
+  std::vector<PeerRef> everybody = state_.distant_lasting_peers();
   parts_.prober.collect_peers(everybody);
   parts_.prober.cancel_all();
   parts_.measurer.clear();
@@ -208,6 +208,7 @@ void Pastry::forget(PeerRef peer) {
 void Pastry::collect_peers(std::vector<PeerRef>& in_use) const {
   in_use.push_back(state_.self);
   for (const Leaf& leaf : state_.leaves.all()) in_use.push_back(leaf.peer);
+  for (const PeerRef peer : state_.distant_lasting_peers()) in_use.push_back(peer);
   for (const auto& entry : state_.table.all()) in_use.push_back(entry.peer);
   for (const auto& entry : state_.neighborhood.all()) in_use.push_back(entry.peer);
   state_.proximity.collect_peers(in_use);
@@ -299,6 +300,7 @@ void Pastry::settle() {
   parts_.inspections.remove_finished();
   if (!state_.has_left) {
     if (parts_.membership.take_failure_to_announce()) parts_.membership.probe_all_leaves();
+    parts_.membership.lasting().announce_changes();
     parts_.activation.advance_join();
   }
   waits_ended_ |= parts_.leases.take_renewed();

@@ -119,6 +119,10 @@ class Pastry {
   PeerRef self() const noexcept { return state_.self; }
   const Config& config() const noexcept { return state_.config; }
   const LeafSet& leaf_set() const noexcept { return state_.leaves; }
+  // The leaf set that this node would have without transient peers.
+  const LeafSet& lasting_leaves() const noexcept {
+    return state_.lasting ? *state_.lasting : state_.leaves;
+  }
   const RoutingTable& routing_table() const noexcept { return state_.table; }
   const NeighborhoodSet& neighborhood_set() const noexcept { return state_.neighborhood; }
   const Proximity& proximity() const noexcept { return state_.proximity; }

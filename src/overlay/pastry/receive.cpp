@@ -205,6 +205,7 @@ void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
   }
   parts_.membership.note_vouched_for(from, probe.leaves);
   parts_.membership.consider_leaves(probe.leaves);
+  parts_.membership.lasting().consider(probe.lasting);
   if (!probe.reply) {
     wire::LeafProbe reply = state_.leaf_probe(probe.nonce, true);
     // A peer that said goodbye holds no lease for a newcomer to wait for.

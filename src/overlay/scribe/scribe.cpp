@@ -308,7 +308,8 @@ bool Scribe::departed() const {
   return parts_->core.departing && parts_->table.groups.empty() && !parts_->tracking.waiting() &&
          (!parts_->loans ||
           (parts_->loans->borrower().size() == 0 && parts_->loans->is_flushed())) &&
-         (parts_->departure_deadline == never || !parts_->plans.has_backlog());
+         (parts_->departure_deadline == never ||
+          (!parts_->plans.has_backlog() && !parts_->roots.has_copies_to_send()));
 }
 
 std::size_t Scribe::groups_left_behind() const {
@@ -477,6 +478,8 @@ AccessControl& Scribe::access_control() { return parts_->core.access; }
 
 bool Scribe::is_tree_neighbor(PeerRef peer) const { return parts_->table.neighbors.contains(peer); }
 
+bool Scribe::has_caught_up() const { return parts_->catch_up.is_complete(); }
+
 const Config& Scribe::config() const { return parts_->core.config; }
 
 const Counters& Scribe::counters() const { return parts_->core.counters; }
@@ -535,6 +538,7 @@ void Scribe::measured(PeerRef peer, Duration round_trip) {
 }
 
 void Scribe::activated() {
+  parts_->catch_up.activated();
   parts_->tree.activated();
   parts_->roots.activated();
   parts_->states.offer_kept();

@@ -210,6 +210,8 @@ class Scribe final : public pastry::Application {
   bool may_join(const Id& group, const TokenKey& key, bool key_only) const;
   // Whether an edge of any tree runs between the peer and this node.
   bool is_tree_neighbor(PeerRef peer) const;
+  // Whether this node is active, and has received the root states that it is to keep.
+  bool has_caught_up() const;
   // False unless this node is in the group's tree.
   bool is_durable(const Id& group) const;
   // The state of a group that this node is the root of, or of a created or deleted group that it

@@ -146,8 +146,12 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
   void on(PeerRef from, const wire::RootStates& m) { roots.on_states(from, m); }
   void on(PeerRef from, const wire::RootStatesAck& m) { roots.on_states_ack(from, m); }
   void on(PeerRef from, const wire::ReplicaDigest& m) { states.on_digest(from, m); }
-  void on(PeerRef from, const wire::RootStateRequest& m) { roots.on_state_request(from, m); }
-  void on(PeerRef from, const wire::RootStateReply& m) { roots.on_state_reply(from, m); }
+  void on(PeerRef from, const wire::RootStateRequest& m) {
+    m.nonce == 0 ? roots.on_catch_up_request(from, m) : roots.on_state_request(from, m);
+  }
+  void on(PeerRef from, const wire::RootStateReply& m) {
+    m.nonce == 0 ? catch_up.on_reply(from, m) : roots.on_state_reply(from, m);
+  }
   void on(PeerRef from, const wire::EpochStart& m) { ordering.on_item(from, m); }
   void on(PeerRef from, const wire::LostUpTo& m) { ordering.on_item(from, m); }
   void on(PeerRef from, const wire::LatestPosition& m) { ordering.on_latest(from, m); }
@@ -207,9 +211,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
     each(core.chores, repair, relocations);
     if (remover) each(*remover);
     if (loans) each(*loans);
-    each(collapse, tree, counts, last, table.kept, search, states, keeping, roots, changes,
-         ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts, taker, visits,
-         asker, replier, requests, administration);
+    each(collapse, tree, counts, last, table.kept, catch_up, search, states, keeping, roots,
+         changes, ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts,
+         taker, visits, asker, replier, requests, administration);
   }
 
   Environment core;
@@ -229,7 +233,8 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
                     [this](const wire::Publish& publish, const wire::Position& position) {
                       dissemination.placed(publish, position);
                     }};
-  RootSearch search{core};
+  CatchUp catch_up{core};
+  RootSearch search{core, catch_up};
   RootStates states{core, table, ordering};
   Keeping keeping{core, states};
   Roots roots{core,     table,

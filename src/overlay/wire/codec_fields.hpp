@@ -194,6 +194,7 @@ FIELDS_OF(LeafProbe) {
   LIST(leaves, limit::peers);
   LIST(failed, limit::peers);
   SCALARS(tuning_s);
+  LIST(lasting, limit::peers);
 }
 
 FIELDS_OF(StateRequest) { SCALARS(nonce, part, row, column); }
@@ -391,7 +392,7 @@ FIELDS_OF(RootAddress) {
 }
 
 FIELDS_OF(RootStates) {
-  SCALARS(nonce, handover);
+  SCALARS(nonce, handover, copies);
   LIST(states, limit::states);
   LIST(forgotten, limit::states);
 }
@@ -408,7 +409,7 @@ FIELDS_OF(RootStateReply) {
   codec.aliased_group(value.group, proto);
   SCALARS(root);
   LIST(states, limit::states);
-  SCALARS(bereft_for_ms, handover);
+  SCALARS(bereft_for_ms, handover, catching_up, owes_copies);
 }
 
 FIELDS_OF(ReplicaDigest) { SCALARS(hash, count); }

@@ -62,7 +62,7 @@ std::size_t content_size(const InterestData& m) noexcept { return m.header.size(
 std::size_t content_size(const ProbeReply&) noexcept { return 2 * number_bytes; }
 std::size_t content_size(const DistanceReport&) noexcept { return number_bytes; }
 std::size_t content_size(const LeafProbe& m) noexcept {
-  return 3 * number_bytes + size_of(m.leaves) + size_of(m.failed);
+  return 3 * number_bytes + size_of(m.leaves) + size_of(m.failed) + size_of(m.lasting);
 }
 std::size_t content_size(const StateRequest&) noexcept { return 3 * number_bytes; }
 std::size_t content_size(const StateReply& m) noexcept {

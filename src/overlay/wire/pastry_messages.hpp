@@ -54,6 +54,7 @@ struct LeafProbe {
   Peers leaves = {};
   Peers failed = {};
   std::uint32_t tuning_s = 0;  // as in ProbeReply
+  Peers lasting = {};          // the lasting leaves that are not in `leaves`; since 0.5.0
 };
 
 enum class StatePart : std::uint8_t {

@@ -618,6 +618,7 @@ struct RootStates {
   bool handover = false;  // the receiver is to be the root from now on
   std::vector<GroupState> states = {};
   std::vector<Id> forgotten = {};  // empty groups whose replicas can go; since 0.3.0
+  bool copies = false;             // the sender only holds them, and is not their root; since 0.5.0
 };
 struct RootStatesAck {
   std::uint32_t nonce = 0;  // 0: of a ReplicaDigest
@@ -647,6 +648,9 @@ struct RootStateReply {
   // For so long yet a group that the sender does not know may have a tree.
   std::uint32_t bereft_for_ms = 0;
   bool handover = false;  // the sender has begun to hand the group over to the asker
+  // Since 0.5.0; see scribe/root/catch_up.hpp.
+  bool catching_up = false;  // the sender may still lack states that it is to keep
+  bool owes_copies = false;  // it has more states to send to the asker
 };
 
 // For people who look: one peer's place in a tree.

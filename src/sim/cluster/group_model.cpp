@@ -118,8 +118,7 @@ std::size_t GroupModel::missing_copies() {
   Simulation& simulation = cluster_.simulation();
   std::vector<NodeIndex> lasting;
   for (NodeIndex node = 0; node < cluster_.size(); ++node)
-    if (cluster_.serves(node) &&
-        (simulation.peers()[simulation.ref(node)].roles & role::transient) == 0)
+    if (cluster_.serves(node) && !is_transient(simulation.peers()[simulation.ref(node)]))
       lasting.push_back(node);
   const std::size_t copies =
       std::min<std::size_t>(lasting.size(), simulation.overlay_config().scribe.root_replicas);

@@ -180,7 +180,9 @@ bool PeerCluster::serves(NodeIndex node) const {
          processes_[node]->peer().state() == canopy::NodeState::active;
 }
 
-bool PeerCluster::is_ready(NodeIndex node) const { return serves(node); }
+bool PeerCluster::is_ready(NodeIndex node) const {
+  return serves(node) && processes_[node]->peer().scribe().has_caught_up();
+}
 
 peer::Peer& PeerCluster::peer(NodeIndex node) { return processes_[node]->peer(); }
 

@@ -36,6 +36,8 @@ constexpr Planted bugs[] = {
     {.name = "loan-returned-early", .in_scribe = scribe::PlantedBug::loan_returned_early},
     {.name = "route-not-drained", .in_scribe = scribe::PlantedBug::route_not_drained},
     {.name = "frame-overtakes", .in_scribe = scribe::PlantedBug::frame_overtakes},
+    {.name = "copies-not-passed-on", .in_scribe = scribe::PlantedBug::copies_not_passed_on},
+    {.name = "transients-counted", .in_scribe = scribe::PlantedBug::transients_counted},
 };
 
 const Planted& chosen() {

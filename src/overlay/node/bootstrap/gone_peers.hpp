@@ -11,8 +11,6 @@
 
 namespace canopy::node {
 
-inline bool is_transient(const PeerDescriptor& peer) { return (peer.roles & role::transient) != 0; }
-
 struct GonePeer {
   enum class Reason : std::uint8_t {
     left,

@@ -130,6 +130,9 @@ struct Counters {
   std::uint64_t deletions_forgotten = 0;  // early, to make room
   std::uint64_t changes_denied = 0;       // creates, deletes and changes of access lists: no right
   std::uint64_t access_conflicts = 0;     // lists that were changed apart: the stricter is kept
+  // Gauges: this root's created groups that lack a copy, and those that have lacked one for long.
+  std::uint64_t groups_under_replicated = 0;
+  std::uint64_t repairs_overdue = 0;
 
   // Outside input that made no sense or met a limit
   std::uint64_t malformed = 0;

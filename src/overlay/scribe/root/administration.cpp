@@ -222,7 +222,11 @@ void Administration::carry_out(const wire::GroupChange& change) {
   state_->answers.begin(change.origin, change.nonce);
   const auto error = change.kind == wire::ChangeKind::remove ? changes_.remove(change)
                                                              : changes_.set_access(change);
-  if (error) return answer(change, error);
+  // The asker takes this error for the success of an earlier attempt.
+  const RootRecord* record = roots_.record(change.group);
+  const bool was_removed = change.kind == wire::ChangeKind::remove && change.repeated && record &&
+                           record->state.deleted();
+  if (error && !was_removed) return answer(change, error);
   keeping_.when_kept(change.group, change.origin, change.within_ms,
                      [this, change](boost::system::error_code unkept) { answer(change, unkept); });
 }

@@ -16,8 +16,6 @@ Duration keeping_time(const Environment& core, std::uint32_t within_ms) {
 }
 constexpr std::size_t waits_max = 4096;
 
-bool lasts(const wire::GroupState& state) { return state.created || state.deleted(); }
-
 }  // namespace
 
 void Keeping::when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Completion done) {
@@ -38,8 +36,8 @@ void Keeping::look_after_kept() {
     if (!record) {
       error = errc::unconfirmed;
     } else if (!is_kept(wait.group, *record)) {
-      // A deleted group has no root that would follow changes of the ring or of the state.
-      if (record->state.deleted()) states_.spread_deletion(wait.group, *record);
+      // The group was deleted or handed over, so this node's reviews do not replicate it.
+      if (!record->own) states_.spread(wait.group, *record);
       if (core_.now() < wait.deadline) return false;
       error = errc::unconfirmed;
     }
@@ -58,7 +56,7 @@ void Keeping::write_changes() {
   if (changed_.empty()) return;
   for (const Id& id : std::exchange(changed_, {})) {
     const RootRecord* record = states_.registry().find(id);
-    if (record && lasts(record->state)) {
+    if (record && is_persistent(record->state)) {
       written_.try_emplace(id);
       wire::GroupState state = RootRegistry::told(*record, core_.now());
       state.awaits_claims = false;

@@ -147,7 +147,8 @@ void Requests::on_create(const wire::GroupCreate& create) {
   const RootAdministration::Created created = changes_.create(create);
   wire::GroupCreateReply reply{create.nonce, static_cast<std::uint16_t>(created.error.value()),
                                created.existed, static_cast<std::uint8_t>(created.mode)};
-  if (created.error || created.existed) return answer_create(create.origin, reply);
+  // A group that exists may come from an earlier attempt, whose copies are not complete.
+  if (created.error) return answer_create(create.origin, reply);
   keeping_.when_kept(
       create.state.group, create.origin, create.within_ms,
       [this, origin = create.origin, reply](boost::system::error_code unkept) mutable {

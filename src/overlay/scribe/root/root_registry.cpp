@@ -32,6 +32,7 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
   record->state.loan = {};
   record->state.awaits_claims = false;
   record->touched = now;
+  record->placed_in = 0;
   if (!record->state.deleted()) {
     record->forget_at = never;
   } else if (record->forget_at == never) {
@@ -85,6 +86,7 @@ std::map<PeerRef, ReplicaSet> RootRegistry::confirmed() const {
 
 void RootRegistry::forget_holder(PeerRef holder) {
   for (auto& [id, record] : records_) {
+    record.placed_in = 0;
     std::erase_if(record.holders, [holder](const auto& known) { return known.peer == holder; });
   }
 }
@@ -114,14 +116,17 @@ void RootRegistry::disown_replicas(PeerRef root) {
 void RootRegistry::root_gone(PeerRef root) {
   for (auto& [id, record] : records_) {
     if (!record.own && record.root == root) record.rootless = true;
+    std::erase_if(record.holders, [root, rootless = record.rootless](const auto& holder) {
+      return holder.peer == root || (rootless && holder.status == CopyStatus::assumed);
+    });
     if (record.predecessor == root) record.predecessor = {};
     if (record.given_to == root) record.given_to = {};
   }
 }
 
-bool RootRegistry::holds(const RootRecord& record, PeerRef peer) noexcept {
+bool RootRegistry::holds(const RootRecord& record, PeerRef peer, CopyStatus status) noexcept {
   return std::ranges::any_of(record.holders, [&](const RootRecord::Holder& holder) {
-    return holder.peer == peer && holder.epoch == record.state.epoch &&
+    return holder.peer == peer && holder.status == status && holder.epoch == record.state.epoch &&
            holder.version == record.state.version;
   });
 }
@@ -134,6 +139,35 @@ void RootRegistry::confirm(RootRecord& record, PeerRef peer, std::uint64_t epoch
   } else {
     *found = {peer, epoch, version};
   }
+}
+
+void RootRegistry::set_status(RootRecord& record, PeerRef peer, CopyStatus status) {
+  confirm(record, peer, record.state.epoch, record.state.version);
+  find_by(record.holders, peer, &RootRecord::Holder::peer)->status = status;
+}
+
+void RootRegistry::confirm_sent(RootRecord& record, PeerRef peer) {
+  RootRecord::Holder* holder = find_by(record.holders, peer, &RootRecord::Holder::peer);
+  if (holder && holder->status == CopyStatus::sent) holder->status = CopyStatus::confirmed;
+}
+
+void RootRegistry::keep_only(RootRecord& record, const wire::Peers& holders) {
+  std::erase_if(record.holders, [&](const RootRecord::Holder& holder) {
+    return std::ranges::find(holders, holder.peer) == holders.end();
+  });
+}
+
+bool same_definition(const wire::GroupState& a, const wire::GroupState& b) {
+  const auto fields = [](const wire::GroupState& of) {
+    return std::tie(of.name, of.life, of.mode, of.created, of.ignore_subscribers, of.first_store,
+                    of.subjects, of.log_removed);
+  };
+  return fields(a) == fields(b) && mark_of(a.access) == mark_of(b.access);
+}
+
+bool adds_to(const wire::GroupState& state, const wire::GroupState& other) {
+  const wire::GroupState both = merged(state, other);
+  return supersedes(both, state) || !same_definition(both, state);
 }
 
 bool supersedes(const wire::GroupState& a, const wire::GroupState& b) {

@@ -44,6 +44,13 @@ struct ReignEnd {
   friend bool operator==(const ReignEnd&, const ReignEnd&) = default;
 };
 
+// What a node knows about another peer's copy of one version of a state.
+enum class CopyStatus : std::uint8_t {
+  confirmed,
+  sent,     // by this node, which is not the root
+  assumed,  // the root sends it
+};
+
 struct RootRecord {
   wire::GroupState state;
   bool own = false;        // this node is the root
@@ -80,8 +87,13 @@ struct RootRecord {
     PeerRef peer;
     std::uint64_t epoch = 0;
     std::uint64_t version = 0;
+    CopyStatus status = CopyStatus::confirmed;
   };
-  std::vector<Holder> holders;  // own: peers that confirmed a state, and which
+  std::vector<Holder> holders;  // peers that have a state, and which
+  // For ReplicaRepair.
+  std::uint32_t placed_in = 0;   // the version of the ring in which all keepers had this state
+  bool is_surplus = false;       // this node is no longer a holder, and has passed the state on
+  MonoTime short_since = never;  // since then, a copy has been missing
 
   // A replica of a group that nobody has created may outlive the group.
   bool is_authoritative() const noexcept { return own || state.created || state.deleted(); }
@@ -134,7 +146,13 @@ class RootRegistry {
   void disown_replicas(PeerRef root);
   void root_gone(PeerRef root);
 
-  static bool holds(const RootRecord& record, PeerRef peer) noexcept;
+  static bool holds(const RootRecord& record, PeerRef peer,
+                    CopyStatus status = CopyStatus::confirmed) noexcept;
+  // Of the current version.
+  static void set_status(RootRecord& record, PeerRef peer, CopyStatus status);
+  static void confirm_sent(RootRecord& record, PeerRef peer);
+  // Forgets what other peers hold, because their copies may expire.
+  static void keep_only(RootRecord& record, const wire::Peers& holders);
   static void confirm(RootRecord& record, PeerRef peer, std::uint64_t epoch, std::uint64_t version);
 
  private:
@@ -145,6 +163,12 @@ class RootRegistry {
 
 // Whether `a` wins against `b`. Of two names with equal numbers, the smaller.
 bool supersedes(const wire::GroupState& a, const wire::GroupState& b);
+
+// Whether they differ at most in their epoch and version.
+bool same_definition(const wire::GroupState& a, const wire::GroupState& b);
+
+// Whether merging `other` into `state` would change it.
+bool adds_to(const wire::GroupState& state, const wire::GroupState& other);
 
 // The larger; but of two modes the stricter, of two access lists see access.hpp, and
 // created if either was: of the same group in the same life.

@@ -6,6 +6,7 @@
 #include "base/assert.hpp"
 #include "overlay/pastry/body_peers.hpp"
 #include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/root/replica_placement.hpp"
 
 namespace canopy::scribe {
 
@@ -99,9 +100,14 @@ bool RootSearch::start(const Id& id, PeerRef lost_root) {
 
 bool RootSearch::begin_round(const Id& id, Search& search) {
   search.nonce = ++last_search_nonce_;
-  const std::size_t count =
-      search.wide ? core_.pastry.leaf_set().all().size() + 1 : core_.config.root_replicas;
-  search.unanswered = core_.pastry.closest(id, count);
+  search.asked = holders_of(core_, id);
+  if (search.wide) {
+    for (const auto* leaves : {&core_.pastry.leaf_set(), &core_.pastry.lasting_leaves()})
+      for (const pastry::Leaf& leaf : leaves->all())
+        if (!has_peer(search.asked, leaf.peer)) search.asked.push_back(leaf.peer);
+  }
+  search.unanswered = search.asked;
+  search.caught_up.clear();
   std::erase(search.unanswered, core_.self);
   search.wait = core_.answer_time(core_.config.root_search_timeout);
   search.early = rings_are_merging() && core_.pastry.expects_leaves();
@@ -124,23 +130,46 @@ bool RootSearch::ask(const Id& id, Search& search) {
   return true;
 }
 
+// A change is acknowledged only when all keepers have it.
+bool RootSearch::has_heard_a_keeper(const Id& id, const Search& search) const {
+  return std::ranges::any_of(keepers_of(core_, id), [&](PeerRef keeper) {
+    return keeper == core_.self ? has_caught_up() : has_peer(search.caught_up, keeper);
+  });
+}
+
+bool RootSearch::has_asked_all_holders(const Id& id, const Search& search) const {
+  return std::ranges::all_of(holders_of(core_, id),
+                             [&](PeerRef holder) { return has_peer(search.asked, holder); });
+}
+
 bool RootSearch::go_on(const Id& id, const RootRecord* record) {
   Search& search = searches_.at(id);
   const bool is_root = record && record->own;
-  const bool deleted = search.best && search.best->deleted();
-  const bool may_have_root = !is_root && !deleted && (record || search.best || is_newcomer());
+  const bool is_uninformed = !is_root && !has_heard_a_keeper(id, search);
+  const bool ring_has_changed =
+      is_newcomer() || rings_are_merging() || core_.now() < peer_failed_at_ + patience();
+  const bool may_exist = !is_root && (record || search.best || ring_has_changed || is_uninformed);
   const bool has_rival = expects_rival(id, search, record);
-  if (!(may_have_root || has_rival) || core_.now() >= give_up_at(search)) return false;
+  if (!may_exist && !has_rival) return false;
+  if (core_.now() >= give_up_at(search)) {
+    if (!is_uninformed) return false;
+    drop_held(search);
+    search.nonce = 0;
+    return start(id, {});
+  }
   if (!search.unanswered.empty()) {
+    silent_.insert(search.unanswered.begin(), search.unanswered.end());
     // Repeated questions would only add to the backlog of a link that is busy with handovers.
     const bool busy =
         core_.now() < handover_at_ + core_.answer_time(core_.config.root_search_timeout);
     return busy ? wait_for(id, search, search.wait) : ask(id, search);
   }
-  if (std::exchange(search.paused, false)) return begin_round(id, search);
-  if (std::exchange(search.moving, false) || has_rival) {
+  if (std::exchange(search.paused, false) || !has_asked_all_holders(id, search))
+    return begin_round(id, search);
+  if (std::exchange(search.moving, false) || has_rival || is_uninformed) {
     search.paused = true;
-    if (has_rival) search.pause = std::min(search.pause, core_.config.root_search_timeout / 2);
+    if (has_rival || is_uninformed)
+      search.pause = std::min(search.pause, core_.config.root_search_timeout / 2);
     return wait_for(id, search, search.pause);
   }
   // If several peers have arrived together, the root may no longer be among the closest.
@@ -181,6 +210,7 @@ const RootSearch::Search* RootSearch::on_reply(PeerRef from, const wire::RootSta
   if (entry == searches_.end() || entry->second.nonce != reply.nonce) return nullptr;
   Search& search = entry->second;
   if (std::erase(search.unanswered, from) == 0) return nullptr;
+  if (!reply.catching_up) search.caught_up.push_back(from);
   const Duration bereft =
       std::min<Duration>(std::chrono::milliseconds(reply.bereft_for_ms), core_.config.child_expiry);
   others_bereft_until_ = std::max(others_bereft_until_, core_.now() + bereft);
@@ -197,15 +227,22 @@ const RootSearch::Search* RootSearch::on_reply(PeerRef from, const wire::RootSta
 }
 
 void RootSearch::drop_held() {
-  for (auto& [id, search] : searches_) {
-    core_.counters.publishes_shed += search.held.size();
-    give_back_room(search);
-    search.held.clear();
-    search.held_since.clear();
-  }
+  for (auto& [id, search] : searches_) drop_held(search);
+}
+
+void RootSearch::drop_held(Search& search) {
+  core_.counters.publishes_shed += search.held.size();
+  give_back_room(search);
+  search.held.clear();
+  search.held_since.clear();
+}
+
+void RootSearch::probe_silent_peers() {
+  for (const PeerRef peer : std::exchange(silent_, {})) core_.pastry.suspect(peer);
 }
 
 std::vector<Id> RootSearch::peer_failed(PeerRef peer) {
+  peer_failed_at_ = core_.now();
   std::vector<Id> finished;
   for (auto& [id, search] : searches_) {
     if (std::erase(search.unanswered, peer) == 0) continue;

@@ -1,16 +1,20 @@
 // Asks the nodes closest to a group's id for its state before this node becomes its root, and holds
 // a bounded number of routed messages meanwhile. Roots acts on the result.
 //
-// If the group may still have a root, silence does not mean that the root has gone: it may be busy,
-// or its link slow. Such a search repeats its question until each peer has answered or has failed,
-// for 16 times Config::root_search_timeout, or up to Config::child_expiry while handovers keep
-// coming. Other searches end after one timeout. Not thread-safe.
+// A silent peer may be busy, or its link slow. So a search repeats its question until each holder
+// (replica_placement.hpp) has answered or has failed, for 16 times Config::root_search_timeout, or
+// up to Config::child_expiry while handovers keep coming. If no keeper that has caught up has
+// answered by then, it drops its messages and begins again. A search ends after one timeout only if
+// such a keeper knows nothing of the group, and the ring has not changed lately. Not thread-safe.
 #pragma once
 
 #include <map>
 
+#include <boost/container/flat_set.hpp>
+
 #include "base/quota.hpp"
 #include "overlay/scribe/common/environment.hpp"
+#include "overlay/scribe/root/catch_up.hpp"
 #include "overlay/scribe/root/root_registry.hpp"
 
 namespace canopy::scribe {
@@ -19,7 +23,9 @@ class RootSearch {
  public:
   struct Search {
     std::uint32_t nonce = 0;
+    wire::Peers asked;  // in this round; only compared
     wire::Peers unanswered;
+    wire::Peers caught_up;  // of those that have answered; only compared
     std::optional<wire::GroupState> best;
 
     std::vector<wire::RoutedBody> held;
@@ -37,8 +43,9 @@ class RootSearch {
   // All searches together hold as many messages as this number of groups may hold each.
   static constexpr std::size_t held_groups = 8;
 
-  explicit RootSearch(Environment& core)
+  RootSearch(Environment& core, const CatchUp& catch_up)
       : core_(core),
+        catch_up_(catch_up),
         held_(held_groups * core.config.held_publishes_max, core.config.held_bytes_max) {}
 
   // Returns false if the message was dropped. Otherwise the caller must start() the search.
@@ -58,6 +65,8 @@ class RootSearch {
   // Returns the searches that were waiting only for this peer.
   std::vector<Id> peer_failed(PeerRef peer);
   std::vector<Id> take_due() { return timers_.take_due(core_.now()); }
+  // Probes the peers for which go_on() has decided to wait longer.
+  void probe_silent_peers();
   MonoTime next_deadline() const { return timers_.next(); }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -65,6 +74,7 @@ class RootSearch {
   // lasts until no handover has come for a while.
   void arrived();
   void handover_received();
+  bool has_caught_up() const { return catch_up_.is_complete(); }
 
   // A peer is back from a partition. For a while, any group may have a second root, and the leaf
   // set may lack peers of the other side.
@@ -88,16 +98,22 @@ class RootSearch {
   Duration patience() const;
   MonoTime give_up_at(const Search& search) const;
   bool expects_rival(const Id& id, const Search& search, const RootRecord* record) const;
+  bool has_heard_a_keeper(const Id& id, const Search& search) const;
+  bool has_asked_all_holders(const Id& id, const Search& search) const;
+  void drop_held(Search& search);
   bool begin_round(const Id& id, Search& search);
   bool wait_for(const Id& id, const Search& search, Duration& span);
   bool ask(const Id& id, Search& search);
   void give_back_room(const Search& search);
 
   Environment& core_;
+  const CatchUp& catch_up_;
   std::map<Id, Search> searches_;
   DeadlineSet<Id> timers_;
+  boost::container::flat_set<PeerRef> silent_;
   Quota held_;  // of all searches
   MonoTime newcomer_until_{};
+  MonoTime peer_failed_at_ = MonoTime::min();
   MonoTime handover_at_{};  // the latest that this node got as a newcomer
   std::uint32_t last_search_nonce_ = 0;
   std::uint32_t traces_ = 0;

@@ -19,9 +19,14 @@ wire::GroupState state_from_tree(const Group& group, const Id& id) {
   return state;
 }
 
+wire::Peers RootStates::holders(const RootRecord& record) const {
+  const Id& id = record.state.group;
+  return is_persistent(record.state) ? holders_of(core_, id, leaving_)
+                                     : core_.pastry.closest(id, core_.config.root_replicas);
+}
+
 bool RootStates::is_replicated(const Id& id, const RootRecord& record) const {
-  const wire::Peers holders = core_.pastry.closest(id, core_.config.root_replicas);
-  return std::ranges::all_of(holders, [&](PeerRef peer) {
+  return std::ranges::all_of(holders(record), [&](PeerRef peer) {
     return peer == core_.self || is_leaving(peer) ||
            (RootRegistry::holds(record, peer) && !transfers_.queued(peer, Purpose::replica, id));
   });
@@ -29,35 +34,40 @@ bool RootStates::is_replicated(const Id& id, const RootRecord& record) const {
 
 void RootStates::replicate(const Id& id, RootRecord& record, Occasion occasion) {
   if (!record.own) return;
-  const wire::Peers closest = core_.pastry.closest(id, core_.config.root_replicas);
-  std::erase_if(record.holders, [&](const RootRecord::Holder& holder) {
-    return std::ranges::find(closest, holder.peer) == closest.end();
-  });
+  const wire::Peers closest = holders(record);
+  RootRegistry::keep_only(record, closest);
+  record.is_surplus = false;
   bool added = false;
   for (const PeerRef peer : closest) {
     if (peer == core_.self || is_leaving(peer) || RootRegistry::holds(record, peer)) continue;
     if (occasion == Occasion::review && transfers_.queued(peer, Purpose::replica, id)) continue;
     transfers_.enqueue(peer, Purpose::replica, id, core_.now());
+    record.placed_in = 0;
     added = true;
   }
   if (added) core_.wake_at(core_.now());
 }
 
 void RootStates::send_to_closest(const Id& id) {
-  for (const PeerRef peer : core_.pastry.closest(id, core_.config.root_replicas))
+  for (const PeerRef peer : holders_of(core_, id, leaving_))
     if (peer != core_.self && !is_leaving(peer))
       transfers_.enqueue(peer, Purpose::replica, id, core_.now());
   core_.wake_at(core_.now());
 }
 
-void RootStates::spread_deletion(const Id& id, const RootRecord& record) {
-  for (const PeerRef peer : core_.pastry.closest(id, core_.config.root_replicas)) {
-    if (peer == core_.self || is_leaving(peer) || RootRegistry::holds(record, peer) ||
-        transfers_.queued(peer, Purpose::replica, id))
-      continue;
-    transfers_.enqueue(peer, Purpose::replica, id, core_.now());
-    core_.wake_at(core_.now());
-  }
+void RootStates::spread(const Id& id, const RootRecord& record) {
+  for (const PeerRef peer : holders(record))
+    if (peer != core_.self && !is_leaving(peer) && !RootRegistry::holds(record, peer))
+      send_copy(peer, id);
+}
+
+// A departure waits only for copies, so it does not rely on a queued replica.
+void RootStates::send_copy(PeerRef peer, const Id& id) {
+  if (transfers_.queued(peer, Purpose::copy, id) ||
+      (!core_.departing && transfers_.queued(peer, Purpose::replica, id)))
+    return;
+  transfers_.enqueue(peer, Purpose::copy, id, core_.now());
+  core_.wake_at(core_.now());
 }
 
 void RootStates::withdraw_replicas(const RootRecord& record) {
@@ -70,7 +80,16 @@ void RootStates::withdraw_replicas(const RootRecord& record) {
 
 void RootStates::send_transfers() {
   const Duration longer = core_.pastry.round_trips().for_answer();
-  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now(), longer)) send(batch);
+  for (const StateTransfers::Batch& batch : transfers_.take_due(core_.now(), longer)) {
+    send(batch);
+    if (batch.repeated) check_on(batch.peer);
+  }
+}
+
+// No neighbour reports the failure of a peer beyond the leaf set.
+void RootStates::check_on(PeerRef silent) {
+  if (core_.config.maintenance && !core_.pastry.leaf_set().contains(silent))
+    core_.pastry.suspect(silent);
 }
 
 void RootStates::send_ahead(PeerRef successor, const Id& id) {
@@ -98,13 +117,17 @@ void RootStates::send(const StateTransfers::Batch& batch) {
   wire::RootStates message;
   message.nonce = batch.nonce;
   message.handover = batch.purpose == Purpose::handover;
+  message.copies = batch.purpose == Purpose::copy;
   for (const Id& id : batch.groups) {
     RootRecord* record = registry_.find(id);
     if (!record) {
-      message.forgotten.push_back(id);
+      if (!message.copies) message.forgotten.push_back(id);
       continue;
     }
     message.states.push_back(RootRegistry::told(*record, core_.now()));
+    // The answer to a repeated batch may be for its first version.
+    if (message.copies && !batch.repeated && !RootRegistry::holds(*record, batch.peer))
+      RootRegistry::set_status(*record, batch.peer, CopyStatus::sent);
     if (!message.handover) continue;
     record->given = reign_end(id);
     record->given.write_to(message.states.back());

@@ -6,6 +6,7 @@
 #include <boost/container/flat_set.hpp>
 
 #include "overlay/scribe/order/ordering.hpp"
+#include "overlay/scribe/root/replica_placement.hpp"
 #include "overlay/scribe/root/root_registry.hpp"
 #include "overlay/scribe/root/state_transfers.hpp"
 
@@ -27,6 +28,9 @@ class RootStates {
   const RootRegistry& registry() const { return registry_; }
   StateTransfers& transfers() { return transfers_; }
 
+  // The peers that should have the state; see replica_placement.hpp.
+  wire::Peers holders(const RootRecord& record) const;
+  wire::Peers keepers(const Id& id) const { return keepers_of(core_, id, leaving_); }
   bool is_replicated(const Id& id, const RootRecord& record) const;
   // A review sends nothing that is on its way already. Otherwise, with a round trip longer than the
   // reviews' interval, no confirmation would ever be for the latest copy.
@@ -34,8 +38,10 @@ class RootStates {
   void replicate(const Id& id, RootRecord& record, Occasion occasion = Occasion::change);
   // Also for a deleted group, which no root serves.
   void send_to_closest(const Id& id);
-  // Sends a deletion to the replicas that neither have it nor are about to get it.
-  void spread_deletion(const Id& id, const RootRecord& record);
+  // Sends a state whose root this node is not to the holders that have not confirmed it.
+  void spread(const Id& id, const RootRecord& record);
+  // Does nothing if the state is on its way to the peer already.
+  void send_copy(PeerRef peer, const Id& id);
   // The record is about to be erased. Peers before 0.3.0 keep their replicas until they expire.
   void withdraw_replicas(const RootRecord& record);
   void send_transfers();
@@ -66,6 +72,7 @@ class RootStates {
 
  private:
   void send(const StateTransfers::Batch& batch);
+  void check_on(PeerRef silent);
 
   Environment& core_;
   const GroupTable& table_;

@@ -20,7 +20,6 @@ namespace {
 // Replicas are kept for this many refreshes without a root's confirmation.
 constexpr int replica_refreshes = 20;
 constexpr std::size_t records_per_interval = 32'768;  // of a periodic review
-constexpr std::size_t states_max = 1024;              // in one message, as the codec carries them
 constexpr std::size_t review_searches_max = 2048;     // a review waits while so many are under way
 constexpr Duration review_pause = std::chrono::milliseconds(10);
 
@@ -51,7 +50,6 @@ Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& orderin
 void Roots::become_root_of(const Id& id) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && !group->root_role());
-  if (RootRecord* record = usable(id)) return serve(id, *record, Start::takeover);
   tree_.release_parent(*group, id);
   const PeerRef lost_root = last_known_root(group);
   group->become_searching();
@@ -62,12 +60,6 @@ bool Roots::serve_or_hold(const Id& id, const wire::RoutedBody& body) {
   meet_stranger(body);
   const Group* group = table_.find(id);
   if (group && group->serves_as_root()) return true;
-  if (RootRecord* record = usable(id)) {
-    serve(id, *record, Start::takeover);
-    group = table_.find(id);
-    if (record->state.deleted()) replay_(body, false);
-    return group && group->serves_as_root();
-  }
   hold(id, body);
   return false;
 }
@@ -92,19 +84,8 @@ bool Roots::hold_for_rival(const Id& id, const wire::RoutedBody& body) {
 }
 
 void Roots::prepare_for_join(const Id& id) {
-  if (const Group* group = table_.find(id)) {
-    if (!group->root_role()) become_root_of(id);
-  } else if (RootRecord* record = usable(id)) {
-    serve(id, *record, Start::takeover);
-  }
-}
-
-// Whether a record may be served without asking others first. What a disk has kept may be old, and
-// a replica's root serves the tree until it fails or hands over.
-RootRecord* Roots::usable(const Id& id) {
-  RootRecord* record = registry_.find(id);
-  if (!record || !record->offered) return nullptr;
-  return record->own || record->rootless || record->state.deleted() ? record : nullptr;
+  const Group* group = table_.find(id);
+  if (group && !group->root_role()) become_root_of(id);
 }
 
 void Roots::found(wire::GroupState state) {
@@ -185,8 +166,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   states_.replicate(id, record);
   keeping_.note_change(id);
   plan_refresh();
-  const MonoTime review_at = std::min(review_at_, core_.now() + core_.config.heartbeat_interval);
-  review_at_ = std::min(review_at_, core_.start_timer(review_at));
+  plan_review();
 }
 
 // A holder starts to claim up to 1.5 heartbeats after a failure. The claim then waits for the old
@@ -280,6 +260,7 @@ void Roots::activated() {
 }
 
 void Roots::ring_changed() {
+  repair_.ring_changed();
   if (registry_.records().empty()) return;
   review_at_ = core_.now();
   core_.wake_at(review_at_);
@@ -295,7 +276,8 @@ void Roots::doubt() {
 // Looks at the next slice of records.
 void Roots::review() {
   const Id from = *std::exchange(review_from_, std::nullopt);
-  if (!core_.pastry.active() || core_.departing) return;
+  if (!core_.pastry.active()) return;
+  if (core_.departing) return repair_.pass_all_on();
   std::vector<Id> ids;
   const auto& records = registry_.records();
   auto next = records.lower_bound(from);
@@ -308,21 +290,21 @@ void Roots::review() {
   for (const Id& id : ids) {
     if (!registry_.find(id)) continue;  // it has made room for another
     RootRecord& record = *registry_.find(id);
+    const bool inherits = !record.own && core_.pastry.is_root(id) && core_.pastry.may_act(id);
+    if (record.own ? !search_.may_trace() : inherits && search_.size() >= review_searches_max)
+      return pause_at(id);
+    repair_.review(id, record);
     if (record.own) {
-      if (!search_.may_trace()) return pause_at(id);
       review_own(id, record);
-    } else if (core_.pastry.is_root(id) && core_.pastry.may_act(id)) {
-      if (usable(id)) {
-        serve(id, record, Start::takeover);
-      } else if (search_.size() < review_searches_max) {
-        start_search(id);
-      } else {
-        return pause_at(id);
-      }
-    } else if (record.rootless && !states_.among_closest(id, core_.config.root_replicas)) {
+    } else if (inherits) {
+      if (record.state.deleted() && record.offered && !table_.find(id)) continue;
+      start_search(id);
+    } else if (record.rootless && !is_persistent(record.state) &&
+               !states_.among_closest(id, core_.config.root_replicas)) {
       states_.offer_again(record);
     }
   }
+  if (!review_from_) repair_.end_review();
 }
 
 void Roots::review_own(const Id& id, RootRecord& record) {
@@ -408,17 +390,20 @@ void Roots::finish_search(const Id& id) {
   const bool wanted = group && (group->member || !group->children.empty());
   if (!group || !group->serves_as_root()) {
     const PeerRef lost_root = search.lost_root ? search.lost_root : last_known_root(group);
-    RootRecord* record = search.best ? store(*search.best) : registry_.find(id);
+    RootRecord* record = registry_.find(id);
+    if (search.best && (!record || adds_to(record->state, *search.best))) {
+      record = store(*search.best);
+      keeping_.note_change(id);
+    }
     if (record) {
       record->offered = true;
-      keeping_.note_change(id);
       serve(id, *record, Start::takeover);
       if (!search.best && record->root == lost_root) record->replaced_root = lost_root;
     } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name()) &&
                !core_.events.is_log_subject(*group->name())) {
       ++core_.counters.changes_denied;
       tree_.fail(id, wire::JoinRefusal::no_such_group);
-    } else if (wanted) {
+    } else if (wanted && !search.best) {
       found(state_from_tree(*group, id));
       if (RootRecord* founded = registry_.find(id)) founded->replaced_root = lost_root;
     }
@@ -507,199 +492,12 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   if (group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
 }
 
-// --- States from other nodes and from disk ---
-
-bool Roots::valid(const wire::GroupState& state) const {
-  const bool fits = names(state.name, state.group, core_.pastry.config().id_bits);
-  if (!fits) ++core_.counters.malformed;
-  return fits;
-}
-
-bool Roots::keep(const wire::GroupState& state) {
-  const RootRecord* before = registry_.find(state.group);
-  const wire::AccessRef list_before = before ? before->state.access : nullptr;
-  const std::uint32_t life_before = before ? before->state.life : 0;
-  const bool served = before && before->own;
-  const wire::GroupState own = served ? before->state : wire::GroupState{};
-  RootRecord* record = store(state);
-  if (!record) return false;
-  keeping_.note_change(state.group);
-  if (served) report_lost(own, lost_between(own, state, record->state));
-  const std::uint64_t mark = mark_of(record->state.access);
-  if (mark != mark_of(list_before) && mark != mark_of(state.access)) {
-    rare<"access: two lists were made at once">();
-    ++core_.counters.access_conflicts;
-  }
-  // Another root has deleted it, so this one cannot tell its members where the messages ended.
-  if (record->own && record->state.deleted()) table_.find(state.group)->step_down();
-  if (record->own && withdraw_deleted(state.group, *record)) return true;
-  const bool became_durable =
-      record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
-  const bool changed = mark != mark_of(list_before) || record->state.life != life_before ||
-                       became_durable || record->state.first_store != own.first_store ||
-                       record->state.subjects != own.subjects;
-  if (record->own && changed) access_changed(state.group, *record);
-  if (record->own && *table_.find(state.group)->name() != record->state.name) {
-    // Two groups of one id, founded apart: this node's has lost.
-    record->own = record->doubted = false;
-    tree_.fail(state.group, wire::JoinRefusal::name_conflict);
-  }
-  if (record->own) settle_mode(state.group, *record);
-  plan_refresh();
-  return true;
-}
-
-// A group whose state was lost may have been founded anew by a JOIN, in another mode.
-void Roots::settle_mode(const Id& id, const RootRecord& record) {
-  const Group& group = *table_.find(id);
-  const bool ordered = record.state.mode == wire::GroupMode::ordered;
-  if (group.standing() == Standing::root && Ordering::serves(group) != ordered) renew_epoch(id);
-}
-
-void Roots::report_lost(const wire::GroupState& state, std::string what) {
-  if (what.empty()) return;
-  rare<"roots: what one of two roots had is not kept">();
-  ++core_.counters.root_states_lost;
-  core_.upcalls.call([this, name = state.name, what = std::move(what)] {
-    core_.events.root_state_lost(name, what);
-  });
-}
-
-// Members of the one have not had what the other gave places, and are told a gap.
-void Roots::report_other_order(const wire::GroupState& theirs) {
-  const wire::Position own = ordering_.last_position(theirs.group);
-  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
-  report_lost(
-      theirs,
-      "one side's message order. Subscribers may have missed messages published on the other side");
-}
-
-bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
-  // A group that nobody has created can do without its replica, and must not hold up the others.
-  if (!keep(state)) return !state.created;
-  RootRecord& record = *registry_.find(state.group);
-  if (record.root && record.root != from) record.former_root = record.root;
-  record.root = from;
-  record.rootless = false;
-  // It may be stricter than the root knows, or deleted.
-  const bool newer =
-      mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
-  if (!record.own && newer) {
-    record.offered = false;
-    states_.offer(record);
-  } else {
-    record.offered = true;
-  }
-  return true;
-}
-
-void Roots::on_states(PeerRef from, const wire::RootStates& message) {
-  if (message.states.size() > states_max) return;
-  if (core_.departing) return core_.send(from, wire::RootStatesAck{message.nonce, true});
-  forget_replicas(from, message.forgotten);
-  bool all_kept = true;
-  for (const wire::GroupState& state : message.states) {
-    if (!valid(state)) continue;
-    const bool handed = message.handover && !state.deleted();
-    all_kept &= handed ? take_over(from, state) : keep_replica(from, state);
-  }
-  if (all_kept) core_.send(from, wire::RootStatesAck{message.nonce, false});
-}
-
-void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
-  if (message.nonce == 0) {
-    states_.on_digest_answer(from, message.differs && !message.leaving);
-    if (message.leaving) on_leaving(from);
-    return;
-  }
-  const auto batch = transfers_.confirmed(from, message.nonce, core_.now());
-  if (!batch) return;
-  if (message.leaving) return on_leaving(from);
-  for (const Id& id : batch->groups) {
-    RootRecord* record = registry_.find(id);
-    if (!record) continue;
-    if (batch->purpose == Purpose::handover) {
-      if (record->successor == from) handed_over_to(from, id);
-    } else if (!transfers_.queued(from, Purpose::replica, id)) {
-      // Else it has changed since, and goes once more.
-      RootRegistry::confirm(*record, from, record->state.epoch, record->state.version);
-    }
-  }
-  keeping_.look_after_kept();
-  core_.wake_at(transfers_.next_deadline());
-}
-
-void Roots::access_changed(const Id& id, RootRecord& record) {
-  ++record.state.version;
-  if (Group* group = table_.find(id); group && record.own) {
-    tree_.take_list(*group, id, record.state.access, record.state.life);
-    tree_.set_durable(*group, id, record.state.mode == wire::GroupMode::durable);
-    tree_.check_membership(id);
-  }
-  states_.replicate(id, record);
-  keeping_.note_change(id);
-}
-
-bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
-  if (!record.state.deleted()) return false;
-  if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
-  record.successor = record.predecessor = {};
-  // Every later message for the group comes here too, and must not undo the replicas'
-  // confirmations.
-  if (record.own) record.holders.clear();
-  record.own = record.doubted = false;
-  if (table_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
-  return true;
-}
-
-void Roots::forget(const Id& id) {
-  registry_.erase(id);
-  empty_.cancel(id);
-  keeping_.note_change(id);
-}
-
-void Roots::restore(const wire::GroupState& state) {
-  if (!valid(state)) return;
-  if (const RootRecord* in_use = registry_.find(state.group); in_use && in_use->offered) {
-    if (keep(state)) states_.offer(*in_use);
-    return;
-  }
-  RootRecord* record = store(state);
-  if (!record) return;
-  record->offered = false;
-  keeping_.on_restored(record->state);
-  states_.offer(*record);
-  plan_refresh();
-}
-
-void Roots::adopt(const wire::GroupState& state) {
-  if (!valid(state)) return;
-  const RootRecord* before = registry_.find(state.group);
-  const bool removes_log = before && before->state.log_removed < state.log_removed;
-  if (!keep(state)) return;
-  RootRecord& record = *registry_.find(state.group);
-  record.offered = true;
-  if (removes_log) states_.send_to_closest(state.group);
-  if (state.closed && record.own && !record.successor && core_.now() >= record.rival_told_until)
-    tell_of_rival(state.group, record);
-  if (!record.own && core_.pastry.is_root(state.group)) {
-    serve(state.group, record, Start::takeover);
-  }
-}
-
-void Roots::on_offered(const wire::GroupChangeReply& reply) {
-  const RootRecord* offered = registry_.find(reply.group);
-  if (!offered || offered->offered) return;  // nothing was asked
-  for (const wire::GroupState& state : reply.states) {
-    if (state.group == reply.group && valid(state)) keep(state);
-  }
-  if (RootRecord* record = registry_.find(reply.group)) {
-    record->offered = true;
-    record->touched = core_.now();
-  }
-}
-
 // --- Time ---
+
+void Roots::plan_review() {
+  const MonoTime review_at = std::min(review_at_, core_.now() + core_.config.heartbeat_interval);
+  review_at_ = std::min(review_at_, core_.start_timer(review_at));
+}
 
 void Roots::plan_refresh() {
   if (refresh_at_ != never) return;
@@ -728,7 +526,10 @@ void Roots::refresh() {
   core_.in_slices(registry_.own_groups(), [this](const Id& id) { refresh_own(id); });
   states_.send_digests();
   const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
-  for (const Id& id : registry_.expired(since, core_.now())) forget(id);
+  for (const Id& id : registry_.expired(since, core_.now())) {
+    const RootRecord& record = *registry_.find(id);
+    if (!record.state.created || repair_.may_forget(record)) forget(id);
+  }
   forget_oldest_deletions(core_.config.deletions_max, SIZE_MAX);
   states_.offer_kept();
 }
@@ -736,6 +537,7 @@ void Roots::refresh() {
 void Roots::tick() {
   const MonoTime now = core_.now();
   for (const Id& id : search_.take_due()) continue_search(id);
+  search_.probe_silent_peers();
   if (!review_from_ && review_at_ <= now) {
     // Changes of the ring start a review at once, so a node with many groups can wait longer.
     const auto intervals =
@@ -744,6 +546,7 @@ void Roots::tick() {
                      ? never
                      : core_.due_at(now + intervals * core_.config.heartbeat_interval);
     review_from_ = Id{};
+    repair_.begin_review();
     report_lost_rivals();
   }
   if (review_from_ && review_resumes_at_ <= now) review();

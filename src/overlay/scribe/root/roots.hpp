@@ -2,8 +2,8 @@
 // the peers around, taking over from a failed root and handing over to a closer
 // peer.
 //
-// A peer that becomes the root of a group asks the others of the k closest before it answers
-// for the group, unless it holds the replica of a root that has gone: a tree may exist. Routed
+// A peer that becomes the root of a group asks the other holders of its state before it answers
+// for the group: a tree may exist, and its own copy may be out of date. Routed
 // messages wait meanwhile, in bounded number. So does a root that was stopped for a
 // while, before it serves again: another may have taken over. An old root serves its tree until
 // the new one has its state and has taken it for its child, so that messages
@@ -16,6 +16,7 @@
 #include <string>
 
 #include "overlay/scribe/root/keeping.hpp"
+#include "overlay/scribe/root/replica_repair.hpp"
 #include "overlay/scribe/root/root_search.hpp"
 #include "overlay/scribe/root/root_states.hpp"
 #include "overlay/scribe/state/group_table.hpp"
@@ -50,7 +51,7 @@ class Roots {
   // The same for a routed message while rings merge: it may come from the other side, whose members
   // are still below another root.
   bool hold_for_rival(const Id& id, const wire::RoutedBody& body);
-  // A JOIN is delivered here: a group that is known, by its tree or its state,
+  // A JOIN is delivered here: a group whose tree this node is in
   // has this node for its root from now on.
   void prepare_for_join(const Id& id);
 
@@ -105,6 +106,10 @@ class Roots {
   void peer_failed(PeerRef peer);
   void unreachable(PeerRef peer);
   void depart();
+  // Whether a departing node still has to pass states on.
+  bool has_copies_to_send() const { return transfers_.has_copies() || review_at_ <= core_.now(); }
+  // A newcomer asks whether it has all its copies (catch_up.hpp).
+  void on_catch_up_request(PeerRef from, const wire::RootStateRequest& request);
   // A message waits for this group's handover, so its state does not wait for those of others.
   void send_state_ahead(const Id& id);
   void tick();
@@ -114,7 +119,6 @@ class Roots {
   using Search = RootSearch::Search;
 
   bool valid(const wire::GroupState& state) const;
-  RootRecord* usable(const Id& id);
   bool meet_stranger(const wire::RoutedBody& body);
   void hold(const Id& id, const wire::RoutedBody& body);
   void start_search(const Id& id, PeerRef lost_root = {});
@@ -159,9 +163,11 @@ class Roots {
   void report_other_order(const wire::GroupState& theirs);
   void settle_mode(const Id& id, const RootRecord& record);
   bool keep_replica(PeerRef from, const wire::GroupState& state);
+  bool keep_copy(PeerRef from, const wire::GroupState& state);
   void handed_over_to(PeerRef peer, const Id& id);
   void report_lost_rivals();
   void tell_of_rival(const Id& id, RootRecord& record);
+  void plan_review();
   void plan_refresh();
   void refresh();
   void refresh_own(const Id& id);
@@ -178,6 +184,7 @@ class Roots {
   Keeping& keeping_;
   RootRegistry& registry_;     // of states_
   StateTransfers& transfers_;  // of states_
+  ReplicaRepair repair_{core_, states_};
   Replay replay_;
   // Neighbours that have just failed, and the groups whose root they were. Only compared.
   std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> failed_roots_;

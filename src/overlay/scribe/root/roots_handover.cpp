@@ -32,6 +32,7 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
   RootRecord* record = registry_.find(request.group);
   wire::RootStateReply reply{.nonce = request.nonce, .group = request.group};
   reply.root = record && group && group->serves_as_root() && !core_.departing;
+  reply.catching_up = !search_.has_caught_up();
   if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
   const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
   reply.bereft_for_ms =
@@ -142,6 +143,7 @@ void Roots::resume(const Id& id, RootRecord& record) {
 // each other.
 void Roots::on_leaving(PeerRef peer) {
   states_.mark_leaving(peer);
+  ring_changed();
   lose_successor(peer);
 }
 
@@ -168,6 +170,7 @@ void Roots::depart() {
   for (auto& [id, record] : registry_.records()) {
     if (record.own) hand_over_or_drop(id, record);
   }
+  repair_.pass_all_on();
   states_.send_transfers();
 }
 

@@ -26,7 +26,7 @@ bool StateTransfers::queued(PeerRef peer, Purpose purpose, const Id& group) cons
 
 void StateTransfers::prefer(const Id& group) {
   for (auto& [key, queue] : queues_)
-    if (key.second == Purpose::replica && queue.waiting.contains(group))
+    if (key.second != Purpose::handover && queue.waiting.contains(group))
       queue.preferred.push(group);
 }
 
@@ -39,7 +39,13 @@ void StateTransfers::withdraw(const Id& group) {
 }
 
 bool StateTransfers::busy(PeerRef peer) const {
-  return queues_.contains({peer, Purpose::replica}) || queues_.contains({peer, Purpose::handover});
+  return queues_.contains({peer, Purpose::replica}) ||
+         queues_.contains({peer, Purpose::handover}) || queues_.contains({peer, Purpose::copy});
+}
+
+bool StateTransfers::has_copies() const {
+  return std::ranges::any_of(queues_,
+                             [](const auto& queue) { return queue.first.second == Purpose::copy; });
 }
 
 std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Duration longer_wait) {
@@ -66,7 +72,8 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Durati
     }
     ++queue.attempts;
     queue.due = now + retry_interval_ + longer_wait;
-    batches.push_back({entry->first.first, entry->first.second, queue.nonce, queue.under_way});
+    batches.push_back({entry->first.first, entry->first.second, queue.nonce, queue.under_way,
+                       queue.attempts > 1});
     ++entry;
   }
   return batches;
@@ -86,7 +93,7 @@ std::optional<StateTransfers::Batch> StateTransfers::copy_ahead(PeerRef peer, Pu
 
 std::optional<StateTransfers::Batch> StateTransfers::confirmed(PeerRef peer, std::uint32_t nonce,
                                                                MonoTime now) {
-  for (const Purpose purpose : {Purpose::replica, Purpose::handover}) {
+  for (const Purpose purpose : {Purpose::replica, Purpose::handover, Purpose::copy}) {
     const auto entry = queues_.find({peer, purpose});
     if (entry == queues_.end()) continue;
     Queue& queue = entry->second;
@@ -108,6 +115,7 @@ std::optional<StateTransfers::Batch> StateTransfers::confirmed(PeerRef peer, std
 void StateTransfers::cancel(PeerRef peer) {
   queues_.erase({peer, Purpose::replica});
   queues_.erase({peer, Purpose::handover});
+  queues_.erase({peer, Purpose::copy});
 }
 
 void StateTransfers::cancel(PeerRef peer, Purpose purpose, const Id& group) {

@@ -21,6 +21,7 @@ namespace canopy::scribe {
 enum class Purpose : std::uint8_t {
   replica,   // to be kept, in case this node fails
   handover,  // the receiver is to be the root
+  copy,      // like a replica, but from a peer that is not the root
 };
 
 class StateTransfers {
@@ -40,12 +41,14 @@ class StateTransfers {
 
   // Whether anything waits for the peer, or for its confirmation.
   bool busy(PeerRef peer) const;
+  bool has_copies() const;
 
   struct Batch {
     PeerRef peer;
     Purpose purpose = Purpose::replica;
     std::uint32_t nonce = 0;
     std::vector<Id> groups;
+    bool repeated = false;
   };
   // To send now. A peer that has not confirmed after attempts_max is given up
   // (its failure or the next refresh decides what then).

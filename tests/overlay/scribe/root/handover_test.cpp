@@ -223,7 +223,7 @@ TEST_P(BusyHandover, ANewcomerGivesUpOnARootThatNeverAnswers) {
   net.run_for(7900ms);
   EXPECT_EQ(newcomer.scribe().counters().takeovers, 0U);
   net.run_for(200ms);
-  EXPECT_EQ(newcomer.scribe().counters().takeovers, 1U);
+  EXPECT_TRUE(newcomer.scribe().is_root(group_id(name_of(n), 160)));
 }
 
 // More than half of the ring is empty, and the group's id lies in that gap. A leaf set that is not

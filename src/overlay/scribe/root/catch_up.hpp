@@ -1,0 +1,44 @@
+// Finds out when a lasting peer that has joined the ring has received the states that it is to
+// keep. Until then it is not ready, and its lack of a state does not mean that there is none.
+//
+// It asks its lasting leaves until none of them has copies queued for it, and one of those has
+// caught up itself. It gives up after Config::child_expiry. Releases before 0.5.0 answer that they
+// have caught up and have nothing queued. Not thread-safe.
+#pragma once
+
+#include "overlay/scribe/common/environment.hpp"
+
+namespace canopy::scribe {
+
+class CatchUp {
+ public:
+  explicit CatchUp(Environment& core) : core_(core) {}
+
+  void activated();
+  bool is_complete() const { return core_.pastry.active() && !progress_; }
+
+  // The answer to a RootStateRequest with the nonce 0.
+  void on_reply(PeerRef from, const wire::RootStateReply& reply);
+  void peer_failed(PeerRef peer);
+  void tick();
+  MonoTime next_deadline() const { return progress_ ? progress_->ask_at : never; }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Progress {
+    wire::Peers awaited;
+    wire::Peers silent;       // have not answered the latest question
+    bool has_source = false;  // a peer that has caught up has sent everything
+    MonoTime started{};
+    MonoTime copies_seen_at{};
+    MonoTime ask_at{};
+  };
+
+  // Once all have answered, finishes or schedules the next questions.
+  void advance();
+
+  Environment& core_;
+  std::unique_ptr<Progress> progress_;
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,241 @@
+// The part of Roots that takes in states from other nodes and from the disk.
+#include <utility>
+
+#include "base/rare.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/root/roots.hpp"
+#include "overlay/scribe/tree/tree.hpp"
+
+namespace canopy::scribe {
+
+namespace {
+
+constexpr std::size_t states_max = 1024;  // in one message, as the codec carries them
+
+}  // namespace
+
+bool Roots::valid(const wire::GroupState& state) const {
+  const bool fits = names(state.name, state.group, core_.pastry.config().id_bits);
+  if (!fits) ++core_.counters.malformed;
+  return fits;
+}
+
+bool Roots::keep(const wire::GroupState& state) {
+  const RootRecord* before = registry_.find(state.group);
+  const wire::AccessRef list_before = before ? before->state.access : nullptr;
+  const std::uint32_t life_before = before ? before->state.life : 0;
+  const bool served = before && before->own;
+  const wire::GroupState own = served ? before->state : wire::GroupState{};
+  RootRecord* record = store(state);
+  if (!record) return false;
+  keeping_.note_change(state.group);
+  if (served) report_lost(own, lost_between(own, state, record->state));
+  const std::uint64_t mark = mark_of(record->state.access);
+  if (mark != mark_of(list_before) && mark != mark_of(state.access)) {
+    rare<"access: two lists were made at once">();
+    ++core_.counters.access_conflicts;
+  }
+  // Another root has deleted it, so this one cannot tell its members where the messages ended.
+  if (record->own && record->state.deleted()) table_.find(state.group)->step_down();
+  if (record->own && withdraw_deleted(state.group, *record)) return true;
+  const bool became_durable =
+      record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
+  const bool changed = mark != mark_of(list_before) || record->state.life != life_before ||
+                       became_durable || record->state.first_store != own.first_store ||
+                       record->state.subjects != own.subjects;
+  if (record->own && changed) access_changed(state.group, *record);
+  if (record->own && *table_.find(state.group)->name() != record->state.name) {
+    // Two groups of one id, founded apart: this node's has lost.
+    record->own = record->doubted = false;
+    tree_.fail(state.group, wire::JoinRefusal::name_conflict);
+  }
+  if (record->own) settle_mode(state.group, *record);
+  plan_refresh();
+  if (is_persistent(state)) plan_review();
+  return true;
+}
+
+// A group whose state was lost may have been founded anew by a JOIN, in another mode.
+void Roots::settle_mode(const Id& id, const RootRecord& record) {
+  const Group& group = *table_.find(id);
+  const bool ordered = record.state.mode == wire::GroupMode::ordered;
+  if (group.standing() == Standing::root && Ordering::serves(group) != ordered) renew_epoch(id);
+}
+
+void Roots::report_lost(const wire::GroupState& state, std::string what) {
+  if (what.empty()) return;
+  rare<"roots: what one of two roots had is not kept">();
+  ++core_.counters.root_states_lost;
+  core_.upcalls.call([this, name = state.name, what = std::move(what)] {
+    core_.events.root_state_lost(name, what);
+  });
+}
+
+// Members of the one have not had what the other gave places, and are told a gap.
+void Roots::report_other_order(const wire::GroupState& theirs) {
+  const wire::Position own = ordering_.last_position(theirs.group);
+  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
+  report_lost(
+      theirs,
+      "one side's message order. Subscribers may have missed messages published on the other side");
+}
+
+bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
+  // A group that nobody has created can do without its replica, and must not hold up the others.
+  if (!keep(state)) return !state.created;
+  RootRecord& record = *registry_.find(state.group);
+  if (record.root && record.root != from) record.former_root = record.root;
+  record.root = from;
+  record.rootless = record.is_surplus = false;
+  if (!adds_to(state, record.state)) repair_.rely_on_root(record);
+  // It may be stricter than the root knows, or deleted.
+  const bool newer =
+      mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
+  if (!record.own && newer) {
+    record.offered = false;
+    states_.offer(record);
+  } else {
+    record.offered = true;
+  }
+  return true;
+}
+
+// A root ignores the epoch of a copy. It learns of a second root from its searches.
+bool Roots::keep_copy(PeerRef from, const wire::GroupState& state) {
+  RootRecord* record = registry_.find(state.group);
+  const bool redefines = !record || !same_definition(record->state, merged(record->state, state));
+  if (redefines || (!record->own && supersedes(state, record->state))) {
+    if (!keep(state)) return false;
+    record = registry_.find(state.group);
+    if (!record->own) record->holders.clear();
+  }
+  if (record->own) return true;
+  // The sender may be about to leave, and relies on this node.
+  record->placed_in = 0;
+  record->is_surplus = false;
+  if (!adds_to(state, record->state))
+    RootRegistry::set_status(*record, from, CopyStatus::confirmed);
+  return true;
+}
+
+void Roots::on_states(PeerRef from, const wire::RootStates& message) {
+  if (message.states.size() > states_max) return;
+  if (core_.departing) return core_.send(from, wire::RootStatesAck{message.nonce, true});
+  forget_replicas(from, message.forgotten);
+  bool all_kept = true;
+  for (const wire::GroupState& state : message.states) {
+    if (!valid(state)) continue;
+    const bool handed = message.handover && !state.deleted();
+    all_kept &= handed           ? take_over(from, state)
+                : message.copies ? keep_copy(from, state)
+                                 : keep_replica(from, state);
+  }
+  if (all_kept) core_.send(from, wire::RootStatesAck{message.nonce, false});
+}
+
+void Roots::on_catch_up_request(PeerRef from, const wire::RootStateRequest& request) {
+  if (repair_.awaits_review(from)) ring_changed();
+  core_.send(from, wire::RootStateReply{
+                       .group = request.group,
+                       .catching_up = !search_.has_caught_up(),
+                       .owes_copies = repair_.awaits_review(from) || transfers_.busy(from)});
+}
+
+void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
+  if (message.nonce == 0) {
+    states_.on_digest_answer(from, message.differs && !message.leaving);
+    if (message.leaving) on_leaving(from);
+    return;
+  }
+  const auto batch = transfers_.confirmed(from, message.nonce, core_.now());
+  if (!batch) return;
+  if (message.leaving) return on_leaving(from);
+  for (const Id& id : batch->groups) {
+    RootRecord* record = registry_.find(id);
+    if (!record) continue;
+    if (batch->purpose == Purpose::handover) {
+      if (record->successor == from) handed_over_to(from, id);
+    } else if (batch->purpose == Purpose::copy) {
+      RootRegistry::confirm_sent(*record, from);
+    } else if (!transfers_.queued(from, Purpose::replica, id)) {
+      // Else it has changed since, and goes once more.
+      RootRegistry::confirm(*record, from, record->state.epoch, record->state.version);
+    }
+  }
+  keeping_.look_after_kept();
+  core_.wake_at(transfers_.next_deadline());
+}
+
+void Roots::access_changed(const Id& id, RootRecord& record) {
+  ++record.state.version;
+  if (Group* group = table_.find(id); group && record.own) {
+    tree_.take_list(*group, id, record.state.access, record.state.life);
+    tree_.set_durable(*group, id, record.state.mode == wire::GroupMode::durable);
+    tree_.check_membership(id);
+  }
+  states_.replicate(id, record);
+  keeping_.note_change(id);
+}
+
+bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
+  if (!record.state.deleted()) return false;
+  if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
+  record.successor = record.predecessor = {};
+  // Every later message for the group comes here too, and must not undo the replicas'
+  // confirmations.
+  if (record.own) record.holders.clear();
+  record.own = record.doubted = false;
+  if (table_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
+  return true;
+}
+
+void Roots::forget(const Id& id) {
+  registry_.erase(id);
+  empty_.cancel(id);
+  keeping_.note_change(id);
+}
+
+void Roots::restore(const wire::GroupState& state) {
+  if (!valid(state)) return;
+  if (const RootRecord* in_use = registry_.find(state.group); in_use && in_use->offered) {
+    if (keep(state)) states_.offer(*in_use);
+    return;
+  }
+  RootRecord* record = store(state);
+  if (!record) return;
+  record->offered = false;
+  record->is_surplus = true;
+  keeping_.on_restored(record->state);
+  states_.offer(*record);
+  plan_refresh();
+}
+
+void Roots::adopt(const wire::GroupState& state) {
+  if (!valid(state)) return;
+  const RootRecord* before = registry_.find(state.group);
+  const bool removes_log = before && before->state.log_removed < state.log_removed;
+  if (!keep(state)) return;
+  RootRecord& record = *registry_.find(state.group);
+  record.offered = true;
+  if (removes_log) states_.send_to_closest(state.group);
+  if (state.closed && record.own && !record.successor && core_.now() >= record.rival_told_until)
+    tell_of_rival(state.group, record);
+  if (!record.own && core_.pastry.is_root(state.group)) {
+    serve(state.group, record, Start::takeover);
+  }
+}
+
+void Roots::on_offered(const wire::GroupChangeReply& reply) {
+  const RootRecord* offered = registry_.find(reply.group);
+  if (!offered || offered->offered) return;  // nothing was asked
+  for (const wire::GroupState& state : reply.states) {
+    if (state.group == reply.group && valid(state)) keep(state);
+  }
+  if (RootRecord* record = registry_.find(reply.group)) {
+    record->offered = true;
+    record->touched = core_.now();
+  }
+}
+
+}  // namespace canopy::scribe
