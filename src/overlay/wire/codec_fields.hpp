@@ -164,6 +164,7 @@ FIELDS_OF(GroupState) {
   OPTIONAL(access);
   SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
   SCALARS(awaits_claims);
+  LIST(requests, GroupState::requests_max);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
   SCALARS(ignore_subscribers, last_number);

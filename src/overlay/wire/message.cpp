@@ -44,7 +44,8 @@ std::size_t size_of(const ProofRef& proof) noexcept { return proof ? 3 * key_byt
 
 std::size_t size_of(const GroupState& state) noexcept {
   return id_bytes + size_of(state.name) + 3 * number_bytes + size_of(state.access) +
-         state.first_gateway.size() + state.subjects.size() + state.created_by.size();
+         state.first_gateway.size() + state.subjects.size() + state.created_by.size() +
+         state.requests.size() * sizeof(std::uint64_t);
 }
 
 std::size_t size_of(const std::vector<GroupState>& states) noexcept {

@@ -93,6 +93,9 @@ struct GroupState {
   std::uint64_t log_created_ms = 0;  // Unix time; peers up to ae117b8c leave it out
   LoanRef loan = {};           // best-effort handover: its holder numbers on from `last_number`
   bool awaits_claims = false;  // handover: a loan of an earlier root may still be claimed
+  // The latest creates and deletes, so that no root carries out a late duplicate. Since 0.5.0.
+  std::vector<std::uint64_t> requests = {};
+  static constexpr std::size_t requests_max = 16;
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };

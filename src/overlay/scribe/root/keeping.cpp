@@ -60,6 +60,7 @@ void Keeping::write_changes() {
       written_.try_emplace(id);
       wire::GroupState state = RootRegistry::told(*record, core_.now());
       state.awaits_claims = false;
+      state.requests.clear();
       core_.upcalls.call(
           [&events = core_.events, state = std::move(state)] { events.keep_state(state); });
     } else if (written_.erase(id) > 0) {

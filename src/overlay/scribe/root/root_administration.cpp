@@ -1,17 +1,44 @@
 #include "overlay/scribe/root/root_administration.hpp"
 
+#include <algorithm>
+
 #include <canopy/error.hpp>
 
+#include "base/boot_mark.hpp"
 #include "base/mix.hpp"
 #include "overlay/scribe/common/access.hpp"
 
 namespace canopy::scribe {
+
+namespace {
+
+// Creates and deletes have separate sequences of nonces.
+template <class Request>
+std::uint64_t request_mark(const Environment& core, const Request& request) {
+  const PeerDescriptor& origin = core.env.peers()[request.origin];
+  const std::uint64_t kind = std::is_same_v<Request, wire::GroupCreate> ? 1 : 0;
+  return boot_mark(origin.id, origin.incarnation) ^ mix64(kind << 32 | request.nonce);
+}
+
+bool was_carried_out(const RootRecord* record, std::uint64_t request) {
+  return record && std::ranges::count(record->state.requests, request) != 0;
+}
+
+void remember_request(wire::GroupState& state, std::uint64_t request) {
+  if (state.requests.size() == wire::GroupState::requests_max)
+    state.requests.erase(state.requests.begin());
+  state.requests.push_back(request);
+}
+
+}  // namespace
 
 RootAdministration::Created RootAdministration::create(const wire::GroupCreate& create) {
   const wire::GroupState& wished = create.state;
   const Id& id = wished.group;
   if (wished.access && grants_of(*wished.access) > wire::grants_max) return {errc::limit};
   RootRecord* record = states_.registry().find(id);
+  const std::uint64_t request = request_mark(core_, create);
+  if (was_carried_out(record, request)) return {{}, false, wished.mode};
   const bool there = record && !record->state.deleted();
   const Group* group = table_.find(id);
   if ((there && record->state.name != wished.name) ||
@@ -23,7 +50,8 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     ++core_.counters.changes_denied;
     return {errc::denied};
   }
-  const auto define = [&wished](wire::GroupState& state) {
+  const auto define = [&](wire::GroupState& state) {
+    remember_request(state, request);
     state.created = true;
     state.ignore_subscribers = wished.ignore_subscribers;
     state.first_store = wished.first_store;
@@ -37,6 +65,7 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     state.group = id;
     state.name = wished.name;
     state.mode = wished.mode;
+    if (record) state.requests = record->state.requests;
     define(state);
     state.access = new_list(nullptr, wished.access);
     if (record) {  // once more
@@ -79,9 +108,12 @@ boost::system::error_code RootAdministration::set_access(const wire::GroupChange
 }
 
 boost::system::error_code RootAdministration::remove(const wire::GroupChange& change) {
+  const std::uint64_t request = request_mark(core_, change);
+  if (was_carried_out(states_.registry().find(change.group), request)) return {};
   if (const auto error = may_change(change)) return error;
   ++core_.counters.groups_deleted;
   RootRecord& record = *states_.registry().find(change.group);
+  remember_request(record.state, request);
   ++record.state.life;
   ++record.state.version;
   record.state.created = false;

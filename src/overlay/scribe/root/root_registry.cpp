@@ -198,6 +198,8 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   state.log_created_ms = older.log_created_ms;
   state.subjects = a.subjects.view() < b.subjects.view() ? b.subjects : a.subjects;
   if (a.first_store != b.first_store && !older.subjects.empty()) state.subjects = older.subjects;
+  if (a.requests.size() != b.requests.size())
+    state.requests = (a.requests.size() > b.requests.size() ? a : b).requests;
   state.created_by = std::max(a.created_by, b.created_by);
   state.access = merged(a.access, b.access);
   return state;

@@ -52,6 +52,33 @@ class LastMessagesOfAGroup : public testing::TestWithParam<wire::GroupMode> {
   Box* leaf = nullptr;
 };
 
+TEST(LateDuplicates, OfACreateOrDeleteChangeNothingAtTheNextRoot) {
+  MiniNet net(7);
+  net.build(8);
+  const Id group = group_id(prices, 160);
+  pastry::Pastry& asker =
+      net[net.live().front()->peer->pastry().closest(group, 4).back()].peer->pastry();
+  std::shared_ptr<const wire::RoutedBody> last_routed;
+  net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
+    if (const auto* routed = std::get_if<wire::Routed>(&message)) last_routed = routed->body;
+    return false;
+  };
+  const auto repeat_at_next_root = [&](const wire::RoutedBody& request) {
+    net.kill(net.closest_live(group));
+    net.run_for(5s);
+    asker.route(group, request);
+    net.run_for(5s);
+    return net.look(asker.self(), prices).first;
+  };
+  ASSERT_FALSE(net.create(asker.self(), prices));
+  const auto creation = std::get<wire::GroupCreate>(*last_routed);
+  ASSERT_FALSE(net.remove(asker.self(), prices));
+  const auto deletion = std::get<wire::GroupChange>(*last_routed);
+  EXPECT_EQ(repeat_at_next_root(creation), errc::no_such_group);
+  ASSERT_FALSE(net.create(asker.self(), prices));
+  EXPECT_FALSE(repeat_at_next_root(deletion));
+}
+
 TEST_P(LastMessagesOfAGroup, ArriveOverASlowLink) {
   delay_data_to(leaf->ref, 1500ms);
   publish_ten();
