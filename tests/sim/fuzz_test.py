@@ -57,6 +57,12 @@ class Fuzz(unittest.TestCase):
         self.assertLess(totals["owed_exempt"] + totals["owed_not_judged"],
                         totals["owed_delivered"] / 20)
 
+    def test_groups_outlive_a_turnover_of_all_peers(self):
+        seeds = "1..500" if FULL and not SANITIZED else "5..24"
+        result = fuzz("--turnover", "--encode", "--json", "--seeds", seeds)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertGreater(json.loads(result.stdout)["group_changes"], 1000)
+
     def test_seeds_that_once_failed_with_whole_peers(self):
         for seed, fault in [(348, "the checker overlooked that a live subscriber resumed in a log"),
                             (1148, "an announcement's time in transit hid a missed message"),
@@ -187,6 +193,7 @@ PLANTED["gap-not-told"] = ("--hard",)  # there are few gaps where all keeps with
 PLANTED |= {bug: ("--whole",) for bug in (
     "drop-not-told", "refusal-ignored", "share-not-queued", "loan-returned-early",
     "route-not-drained", "frame-overtakes")}
+PLANTED |= {bug: ("--turnover",) for bug in ("copies-not-passed-on", "transients-counted")}
 for bug, options in PLANTED.items():
     setattr(Fuzz, "test_the_planted_bug_is_found_" + bug.replace("-", "_"),
             lambda self, bug=bug, options=options: self.check_planted(bug, *options))
