@@ -1,5 +1,5 @@
-# Records the test files in test-files.tsv of the build directory, for `scripts/test PATH`. A row has
-# the file, the prefix of its tests' names, and the targets that they need.
+# Records the test files in test-files.tsv of the build directory, for `scripts/test PATH`. A row
+# has the file, the prefix of its tests' names, and the targets that they need.
 
 # canopy_register_test_files(<prefix> FILES <file>... [TARGETS <target>...])
 function(canopy_register_test_files prefix)

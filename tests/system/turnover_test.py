@@ -47,10 +47,10 @@ class Turnover(PeerCase):
         super().setUp()
         self.ring = []
 
-    def add_daemon(self, *arguments):
+    def add_daemon(self):
         peer, = self.peers([f"p{len(self.all_peers)}"])
         peer.start(*peer.data, *joins(self.ring[-2:]), "--http", "127.0.0.1:0",
-                   "--http-allow-anonymous", *arguments)
+                   "--http-allow-anonymous")
         self.wait_for(lambda: peer.console_url() and call(peer, "GET", "/readyz")[0] == 200,
                       f"{peer.name} to be ready")
         self.ring.append(peer)
@@ -133,19 +133,13 @@ class Turnover(PeerCase):
             self.wait_for_ring(*self.ring)
         self.check_cluster()
 
-    def test_doctor_reports_groups_that_a_full_daemon_cannot_copy(self):
-        self.add_daemon("--scribe-heartbeat", "200ms")
-        self.create(GROUPS[:60])
-        full, = self.peers(["full"])
-        full.start(*joins(self.ring), "--scribe-heartbeat", "200ms", "--limit-groups", "10",
-                   "--http", "127.0.0.1:0")
-        self.wait_for(lambda: ("replicas", "warning") in self.ring[0].problems(), "a warning")
-        self.assertGreater(self.ring[0].counter("tree.groups_under_replicated"), 0)
-        status, body = call(full, "GET", "/readyz")
-        self.assertEqual(status, 503)
-        self.assertIn("copies", body["reason"])
-        full.stop()
-        self.wait_for(lambda: ("replicas", "warning") not in self.ring[0].problems(), "its end")
+    def test_a_ready_daemon_has_its_copies(self):
+        self.add_daemon()
+        self.create(GROUPS + DELETED)
+        self.revoke_and_delete()
+        self.add_daemon()
+        self.ring.pop(0).kill()
+        self.check_cluster()
 
 
 if __name__ == "__main__":

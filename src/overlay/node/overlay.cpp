@@ -174,7 +174,7 @@ NodeStatus Overlay::current_status() {
   const pastry::Pastry& pastry = peer_.pastry();
   NodeStatus status;
   status.self = to_peer_info(self());
-  status.state = state_;
+  status.state = awaits_copies() ? NodeState::joining : state_;
   status.cluster = options_.cluster;
   const Uuid& cluster = links_.self().cluster;
   if (!cluster.is_nil()) status.cluster_uuid = cluster.to_string();
@@ -226,6 +226,9 @@ Health Overlay::current_health(NodeFacts facts) {
   NodeStatus status = current_status();
   monitor_.observe(status.counters);
   monitor_.add_facts(facts);
+  facts.awaits_copies = awaits_copies();
+  facts.groups_under_replicated = peer_.scribe().counters().groups_under_replicated;
+  facts.repairs_overdue = peer_.scribe().counters().repairs_overdue;
   Health health{std::move(status), node::assess(facts), {}};
   const MonoTime at = net::mono_now();
   for (const GonePeer& gone : neighbors_.gone().list(at))
@@ -338,6 +341,7 @@ bool Overlay::wanted(PeerRef peer) {
 
 void Overlay::input_handled() {
   if (state_ == NodeState::active) neighbors_.update();
+  if (start_done_ && state_ == NodeState::active && !awaits_copies()) finish_start();
   if (state_ == NodeState::departing && peer_.overlay().departed() &&
       !std::exchange(flushing_, true))
     links_.shutdown([this] { departure_over({}); });
@@ -346,11 +350,18 @@ void Overlay::input_handled() {
 void Overlay::activated() {
   bootstrap_.activated();
   monitor_.start();
+}
+
+// Whoever sees the node start may stop another one, which could hold the only other copies.
+bool Overlay::awaits_copies() {
+  return state_ == NodeState::active && !peer_.scribe().has_caught_up();
+}
+
+void Overlay::finish_start() {
   log::info(
       "{}: active in the ring after {} ms", options_.name,
       std::chrono::duration_cast<std::chrono::milliseconds>(net::mono_now() - started_at_).count());
-  if (start_done_) start_done_->complete({});
-  start_done_.reset();
+  std::exchange(start_done_, nullptr)->complete({});
 }
 
 // --- The end ---

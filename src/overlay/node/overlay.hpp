@@ -179,6 +179,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void tick();
   void skip_timeouts();
   void sweep_peers();
+  bool awaits_copies();
+  void finish_start();
 
   void departure_over(boost::system::error_code error);
   void stopped(boost::system::error_code error);

@@ -196,6 +196,8 @@ constexpr MetricRow metric_rows[] = {
     {"tree.replies_late", "Replies that arrived after their request ended."},
     {"tree.replies_dropped", "Replies dropped for lack of room."},
     {"tree.roots_founded", "New groups rooted at this peer."},
+    {"tree.groups_under_replicated", "Created groups of this root that lack a copy.",
+     "groups_under_replicated"},
     {"tree.takeovers", "Groups taken over from another root."},
     {"tree.handovers", "Groups handed over to another root."},
     {"tree.replica_updates_sent", "Updates sent to the replicas of a root."},

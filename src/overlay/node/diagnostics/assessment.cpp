@@ -34,9 +34,12 @@ constexpr std::uintmax_t disk_reserve_max = 256U << 20;  // below the reserve, q
 constexpr const char* renew_remedy =
     "Install a new certificate (canopy ca issue DIR NAME --renew) and send SIGHUP to the daemon.";
 
+constexpr const char* awaits_copies_text = "this peer is still receiving its copies of the groups";
+
 std::string readiness_problem(const NodeFacts& facts) {
   if (facts.daemon.stopping) return "the daemon is shutting down";
   if (!facts.seed_problem.empty()) return facts.seed_problem;
+  if (facts.awaits_copies) return awaits_copies_text;
   if (facts.state == NodeState::active) return facts.gateway ? facts.gateway->problem : "";
   return fmt::format("this peer is not a member of the ring: it is {}", to_string(facts.state));
 }
@@ -48,6 +51,8 @@ Finding assess_ring(const NodeFacts& facts) {
     return {"ring", Severity::error, facts.seed_problem,
             "The log has each seed's answer. Check that --join leads only to this cluster, and "
             "that all peers have the same --cluster and certificate authority."};
+  if (facts.awaits_copies)
+    return {"ring", Severity::error, awaits_copies_text, "Wait before you stop another daemon."};
   if (facts.state == NodeState::active)
     return {"ring", Severity::ok, fmt::format("active, with {} neighbour(s)", facts.neighbors)};
   return {"ring", Severity::error, "this peer has not joined a ring",
@@ -190,6 +195,20 @@ void assess_settings(const NodeFacts& facts, Findings& findings) {
     findings.push_back(std::move(finding));
 }
 
+void assess_replicas(const NodeFacts& facts, Findings& findings) {
+  if (facts.repairs_overdue != 0) {
+    findings.push_back(
+        {"replicas", Severity::warning,
+         fmt::format("{} group(s) have too few copies", facts.groups_under_replicated),
+         "Stop no further daemon. Run `canopy doctor` on this peer's neighbours: one of them is "
+         "full, overloaded or unreachable."});
+  } else if (facts.groups_under_replicated != 0) {
+    findings.push_back(
+        {"replicas", Severity::ok,
+         fmt::format("{} group(s) are being copied", facts.groups_under_replicated)});
+  }
+}
+
 void note_postponed(const char* check, std::size_t count, const char* subjects,
                     Findings& findings) {
   if (count == 0) return;
@@ -242,6 +261,7 @@ Assessment assess(const NodeFacts& facts) {
   Findings findings{assess_ring(facts)};
   assess_absences(facts, findings);
   assess_peers(facts, findings);
+  assess_replicas(facts, findings);
   for (Finding& finding : assess_certificate(facts.tls, facts.now))
     findings.push_back(std::move(finding));
   if (facts.tls.problem.empty() && !facts.files.tls_problem.empty())

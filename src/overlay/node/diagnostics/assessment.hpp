@@ -24,7 +24,7 @@ namespace canopy::node {
 inline constexpr auto check_names = std::to_array<std::string_view>(
     {"ring", "split", "outbound", "inbound", "version", "clock", "certificate", "disk", "durable",
      "storage", "bridge", "subscription", "dead-letter", "reload", "settings", "loss", "limit",
-     "backlog"});
+     "backlog", "replicas"});
 
 // How recent the facts must be that come from connecting to peers and calling the storage.
 enum class Effort : std::uint8_t {
@@ -118,6 +118,10 @@ struct NodeFacts {
   // How many the last examination has left to later ones.
   std::size_t peers_postponed = 0;
   std::size_t logs_postponed = 0;
+  bool awaits_copies = false;  // it is in the ring, but still receives root states
+  // Of the groups whose root it is; see scribe::Counters.
+  std::uint64_t groups_under_replicated = 0;
+  std::uint64_t repairs_overdue = 0;
 };
 
 struct Assessment {

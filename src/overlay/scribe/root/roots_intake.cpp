@@ -139,7 +139,7 @@ void Roots::on_catch_up_request(PeerRef from, const wire::RootStateRequest& requ
   core_.send(from, wire::RootStateReply{
                        .group = request.group,
                        .catching_up = !search_.has_caught_up(),
-                       .owes_copies = repair_.awaits_review(from) || transfers_.busy(from)});
+                       .owes_copies = repair_.awaits_review(from) || transfers_.is_behind(from)});
 }
 
 void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {

@@ -43,6 +43,10 @@ bool StateTransfers::busy(PeerRef peer) const {
          queues_.contains({peer, Purpose::handover}) || queues_.contains({peer, Purpose::copy});
 }
 
+bool StateTransfers::is_behind(PeerRef peer) const {
+  return busy(peer) || std::ranges::count(given_up_, peer) != 0;
+}
+
 bool StateTransfers::has_copies() const {
   return std::ranges::any_of(queues_,
                              [](const auto& queue) { return queue.first.second == Purpose::copy; });
@@ -67,6 +71,8 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Durati
       queue.attempts = 0;
     }
     if (queue.under_way.empty() || queue.attempts == attempts_max) {
+      if (!queue.under_way.empty() && std::ranges::count(given_up_, entry->first.first) == 0)
+        given_up_.push_back(entry->first.first);
       entry = queues_.erase(entry);
       continue;
     }
@@ -105,6 +111,7 @@ std::optional<StateTransfers::Batch> StateTransfers::confirmed(PeerRef peer, std
     if (queue.nonce != nonce || queue.under_way.empty()) continue;
     Batch batch{peer, purpose, nonce, std::move(queue.under_way)};
     queue.under_way.clear();
+    std::erase(given_up_, peer);
     queue.due = now;
     if (queue.waiting.empty()) queues_.erase(entry);
     return batch;
@@ -116,6 +123,7 @@ void StateTransfers::cancel(PeerRef peer) {
   queues_.erase({peer, Purpose::replica});
   queues_.erase({peer, Purpose::handover});
   queues_.erase({peer, Purpose::copy});
+  std::erase(given_up_, peer);
 }
 
 void StateTransfers::cancel(PeerRef peer, Purpose purpose, const Id& group) {

@@ -42,6 +42,8 @@ class StateTransfers {
   // Whether anything waits for the peer, or for its confirmation.
   bool busy(PeerRef peer) const;
   bool has_copies() const;
+  // As busy(), but also if the latest batch was given up.
+  bool is_behind(PeerRef peer) const;
 
   struct Batch {
     PeerRef peer;
@@ -81,6 +83,7 @@ class StateTransfers {
     void stop_waiting(const Id& group);
   };
   std::map<std::pair<PeerRef, Purpose>, Queue> queues_;
+  std::vector<PeerRef> given_up_;  // until they confirm a batch or are cancelled; only compared
   Duration retry_interval_;
   std::uint32_t last_nonce_ = 0;
 };

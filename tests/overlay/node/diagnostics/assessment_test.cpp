@@ -46,6 +46,19 @@ TEST_F(AssessmentTest, GradesClockOffsets) {
   EXPECT_EQ(problems(), "clock error: the clock of b is 360 s ahead");
 }
 
+TEST_F(AssessmentTest, WarnsOfMissingCopiesOnceTheirRepairIsOverdue) {
+  facts_.groups_under_replicated = 7;
+  EXPECT_EQ(problems(), "");
+  facts_.repairs_overdue = 1;
+  EXPECT_EQ(problems(), "replicas warning: 7 group(s) have too few copies");
+  EXPECT_EQ(assess(facts_).not_ready, "");
+}
+
+TEST_F(AssessmentTest, IsNotReadyBeforeItHasItsCopies) {
+  facts_.awaits_copies = true;
+  EXPECT_EQ(problems(), "ring error: " + assess(facts_).not_ready);
+}
+
 TEST_F(AssessmentTest, NamesBothVersions) {
   facts_.peers[0].software = "3";
   EXPECT_EQ(problems(), "version warning: b runs 3, but this peer runs 2");
