@@ -68,6 +68,39 @@ class Replacing(FileCase):
         self.assertEqual(os.listdir(self.work / "b/app/data"), ["db"])
         self.assertCountEqual(os.listdir(self.work / "b/app/lib"), ["code", "x.log"])
 
+    def test_excluded_entries_stay_in_directories_that_were_not_sent_as_with_rsync(self):
+        app = self.make("app/public/index").parent.parent
+        self.receiver(self.second, "b", "--allow-replace")
+        self.send(app)
+        kept = ("public/uploads/a.jpg", "var/data/x/y", "db/prod.sqlite", "a/b/c/test.sqlite")
+        for name in (*kept, "var/cache/x", "db/dump", "a/b/other/x", "old/x"):
+            self.write(f"b/app/{name}", name)
+        installed = self.work / "b/app"
+        (installed / "db").chmod(0o750)
+        inodes = [(installed / name).stat().st_ino for name in kept]
+        reference = shutil.copytree(installed, self.work / "reference")
+        flags = ["--exclude=public/uploads/*", "--exclude=/var/data", "--exclude=*.sqlite"]
+        for _ in range(3):
+            self.make("app/public/index")
+            self.send(app, "--replace", *flags)
+            self.assertEqual([(installed / name).stat().st_ino for name in kept], inodes)
+        self.assertCountEqual([str(path.relative_to(installed)) for path in installed.rglob("*")
+                               if path.is_file()], [*kept, "public/index"])
+        directory = installed.stat().st_ino
+        self.send(app, "--replace", *flags)
+        self.assertEqual(installed.stat().st_ino, directory)
+        if shutil.which("rsync"):
+            self.output_of(["rsync", "-acq", "--delete", *flags, f"{app}/", reference])
+            self.assertTrue(snapshot(installed) == snapshot(reference))
+
+    def test_a_file_does_not_replace_a_directory_with_excluded_data(self):
+        self.write("b/app/db/inner/prod.sqlite", "rows")
+        self.receiver(self.second, "b", "--allow-replace")
+        for pattern in ("*.sqlite", "db/"):
+            self.send(self.make("app/db").parent, "--replace", "--exclude", pattern, status=1)
+            self.assertIn("'app/db' holds excluded data", self.complaint)
+            self.assertEqual((self.work / "b/app/db/inner/prod.sqlite").read_text(), "rows")
+
     def test_excluded_files_that_come_and_go_during_the_swaps_are_not_lost(self):
         def work():
             for number in itertools.takewhile(lambda _: not done.is_set(), itertools.count()):
@@ -323,6 +356,7 @@ class Content(FileCase):
         self.assertEqual(changes(), [("added", "app/added"), ("changed", "app/changed")])
         self.assertEqual(changes("--replace", "--exclude", "*.log")[2:],
                          [("deleted", "app/gone/"), ("deleted", "app/gone/file")])
+        self.assertEqual(changes("--replace", "--exclude", "file")[2:], [])
         os.utime(self.work / "app/same", (0, 0))
         self.assertIn(("changed", "app/same"), changes("--times"))
         self.assertTrue(snapshot(self.work / "b/app") == before)

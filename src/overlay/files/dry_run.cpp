@@ -27,6 +27,20 @@ bool is_same(const Manifest& sent, std::size_t index, const Manifest& old, std::
           (old.listing().options.times && time_of(entry) == time_of(before)));
 }
 
+// An excluded entry stays, with its contents and the directories above it.
+void spare_excluded(const Listing& old, const std::vector<std::string>& patterns,
+                    std::map<std::string, std::size_t>& deleted) {
+  for (std::size_t i = 0, excluded_end = 0; i < old.entries.size(); ++i) {
+    const Entry& entry = old.entries[i];
+    if (i >= excluded_end && entry.parent != Entry::top &&
+        is_excluded(patterns, old.path(i), entry.is_directory()))
+      excluded_end = entry.end;
+    if (i >= excluded_end) continue;
+    for (std::size_t kept = i; kept != Entry::top && deleted.erase(old.path(kept)) != 0;)
+      kept = old.entries[kept].parent;
+  }
+}
+
 std::vector<FileChange> find_changes(const Manifest& sent, const Manifest* old) {
   const Listing& listing = sent.listing();
   std::map<std::string, std::size_t> unmatched;  // the old entries, by path
@@ -40,16 +54,10 @@ std::vector<FileChange> find_changes(const Manifest& sent, const Manifest* old) 
     else if (!is_same(sent, i, *old, before.mapped()))
       changes.push_back(change_of(FileChange::Kind::changed, listing, i));
   }
-  for (std::size_t i = 0;
-       old != nullptr && listing.options.replace && i < old->listing().entries.size(); ++i) {
-    const Listing& before = old->listing();
-    const Entry& entry = before.entries[i];
-    if (!unmatched.contains(before.path(i))) continue;
-    if (entry.parent != Entry::top && !unmatched.contains(before.path(entry.parent)) &&
-        is_excluded(listing.options.excluded, before.path(i), entry.is_directory()))
-      i = entry.end - 1;
-    else
-      changes.push_back(change_of(FileChange::Kind::deleted, before, i));
+  if (old != nullptr && listing.options.replace) {
+    spare_excluded(old->listing(), listing.options.excluded, unmatched);
+    for (const auto& [path, index] : unmatched)
+      changes.push_back(change_of(FileChange::Kind::deleted, old->listing(), index));
   }
   std::ranges::stable_sort(changes, {}, &FileChange::path);
   return changes;

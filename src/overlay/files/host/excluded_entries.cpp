@@ -39,6 +39,22 @@ class Writable {
   const mode_t mode_;
 };
 
+// Opens `path` below `to`. Missing directories are created like their counterparts below `from`.
+OpenFile mirror_directories(EntryTree from, EntryTree to, const std::filesystem::path& path,
+                            bool sync) {
+  OpenFile original = from.directory(Entry::top).reopen();
+  OpenFile copy = to.directory(Entry::top).reopen();
+  for (const auto& name : path) {
+    original = original.open(name, O_DIRECTORY);
+    if (!copy.find(name)) {
+      copy_ownership(original, Writable(copy.reopen()).get().ensure_directory(name));
+      if (sync) copy.sync();
+    }
+    copy = copy.open(name, O_DIRECTORY);
+  }
+  return copy;
+}
+
 }  // namespace
 
 void ExcludedEntries::check_movable(const OpenFile& directory, const std::string& name) {
@@ -53,12 +69,14 @@ void ExcludedEntries::check_movable(const OpenFile& directory, const std::string
   }
 }
 
-Names ExcludedEntries::names_in(const OpenFile& directory, std::size_t index) const {
+Names ExcludedEntries::names_in(const OpenFile& directory, const std::string& path) const {
   const Listing& listing = tree_.listing;
   Names names = directory.list();
-  for (const std::size_t child : listing.children(index)) names.erase(listing.entries[child].name);
+  if (const auto listed = directories_.at(path).listed)
+    for (const std::size_t child : listing.children(*listed))
+      names.erase(listing.entries[child].name);
   std::erase_if(names, [&](const std::string& name) {
-    return !is_excluded(listing.options.excluded, fmt::format("{}/{}", listing.path(index), name),
+    return !is_excluded(listing.options.excluded, fmt::format("{}/{}", path, name),
                         is_folder(directory.find(name)));
   });
   return names;
@@ -66,21 +84,34 @@ Names ExcludedEntries::names_in(const OpenFile& directory, std::size_t index) co
 
 void ExcludedEntries::make_twins(bool sync) {
   if (tree_.listing.options.excluded.empty()) return;
-  EntryTree installed = tree_.open_installed();
-  EntryTree partial = tree_.open_partial();
-  for (std::size_t i = top_; i < tree_.listing.entries[top_].end; ++i) {
-    if (!tree_.listing.entries[i].is_directory()) continue;
-    if (!is_folder(installed.find(i)) ||
-        ::faccessat(installed.parent(i).fd(), tree_.listing.entries[i].name.c_str(), R_OK | X_OK,
-                    AT_EACCESS) != 0) {
-      i = tree_.listing.entries[i].end - 1;
-      continue;
-    }
-    const OpenFile& from = installed.directory(i);
-    const Names names = names_in(from, i);
-    Twins& twins = twins_[i];
-    if (names.empty() && twins.empty()) continue;
-    update_twins(from, names, Writable(partial.directory(i).reopen()).get(), twins, sync);
+  make_twins_below(tree_.workspace->open_root(), tree_.listing.path(top_), top_, sync);
+}
+
+void ExcludedEntries::make_twins_below(const OpenFile& parent, const std::filesystem::path& path,
+                                       std::optional<std::size_t> listed, bool sync) {
+  const Listing& listing = tree_.listing;
+  const std::string name = path.filename();
+  if ((listed && !listing.entries[*listed].is_directory()) || !is_folder(parent.find(name)) ||
+      ::faccessat(parent.fd(), name.c_str(), R_OK | X_OK, AT_EACCESS) != 0)
+    return;
+  const OpenFile from = parent.open(name, O_DIRECTORY);
+  Twins& twins = directories_.try_emplace(path, Directory{listed, {}}).first->second.twins;
+  const Names excluded = names_in(from, path);
+  if (!excluded.empty() || !twins.empty()) {
+    const Writable to(mirror_directories(tree_.open_installed(), tree_.open_partial(), path, sync));
+    update_twins(from, excluded, to.get(), twins, sync);
+    if (sync && !listed) to.get().sync();
+  }
+  Names unsent = from.list();
+  for (const std::size_t child : listed ? listing.children(*listed) : std::vector<std::size_t>()) {
+    unsent.erase(listing.entries[child].name);
+    make_twins_below(from, path / listing.entries[child].name, child, sync);
+  }
+  for (const std::string& child : unsent) {
+    if (is_excluded(listing.options.excluded, path / child, true)) continue;
+    // The application may delete its own directories at any time.
+    const Problem problem = attempt([&] { make_twins_below(from, path / child, {}, sync); });
+    if (problem && from.find(child)) throw FileError(problem.text);
   }
 }
 
@@ -117,13 +148,9 @@ void ExcludedEntries::describe(CarriedEntries& record) const {
   const Listing& listing = tree_.listing;
   const std::vector<std::string>& patterns = listing.options.excluded;
   record.mutable_patterns()->Assign(patterns.begin(), patterns.end());
-  for (const auto& [index, twins] : twins_) {
-    record.add_directories(listing.path(index));
-    describe_twins(listing.path(index), twins, record);
-    // The replaced tree may have a directory where the transfer has a file.
-    for (const std::size_t child : listing.children(index))
-      if (const std::string path = listing.path(child); is_excluded(patterns, path, true))
-        record.add_sent(path);
+  for (const auto& [path, directory] : directories_) {
+    record.add_directories(path);
+    describe_twins(path, directory.twins, record);
   }
 }
 
@@ -139,18 +166,20 @@ void ExcludedEntries::describe_twins(const std::string& directory, const Twins& 
 }
 
 void ExcludedEntries::carry_over(std::vector<std::string>& warnings) {
-  EntryTree installed = tree_.open_installed();
   EntryTree replaced = tree_.open_partial();
   // The application is most likely to need those that have twins.
   for (const bool has_twins : {true, false}) {
-    for (const auto& [index, twins] : twins_) {
-      if (twins.empty() == has_twins) continue;
-      const Problem problem = attempt([this, &installed, &replaced, i = index, &known = twins] {
-        const Names names = names_in(replaced.directory(i), i);
-        if (names.empty() && known.empty()) return;
-        apply_changes(Writable(replaced.directory(i).reopen()).get(), names, installed.directory(i),
-                      known, false);
-        tree_.set_attributes(installed.directory(i), i);
+    for (const auto& [path, directory] : directories_) {
+      if (directory.twins.empty() == has_twins) continue;
+      const Problem problem = attempt([this, &replaced, &place = path, &known = directory] {
+        const auto stale = replaced.directory(Entry::top).open_below(place);
+        if (!stale) return;
+        const Names names = names_in(*stale, place);
+        if (names.empty() && known.twins.empty()) return;
+        const Writable live(
+            mirror_directories(tree_.open_partial(), tree_.open_installed(), place, false));
+        apply_changes(Writable(stale->reopen()).get(), names, live.get(), known.twins, false);
+        if (known.listed) tree_.set_attributes(live.get(), *known.listed);
       });
       if (problem) warnings_.push_back("cannot carry over excluded entries: " + problem.text);
     }

@@ -4,6 +4,7 @@
 // Before the swap, the new tree gets a twin of each: a hard link, or a directory of twins. No crash
 // can then lose one. After the swap, what has changed since is applied to the new tree, and the
 // original directories take the place of their twins. late_entries.hpp handles later changes.
+// A directory that was not sent stays if there is an excluded entry below it.
 #pragma once
 
 #include "overlay/files/host/staged_tree.hpp"
@@ -33,7 +34,14 @@ class ExcludedEntries {
     Twins children;
   };
 
-  Names names_in(const OpenFile& directory, std::size_t index) const;
+  struct Directory {
+    std::optional<std::size_t> listed;  // its entry, if it was sent
+    Twins twins;
+  };
+
+  Names names_in(const OpenFile& directory, const std::string& path) const;
+  void make_twins_below(const OpenFile& parent, const std::filesystem::path& path,
+                        std::optional<std::size_t> listed, bool sync);
   static void update_twins(const OpenFile& from, Names names, const OpenFile& to, Twins& twins,
                            bool sync);
   static void describe_twins(const std::string& directory, const Twins& twins,
@@ -46,7 +54,7 @@ class ExcludedEntries {
 
   const StagedTree& tree_;
   std::size_t top_;
-  std::map<std::size_t, Twins> twins_;  // by the entry of their directory
+  std::map<std::string, Directory> directories_;  // those that are not excluded, by path
   OpenFile aside_;
   std::vector<std::string> warnings_;
 };

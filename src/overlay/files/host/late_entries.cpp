@@ -53,7 +53,7 @@ class LateEntries {
 
   void save() {
     try_step([&] { recover_held_file(); });
-    for (const std::string& path : directories_) try_step([&] { visit_sent_directory(path); });
+    for (const std::string& path : directories_) try_step([&] { visit_recorded_directory(path); });
     if (!saved_.empty()) {
       sync();
       // A full disk must not keep the tree from being removed.
@@ -107,7 +107,7 @@ class LateEntries {
     return !sent_.contains(path) && is_excluded(patterns_, path, S_ISDIR(status.st_mode));
   }
 
-  void visit_sent_directory(const std::filesystem::path& path) {
+  void visit_recorded_directory(const std::filesystem::path& path) {
     const auto directory = tree_.open_below(path);
     if (!directory) return;
     for (const std::string& name : directory->list())
@@ -136,8 +136,7 @@ class LateEntries {
     const auto status = parent.find(name);
     if (!status) return;
     const bool excluded = parent_is_excluded || (depth > 0 && matches_pattern(path, *status));
-    if (!excluded && !(S_ISDIR(status->st_mode) && directories_.contains(path)))
-      return parent.remove(name, depth);
+    if (!excluded && !S_ISDIR(status->st_mode)) return parent.remove(name, depth);
     if (!S_ISDIR(status->st_mode)) return remove_excluded_file(parent, path);
     if (excluded) save_if_late(parent, name, path, *status);
     const OpenFile directory = parent.open_to_empty(name, depth);

@@ -13,14 +13,15 @@
 namespace canopy::files {
 namespace {
 
-// Walks through an installed top-level entry, and throws if a mount would move with it.
+// Walks through an installed top-level entry, and throws if a mount would move with it or an
+// excluded entry could not stay.
 class Survey {
  public:
   Survey(const StagedTree& tree, std::size_t top) : index(top), excluded(tree, top), tree_(tree) {
     const std::string& name = tree.listing.entries[top].name;
     const OpenFile root = tree.workspace->open_root();
     exists = root.find(name).has_value();
-    visit(root, name, name, top, Entry::top);
+    visit(root, name, name, top, false);
   }
 
   std::size_t index;
@@ -29,34 +30,47 @@ class Survey {
   bool differs = false;
 
  private:
-  // `listed` is the entry of this path, and `parent` the directory that will replace its own.
-  void visit(const OpenFile& directory, const std::string& name, const std::string& path,
-             std::optional<std::size_t> listed, std::optional<std::size_t> parent) {
+  // `listed` is the entry of this path. Returns whether something at or below it is excluded.
+  bool visit(const OpenFile& directory, const std::string& name, const std::string& path,
+             std::optional<std::size_t> listed, bool parent_is_excluded) {
     const auto status = directory.find(name);
     differs |= listed && !(status && is_same(directory, *status, *listed));
-    if (!status) return;
+    if (!status) return false;
     if (directory.has_mount_at(name))
       throw FileError(
           fmt::format("'{}' is a mount, so --replace cannot swap it or a directory above it",
                       (tree_.workspace->into / path).string()));
     const bool is_directory = S_ISDIR(status->st_mode);
-    if (!listed && parent && is_excluded(tree_.listing.options.excluded, path, is_directory))
+    const bool becomes_file =
+        is_directory && listed && !tree_.listing.entries[*listed].is_directory();
+    if (becomes_file) listed.reset();
+    bool stays = parent_is_excluded;
+    if (!stays && !listed && is_excluded(tree_.listing.options.excluded, path, is_directory)) {
       ExcludedEntries::check_movable(directory, name);
-    else if (!listed && parent)
-      differs = true;
-    if (!is_directory || ::faccessat(directory.fd(), name.c_str(), R_OK | X_OK, AT_EACCESS) != 0)
-      return;
+      stays = true;
+    }
+    if (is_directory && ::faccessat(directory.fd(), name.c_str(), R_OK | X_OK, AT_EACCESS) == 0)
+      stays |= visit_children(directory.open(name, O_DIRECTORY), path, listed, stays);
+    if (stays && becomes_file)
+      throw FileError(fmt::format(
+          "the directory '{}' holds excluded data, so a file or link cannot replace it", path));
+    differs |= !listed && !stays;
+    return stays;
+  }
+
+  bool visit_children(const OpenFile& inner, const std::string& path,
+                      std::optional<std::size_t> listed, bool are_excluded) {
     if (std::cmp_greater(std::ranges::count(path, '/'), walk_depth_max))
       throw FileError(fmt::format("'{}' lies too deep", path));
-    if (listed && !tree_.listing.entries[*listed].is_directory()) listed.reset();
-    const OpenFile inner = directory.open(name, O_DIRECTORY);
     std::map<std::string, std::optional<std::size_t>> children;
     for (const std::string& child : inner.list()) children[child];
     for (const std::size_t child :
          listed ? tree_.listing.children(*listed) : std::vector<std::size_t>())
       children[tree_.listing.entries[child].name] = child;
+    bool has_excluded = false;
     for (const auto& [child, entry] : children)
-      visit(inner, child, fmt::format("{}/{}", path, child), entry, listed);
+      has_excluded |= visit(inner, child, fmt::format("{}/{}", path, child), entry, are_excluded);
+    return has_excluded;
   }
 
   bool is_same(const OpenFile& directory, const struct stat& status, std::size_t listed) const {
