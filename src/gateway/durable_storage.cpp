@@ -3,6 +3,7 @@
 #include <random>
 
 #include "base/process.hpp"
+#include "gateway/cluster/daemon_process.hpp"
 #include "gateway/durable/logs.hpp"
 #include "gateway/durable/shelf.hpp"
 #include "io/handoff.hpp"
@@ -226,7 +227,7 @@ void DurableStorage::announce() {
                definitions = stored_definitions(queues_)](durable::Parts& peer) {
     for (const auto& [group, definition] : definitions)
       if (const auto state = wire::decode_state(definition)) peer.host.scribe.restore(*state);
-    peer.server.set_storage(storage, store);
+    peer.server.set_storage(storage, store, !routing::is_daemon_process);
   });
   // A ring of such gateways would take a durable group for a new, open and best-effort one.
   hold_start(queues_.awaits_database() && node_.data_directory().empty());

@@ -18,7 +18,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCase, examples
 from harness.clients.sqs import SqsClient
-from harness.paths import SOURCE
+from harness.cluster.daemon import Daemon
+from harness.paths import BIN, SOURCE
 
 if os.environ.get("CANOPY_SANITIZE"):
     sys.exit(77)
@@ -353,6 +354,35 @@ class Process(TwoNodes):
                 self.assertEqual(child.stdout.readline(), "interrupted\n", name)
                 calls.append(name)
         self.assertEqual((child.returncode, len(calls)), (0, 9))
+
+
+class BesideDaemons(EmbeddingCase):
+    def start(self, name, *arguments):
+        daemon = self.enterContext(Daemon(name, self.folder, BIN,
+                                          ["--data", self.folder / name, *arguments]))
+        daemon.wait_for_log("active in the ring")
+        return daemon
+
+    def test_an_application_gets_the_logs_of_others_only_if_no_daemon_stores_logs(self):
+        def create(group):
+            self.run_program(*plain.client("create", group, "--mode", "durable"))
+
+        def places():
+            listed = self.run_program(*plain.client("groups", "--all"))
+            return dict(re.findall(r"^(\S+) +durable .* peer:(\S+)", listed, re.MULTILINE))
+
+        node = self.enterContext(canopy.Node(name="app", data=self.folder / "app"))
+        node.open_gateway("127.0.0.1:0", allow_anonymous=True)
+        plain = self.start("plain", "--join", node.address)
+        create("early")
+        store = self.start("store", "--join", node.address, "--gateway", "127.0.0.1:0")
+        self.run_program(*store.client("create", "first", "--mode", "durable"))
+        node.create("own", mode="durable")
+        groups = [f"g{number}" for number in range(10)]
+        for group in groups:
+            create(group)
+        self.assertEqual(places(), {"early": "app", "own": "app", "first": "store",
+                                    **dict.fromkeys(groups, "store")})
 
 
 if __name__ == "__main__":

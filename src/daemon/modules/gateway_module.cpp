@@ -9,6 +9,7 @@
 #include "daemon/modules/modules.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/cluster/attached_storage.hpp"
+#include "gateway/cluster/daemon_process.hpp"
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
 #include "gateway/gateway_core.hpp"
@@ -54,6 +55,7 @@ class GatewayModule final : public Module {
 
   std::string start(const Host& host) override {
     host_.emplace(host);
+    routing::is_daemon_process = true;
     gateway_.emplace(host.hub.node, to_gateway_options(settings_));
     host.hub.queues = queues_ = std::make_shared<clients::GatewayQueues>(host.io, *gateway_);
     if (queues_->certificate_term().expiry != WallTime{})

@@ -186,7 +186,9 @@ void Client::create(Call call, Define define, scribe::CreateCompletion done) {
 void Client::place(const Creation& creation) {
   finder_.find(name_of(creation.call), [this, creation](const Location& location) {
     if (location.home) return creation.define({}, creation.done);
-    if (!location.stores.empty()) return define(creation, location);
+    // The gateway that has not answered may be a daemon's.
+    if (!location.stores.empty() && !(location.is_last_resort && location.uncertain))
+      return define(creation, location);
     if (host_.is_stopping()) return creation.done(errc::shutting_down, {});
     if (host_.env.now() - creation.started >= (location.uncertain ? call_time_max : gateway_grace))
       return refuse(creation, location);

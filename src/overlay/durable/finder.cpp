@@ -58,8 +58,12 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
     } else if (error != errc::no_such_group) {
       location.uncertain |= error != errc::no_storage;
     } else {
-      if (location.stores.empty() || gateway.id == host_.env.peers().id(host_.self))
+      const bool is_own = gateway.id == host_.env.peers().id(host_.self);
+      if (location.stores.empty() || is_own ||
+          (location.is_last_resort && !answer.in_application())) {
         location.preferred_store = answer.store();
+        location.is_last_resort = answer.in_application() && !is_own;
+      }
       location.stores.try_emplace(answer.store(), gateway);
       location.lacking.insert(gateway.name);
     }

@@ -12,9 +12,10 @@ namespace canopy::durable {
 struct Location {
   std::optional<PeerDescriptor> home;
   // Without a home: a working gateway for each store, and the store to use for a new log, which is
-  // preferably this node's.
+  // preferably this node's, and otherwise a daemon's.
   std::map<std::uint64_t, PeerDescriptor> stores;
   std::uint64_t preferred_store = 0;
+  bool is_last_resort = false;    // that store is another application's
   std::set<std::string> lacking;  // the names of the gateways that do not have the log
   bool uncertain = false;         // a gateway did not answer, or its storage is unavailable
 };

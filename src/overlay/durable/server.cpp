@@ -46,7 +46,8 @@ Server::Server(Host& host, FindLog find)
     : host_(host),
       definitions_(host, std::bind_front(&Server::store, this), std::move(find), store_) {}
 
-void Server::set_storage(Storage storage, std::uint64_t store) {
+void Server::set_storage(Storage storage, std::uint64_t store, bool in_application) {
+  in_application_ = in_application;
   store_ = store;
   storage_ = std::move(storage);
   if (storage_) return join();
@@ -95,6 +96,7 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
     if (cause_of(answer) == ErrorCause::disk_full)
       answer.set_detail(host_.env.peers()[host_.self].name);
     answer.set_store(store_);
+    answer.set_in_application(in_application_);
     done(std::move(answer));
   };
   const auto request = std::make_shared<Request>(Request{from, std::move(call), release});

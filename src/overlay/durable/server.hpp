@@ -13,7 +13,7 @@ class Server {
   Server(Host& host, FindLog find);
 
   // Null withdraws the gateway. Gateways that share their storage have the same `store`.
-  void set_storage(Storage storage, std::uint64_t store = 0);
+  void set_storage(Storage storage, std::uint64_t store = 0, bool in_application = false);
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done);
   // Applies retention to a log and reconciles its definition, retrying until that succeeds.
   void maintain(const Id& group);
@@ -45,6 +45,7 @@ class Server {
   const Id gateways_ = scribe::group_id(gateways_group(), Id::bits);
   Storage storage_;
   std::uint64_t store_ = 0;
+  bool in_application_ = false;
   Definitions definitions_;
   std::size_t request_bytes_ = 0;
   std::set<Id> maintenance_due_;
