@@ -1,5 +1,7 @@
 #include "clients/session/health.hpp"
 
+#include <boost/json/serialize.hpp>
+
 #include "base/text/excerpt.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
@@ -13,6 +15,15 @@ VerbAction assessing(node::Effort effort) {
       return describe_health(health.assessment, false);
     }));
   };
+}
+
+// Reports whether this daemon's gateway has forgotten an empty store of that peer.
+void forget_empty_store(const Hub& hub, const std::string& peer,
+                        const std::function<void(bool)>& done) {
+  if (!hub.queues) return done(false);
+  const std::string parameters = json::serialize(json::object{{"pool", "peer:" + peer}});
+  hub.queues->call({"Storage.forget-empty", parameters, {}, {}, std::chrono::seconds(5)},
+                   [done](unsigned status, const std::string&) { done(status == 200); });
 }
 
 }  // namespace
@@ -68,10 +79,12 @@ VerbAction forget_peer_verb(Fields& parameters) {
   return [name = parameters.required_text("name")](const VerbCall& call) {
     node::HealthQueries::forget(call.hub.node, name, [call, name](error_code error, bool known) {
       if (error) return call.done(failure(error));
-      if (known) return call.done({json::object{{"forgotten", name}}});
-      call.done(failure(404, "not_found",
-                        "this peer knows of no failed neighbour '" + name +
-                            "': ask a peer whose `canopy doctor` names it"));
+      forget_empty_store(call.hub, name, [call, name, known](bool had_store) {
+        if (known || had_store) return call.done({json::object{{"forgotten", name}}});
+        call.done(failure(404, "not_found",
+                          "this peer knows of no failed neighbour '" + name +
+                              "': ask a peer whose `canopy doctor` names it"));
+      });
     });
   };
 }

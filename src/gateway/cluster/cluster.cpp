@@ -4,6 +4,7 @@
 
 #include <canopy/error.hpp>
 
+#include "gateway/cluster/daemon_process.hpp"
 #include "gateway/cluster/storage_commands.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
@@ -103,6 +104,7 @@ class Cluster::Assembly : ClusterParts {
   void admit_embedded_queues();
   void heard(const Notice& notice);
   void announce();
+  void announce_stop_if_empty();
   void update_status();
   void update_name_problems();
 
@@ -112,6 +114,7 @@ class Cluster::Assembly : ClusterParts {
   const postgres::StoreMemory memory_;
   std::unique_ptr<DefinitionCopies> definition_copies_;
   ClusterHooks hooks_;
+  bool is_temporary_ = !is_daemon_process;
   std::map<PartitionId, std::shared_ptr<Courier>> couriers_;
   std::map<PartitionId, const postgres::Tenure*> attached_;
   std::string startup_problem_ = "the gateway is starting";
@@ -134,6 +137,7 @@ Cluster::Assembly::Assembly(const std::shared_ptr<detail::NodeCore>& node,
   self.format = queue::current_format;
   if (!on_overlay(*node_, [this](node::Overlay& overlay) { self.peer = overlay.self(); }))
     throw StartError("the node has been closed");
+  is_temporary_ |= (self.peer.roles & role::transient) != 0;
   std::optional<postgres::PoolIdentity> identity;
   if (storage_.is_postgres()) {
     tables.emplace(storage_.url, postgres::client_name(self.id) + " catalogue");
@@ -243,6 +247,7 @@ void Cluster::Assembly::stop() {
   startup_ = {};
   if (started) commands->stop();
   if (started && pools) pools->close();
+  if (started && ring) announce_stop_if_empty();
   // Gives the last answers time to reach the link.
   if (started) loop.run([this] { forwarder->channel().flush(loop.now()); });
   loop.stop();
@@ -348,15 +353,37 @@ void Cluster::Assembly::serve(const PartitionId& id,
 }
 
 void Cluster::Assembly::announce() {
-  if (!ring) return;
+  if (!ring || !local.serves(own())) return;
   const bool has_disk = !node_->data_directory().empty();
   group->publish(GatewayNotice{self, hooks_.embedded_version(),
-                               has_disk ? node_->identity().store.to_string() : ""});
+                               has_disk ? node_->identity().store.to_string() : "", is_temporary_});
+}
+
+// If the notice is late or lost, the others treat the stop like a crash.
+void Cluster::Assembly::announce_stop_if_empty() {
+  const auto done = std::make_shared<std::promise<void>>();
+  const std::future<void> announced = done->get_future();
+  loop.post([this, done] {
+    list_names(*dispatcher, own(), [this, done](const Listing& listing) {
+      if (listing && listing->names.empty() && !listing->has_arrivals && !listing->has_exports) {
+        local.detach(own());
+        group->publish(EmptyStopNotice{self});
+      }
+      done->set_value();
+    });
+  });
+  announced.wait_for(1s);
 }
 
 void Cluster::Assembly::heard(const Notice& notice) {
-  if (const auto* move = std::get_if<MoveNotice>(&notice)) locator->moved(move->name, move->home);
+  const auto* move = std::get_if<MoveNotice>(&notice);
+  if (move != nullptr) locator->moved(move->name, move->home);
   if (!ring) return;
+  if (move != nullptr) ring->record(move->name, move->home);
+  if (const auto* stop = std::get_if<EmptyStopNotice>(&notice)) ring->stopped_empty(stop->gateway);
+  if (const auto* empty = std::get_if<EmptyPoolsNotice>(&notice))
+    for (const std::string& pool : empty->pools) ring->forget_if_empty(pool);
+  if (const auto* drain = std::get_if<DrainNotice>(&notice)) ring->mark_drained(drain->pool);
   if (const auto* removal = std::get_if<RemovalNotice>(&notice)) ring->remove(removal->pool);
   if (const auto* forget = std::get_if<ForgetNotice>(&notice))
     ring->forget_lost_queues(forget->pool);
@@ -364,7 +391,13 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (other == nullptr) return;
   forwarder->channel().watch(other->gateway, loop.now());
   formats.saw({&other->gateway, 1}, loop.now());
-  if (ring->announced(other->gateway, other->version, other->store)) announce();
+  const bool is_returning =
+      ring->known_queues(placement::embedded_partition(other->gateway.peer.name)) != nullptr;
+  if (!ring->announced(other->gateway, other->version, other->store, other->is_temporary)) return;
+  announce();
+  // A gateway that returns has missed the departures during its absence.
+  if (auto gone = ring->forgotten(); is_returning && !gone.empty())
+    group->publish(EmptyPoolsNotice{std::move(gone)});
 }
 
 // A gateway is ready while it can serve at least one pool completely. Otherwise the loss of one

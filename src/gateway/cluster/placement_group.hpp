@@ -13,6 +13,7 @@ struct GatewayNotice {
   GatewayAddress gateway;
   std::uint64_t version = 0;  // of its list of queues
   std::string store = {};     // identifies its data directory; empty without one, and up to 0.2.0
+  bool is_temporary = false;  // it is transient or in an application; false up to 0.4.0
 };
 struct MoveNotice {
   QueueName name;
@@ -25,7 +26,19 @@ struct RemovalNotice {
 struct ForgetNotice {
   std::string pool;
 };
-using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice, ForgetNotice>;
+// Releases up to 0.4.0 ignore the next three. In this one, a gateway stops with an empty store.
+struct EmptyStopNotice {
+  GatewayAddress gateway;
+};
+// These gateways may be forgotten by those who cannot reach them and know of no queue there.
+struct EmptyPoolsNotice {
+  std::vector<std::string> pools;
+};
+struct DrainNotice {
+  std::string pool;
+};
+using Notice = std::variant<GatewayNotice, MoveNotice, RemovalNotice, ForgetNotice, EmptyStopNotice,
+                            EmptyPoolsNotice, DrainNotice>;
 
 class PlacementGroup {
  public:

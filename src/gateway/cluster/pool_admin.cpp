@@ -106,6 +106,11 @@ bool PoolAdmin::is_available(const PartitionId& partition) {
 
 // An empty embedded store is not listed as a pool, but draining or removing it is not an error.
 bool PoolAdmin::is_unused_store(const std::string& pool) {
+  bool is_forgotten = false;
+  if (parts_.ring)
+    parts_.loop.run(
+        [&] { is_forgotten = std::ranges::count(parts_.ring->forgotten(), pool) != 0; });
+  if (is_forgotten) return true;
   return parts_.tables && placement::is_embedded(pool) && !current_pools().by_name.contains(pool) &&
          is_available({pool, 0}) && parts_.migrator->list({pool, 0}).names.empty();
 }
@@ -116,6 +121,18 @@ bool PoolAdmin::is_hidden_twin(const QueueName& name, const PartitionId& partiti
   const auto entry = tables().find(name);
   if (!entry || entry->partition == partition) return false;
   return parts_.migrator->follow(name, entry->partition).value_or(partition) != partition;
+}
+
+bool PoolAdmin::has_twin_in_ring(const QueueName& name, const PartitionId& partition) {
+  if (!parts_.ring) return false;
+  const auto found =
+      parts_.loop.await<Lookup>([&parts = parts_, name, partition](const Found& done) {
+        std::vector<PartitionId> others = parts.ring->partitions();
+        std::erase(others, partition);
+        search(*parts.dispatcher, std::move(others), name, done);
+      });
+  if (!found) throw CommandFailed(found.error());
+  return found->has_value();
 }
 
 void PoolAdmin::seal(const std::string& pool, bool sealed) {
@@ -215,6 +232,17 @@ void PoolAdmin::forget(const std::string& pool) {
   parts_.loop.run([&] { parts_.group->publish(ForgetNotice{pool}); });
 }
 
+void PoolAdmin::forget_empty(const std::string& pool) {
+  bool is_forgotten = false;
+  parts_.loop.run([&] {
+    if (!parts_.ring) return;
+    is_forgotten = parts_.ring->forget_if_empty(pool);
+    parts_.group->publish(EmptyPoolsNotice{{pool}});
+  });
+  if (!is_forgotten)
+    throw CommandFailed(fmt::format("{} is not an absent gateway without queues.", pool));
+}
+
 std::string describe_loss(const std::string& pool, const std::vector<QueueName>& names) {
   constexpr std::size_t listed_max = 10;
   std::string text = pool + " has another data directory than before, which lacks ";
@@ -249,16 +277,31 @@ PoolAdmin::Moved PoolAdmin::migrate(const QueueName& name, const std::string& po
   return moved;
 }
 
+// Returns the pools that take the queues.
+placement::Pools PoolAdmin::begin_drain(const std::string& pool) {
+  placement::Pools others;
+  if (parts_.ring) {
+    parts_.loop.run([&] { others = parts_.ring->drain_targets(pool); });
+    if (!others.choose({}))
+      throw CommandFailed(
+          "No other gateway can take the queues. Start one with --data and --queue-scope ring.");
+    parts_.loop.run([&] { parts_.group->publish(DrainNotice{pool}); });
+    return others;
+  }
+  others = tables().pools();
+  others.by_name.erase(pool);
+  if (!others.choose({}))
+    throw CommandFailed("No other pool has a weight above 0. Add one with `canopy storage add`.");
+  if (!placement::is_embedded(pool)) set_weight(pool, 0);
+  return others;
+}
+
 PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, bool delete_twins,
                                   const Migrator::Progress& progress) {
   if (is_unused_store(pool)) return {};
   const std::uint32_t partitions = require(pool).partitions;
   require_unpinned(pool);
-  placement::Pools others = tables().pools();
-  others.by_name.erase(pool);
-  if (!others.choose({}))
-    throw CommandFailed("No other pool has a weight above 0. Add one with `canopy storage add`.");
-  if (!placement::is_embedded(pool)) set_weight(pool, 0);
+  const placement::Pools others = begin_drain(pool);
 
   std::vector<std::pair<QueueName, PartitionId>> queues;
   for (std::uint32_t index = 0; index < partitions; ++index)
@@ -269,7 +312,7 @@ PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, bool delete_twins,
   for (const auto& [name, source] : queues) {
     progress(moved.queues, queues.size());
     try {
-      if (is_hidden_twin(name, source)) {
+      if (is_hidden_twin(name, source) || has_twin_in_ring(name, source)) {
         if (!delete_twins) throw CommandFailed(twin_refusal({name}, pool));
         parts_.migrator->remove(source, name);
         log::info("deleted the duplicate of {} in {}", describe_queue(name), pool);
@@ -287,6 +330,8 @@ PoolAdmin::Moved PoolAdmin::drain(const std::string& pool, bool delete_twins,
                                        queues.size(), name.name, failure.what())});
     }
   }
+  // The others fetch a gateway's list after its next announcement. It may be switched off then.
+  if (parts_.ring && !queues.empty()) parts_.loop.pause(std::chrono::milliseconds(1500));
   if (twins.empty()) return moved;
   queue::Error refusal = twin_refusal(twins, pool);
   refusal.message.insert(0, fmt::format("Moved {} of {}. ", moved.queues, queues.size()));

@@ -30,6 +30,8 @@ class PoolAdmin {
   void remove(const std::string& pool);
   // Gives up what was in earlier data directories of this pool's gateway.
   void forget(const std::string& pool);
+  // Removes an absent gateway of which no queue is known. Fails for any other pool.
+  void forget_empty(const std::string& pool);
 
   Moved migrate(const QueueName& name, const std::string& pool, const Migrator::Progress& progress);
   // Moves what it can before it reports twins, which must stay unless they are deleted.
@@ -50,6 +52,8 @@ class PoolAdmin {
   bool is_available(const PartitionId& partition);
   bool is_unused_store(const std::string& pool);
   bool is_hidden_twin(const QueueName& name, const PartitionId& partition);
+  bool has_twin_in_ring(const QueueName& name, const PartitionId& partition);
+  placement::Pools begin_drain(const std::string& pool);
   void seal(const std::string& pool, bool sealed);
   void enter(const PartitionId& partition, Registered& result);
   void let_gateways_catch_up();

@@ -48,6 +48,10 @@ Outcome StorageCommands::execute(const queue::ExtensionCall& request) {
   if (command == "where") return json_reply(report_queue(parts_, request.queue));
   if (command == "attach") return repeat_attach(url_member(parameters));
   if (command == "job") return report_job(number_member(parameters, "job", UINT32_MAX));
+  if (command == "forget-empty") {
+    admin_.forget_empty(text_member(parameters, "pool"));
+    return json_reply(parameters);
+  }
   return start_job(plan(command, request.queue, parameters));
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <limits>
+#include <tuple>
 
 #include "base/user_file.hpp"
 #include "io/durable_file.hpp"
@@ -20,6 +21,8 @@ constexpr std::size_t lost_queues_max = 100'000;  // of a gateway, besides those
 constexpr const char* reserve_extension = "reserve";
 // Longer than a creation can take.
 constexpr Duration reservation_time = 30s;
+constexpr Duration announcement_silence_max = 2s;
+constexpr std::size_t forgotten_gateways_max = 256;
 constexpr queue::Millis unknown_creation = std::numeric_limits<queue::Millis>::max();
 
 RequestPtr reservation_of(const QueueName& name, const PartitionId& home) {
@@ -48,6 +51,8 @@ RingDirectory::RingDirectory(Loop& loop, LocalPartitions& local, Dispatcher& dis
       own_(std::move(own)),
       data_directory_(std::move(data_directory)) {
   load();
+  std::erase_if(stores_,
+                [](const auto& entry) { return entry.second.removed && entry.second.never_used; });
   stores_[own_.pool].removed = false;
   for (const auto& [pool, store] : stores_) pools_.by_name[pool].removed = store.removed;
   local.intercept(reserve_extension,
@@ -55,6 +60,7 @@ RingDirectory::RingDirectory(Loop& loop, LocalPartitions& local, Dispatcher& dis
   loop.every(250ms, [this] {
     std::erase_if(reservations_,
                   [now = loop_.now()](const auto& entry) { return entry.second.expires < now; });
+    forget_silent_gateways();
     save();
   });
 }
@@ -82,15 +88,23 @@ void RingDirectory::save() {
 }
 
 bool RingDirectory::announced(const GatewayAddress& gateway, std::uint64_t version,
-                              const std::string& store) {
+                              const std::string& store, bool is_temporary) {
   const PartitionId partition = placement::embedded_partition(gateway.peer.name);
   const GatewayAddress known = dispatcher_.owner(partition);
   if (gateway.peer.incarnation < known.peer.incarnation && dispatcher_.is_available(partition))
     return false;
+  if (!stores_.contains(partition.pool)) stores_[partition.pool].never_used = true;
+  std::erase(forgotten_, partition.pool);
+  Contact& contact = contacts_[partition.pool];
+  contact.heard = loop_.now();
+  contact.announced_version = gateway.id + version;
+  contact.has_disk = !store.empty();
+  contact.is_temporary = is_temporary;
+  contact.is_drained &= known.id == gateway.id;
   note_identity(partition.pool, store);
   dispatcher_.set_owner(partition, gateway);
   pools_.by_name[partition.pool].removed = stores_[partition.pool].removed = false;
-  fetch(partition, gateway.id + version);
+  fetch(partition, contact.announced_version);
   return known.id != gateway.id;
 }
 
@@ -126,37 +140,108 @@ void RingDirectory::forget_lost_queues(const std::string& pool) {
 }
 
 void RingDirectory::fetch(const PartitionId& partition, std::uint64_t version) {
-  Fetch& state = fetches_[partition.pool];
-  if (state.version == version || std::exchange(state.running, true)) return;
-  list_names(dispatcher_, partition,
-             [this, &state, pool = partition.pool, version](const Listing& listing) {
-               state.running = false;
-               if (!listing) return;
-               state.version = version;
-               const std::set<QueueName> known_twins = twins();
-               auto& queues = stores_[pool].queues;
-               queues.clear();
-               for (const op::NameInfo& info : listing->names) queues[info.name] = info;
-               for (auto& entry : stores_)
-                 std::erase_if(entry.second.lost,
-                               [&](const auto& lost) { return queues.contains(lost.first); });
-               unsaved_ = true;
-               for (const QueueName& twin : twins())
-                 if (!known_twins.contains(twin))
-                   log::warn(
-                       "the queue {} exists both here and on another gateway: each serves its own "
-                       "until you empty and delete one",
-                       twin.name);
-             });
+  Contact& state = contacts_[partition.pool];
+  if (state.version == version || std::exchange(state.fetching, true)) return;
+  list_names(
+      dispatcher_, partition, [this, pool = partition.pool, version](const Listing& listing) {
+        const auto found = contacts_.find(pool);
+        if (found == contacts_.end()) return;
+        Contact& contact = found->second;
+        contact.fetching = false;
+        if (!listing) return;
+        set_queues(pool, listing->names);
+        if (stores_.at(pool).queues.contains(contact.expected)) contact.expected_until = {};
+        // An empty list proves nothing while data is on its way, so it is fetched again.
+        const bool is_busy =
+            listing->has_arrivals || listing->has_exports || loop_.now() < contact.expected_until;
+        contact.version = listing->names.empty() && is_busy ? 0 : version;
+      });
+}
+
+void RingDirectory::set_queues(const std::string& pool, const std::vector<op::NameInfo>& names) {
+  auto& queues = stores_.at(pool).queues;
+  if (queues.empty() && names.empty()) return;
+  const std::set<QueueName> known_twins = twins();
+  stores_.at(pool).never_used = false;
+  queues.clear();
+  for (const op::NameInfo& info : names) queues[info.name] = info;
+  for (auto& entry : stores_)
+    std::erase_if(entry.second.lost, [&](const auto& lost) { return queues.contains(lost.first); });
+  unsaved_ = true;
+  for (const QueueName& twin : twins())
+    if (!known_twins.contains(twin))
+      log::warn(
+          "the queue {} exists both here and on another gateway: each serves its own "
+          "until you empty and delete one",
+          twin.name);
 }
 
 void RingDirectory::remove(const std::string& pool) {
   if (pool == own_.pool || !stores_.contains(pool)) return;
   stores_[pool] = {{}, true};
-  fetches_[pool].version = 0;
+  contacts_.erase(pool);
   pools_.by_name[pool].removed = true;
   std::erase_if(reservations_, [&](const auto& entry) { return entry.second.home.pool == pool; });
   unsaved_ = true;
+}
+
+void RingDirectory::forget(const std::string& pool) {
+  log::info("forgot the pool {}: its gateway has gone, and no queue is known there", pool);
+  const bool never_used = stores_.at(pool).never_used;
+  remove(pool);
+  stores_.at(pool).never_used = never_used;
+  forgotten_.push_back(pool);
+  if (forgotten_.size() <= forgotten_gateways_max) return;
+  if (const std::string& oldest = forgotten_.front(); stores_.at(oldest).never_used) {
+    stores_.erase(oldest);
+    pools_.by_name.erase(oldest);
+  }
+  forgotten_.pop_front();
+}
+
+bool RingDirectory::forget_if_empty(const std::string& pool) {
+  const auto found = stores_.find(pool);
+  if (found == stores_.end() || pool == own_.pool || dispatcher_.is_available({pool, 0}))
+    return false;
+  const Store& store = found->second;
+  if (store.removed || !store.queues.empty() || !store.lost.empty()) return false;
+  forget(pool);
+  return true;
+}
+
+void RingDirectory::stopped_empty(const GatewayAddress& gateway) {
+  const PartitionId partition = placement::embedded_partition(gateway.peer.name);
+  const auto found = stores_.find(partition.pool);
+  if (found == stores_.end() || partition == own_ || dispatcher_.owner(partition).id != gateway.id)
+    return;
+  dispatcher_.set_owner(partition, {});
+  set_queues(partition.pool, {});
+  forget_if_empty(partition.pool);
+}
+
+void RingDirectory::forget_silent_gateways() {
+  std::vector<std::string> silent;
+  for (const auto& [pool, contact] : contacts_)
+    if (contact.version != 0 && contact.version == contact.announced_version &&
+        loop_.now() - contact.heard > announcement_silence_max)
+      silent.push_back(pool);
+  for (const std::string& pool : silent) forget_if_empty(pool);
+}
+
+void RingDirectory::mark_drained(const std::string& pool) {
+  if (const auto found = contacts_.find(pool); found != contacts_.end())
+    found->second.is_drained = true;
+}
+
+placement::Pools RingDirectory::drain_targets(const std::string& pool) const {
+  const bool needs_disk = !contacts_.contains(pool) || contacts_.at(pool).has_disk;
+  std::map<std::tuple<bool, bool, bool>, placement::Pools> by_drawbacks;
+  for (const auto& [other, contact] : contacts_)
+    if (other != pool && dispatcher_.is_available({other, 0}) && (contact.has_disk || !needs_disk))
+      by_drawbacks[{contact.is_temporary, contact.is_drained, !contact.has_disk}]
+          .by_name[other]
+          .weight = 1;
+  return by_drawbacks.empty() ? placement::Pools() : by_drawbacks.begin()->second;
 }
 
 std::optional<Home> RingDirectory::listed_home(const QueueName& name) const {
@@ -183,11 +268,18 @@ void RingDirectory::find(const QueueName& name, Found found) {
 
 // The entry stands until that gateway's list is fetched again.
 void RingDirectory::record(const QueueName& name, const Home& home) {
+  for (auto& [pool, contact] : contacts_)
+    if (home.generation > 0 && pool != home.partition.pool && contact.expected == name)
+      contact.expected_until = {};  // the queue has moved on
   const auto store = stores_.find(home.partition.pool);
   if (store == stores_.end() || store->second.removed) return;
   const op::NameInfo info{name, home.generation, unknown_creation};
   if (!store->second.queues.emplace(name, info).second) return;
-  fetches_[store->first].version = 0;
+  store->second.never_used = false;
+  Contact& contact = contacts_[store->first];
+  contact.version = 0;
+  contact.expected = name;
+  contact.expected_until = loop_.now() + reservation_time;
   unsaved_ = true;
 }
 

@@ -3,7 +3,11 @@
 // Gateways announce themselves with a version of their list of names, fetch each other's lists,
 // and keep them on disk, so that a queue whose gateway is away is not reported as missing. A new
 // name is reserved at the live gateway that it hashes to.
+//
+// A gateway that falls silent is forgotten if its latest list, fetched by this process, was empty.
 #pragma once
+
+#include <deque>
 
 #include "storage/dispatch/directory.hpp"
 #include "storage/dispatch/thread_loop.hpp"
@@ -17,12 +21,24 @@ class RingDirectory final : public Directory {
                 std::string data_directory);
 
   // Also for this gateway's own announcements. Returns whether the gateway is new.
-  bool announced(const GatewayAddress& gateway, std::uint64_t version, const std::string& store);
+  bool announced(const GatewayAddress& gateway, std::uint64_t version, const std::string& store,
+                 bool is_temporary);
   // The other gateways have had time to announce themselves.
   void settle() { settled_ = true; }
   bool is_settled() const { return settled_; }
   // Forgets a gateway's queues, until it announces itself again.
   void remove(const std::string& pool);
+  // Does that if the gateway is absent and no queue of it is known. Returns whether it did.
+  bool forget_if_empty(const std::string& pool);
+  // The gateway itself has reported that it is stopping with an empty store.
+  void stopped_empty(const GatewayAddress& gateway);
+  // The empty gateways that this process has forgotten most recently.
+  std::vector<std::string> forgotten() const { return {forgotten_.begin(), forgotten_.end()}; }
+
+  // Until that gateway restarts, other drains avoid it.
+  void mark_drained(const std::string& pool);
+  // The best of the running gateways to take over a pool's queues. Stored queues stay on a disk.
+  placement::Pools drain_targets(const std::string& pool) const;
 
   // What was in earlier data directories of other gateways and has not returned, by pool.
   std::map<std::string, std::vector<QueueName>> lost_queues() const;
@@ -44,10 +60,19 @@ class RingDirectory final : public Directory {
     bool removed = false;
     std::string identity = {};
     std::map<QueueName, op::NameInfo> lost = {};  // the queues of earlier identities
+    bool never_used = false;  // so no redirect leads there, and its removal need not be remembered
   };
-  struct Fetch {
-    std::uint64_t version = 0;
-    bool running = false;
+  // What this process has heard from a gateway.
+  struct Contact {
+    MonoTime heard = {};
+    std::uint64_t announced_version = 0;
+    std::uint64_t version = 0;  // of the list that was fetched; 0 if that may be incomplete
+    bool fetching = false;
+    QueueName expected = {};  // the latest name that was recorded, but not yet listed
+    MonoTime expected_until = {};
+    bool has_disk = false;
+    bool is_temporary = false;
+    bool is_drained = false;
   };
   struct Reservation {
     PartitionId home;
@@ -58,6 +83,9 @@ class RingDirectory final : public Directory {
   void save();
   void note_identity(const std::string& pool, const std::string& identity);
   void fetch(const PartitionId& partition, std::uint64_t version);
+  void set_queues(const std::string& pool, const std::vector<op::NameInfo>& names);
+  void forget_silent_gateways();
+  void forget(const std::string& pool);
   std::optional<Home> listed_home(const QueueName& name) const;
   void arbitrate(const QueueName& name, const Found& found);
   Outcome grant(const queue::ExtensionCall& call);
@@ -70,7 +98,8 @@ class RingDirectory final : public Directory {
   bool unsaved_ = false;
   placement::Pools pools_;
   std::map<std::string, Store> stores_;
-  std::map<std::string, Fetch> fetches_;
+  std::map<std::string, Contact> contacts_;
+  std::deque<std::string> forgotten_;
   std::map<QueueName, Reservation> reservations_;
   std::atomic<bool> saving_ = false;
   Worker disk_{"canopy-homes"};

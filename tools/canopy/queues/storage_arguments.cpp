@@ -9,7 +9,7 @@ void declare_storage_commands(cli::Command storage, StorageAction& action) {
       "  canopy storage ls\n"
       "  canopy storage attach postgresql://canopy@db1,db2,db3/canopy\n"
       "  canopy storage add big postgresql://canopy@db4,db5,db6/canopy --weight 3\n"
-      "  canopy storage drain peer:a    move gateway a's embedded queues to PostgreSQL");
+      "  canopy storage drain peer:a    move gateway a's queues to PostgreSQL or other gateways");
   const auto add = [&](const char* name, const char* help) {
     cli::Command command = storage.command(name, help);
     command.take_options_of_parent();
