@@ -79,7 +79,11 @@ std::optional<Failure> Client::open_tunnel() {
   } catch (const UsageError&) {
     throw;
   } catch (const Failure& failure) {
-    return failure;
+    const bool is_denied = failure.code() == static_cast<unsigned>(errc::denied);
+    const auto token = is_denied ? replacement_token(*address_.server) : std::nullopt;
+    if (!token) return failure;
+    address_.server->token = *token;
+    return open_tunnel();
   }
   channel_ = std::make_shared<net::FrameChannel>(
       std::move(near), std::make_shared<net::StreamPool>(), net::ChannelOptions());
@@ -165,8 +169,9 @@ Failure Client::hangup() const {
       broken.empty() ? fmt::format("the daemon at {} closed the connection ({}): see its log",
                                    address_.name, hangup_reason_)
                      : fmt::format("the connection to {} broke: {}", address_.name, broken)));
-  // Reconnecting does not bring a revoked token back.
-  failure.set_disconnected(answered_ && failure.code() != static_cast<unsigned>(errc::denied));
+  // Reconnecting does not bring a revoked token back, but its file may hold a new one.
+  failure.set_disconnected(answered_ && (failure.code() != static_cast<unsigned>(errc::denied) ||
+                                         (address_.server && replacement_token(*address_.server))));
   return failure;
 }
 

@@ -90,7 +90,7 @@ class Client {
   void flush();
 
   boost::asio::io_context io_;
-  const DaemonAddress address_;
+  DaemonAddress address_;
   std::optional<Tunnel> tunnel_;
   std::shared_ptr<net::FrameChannel> channel_;
   std::map<std::uint64_t, Handler> handlers_;

@@ -71,7 +71,8 @@ bool Reconnector::await_daemon(const Failure& cause, DaemonService service, cons
   if (!enabled() || !is_outage(cause)) return false;
   complain(cause.disconnected() ? "the connection to the daemon was closed; reconnecting"
                                 : "the daemon is shutting down; reconnecting");
-  const bool flapping = Clock::now() - reconnected_at_ < connection_life_min;
+  const bool has_new_token = cause.code() == static_cast<unsigned>(errc::denied);
+  const bool flapping = !has_new_token && Clock::now() - reconnected_at_ < connection_life_min;
   const Stop stopped = [&] { return (stop && stop()) || (limit && Clock::now() >= *limit); };
   bool seen_joining = false;
   for (auto until = window_end(); Clock::now() < until;) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <filesystem>
 
 #include <fmt/format.h>
 
@@ -77,6 +78,19 @@ std::string read_server_token(const std::string& file) {
                      ": expected one token and nothing else: the first word of a line of the "
                      "daemon's --http-token-file");
   return text;
+}
+
+std::optional<std::string> replacement_token(const ServerAddress& server) {
+  try {
+    if (server.token_file.empty() || !std::filesystem::is_regular_file(
+                                         resolve_user_path(server.token_file, std::getenv("HOME"))))
+      return std::nullopt;
+    std::string token = read_server_token(server.token_file);
+    if (token == server.token) return std::nullopt;
+    return token;
+  } catch (const std::runtime_error&) {
+    return std::nullopt;  // the daemon's refusal is the error to report
+  }
 }
 
 }  // namespace canopy::tools

@@ -1,6 +1,7 @@
 // The daemon that --server names, with the token and the authorities to reach it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,7 +16,8 @@ struct ServerAddress {
   std::string authority;  // the Host header
   std::string path;       // a proxy's prefix, without a final slash
   std::string token;
-  std::string ca_file;  // empty selects the system's authorities
+  std::string token_file;  // empty if the token is from the environment
+  std::string ca_file;     // empty selects the system's authorities
 };
 
 // Reads http[s]://HOST[:PORT][/PATH]. Throws UsageError, which begins with `source`.
@@ -23,5 +25,9 @@ ServerAddress parse_server_url(std::string_view text, std::string_view source);
 
 // From the file, or else from CANOPY_SERVER_TOKEN; empty if there is neither. Throws UsageError.
 std::string read_server_token(const std::string& file);
+
+// The token that the server's token file holds now, if that is another one. A pipe is not read
+// again.
+std::optional<std::string> replacement_token(const ServerAddress& server);
 
 }  // namespace canopy::tools

@@ -49,6 +49,7 @@ std::optional<ServerAddress> ServerArguments::resolve(std::string& control) cons
   if (!server.tls && !ca_file_.empty()) throw UsageError("--server-ca needs an https:// URL");
   server.ca_file = ca_file_.empty() ? variable_or_empty("CANOPY_SERVER_CA") : ca_file_;
   server.token = read_server_token(token_file_);
+  server.token_file = token_file_;
   return server;
 }
 
