@@ -55,6 +55,25 @@ class Verbs(WebCase):
         cls.a = cls.start("a", *GATEWAY)
         cls.b = cls.start("b", "--join", cls.a.address)
 
+    def test_parameters_in_a_body_are_applied_or_refused(self):
+        self.a.ok(group_path("orders", "create"), "mode=durable")
+        for _ in range(3):
+            self.a.publish("orders", "order")
+        purge = group_path("orders", "purge")
+        for body in ("before=7d", "before=7d\n", {"before": "7d"}, '\n {"before": 1}'):
+            self.assertEqual(self.a.ok(purge, body)["removed"], 0)
+        for body in ("befor=7d", "7d", "before=", '{"before": "7d"', '["before"]', {"x": 1},
+                     "before=1&before=2", "--x\r\nbefore\r\n--x--", " " * 70000 + "before=1"):
+            self.assertEqual(self.a.call(purge, body)[0], 400, body)
+        self.assert_refused(self.a.call(purge + "?before=3", "before=2"), 400, "given twice")
+        self.assertEqual(self.a.ok(purge + "?before=2", {"before": 2})["removed"], 1)
+        self.assertEqual(self.a.ok(purge, {})["removed"], 2)
+        self.assert_refused(self.a.call("/v1/queues", "x=1", method="GET"), 400, "'x' is unknown")
+        self.assert_refused(self.a.call("/v1/storage/drain", {"pool": "p", "dry_run": True}),
+                            400, "'dry_run' is unknown")
+        self.assert_refused(self.a.call("/v1/gateway/PurgeQueue", {"QueueUrl": "q", "region": "r"}),
+                            400, "'region' belongs in the query")
+
     def test_the_life_of_a_durable_group(self):
         for call in PROTOCOLS:
             with self.subTest(group := f"life/{call.__name__}"):

@@ -195,6 +195,7 @@ void ControlSession::authorize(RequestId id, const control::RequestEnvelope& req
   } catch (const clients::InvalidRequest& refusal) {
     return send(id, refusal_of(refusal.result()));
   }
+  log_if_admin(session_, request);
   if (!demand || is_local()) return execute(id, request);
   session_.check(*demand, bound(id, [id, request](ControlSession& self, error_code error) {
     self.end(id);

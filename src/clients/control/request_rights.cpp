@@ -1,6 +1,7 @@
 #include "clients/control/request_rights.hpp"
 
 #include "clients/control/control_values.hpp"
+#include "clients/session/admin_log.hpp"
 #include "clients/session/group_subscription.hpp"
 #include "clients/session/verbs.hpp"
 
@@ -100,6 +101,41 @@ std::optional<GroupDemand> require_rights(const clients::Permissions& permission
     default: permissions.require(Rights::admin);
   }
   return std::nullopt;
+}
+
+void log_if_admin(const clients::Session& session, const control::RequestEnvelope& envelope) {
+  using Request = control::Request;
+  const Request& request = envelope.header;
+  const auto note = [&session](std::string_view verb, const auto& group,
+                               boost::json::object parameters = {}) {
+    clients::log_admin_action(session, verb, group_named_by(group),
+                              clients::Fields(std::move(parameters)));
+  };
+  const auto note_bridge = [&note](std::string_view verb, const control::BridgeName& bridge) {
+    note(verb, bridge.group(), {{"queue", bridge.queue()}, {"filter", bridge.filter()}});
+  };
+  switch (request.what_case()) {
+    case Request::kCreate: return note("create", request.create());
+    case Request::kSetAccess: return note("set-access", request.set_access().group());
+    case Request::kDeleteGroup: return note("delete", request.delete_group().group());
+    case Request::kAddBridge: return note_bridge("add-bridge", request.add_bridge());
+    case Request::kRemoveBridge: return note_bridge("remove-bridge", request.remove_bridge());
+    case Request::kShutdown: return clients::log_admin_action(session, "shutdown");
+    case Request::kBackup:
+      if (request.backup().start()) clients::log_admin_action(session, "backup");
+      break;
+    case Request::kCommit:
+      if (!request.commit().has_position())
+        note("forget", request.commit().group(), {{"consumer", request.commit().consumer()}});
+      break;
+    case Request::kQueueCall:
+      if (const control::QueueCall& call = request.queue_call();
+          clients::is_admin_action(call.action()))
+        clients::log_gateway_action(
+            session, {call.action(), envelope.body.view(), call.account(), call.region()});
+      break;
+    default: break;
+  }
 }
 
 }  // namespace canopy::node

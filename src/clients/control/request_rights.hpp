@@ -12,4 +12,7 @@ namespace canopy::node {
 std::optional<clients::GroupDemand> require_rights(const clients::Permissions& permissions,
                                                    const control::RequestEnvelope& envelope);
 
+// Logs a permitted request if it needs the admin right. The session logs verbs itself.
+void log_if_admin(const clients::Session& session, const control::RequestEnvelope& envelope);
+
 }  // namespace canopy::node

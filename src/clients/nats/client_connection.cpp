@@ -748,6 +748,7 @@ json::object ClientConnection::describe() const {
   return {{"id", id_},
           {"protocol", "nats"},
           {"address", format_endpoint(connection_->client())},
+          {"token_fingerprint", session_.client().fingerprint()},
           {"name", printable_excerpt(options_.name, max_name_size)},
           {"language", printable_excerpt(options_.language, max_name_size)},
           {"version", printable_excerpt(options_.version, max_name_size)},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
 #include "base/base64.hpp"
@@ -30,6 +31,14 @@ Fields Fields::from_json(std::string_view text) {
     return Fields(parse_json_text(text));
   } catch (const std::runtime_error& error) {
     throw InvalidRequest(error.what());
+  }
+}
+
+Fields fields_or_none(std::string_view text) {
+  try {
+    return Fields::from_json(text);
+  } catch (const InvalidRequest&) {
+    return Fields(json::object());
   }
 }
 
@@ -97,6 +106,17 @@ std::size_t Fields::choice(std::string_view name, std::initializer_list<std::str
   if (found == choices.end())
     refuse(name, fmt::format("must be one of: {}", fmt::join(choices, ", ")));
   return static_cast<std::size_t>(found - choices.begin());
+}
+
+void Fields::merge(const Fields& other) {
+  const auto text_of = [](const json::value& value) {
+    return value.is_string() ? std::string(value.get_string()) : json::serialize(value);
+  };
+  for (const auto& field : other.object_) {
+    const auto [present, is_new] = object_.emplace(field.key(), field.value());
+    if (!is_new && text_of(present->value()) != text_of(field.value()))
+      refuse(field.key(), "is given twice");
+  }
 }
 
 void Fields::refuse_unknown() const {

@@ -53,6 +53,8 @@ class Fields {
 
   bool contains(std::string_view name) const { return object_.contains(name); }
   void set(std::string_view name, std::string_view value) { object_[name] = value; }
+  // Adds the fields of `other`. One that both have must have the same value.
+  void merge(const Fields& other);
 
   // Refuses any field that has not been asked for.
   void refuse_unknown() const;
@@ -64,5 +66,8 @@ class Fields {
   std::string path_;
   std::vector<std::string_view> known_;
 };
+
+// For a look at JSON that another layer validates. Invalid text has no fields.
+Fields fields_or_none(std::string_view text);
 
 }  // namespace canopy::clients

@@ -52,6 +52,11 @@ struct Hub {
   bool stopping = false;
   GroupAccess access{node};
   TransferBoard transfers = {};
+  // The repeated actions that admin_log.hpp has already logged.
+  struct RecentActions {
+    std::set<std::string> keys;
+    MonoTime expires;
+  } recent_actions = {};
   std::uint64_t last_client_id = 0;  // of all protocols
   // See Session::list_as(). It is shared, because a session may be destroyed after the hub.
   const std::shared_ptr<ListedSessions> sessions = std::make_shared<ListedSessions>();

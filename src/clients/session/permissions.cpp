@@ -64,6 +64,11 @@ std::string needed_token(Rights wanted, const Client& client) {
 
 }  // namespace
 
+bool is_admin_action(std::string_view action) {
+  return std::ranges::count(queue_actions, action) == 0 &&
+         right_for_any_queue(action) == Rights::admin;
+}
+
 Permissions::Permissions(const Client& client, ClientProtocol protocol, std::string_view cluster)
     : protocol_(protocol), cluster_(cluster) {
   set_client(client);

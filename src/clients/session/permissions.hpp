@@ -19,6 +19,9 @@ struct Verb;
 // WebSocket.
 enum class ClientProtocol : std::uint8_t { http, control, nats };
 
+// Whether no lesser right allows this action of the gateway.
+bool is_admin_action(std::string_view action);
+
 class Permissions {
  public:
   // The cluster's name must outlive this object.

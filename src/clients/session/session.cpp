@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/text/excerpt.hpp"
+#include "clients/session/admin_log.hpp"
 #include "clients/session/feed.hpp"
 #include "clients/session/feed_merger.hpp"
 #include "clients/session/verbs.hpp"
@@ -41,8 +42,9 @@ auto sending_each(Options options, std::vector<Content> messages, Session::OnEac
 
 void Session::list_as(std::string_view protocol, std::string address,
                       std::function<std::size_t()> unsent_bytes) {
-  listing_ = Listing{hub_.sessions,      ++hub_.last_client_id,   protocol,
-                     std::move(address), std::move(unsent_bytes), net::mono_now()};
+  set_address(std::move(address));
+  listing_ = Listing{hub_.sessions, ++hub_.last_client_id, protocol, std::move(unsent_bytes),
+                     net::mono_now()};
   hub_.sessions->emplace(listing_->id, this);
 }
 
@@ -57,7 +59,8 @@ json::object Session::describe() const {
   const std::string name = feeds_.empty() ? "" : feeds_.begin()->second->subscriber();
   return {{"id", listing.id},
           {"protocol", listing.protocol},
-          {"address", listing.address},
+          {"address", address_},
+          {"token_fingerprint", client().fingerprint()},
           {"name", printable_excerpt(name, name_bytes_max)},
           {"connected_ms", (net::mono_now() - listing.since) / std::chrono::milliseconds(1)},
           {"subscriptions", feeds_.size()},
@@ -166,6 +169,7 @@ void Session::call(const Verb& verb, GroupName group, std::string token, Fields&
   permissions_.require(verb, group);
   VerbAction action = verb.prepare(parameters);
   parameters.refuse_unknown();
+  if (verb.rights == Rights::admin) log_admin_action(*this, verb.name, group, parameters);
   if (verb.group_right == GroupRight::manage) done = with_manage_remedy(std::move(done));
   const VerbCall call{hub_, permissions_, std::move(group), std::move(token), std::move(done)};
   if (!verb.group_right) return action(call);

@@ -111,6 +111,10 @@ class Session {
   // Subscriptions that the new rights do not allow end with errc::denied.
   void set_client(const Client& client);
 
+  // For the log. list_as() sets it too. Empty for a local client.
+  void set_address(std::string address) { address_ = std::move(address); }
+  const std::string& address() const noexcept { return address_; }
+
   // Shows this client in the verb `clients` until close(). `protocol` must be a literal.
   void list_as(std::string_view protocol, std::string address,
                std::function<std::size_t()> unsent_bytes);
@@ -181,7 +185,6 @@ class Session {
     std::shared_ptr<ListedSessions> sessions;
     std::uint64_t id;
     std::string_view protocol;
-    std::string address;
     std::function<std::size_t()> unsent_bytes;
     MonoTime since;
   };
@@ -197,6 +200,7 @@ class Session {
   std::shared_ptr<QueueRoom> room_;
   std::shared_ptr<FeedMerger> merger_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;
+  std::string address_;
   std::optional<Listing> listing_;
   std::uint64_t published_ = 0;  // messages and requests, whether or not they were accepted
   std::uint64_t delivered_ = 0;

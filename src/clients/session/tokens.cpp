@@ -36,6 +36,11 @@ bool ends_in_tail_wildcard(std::string_view pattern) {
 
 }  // namespace
 
+std::string Client::fingerprint() const {
+  if (!has_token) return {};
+  return fmt::format("{:02x}", fmt::join(digest.begin(), digest.begin() + 4, ""));
+}
+
 bool Client::may(Rights wanted, const GroupName& group, bool is_pattern) const {
   if (may(wanted)) return true;
   return scoped && std::ranges::any_of(*scoped, [&](const ScopedRights& each) {
@@ -88,6 +93,7 @@ Tokens Tokens::parse(std::string_view text) {
           "the token ends in = and the name of a right: put a space between a token and its "
           "rights");
     Client client{sha256(token), parsed.rights};
+    client.has_token = true;
     if (!parsed.scoped.empty())
       client.scoped = std::make_shared<const std::vector<ScopedRights>>(std::move(parsed.scoped));
     if (!parsed.queues.empty())

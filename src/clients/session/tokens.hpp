@@ -27,7 +27,10 @@ struct Client {
   bool is_local = false;         // it has the daemon's own rights in every group
   std::shared_ptr<const std::vector<ScopedRights>> scoped = {};  // null if there are none
   std::shared_ptr<const std::vector<std::string>> queues = {};   // likewise; see ParsedRights
+  bool has_token = false;                                        // that the token file lists
 
+  // The first eight hex digits of the token's SHA-256; empty without a token.
+  std::string fingerprint() const;
   bool is_known() const noexcept { return rights != Rights::none || scoped || queues; }
   bool may(Rights wanted) const noexcept { return includes(rights, wanted); }
   // If the name is a pattern, the client needs the rights for every name that it matches.

@@ -31,8 +31,9 @@ const COLUMNS = [
     isBehind(client) && badge('reads slowly', 'warn')]),
   textColumn('Protocol', (client) => PROTOCOLS[client.protocol], (client) => [
     PROTOCOLS[client.protocol], client.language && muted(` ${client.language} ${client.version}`)]),
-  textColumn('Address', (client) => client.address,
-    (client) => (client.address ? code(client.address) : muted('local'))),
+  textColumn('Address', (client) => `${client.address} ${client.token_fingerprint}`,
+    (client) => [client.address ? code(client.address) : muted('local'),
+      client.token_fingerprint && muted(` token ${client.token_fingerprint}`)]),
   textColumn('Subscriptions', (client) => client.groups?.join(' ') ?? `${client.subscriptions}`,
     subscriptions),
   numberColumn('Published', (client) => client.published),

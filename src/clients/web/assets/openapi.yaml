@@ -6,6 +6,7 @@ info:
     The routes of `canopyd --http`. `x-right` names the right that the bearer token needs.
     `watch`, `work` and `inspect` also serve for `subscribe`. `inspect` serves for `read`, except to
     create or move a consumer, where `work` does.
+    A route without a request body of its own also takes its parameters as a form or JSON body.
     Unknown query parameters and JSON fields are refused. Responses may gain fields.
 security: [{bearer: []}]
 paths:
@@ -653,7 +654,8 @@ paths:
       summary: Start a storage command, or ask for its progress
       description: >
         A command returns the number of its job. Pass that to the command `job` until `finished`
-        is true or the job's error is returned. Only `attach` returns its result directly.
+        is true or the job's error is returned. Only `attach` and `forget-empty` return their
+        results directly.
       x-right: admin
       parameters:
         - name: name
@@ -661,7 +663,8 @@ paths:
           required: true
           schema:
             type: string
-            enum: [attach, add, weight, zone, pin, unpin, drain, rm, rebuild, migrate, job]
+            enum: [attach, add, weight, zone, pin, unpin, drain, rm, rebuild, migrate, job,
+                   forget, forget-empty]
       requestBody:
         content:
           application/json:
@@ -673,6 +676,7 @@ paths:
                 weight: {type: integer}
                 partitions: {type: integer}
                 allow_unreplicated: {type: boolean}
+                delete_duplicates: {type: boolean}
                 zone: {type: string}
                 account: {type: string}
                 queue: {type: string}
@@ -897,6 +901,9 @@ components:
               id: {type: integer}
               protocol: {type: string, enum: [nats, control, events, websocket]}
               address: {type: string, description: Empty for the local control socket.}
+              token_fingerprint:
+                type: string
+                description: The first 8 hex digits of its token's SHA-256. Empty without a token.
               name: {type: string}
               language: {type: string, description: NATS only.}
               version: {type: string, description: NATS only.}

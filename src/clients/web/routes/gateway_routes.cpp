@@ -5,10 +5,12 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
+#include "clients/session/admin_log.hpp"
 #include "clients/session/group_subscription.hpp"
 #include "clients/web/pubsub/commands.hpp"
 #include "clients/web/routes/handlers.hpp"
 #include "gateway/aws/queue_url.hpp"
+#include "io/http/http_text.hpp"
 #include "storage/queue/api/arn.hpp"
 
 namespace canopy::clients::web {
@@ -37,6 +39,40 @@ constexpr std::string_view console_actions[] = {"CreateQueue",
                                                 "SNS.ListSubscriptionsByTopic",
                                                 "SNS.GetSubscriptionAttributes",
                                                 "SNS.SetSubscriptionAttributes"};
+
+// The parameters of each storage command, as openapi.yaml describes them.
+constexpr std::pair<std::string_view, std::string_view> storage_parameters[] = {
+    {"ls", ""},
+    {"where", "queue"},
+    {"job", "job"},
+    {"rebuild", ""},
+    {"attach", "url partitions allow_unreplicated"},
+    {"add", "pool url partitions weight zone"},
+    {"weight", "pool weight"},
+    {"zone", "pool zone"},
+    {"pin", "account pool"},
+    {"unpin", "account"},
+    {"forget", "pool"},
+    {"forget-empty", "pool"},
+    {"rm", "pool"},
+    {"drain", "pool delete_duplicates"},
+    {"migrate", "queue pool"}};
+
+void refuse_unknown_storage_parameters(std::string_view command, std::string_view body) {
+  for (const auto& [known, names] : storage_parameters) {
+    if (known != command || body.empty()) continue;
+    Fields fields = Fields::from_json(body);
+    gateway::for_each_part(names, ' ', [&fields](std::string_view name) { fields.find(name); });
+    fields.refuse_unknown();
+  }
+}
+
+// The gateway skips unknown members, as AWS does, and would act in its default account and region.
+void refuse_query_parameters_in(std::string_view body) {
+  const Fields fields = fields_or_none(body);
+  for (const char* name : {"account", "region", "group_token"})
+    if (fields.contains(name)) fields.refuse(name, "belongs in the query");
+}
 
 GatewayQueues& required_gateway(const Backend& backend) {
   if (backend.gateway()) return *backend.gateway();
@@ -95,7 +131,10 @@ void get_placement(Exchange& exchange) {
 }
 
 void post_storage_command(Exchange& exchange) {
-  run_storage_command(exchange, exchange.name, exchange.http->request().body);
+  const std::string_view body = exchange.http->request().body;
+  refuse_unknown_storage_parameters(exchange.name, body);
+  log_gateway_action(exchange.session, {"Storage." + exchange.name, body});
+  run_storage_command(exchange, exchange.name, body);
 }
 
 void get_queues(Exchange& exchange) {
@@ -123,6 +162,9 @@ void post_gateway_action(Exchange& exchange) {
   exchange.accept_group_token();
   const std::string group_token = read_group_token(exchange.query);
   exchange.query.refuse_unknown();
+  refuse_query_parameters_in(exchange.http->request().body);
+  log_gateway_action(exchange.session, {exchange.name, exchange.http->request().body,
+                                        account.value_or(""), region.value_or("")});
   const auto run = [&hub = exchange.backend.hub, session = exchange.http, action = exchange.name,
                     account, region](error_code refusal) {
     if (!hub.queues) refusal = errc::shutting_down;

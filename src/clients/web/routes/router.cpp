@@ -68,6 +68,17 @@ Fields read_query(std::string_view query) {
   return fields;
 }
 
+// The text decides between JSON and a form, because `curl -d` labels both as a form.
+Fields read_body_parameters(std::string_view body) {
+  constexpr std::size_t bytes_max = std::size_t{64} << 10;
+  constexpr std::string_view blanks = " \t\r\n";
+  if (body.size() > bytes_max)
+    throw InvalidRequest("the body of this route holds parameters, and is limited to 64 KiB");
+  body = body.substr(0, body.find_last_not_of(blanks) + 1);
+  body.remove_prefix(std::min(body.find_first_not_of(blanks), body.size()));
+  return body.starts_with('{') ? Fields::from_json(body) : read_query(body == "null" ? "" : body);
+}
+
 void call_verb(const Verb& verb, Exchange& exchange) {
   exchange.accept_group_token();
   const GroupName group = verb.has_group() ? read_group_name(exchange.name) : GroupName();
@@ -160,6 +171,11 @@ void Router::authorize_and_call(const HttpRoute& route, const std::shared_ptr<Ht
     permissions.require(route.rights, GroupName::parse(exchange.name));
   else
     permissions.require(route.rights);
+  const bool handler_reads_body = route.method == "POST" && !route.verb;
+  if (route.kind >= RouteKind::api && !handler_reads_body)
+    exchange.query.merge(read_body_parameters(http->request().body));
+  if (route.rights == Rights::admin)
+    exchange.session.set_address(format_endpoint(http->connection()->client()));
   if (route.kind == RouteKind::stream) {
     exchange.query.find("access_token");  // makes it a known parameter
     if (backend_.counts.event_streams + backend_.counts.websockets >= streams_max_) {
