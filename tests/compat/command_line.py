@@ -2,11 +2,11 @@
 
 import json
 
-from compat_support import (FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, THIRD_RELEASE, field_types,
-                            flags_in, is_at_least, run, start_peer, temporary_ring)
+from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, THIRD_RELEASE,
+                            field_types, flags_in, is_at_least, run, start_peer, temporary_ring)
 from databases import Databases
 from harness.manuals.help_text import parse_help
-from received_files import receiver
+from received_files import KEEPING, receiver
 
 # Run in this order against one daemon, each with its exit status.
 COMMANDS = {
@@ -49,6 +49,16 @@ FOURTH_RELEASE_COMMANDS = {
     "file receive f --into {folder}/late --count 1": 0,
     "file receive f --into {folder}/small --count 1 --max-size 1": 1,
 }
+# A receiver of the group v keeps versions.
+FIFTH_RELEASE_COMMANDS = {
+    "top nothing.*": 0, "token --rights queue:jobs-*": 0, "join d --from earliest --until 1": 0,
+    "queue send w text --delay 0s": 0, "queue work w --exec true --count 1 --grace 1s": 0,
+    "storage forget peer:a": 1,
+    "file send v {folder}/ca --replace --exclude *.key --times --sparse --wait-exec": 0,
+    "file send v {folder}/ca --replace --dry-run": 0,
+    "file send v {folder}/ca --replace --wait-exec": 0, "file activate v --wait-exec": 0,
+    "file status v --verify --require 1": 0, "file withdraw v ca": 0, "file withdraw v missing": 1,
+}
 
 
 def help_of(programs, program, *command):
@@ -90,4 +100,7 @@ def list_json_fields(programs, release):
         if is_at_least(release, FOURTH_RELEASE):
             with receiver(client, "f", ring.folder / "received"):
                 fields |= fields_of(client, FOURTH_RELEASE_COMMANDS, folder=ring.folder)
+        if is_at_least(release, FIFTH_RELEASE):
+            with receiver(client, "v", ring.folder / "versions", *KEEPING, "--exec", "true"):
+                fields |= fields_of(client, FIFTH_RELEASE_COMMANDS, folder=ring.folder)
         return fields

@@ -12,11 +12,12 @@ from pathlib import Path
 
 import stored_contents as contents
 from command_line import list_flags, list_json_fields
-from compat_support import (FIRST_RELEASE, FIXTURES, FOURTH_RELEASE, RELEASES, THIRD_RELEASE,
-                            is_at_least, run, temporary_ring)
+from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FIXTURES, FOURTH_RELEASE, RELEASES,
+                            THIRD_RELEASE, is_at_least, run, temporary_ring)
 from databases import Databases
 from http_interface import describe_http
-from received_files import write_received_files
+from library_interface import write_library_fixtures
+from received_files import write_kept_versions, write_received_files
 from stored_state import PEER, STORES, WORKING_QUEUE, StoredData, read_state, token_file
 
 DAYS_AHEAD = 75 * 365
@@ -116,6 +117,9 @@ def main():
         save(folder / "http.json", describe_http(programs, release))
     if is_at_least(release, FOURTH_RELEASE):
         write_received_files(programs, release)
+    if is_at_least(release, FIFTH_RELEASE):
+        write_kept_versions(programs, release)
+        write_library_fixtures(release)
 
 
 if __name__ == "__main__":

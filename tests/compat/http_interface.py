@@ -7,8 +7,8 @@ import socket
 import urllib.parse
 from contextlib import closing
 
-from compat_support import (FOURTH_RELEASE, GATEWAY, NATS, THIRD_RELEASE, TIMEOUT_S, field_types,
-                            is_at_least, run, start_peer, temporary_ring)
+from compat_support import (FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NATS, THIRD_RELEASE, TIMEOUT_S,
+                            field_types, is_at_least, run, start_peer, temporary_ring)
 from databases import Databases
 
 HTTP = ["--http", "127.0.0.1:0", "--http-allow-anonymous"]
@@ -62,6 +62,10 @@ FOURTH_RELEASE_REQUESTS = {
     "&label=l&sender=a&problem=p&files=1&bytes=2&done_bytes=1&moved_bytes=1&receivers=1"
     "&receivers_complete=0": "",
     "GET /v1/transfers": None,
+}
+FIFTH_RELEASE_REQUESTS = {
+    "GET /v1/top?limit=1&window_ms=1000&pattern=nothing.*": None,
+    "GET /v1/groups/s.eu/path": None, "GET /v1/groups/g/restriction": None,
 }
 STREAMS = ["d/events?from=earliest&consumer=e", "g/events?last=true&flow=wait&name=n",
            "g/events?presence=true"]
@@ -168,6 +172,8 @@ def describe_http(programs, release):
     if is_at_least(release, FOURTH_RELEASE):
         requests |= FOURTH_RELEASE_REQUESTS
         paths, listeners = paths + FOURTH_RELEASE_STREAMS, listeners + NATS
+    if is_at_least(release, FIFTH_RELEASE):
+        requests |= FIFTH_RELEASE_REQUESTS
     with Databases() as databases, temporary_ring() as ring:
         authority = ring.folder / "ca"
         run(programs / "canopy", "ca", "init", authority)

@@ -5,15 +5,13 @@ import random
 import unittest
 from contextlib import ExitStack
 
-from compat_support import CURRENT, FOURTH_RELEASE, Client
+from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, Client
 from harness.paths import temporary_folder
 from mixed_case import MixedCase, main
-from received_files import BLOCK_BYTES, make_sources, receiver, snapshot
+from received_files import BLOCK_BYTES, KEEPING, make_sources, receiver, snapshot
 
 
-class FourthReleaseTest(MixedCase, unittest.TestCase):
-    release = FOURTH_RELEASE
-
+class FileCases(MixedCase):
     def setUp(self):
         self.folder = self.enterContext(temporary_folder())
         self.tree, _ = make_sources(self.folder)
@@ -52,14 +50,6 @@ class FourthReleaseTest(MixedCase, unittest.TestCase):
             with self.subTest(sender=name), ExitStack() as stack:
                 self.check_sender(sender, stack)
 
-    def test_an_old_receiver_refuses_to_replace(self):
-        into = self.folder / "refusing"
-        with receiver(self.ends["old-1"], "refusing", into):
-            result = self.ends["new-1"].run("--json", "file", "send", "refusing", self.tree,
-                                            "--replace", status=1)
-        self.assertIn("upgrade canopy on this host", result)
-        self.assertFalse((into / "tree").exists())
-
     def test_a_late_receiver_fetches_from_one_that_has_changed_its_version(self):
         for earlier, later in itertools.permutations(("old-1", "new-1")):
             group = f"files-{next(self.numbers)}"
@@ -72,6 +62,39 @@ class FourthReleaseTest(MixedCase, unittest.TestCase):
                         late = self.folder / f"{group}-{name}"
                         client.run("file", "receive", group, "--into", late, "--count", "1")
                         self.assert_copied(late)
+
+
+class FourthReleaseTest(FileCases, unittest.TestCase):
+    release = FOURTH_RELEASE
+
+    def test_an_old_receiver_refuses_to_replace(self):
+        into = self.folder / "refusing"
+        with receiver(self.ends["old-1"], "refusing", into):
+            result = self.ends["new-1"].run("--json", "file", "send", "refusing", self.tree,
+                                            "--replace", status=1)
+        self.assertIn("upgrade canopy on this host", result)
+        self.assertFalse((into / "tree").exists())
+
+
+class FifthReleaseTest(FileCases, unittest.TestCase):
+    release = FIFTH_RELEASE
+
+    def test_one_version_activates_what_the_other_has_sent(self):
+        for names in itertools.permutations(("old-1", "new-1")):
+            group = f"files-{next(self.numbers)}"
+            sender, other = clients = [self.ends[name] for name in names]
+            folders = [self.folder / f"{group}-{name}" for name in names]
+            with self.subTest(sender=names[0]), ExitStack() as stack:
+                for client, into in zip(clients, folders):
+                    stack.enter_context(receiver(client, group, into, *KEEPING))
+                send = ("file", "send", group, self.tree, "--replace", "--require", "2")
+                sender.run(*send)
+                (self.tree / "added").touch()
+                sender.run(*send)
+                self.assert_copied(*folders)
+                (self.tree / "added").unlink()
+                other.run("file", "activate", group, "--require", "2")
+                self.assert_copied(*folders)
 
 
 if __name__ == "__main__":

@@ -2,8 +2,8 @@
 
 import unittest
 
-from compat_support import (CURRENT, FOURTH_RELEASE, GATEWAY, SECOND_RELEASE, THIRD_RELEASE,
-                            TIMEOUT_S, start_peer, temporary_ring)
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, SECOND_RELEASE,
+                            THIRD_RELEASE, TIMEOUT_S, start_peer, temporary_ring)
 from databases import Databases
 from mixed_case import main, programs_or_skip
 from stored_contents import send_and_receive
@@ -165,6 +165,30 @@ class FourthReleaseTest(GatewayCases, unittest.TestCase):
         owner.sqs("ChangeMessageVisibility", "jobs", ReceiptHandle=handle, VisibilityTimeout=0)
         (message,) = receive_all(owner, "jobs")
         self.assertEqual(message["Attributes"]["ApproximateReceiveCount"], "2")
+
+
+class FifthReleaseTest(FourthReleaseTest):
+    release = FIFTH_RELEASE
+
+
+class FifthReleaseWithoutDatabaseTest(unittest.TestCase):
+    def test_gateways_of_both_versions_are_drained_into_each_other(self):
+        released = programs_or_skip(FIFTH_RELEASE)
+        ring = self.enterContext(temporary_ring())
+        shared = [*GATEWAY, "--queue-scope", "ring"]
+        old = start_peer(ring, released, "old", shared)
+        new = start_peer(ring, CURRENT, "new", [*shared, "--join", old.daemon.address])
+        new.run("queue", "create", "q")
+        old.run("queue", "send", "q", "text")
+        for source, target in ("new", "old"), ("old", "new"):
+            new.run("storage", "drain", f"peer:{source}")
+            self.assertEqual(old.json("queue", "where", "q")["owner"], target)
+        old.run("shutdown")
+        ring.daemons.remove(old.daemon)
+        old.daemon.process.wait(TIMEOUT_S)
+        ring.wait_for(lambda: len(new.json("storage", "ls")["pools"]) == 1, TIMEOUT_S,
+                      "the empty gateway to be forgotten")
+        self.assertEqual(new.sqs("ReceiveMessage", "q")["Messages"][0]["Body"], "text")
 
 
 if __name__ == "__main__":

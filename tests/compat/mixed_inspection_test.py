@@ -1,10 +1,10 @@
-"""`canopy top` and `canopy tree` in a ring that still has daemons of the previous release."""
+"""`canopy top` and `canopy tree` in a ring that still has daemons of an earlier release."""
 
 import json
 import subprocess
 import unittest
 
-from compat_support import CURRENT, FOURTH_RELEASE, TIMEOUT_S, Client
+from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, TIMEOUT_S, Client
 from mixed_case import MixedCase, main
 
 
@@ -23,6 +23,14 @@ class FourthReleaseTest(MixedCase, unittest.TestCase):
         tree = Client(CURRENT, self.clients["old-2"].daemon).json("tree", group)
         self.assertEqual(tree["nodes"][0]["name"], "old-1")
         self.assertNotIn("path", tree)
+
+
+class FifthReleaseTest(MixedCase, unittest.TestCase):
+    release = FIFTH_RELEASE
+
+    def test_top_covers_the_daemons_of_both_versions(self):
+        for name, client in self.clients.items():
+            self.assertEqual(client.json("top")["peers"], len(self.names), name)
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@ import time
 import unittest
 from contextlib import ExitStack, closing
 
-from compat_support import (CURRENT, FOURTH_RELEASE, GATEWAY, NATS, TIMEOUT_S, start_peer,
-                            temporary_ring)
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NATS, TIMEOUT_S,
+                            start_peer, temporary_ring)
 from harness.clients.nats import Message, RawNats, pub
 from mixed_case import MixedCase, main, programs_or_skip
 
@@ -210,6 +210,10 @@ class FourthReleaseTest(MixedCase, unittest.TestCase):
         self.idle_until_expiry()
         self.check_no_responders(gone)
         self.subscribe(ROOT)
+
+
+class FifthReleaseTest(FourthReleaseTest):
+    release = FIFTH_RELEASE
 
 
 if __name__ == "__main__":

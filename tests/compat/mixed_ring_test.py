@@ -5,8 +5,8 @@ import subprocess
 import unittest
 from contextlib import ExitStack
 
-from compat_support import (CURRENT, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE,
-                            TIMEOUT_S, Client)
+from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE,
+                            THIRD_RELEASE, TIMEOUT_S, Client)
 from mixed_case import MixedCase, main
 
 MODES = ("best-effort", "ordered")
@@ -272,6 +272,10 @@ class ThirdReleaseTest(QueueGroupAndSubjectCases, unittest.TestCase):
 
 class FourthReleaseTest(QueueGroupAndSubjectCases, unittest.TestCase):
     release, routes = FOURTH_RELEASE, "mixed"
+
+
+class FifthReleaseTest(FourthReleaseTest):
+    release = FIFTH_RELEASE
 
 
 if __name__ == "__main__":

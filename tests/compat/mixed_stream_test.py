@@ -5,7 +5,7 @@ import random
 import unittest
 from contextlib import ExitStack
 
-from compat_support import FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE
+from compat_support import FIFTH_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE
 from mixed_case import MixedCase, main
 
 STREAM_BYTES = 32 << 20
@@ -55,6 +55,10 @@ class ThirdReleaseTest(StreamCases, unittest.TestCase):
 
 class FourthReleaseTest(StreamCases, unittest.TestCase):
     release = FOURTH_RELEASE
+
+
+class FifthReleaseTest(FourthReleaseTest):
+    release = FIFTH_RELEASE
 
 
 if __name__ == "__main__":

@@ -1,19 +1,20 @@
 """Runs file receivers of any version, and records the directory that a released one leaves."""
 
-import signal
+import json
 import tarfile
 from contextlib import contextmanager
 
-from compat_support import FIXTURES, TIMEOUT_S, start_peer, temporary_ring
+from compat_support import FIXTURES, FOURTH_RELEASE, TIMEOUT_S, start_peer, temporary_ring
 from harness.process import Process
 
 GROUP = "models"
+KEEPING = ("--allow-replace", "--keep", "3")
 BLOCK_BYTES = 65536
-PARTIAL_BYTES = 5 * BLOCK_BYTES  # of "weights", when the released receiver was killed
+PARTIAL_BYTES = 5 * BLOCK_BYTES  # of "weights", after which the released receiver is killed
 
 
-def archive_of(release):
-    return FIXTURES / release / "received-files.tar.xz"
+def archive_of(release, name="received-files"):
+    return FIXTURES / release / f"{name}.tar.xz"
 
 
 def make_sources(folder):
@@ -47,21 +48,52 @@ def receiver(client, group, into, *arguments, before=()):
         yield process
 
 
+def partial_weights(into):
+    return b"".join(path.read_bytes() for path in into.glob(".canopy-files/*/*.partial/weights"))
+
+
 def write_received_files(programs, release):
     """The receiver has installed "tree", for which --exec has failed, and has part of "weights"."""
     with temporary_ring() as ring:
         client = start_peer(ring, programs, "a", [])
         tree, weights = make_sources(ring.folder)
         into = ring.folder / "received"
-        # The kernel kills the receiver at its first write beyond this size.
+        # The kernel kills a receiver of 0.3.0 at its first write beyond this size. Later ones would
+        # survive that, so they get the file slowly, and are killed from here.
         limit = ["prlimit", "--core=0", f"--fsize={PARTIAL_BYTES}"]
+        limit, rate = (limit, []) if release == FOURTH_RELEASE else ([], ["--bwlimit", "64KiB"])
         with receiver(client, GROUP, into, "--exec", "false", before=limit) as process:
             client.run("file", "send", GROUP, tree)
             process.wait_for_log("--exec exited")
             with Process(ring.folder / "send.log",
-                         [*client.command, "file", "send", GROUP, weights]):
-                assert process.process.wait(TIMEOUT_S) == -signal.SIGXFSZ, process.output()
-        (partial,) = into.glob(".canopy-files/*/*.partial/weights")
-        assert partial.read_bytes() == weights.read_bytes()[:PARTIAL_BYTES]
+                         [*client.command, "file", "send", GROUP, weights, *rate]):
+                ring.wait_for(lambda: len(partial_weights(into)) >= PARTIAL_BYTES, TIMEOUT_S,
+                              "a part of the file")
+                process.process.kill()
+        assert weights.read_bytes()[:-1].startswith(partial_weights(into))
         with tarfile.open(archive_of(release), "w:xz") as archive:
+            archive.add(into, into.name)
+
+
+def make_version(folder, number):
+    """Returns a tree that has a changed file, a file of its own, and those of make_sources()."""
+    tree, _ = make_sources(folder / f"version-{number}")
+    for name in ("VERSION", f"only-in-{number}"):
+        (tree / name).write_text(str(number))
+        (tree / name).chmod(0o644)
+    return tree
+
+
+def write_kept_versions(programs, release):
+    """The receiver keeps three versions of "tree", which also has the excluded file "app.log"."""
+    with temporary_ring() as ring:
+        client = start_peer(ring, programs, "a", [])
+        into, ids = ring.folder / "received", []
+        with receiver(client, GROUP, into, *KEEPING):
+            for number in range(3):
+                ids.append(client.json("file", "send", GROUP, make_version(ring.folder, number),
+                                       "--replace", "--exclude", "*.log")["id"])
+                (into / "tree/app.log").write_text("local")
+        (FIXTURES / release / "kept-versions.json").write_text(json.dumps(ids) + "\n")
+        with tarfile.open(archive_of(release, "kept-versions"), "w:xz") as archive:
             archive.add(into, into.name)

@@ -3,16 +3,20 @@
 import tarfile
 import unittest
 
-from compat_support import CURRENT, FOURTH_RELEASE, start_peer, temporary_ring
-from received_files import GROUP, PARTIAL_BYTES, archive_of, make_sources, receiver, snapshot
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, load_fixture, start_peer,
+                            temporary_ring)
+from received_files import (GROUP, KEEPING, archive_of, make_sources, make_version, partial_weights,
+                            receiver, snapshot)
 
 
-class ReceivedFilesTest(unittest.TestCase):
+class FourthReleaseTest(unittest.TestCase):
+    release = FOURTH_RELEASE
+
     def setUp(self):
         ring = self.enterContext(temporary_ring())
         self.client = start_peer(ring, CURRENT, "a", [])
         self.tree, self.weights = make_sources(ring.folder)
-        with tarfile.open(archive_of(FOURTH_RELEASE)) as archive:
+        with tarfile.open(archive_of(self.release)) as archive:
             archive.extractall(ring.folder)
         self.into, self.late = ring.folder / "received", ring.folder / "late"
 
@@ -26,14 +30,34 @@ class ReceivedFilesTest(unittest.TestCase):
         self.assertEqual((self.into / "tree/Grüße").stat().st_ino, inode)
 
     def test_a_partly_received_file_resumes(self):
+        present = len(partial_weights(self.into))
+        self.assertGreater(present, 0)
         with receiver(self.client, GROUP, self.into):
             sent = self.client.json("file", "send", GROUP, self.weights)
-        self.assertEqual(sent["moved_bytes"], self.weights.stat().st_size - PARTIAL_BYTES)
+        self.assertEqual(sent["moved_bytes"], self.weights.stat().st_size - present)
         self.assertEqual(snapshot(self.into / "weights"), snapshot(self.weights))
 
     def test_a_failed_command_runs_again(self):
         with receiver(self.client, GROUP, self.into, "--exec", "echo ran $CANOPY_NAMES") as process:
             self.assertEqual(process.wait_for_log("ran (.*)\n")[1], "tree")
+
+
+class FifthReleaseTest(FourthReleaseTest):
+    release = FIFTH_RELEASE
+
+    def test_each_kept_version_can_be_activated_and_served(self):
+        folder = self.into.with_name("kept")
+        with tarfile.open(archive_of(self.release, "kept-versions")) as archive:
+            archive.extractall(folder)
+        ids = load_fixture(self.release, "kept-versions.json")
+        with receiver(self.client, GROUP, folder / "received", *KEEPING):
+            self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
+            for number, named in (1, []), (0, [ids[0]]), (2, [ids[2]]):
+                self.client.run("file", "activate", GROUP, *named, "--require", "1")
+                mode, entries = snapshot(folder / "received/tree")
+                self.assertEqual(entries.pop("app.log")[1], b"local")
+                self.assertEqual((mode, entries), snapshot(make_version(folder, number)))
+        self.assertEqual(snapshot(self.late / "tree"), (mode, entries))
 
 
 if __name__ == "__main__":

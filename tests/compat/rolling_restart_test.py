@@ -7,7 +7,7 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from compat_support import FIRST_RELEASE, RELEASES, SECOND_RELEASE, THIRD_RELEASE
+from compat_support import FIRST_RELEASE, FOURTH_RELEASE, RELEASES, SECOND_RELEASE, THIRD_RELEASE
 from harness.clients.sqs import ask_queues
 from harness.errors import Failure
 from harness.paths import BIN
@@ -153,6 +153,10 @@ class RollingRestartTest(PeerCase):
     @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
     def test_upgrade_from_the_third_release_and_switch_to_tls(self):
         self.switch_to_tls(self.release(THIRD_RELEASE))
+
+    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    def test_upgrade_from_the_fourth_release_and_switch_to_tls(self):
+        self.switch_to_tls(self.release(FOURTH_RELEASE))
 
     @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
     def test_upgrade_from_the_latest_release_and_switch_to_tls(self):

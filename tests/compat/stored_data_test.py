@@ -4,8 +4,8 @@ import datetime
 import json
 import unittest
 
-from compat_support import (CURRENT, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE,
-                            TIMEOUT_S, differences, run)
+from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE,
+                            THIRD_RELEASE, TIMEOUT_S, differences, run)
 from harness.full_run import FULL, full_only
 from stored_state import (MESSAGE_GROUPS, PEER, STORES, TOPICS, WORKING_QUEUE, StoredData,
                           read_state, receive_all, token_file, wait_for_message)
@@ -17,7 +17,7 @@ class ContentsTest(unittest.TestCase):
     def check_each_store(self, prepare):
         for release, stores in STORES.items():
             for store in stores:
-                if (release, store) == (THIRD_RELEASE, "postgres") and not FULL:
+                if release in (THIRD_RELEASE, FOURTH_RELEASE) and store == "postgres" and not FULL:
                     continue  # a quick run opens only the oldest and the newest database
                 with (self.subTest(f"{release} {store}"),
                       StoredData.unpacked(release, store) as data):
@@ -210,8 +210,17 @@ class FourthDirectoryTest(InFlightCases, unittest.TestCase):
     release, store = FOURTH_RELEASE, "embedded"
 
 
+@full_only
 class FourthDatabaseTest(InFlightCases, unittest.TestCase):
     release, store = FOURTH_RELEASE, "postgres"
+
+
+class FifthDirectoryTest(InFlightCases, unittest.TestCase):
+    release, store = FIFTH_RELEASE, "embedded"
+
+
+class FifthDatabaseTest(InFlightCases, unittest.TestCase):
+    release, store = FIFTH_RELEASE, "postgres"
 
 
 if __name__ == "__main__":
