@@ -32,7 +32,8 @@ class Departures(RingCase):
         b = self.start("b", data=True)
         self.assertEqual(pools_of(a), ["peer:a", "peer:b"])
         b.kill()
-        self.wait(lambda: pools_of(a) == ["peer:a"])
+        self.wait(lambda: a.errors().count("forgot the pool peer:b") == 2)
+        time.sleep(0.5)  # the list of pools is saved four times a second
         a.restart()
         self.wait(a.is_ready)
         self.assertEqual(storage_errors(a), [])
@@ -46,7 +47,7 @@ class Departures(RingCase):
         c.kill()
         time.sleep(1)  # so that the others would be forgotten first
         d.kill()
-        self.wait(lambda: "peer:d" not in pools_of(a))
+        self.assertTrue(a.says("forgot the pool peer:d"))
         subprocess.run(a.client("ring", "--forget", "b"), capture_output=True, check=False)
         self.assertEqual(pools_of(a), ["peer:a", "peer:b", "peer:c"])
         self.assertEqual(a.names(), ["created", "moved"])
@@ -58,7 +59,7 @@ class Departures(RingCase):
         a = self.start("a", data=True)
         self.assertRegex(str(storage_errors(a)), "peer:b")
         a.cli("ring", "--forget", "b")
-        self.wait(lambda: not storage_errors(a))
+        self.assertEqual(storage_errors(a), [])
 
     def test_a_returning_gateway_learns_of_departures(self):
         a, b, c = (self.start(name, data=True) for name in "abc")
@@ -86,7 +87,7 @@ class Draining(RingCase):
         memory.cli("storage", "drain", "peer:drained")
         memory.cli("storage", "drain", "peer:old")
         old.kill()
-        self.wait(lambda: "peer:old" not in pools_of(new))
+        self.assertTrue(new.says("forgot the pool peer:old"))
         for name in names:
             self.assertEqual((memory.where(name)["owner"], memory.take_all(name)), ("new", [name]))
         new.cli("topic", "publish", "t", "news")

@@ -381,8 +381,10 @@ void Cluster::Assembly::heard(const Notice& notice) {
   if (!ring) return;
   if (move != nullptr) ring->record(move->name, move->home);
   if (const auto* stop = std::get_if<EmptyStopNotice>(&notice)) ring->stopped_empty(stop->gateway);
-  if (const auto* empty = std::get_if<EmptyPoolsNotice>(&notice))
+  if (const auto* empty = std::get_if<EmptyPoolsNotice>(&notice)) {
     for (const std::string& pool : empty->pools) ring->forget_if_empty(pool);
+    update_status();  // for a `canopy doctor` right after `canopy ring --forget`
+  }
   if (const auto* drain = std::get_if<DrainNotice>(&notice)) ring->mark_drained(drain->pool);
   if (const auto* removal = std::get_if<RemovalNotice>(&notice)) ring->remove(removal->pool);
   if (const auto* forget = std::get_if<ForgetNotice>(&notice))
@@ -403,6 +405,7 @@ void Cluster::Assembly::heard(const Notice& notice) {
 // A gateway is ready while it can serve at least one pool completely. Otherwise the loss of one
 // pool would take every gateway out of its load balancer.
 void Cluster::Assembly::update_status() {
+  if (ring) ring->forget_absent_gateways();
   std::map<std::string, std::string> pool_problems;
   std::uint64_t unavailable = 0;
   const std::vector<PartitionId> all = directory().partitions();

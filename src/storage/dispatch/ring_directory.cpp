@@ -21,7 +21,6 @@ constexpr std::size_t lost_queues_max = 100'000;  // of a gateway, besides those
 constexpr const char* reserve_extension = "reserve";
 // Longer than a creation can take.
 constexpr Duration reservation_time = 30s;
-constexpr Duration announcement_silence_max = 2s;
 constexpr std::size_t forgotten_gateways_max = 256;
 constexpr queue::Millis unknown_creation = std::numeric_limits<queue::Millis>::max();
 
@@ -60,7 +59,6 @@ RingDirectory::RingDirectory(Loop& loop, LocalPartitions& local, Dispatcher& dis
   loop.every(250ms, [this] {
     std::erase_if(reservations_,
                   [now = loop_.now()](const auto& entry) { return entry.second.expires < now; });
-    forget_silent_gateways();
     save();
   });
 }
@@ -96,7 +94,6 @@ bool RingDirectory::announced(const GatewayAddress& gateway, std::uint64_t versi
   if (!stores_.contains(partition.pool)) stores_[partition.pool].never_used = true;
   std::erase(forgotten_, partition.pool);
   Contact& contact = contacts_[partition.pool];
-  contact.heard = loop_.now();
   contact.announced_version = gateway.id + version;
   contact.has_disk = !store.empty();
   contact.is_temporary = is_temporary;
@@ -219,13 +216,12 @@ void RingDirectory::stopped_empty(const GatewayAddress& gateway) {
   forget_if_empty(partition.pool);
 }
 
-void RingDirectory::forget_silent_gateways() {
-  std::vector<std::string> silent;
+void RingDirectory::forget_absent_gateways() {
+  std::vector<std::string> listed;
   for (const auto& [pool, contact] : contacts_)
-    if (contact.version != 0 && contact.version == contact.announced_version &&
-        loop_.now() - contact.heard > announcement_silence_max)
-      silent.push_back(pool);
-  for (const std::string& pool : silent) forget_if_empty(pool);
+    if (contact.version != 0 && contact.version == contact.announced_version)
+      listed.push_back(pool);
+  for (const std::string& pool : listed) forget_if_empty(pool);
 }
 
 void RingDirectory::mark_drained(const std::string& pool) {

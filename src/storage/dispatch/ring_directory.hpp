@@ -30,6 +30,8 @@ class RingDirectory final : public Directory {
   void remove(const std::string& pool);
   // Does that if the gateway is absent and no queue of it is known. Returns whether it did.
   bool forget_if_empty(const std::string& pool);
+  // Does that for the gateways whose latest list has been fetched. Call it regularly.
+  void forget_absent_gateways();
   // The gateway itself has reported that it is stopping with an empty store.
   void stopped_empty(const GatewayAddress& gateway);
   // The empty gateways that this process has forgotten most recently.
@@ -64,7 +66,6 @@ class RingDirectory final : public Directory {
   };
   // What this process has heard from a gateway.
   struct Contact {
-    MonoTime heard = {};
     std::uint64_t announced_version = 0;
     std::uint64_t version = 0;  // of the list that was fetched; 0 if that may be incomplete
     bool fetching = false;
@@ -84,7 +85,6 @@ class RingDirectory final : public Directory {
   void note_identity(const std::string& pool, const std::string& identity);
   void fetch(const PartitionId& partition, std::uint64_t version);
   void set_queues(const std::string& pool, const std::vector<op::NameInfo>& names);
-  void forget_silent_gateways();
   void forget(const std::string& pool);
   std::optional<Home> listed_home(const QueueName& name) const;
   void arbitrate(const QueueName& name, const Found& found);
