@@ -289,10 +289,6 @@ void Overlay::sweep_peers() {
 // --- net::LinkEvents ---
 
 void Overlay::received(PeerRef from, wire::Message message) {
-  if (auto* data = std::get_if<wire::GatewayData>(&message); data && !data->durable) {
-    if (gateway_receiver_) gateway_receiver_(peers_[from], std::move(data->body));
-    return;
-  }
   if (name_guard_.hold(from, message)) return;
   const bool is_heartbeat = std::holds_alternative<wire::Heartbeat>(message) ||
                             std::holds_alternative<wire::TreeHeartbeat>(message);

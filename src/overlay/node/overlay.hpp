@@ -97,7 +97,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   using GatewayReceiver = std::function<void(const PeerDescriptor& from, Buffer data)>;
   void set_gateway_receiver(GatewayReceiver receiver) { gateway_receiver_ = std::move(receiver); }
   void send_to_gateway(const PeerDescriptor& to, Buffer data) {
-    if (state_ == NodeState::active) send(peers_.intern(to), wire::GatewayData{std::move(data)});
+    if (state_ == NodeState::active) peer_.send_to_gateway(peers_.intern(to), std::move(data));
   }
 
   bool abandon_loans() { return peer_.scribe().abandon_loans(); }
@@ -152,6 +152,9 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   }
   bool has_always_been_alone() const override { return bootstrap_.has_always_been_alone(); }
   void activated() override;
+  void gateway_data(PeerRef from, const Buffer& data) override {
+    if (gateway_receiver_) gateway_receiver_(peers_[from], data);
+  }
   void input_handled() override;
   void keep_state(const wire::GroupState& state) override { groups_kept_.keep(state); }
   void forget_state(const Id& group) override { groups_kept_.forget(group); }

@@ -13,7 +13,10 @@ void Activation::become_active() {
   if (joiner) {
     if (joiner->helper()) state_.send(joiner->helper(), wire::JoinDone{joiner->helper_nonce()});
     for (const Joiner::Measured& measured : joiner->measured()) {
-      state_.measured(measured.peer, Duration(measured.distance_us));
+      if (state_.departed.contains(measured.peer)) continue;
+      // A later sample is better, as the first one includes the time to connect.
+      if (!state_.proximity.round_trip(measured.peer))
+        state_.measured(measured.peer, Duration(measured.distance_us));
       state_.offer_measured(measured.peer);
     }
   }

@@ -19,6 +19,21 @@ void Departed::add(PeerRef peer, bool said_goodbye, MonoTime now, Duration longe
   peers_.push_back({peer, said_goodbye, now, longer});
 }
 
+void Departed::mark_left(PeerRef peer) {
+  const auto entry = std::ranges::find(peers_, peer, &Entry::peer);
+  if (entry != peers_.end()) entry->left = true;
+}
+
+bool Departed::has_left(PeerRef peer) const noexcept {
+  const auto entry = std::ranges::find(peers_, peer, &Entry::peer);
+  return entry != peers_.end() && entry->left;
+}
+
+bool Departed::failed_after(PeerRef peer, MonoTime time) const noexcept {
+  const auto entry = std::ranges::find(peers_, peer, &Entry::peer);
+  return entry != peers_.end() && !entry->said_goodbye && entry->since > time;
+}
+
 void Departed::remove(PeerRef peer) {
   std::erase_if(peers_, [peer](const Entry& entry) { return entry.peer == peer; });
 }

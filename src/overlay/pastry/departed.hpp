@@ -27,6 +27,11 @@ class Departed {
 
   // Who is in already stays as long as from the first time. `longer` extends the quarantine.
   void add(PeerRef peer, bool said_goodbye, MonoTime now, Duration longer = {});
+  // The peer, which has been added, has left the ring by itself. That process never returns.
+  void mark_left(PeerRef peer);
+  bool has_left(PeerRef peer) const noexcept;
+  // Whether it fell silent, and was added after that time.
+  bool failed_after(PeerRef peer, MonoTime time) const noexcept;
   // The peer is alive.
   void remove(PeerRef peer);
   // A process has been met: if an earlier one of that peer has fallen silent, it takes that
@@ -57,7 +62,8 @@ class Departed {
     bool said_goodbye;
     MonoTime since;
     Duration longer{};
-    bool met = false;      // alive, but not heard from
+    bool met = false;  // alive, but not heard from
+    bool left = false;
     PeerRef vouched_by{};  // only compared
   };
 

@@ -156,7 +156,7 @@ void Forwarder::arrive(PeerRef from, wire::Routed message) {
     return;
   }
   if (is_join(message)) {
-    helper_.help_join(message);
+    helper_.help_join(from, message);
     return;
   }
   if (!may_act(message.key)) {
@@ -187,14 +187,19 @@ void Forwarder::send_hop(PeerRef to, PeerRef from, wire::Routed message) {
 void Forwarder::send_again(HopAcks::Pending pending) {
   // As long as nobody knows better, the silent peer may answer yet: what becomes of
   // it is up to the probes, and that takes its time.
-  if (state_.now() - pending.begun >=
-      state_.config.hop_patience + state_.round_trips.for_operation()) {
+  const Duration patience =
+      state_.has_left ? state_.config.hop_ack_timeout_max / 2 + state_.round_trips.for_answer()
+                      : state_.config.hop_patience + state_.round_trips.for_operation();
+  if (state_.now() - pending.begun >= patience) {
     rare<"routing: a hop is given up">();
     ++state_.counters.undelivered_drops;
     return;
   }
   pending.message.waited_ms += waited_since(pending.sent, state_.now());
-  const PeerRef next = next_hop(pending.message).peer;
+  PeerRef next = next_hop(pending.message).peer;
+  // Handing it over anew would give it another hop id, which a slow receipt would never match.
+  if (!next && contains(pending.message.leaving, state_.self) && state_.leaves.contains(pending.to))
+    next = pending.to;
   if (!next) {
     arrive(pending.from, std::move(pending.message));
   } else if (next == pending.to) {

@@ -44,8 +44,9 @@ void JoinHelper::add_rows(wire::JoinRequest& join) const {
   }
 }
 
-void JoinHelper::help_join(const wire::Routed& message) {
+void JoinHelper::help_join(PeerRef from, const wire::Routed& message) {
   const auto& join = std::get<wire::JoinRequest>(*message.body);
+  const bool is_repeat = current_ == join.joiner;
   switch (request(join.joiner, message)) {
     case Verdict::help: {
       ++state_.counters.joins_helped;
@@ -53,6 +54,9 @@ void JoinHelper::help_join(const wire::Routed& message) {
       for (const Leaf& leaf : state_.leaves.all()) {
         if (leaf.id != state_.id(join.joiner)) reply.leaves.push_back(leaf.peer);
       }
+      // The first answer has not arrived, so the direct link may be broken.
+      if (is_repeat && from && from != join.joiner)
+        state_.relays.send_through(from, join.joiner, reply);
       state_.send(join.joiner, std::move(reply));
       break;
     }

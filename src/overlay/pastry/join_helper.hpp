@@ -25,8 +25,8 @@ class JoinHelper {
 
   // Adds the rows of this node's routing table that the joiner can use.
   void add_rows(wire::JoinRequest& join) const;
-  // Answers, queues or defers a JOIN whose root is this node.
-  void help_join(const wire::Routed& message);
+  // Answers, queues or defers a JOIN whose root is this node. `from` is its previous hop, if known.
+  void help_join(PeerRef from, const wire::Routed& message);
 
   // A JOIN whose root this node is. One from the joiner that is being helped
   // already is answered again.

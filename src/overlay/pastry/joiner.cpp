@@ -104,6 +104,7 @@ bool Joiner::on_state_reply(PeerRef from, const wire::StateReply& reply) {
   if (step_ != Step::asking || reply.nonce != ask_nonce_ || from != near_) return false;
   contacts_failed_ = 0;
   member_ = near_;
+  if (unreachable_ == from) unreachable_ = {};
   note(near_, state_.now() - asked_at_);
   if (seeks_helper()) {
     step_towards_helper(reply.peers);
@@ -319,6 +320,8 @@ void Joiner::unreachable(PeerRef peer) {
 void Joiner::pass_over_contact(std::string_view reason) {
   if (near_ == member_) member_ = {};
   silent_.push_back(near_);
+  unreachable_ = near_;
+  if (seeks_helper()) stalled("the peer closest to this node's id does not answer");
   std::erase_if(measured_, [this](const Measured& m) { return m.peer == near_; });
   if (!measured_.empty()) {
     // The search had come further than the contact: go on from the next nearest.
@@ -390,6 +393,7 @@ void Joiner::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const OpenProbe& probe : probes_) in_use.push_back(probe.peer);
   in_use.insert(in_use.end(), silent_.begin(), silent_.end());
   if (member_) in_use.push_back(member_);
+  if (unreachable_) in_use.push_back(unreachable_);
   if (near_) in_use.push_back(near_);
   if (helper_) in_use.push_back(helper_);
 }

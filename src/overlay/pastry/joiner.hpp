@@ -73,6 +73,8 @@ class Joiner {
   const std::vector<Measured>& measured() const noexcept { return measured_; }
   // Whether a member of a ring has answered, and has not failed since.
   bool has_found_ring() const noexcept { return static_cast<bool>(member_); }
+  // The latest peer that was needed and has not answered since; empty if there is none.
+  PeerRef unreachable_peer() const noexcept { return unreachable_; }
   // Why no attempt succeeds; nothing if that was told already.
   std::optional<std::string_view> take_stall() noexcept;
 
@@ -125,6 +127,7 @@ class Joiner {
   Stage stage_ = Stage::leaf_set;
   std::uint8_t row_ = 0;
   PeerRef near_;
+  PeerRef unreachable_;
   PeerRef member_;  // the latest peer that answered as a member
   std::uint32_t near_distance_us_ = unknown_distance;
   std::uint32_t ask_nonce_ = 0;

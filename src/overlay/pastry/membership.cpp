@@ -47,7 +47,7 @@ bool Membership::admit(PeerRef from) {
     drop(known, Loss::replaced);
   }
   if (state_.departed.fell_silent(from)) came_back(from);
-  state_.departed.remove(from);
+  if (!state_.departed.has_left(from)) state_.departed.remove(from);
   return true;
 }
 
@@ -139,9 +139,7 @@ void Membership::drop(PeerRef peer, Loss loss) {
     // them only leases that are waited for with those. Who was no neighbour yet when it fell
     // silent has its leases from others, which may have granted the last until then: that is,
     // before this node's probes, which it left unanswered, so many at least.
-    const unsigned probes = std::min(state_.config.probe_retries + 1, Prober::sure_tries);
-    const Duration probed = state_.config.probe_timeout * probes;
-    await_lease(peer, had_leases ? *silence : probed);
+    await_lease(peer, had_leases ? *silence : probing_time());
   }
   state_.met_beyond_leaves = false;
   const bool was_entry = state_.table.remove(peer, id);
@@ -151,6 +149,7 @@ void Membership::drop(PeerRef peer, Loss loss) {
   state_.relays.remove(peer);
   state_.departed.add(peer, loss != Loss::failed && loss != Loss::forgotten, state_.now(),
                       state_.round_trips.for_operation());
+  if (loss == Loss::goodbye) state_.departed.mark_left(peer);
   if (was_leaf) state_.leaf_set_changed = true;
   if (loss == Loss::failed && (was_leaf || was_entry)) state_.tuning.failed(state_.now());
   ask_vouched_for(peer);
@@ -163,9 +162,15 @@ void Membership::drop(PeerRef peer, Loss loss) {
   if (activation_.joiner()) activation_.joiner()->unreachable(peer);
   forwarder_.finish_help(peer);
   forwarder_.reroute(peer);
+  if (state_.has_left) return;  // the application has ended its work
   const bool forgot_all = loss == Loss::failed || loss == Loss::replaced;
   if (was_leaf && forgot_all) application_.leaf_failed(peer);
   application_.peer_failed(peer);
+}
+
+Duration Membership::probing_time() const {
+  return state_.config.probe_timeout *
+         std::min(state_.config.probe_retries + 1, Prober::sure_tries);
 }
 
 // One that could still be a neighbour of nobody here is none of this node's business.

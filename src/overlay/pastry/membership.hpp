@@ -38,6 +38,8 @@ class Membership {
   // Removes the peer from all sets, starts their repair and tells the application.
   void drop(PeerRef peer, Loss loss);
   void await_lease(PeerRef lost, Duration silence);
+  // How long a peer has been silent, at least, when its probes have failed.
+  Duration probing_time() const;
   void note_vouched_for(PeerRef neighbor, const wire::Peers& its_leaves);
   void compare_with(PeerRef peer, const wire::Peers& its_leaves);
   void probe_all_leaves();

@@ -62,6 +62,7 @@ void Pastry::depart() {
   // Whom a joiner has probed counts it in before it hears of the answer.
   std::vector<PeerRef> everybody = state_.distant_lasting_peers();
   parts_.prober.collect_peers(everybody);
+  if (parts_.helper.current()) everybody.push_back(parts_.helper.current());
   parts_.prober.cancel_all();
   parts_.measurer.clear();
   parts_.table_repair.clear();
@@ -144,6 +145,15 @@ void Pastry::look_at_clock() { const Turn turn(*this); }
 void Pastry::suspect(PeerRef peer) {
   const Turn turn(*this);
   if (!state_.has_left && !state_.is_self(peer)) parts_.prober.probe(peer, goal::life);
+}
+
+void Pastry::check_link(PeerRef peer) {
+  // Heartbeats check the links to the two neighbours.
+  if (!state_.maintains() || peer == state_.leaves.left() || peer == state_.leaves.right()) return;
+  const auto silence = state_.proximity.silence(peer, state_.now());
+  if (silence <= state_.config.lease || !state_.leaves.contains(peer)) return;
+  parts_.prober.probe(peer, goal::presence);
+  arm();
 }
 
 void Pastry::measure(PeerRef peer) {

@@ -43,6 +43,11 @@ class Pastry {
     const Joiner* joiner = parts_.activation.joiner();
     return joiner != nullptr && joiner->has_found_ring();
   }
+  // The peer that this joining node has failed to reach, if any.
+  PeerRef join_obstacle() const {
+    const Joiner* joiner = parts_.activation.joiner();
+    return joiner != nullptr ? joiner->unreachable_peer() : PeerRef{};
+  }
 
   // --- Routing ---
   void route(const Id& key, wire::RoutedBody body);
@@ -61,6 +66,8 @@ class Pastry {
   // For a root that is about to leave: on to the next closest peer that does
   // not leave as well.
   void hand_over(PeerRef from, wire::Routed message);
+  // Whether a routed message would be lost if this node ended now and its next hop did too.
+  bool awaits_hop_acks() const noexcept { return parts_.acks.deadline() != never; }
 
   // --- Input from the host ---
   void receive(PeerRef from, wire::Message message);
@@ -80,6 +87,10 @@ class Pastry {
   // Starts a probe of a peer that owes an answer; ends in peer_failed or not.
   void suspect(PeerRef peer);
   bool suspected(PeerRef peer) const;
+  // Probes a leaf that has been silent, so that a broken link to it is bypassed. Makes no upcall.
+  void check_link(PeerRef peer);
+  // Whether the peer is one of the latest that have left the ring with a goodbye.
+  bool has_left(PeerRef peer) const { return state_.departed.has_left(peer); }
   // Several peers have answered late just now, so repeating a request would probably only add load.
   bool is_overloaded() const;
   // Whether what is for the peer goes by way of another, as this node does not reach it.

@@ -147,10 +147,11 @@ void Prober::send_through(PeerRef relay, const Pending& pending) {
   }
 }
 
-// The last try for a neighbour on the ring.
+// The last try for a leaf, or for a peer that would become a neighbour or a joining node's leaf.
 bool Prober::by_others_too(const Pending& pending) const {
   return pending.tries >= tries_max(pending) && pending.goals != goal::distance &&
-         state_.leaves.is_next(state_.id(pending.peer));
+         (state_.leaves.is_next(state_.id(pending.peer)) || state_.leaves.contains(pending.peer) ||
+          (pending.candidate && !state_.active));
 }
 
 void Prober::send_by_others(Pending& pending) {
@@ -357,6 +358,17 @@ std::vector<PeerRef> Prober::expire() {
   send_waiting();
   settle_deadline();
   return failed;
+}
+
+void Prober::shorten_waits() {
+  for (Pending& pending : pending_) {
+    if (pending.waiting || state_.proximity.round_trip(pending.peer)) continue;
+    const MonoTime due = state_.answer_due(pending.peer);
+    if (due >= pending.deadline) continue;
+    pending.deadline = due;
+    if (pending.others_at != never) pending.others_at = state_.now();
+  }
+  settle_deadline();
 }
 
 void Prober::start_over() {

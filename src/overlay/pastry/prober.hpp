@@ -13,7 +13,7 @@
 // who may be dead, then entries of the table, then distances. A candidate that nearer ones have
 // ousted meanwhile is forgotten.
 //
-// The last try for a neighbour on the ring goes by way of others as well, unless it is answered
+// The last try for a member of the leaf set goes by way of others as well, unless it is answered
 // soon. Where only that is answered, the neighbour is out of reach, not dead (relays.hpp).
 //
 // While nothing proves that it lives, a peer that is probed for
@@ -80,6 +80,8 @@ class Prober {
   // Repeats what is overdue; gives the peers whose probes have failed. Those that are but out of
   // reach are relayed from now on.
   std::vector<PeerRef> expire();
+  // The ring is nearer than it seemed, so probes of unmeasured peers wait less.
+  void shorten_waits();
   // This process slept: nobody is to blame for silence. All probes start anew.
   void start_over();
 

@@ -38,6 +38,9 @@ class Receiver {
   void on(PeerRef from, const wire::JoinDeferred& deferred);
   void on(PeerRef from, const wire::Departure& departure);
   void on(PeerRef from, const wire::HopAck& ack);
+  void spread_goodbye(PeerRef leaver, const wire::Departure& departure);
+  void pass_goodbye(PeerRef leaver, PeerRef to, const wire::Departure& departure);
+  void revise_timeouts();
   // What is for the layer above may come from a leaf that this node lacks.
   template <typename Other>
   void on(PeerRef from, const Other&) {
@@ -50,7 +53,13 @@ class Receiver {
 
 void Receiver::take(PeerRef from, wire::Message& message) {
   if (!parts_.membership.admit(from)) return;
-  if (state_.has_left && !std::holds_alternative<wire::Routed>(message)) return;
+  const bool is_routed = std::holds_alternative<wire::Routed>(message);
+  // After its goodbye, a node only sees its routed messages to their next hops.
+  if (state_.has_left && !is_routed && !std::holds_alternative<wire::HopAck>(message) &&
+      !std::holds_alternative<wire::Departure>(message))
+    return;
+  // A goodbye that another peer has passed on can overtake the sender's last messages.
+  if (state_.departed.has_left(from) && !is_routed) return;
   std::visit([&](auto& typed) { on(from, typed); }, message);
 }
 
@@ -85,6 +94,10 @@ void Receiver::on(PeerRef from, const wire::Relay& relay) {
   take(relay.from, message);
   if (!wire::for_pastry(message)) parts_.application.receive(relay.from, std::move(message));
   state_.relays.handle({}, {});
+  // The sender does not reach this node directly, so the way back is probably broken too.
+  if (state_.maintains() && state_.leaves.contains(relay.from) &&
+      !state_.relays.contains(relay.from))
+    parts_.prober.probe(relay.from, goal::presence);
 }
 
 // Only what a peer says itself, and only to leaves that this node reaches itself.
@@ -92,7 +105,10 @@ void Receiver::send_on(PeerRef from, const wire::Relay& relay) {
   const PeerRef to = relay.to;
   const bool reaches =
       state_.leaves.contains(to) && !parts_.prober.suspected(to) && !state_.relays.contains(to);
-  if (relay.from != from || !reaches) {
+  // A joining node is nobody's leaf yet.
+  const bool admits = relay.message && std::holds_alternative<wire::JoinReply>(*relay.message) &&
+                      state_.holds(from);
+  if (relay.from != from || !(reaches || admits)) {
     ++state_.counters.relay_drops;
     return;
   }
@@ -106,6 +122,7 @@ void Receiver::on(PeerRef from, wire::Routed& message) {
     return;
   }
   if (!parts_.forwarder.accept_hop(from, message)) return;
+  if (state_.has_left && !state_.holds(from)) state_.send(from, wire::Departure{});
   if (std::holds_alternative<wire::JoinRequest>(*message.body)) {
     on_join_request(from, std::move(message));
     return;
@@ -172,7 +189,13 @@ void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
     }
     return;
   }
-  if (round_trip) state_.measured(from, *round_trip);
+  if (round_trip) {
+    // A first answer includes the time to connect, so a slow one is checked at once.
+    const bool is_first = !state_.proximity.round_trip(from);
+    state_.measured(from, *round_trip);
+    if (is_first && state_.round_trips.for_answer(from) > 0s)
+      parts_.prober.probe(from, goal::distance);
+  }
   // Only members ask, and only who is none answers with an empty leaf set.
   if (!probe.reply || probe.active || !probe.leaves.empty()) {
     // A new neighbour that is active already has served keys without this node. That also reveals
@@ -180,7 +203,13 @@ void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
     if (state_.active && probe.active && !state_.leaves.contains(from) &&
         state_.leaves.is_next(state_.id(from)))
       parts_.application.peer_returned(from);
+    if (state_.config.maintenance && !state_.leaves.contains(from) &&
+        (!probe.active || state_.leaves.would_take(state_.id(from)))) {
+      for (const PeerRef gone : state_.departed.in_quarantine(state_.now()))
+        if (state_.departed.has_left(gone)) pass_goodbye(gone, from, {});
+    }
     parts_.membership.admit_leaf(from);
+    if (round_trip && !state_.active) revise_timeouts();
     if (round_trip) parts_.leases.answered(from, state_.now() - *round_trip);
     if (probe.reply) parts_.leases.told_leaves(from, probe.nonce);
     if (!probe.reply && !probe.active) parts_.leases.met_newcomer(from);
@@ -201,16 +230,20 @@ void Receiver::on(PeerRef from, const wire::LeafProbe& probe) {
       parts_.prober.confirm(failed);
     }
     // A newcomer may be active before it has found out by itself.
-    if (!state_.active) parts_.membership.await_lease(failed, Duration::zero());
+    // Only an answer is limited to the peers that may still hold a lease.
+    if (!state_.active && probe.reply)
+      parts_.membership.await_lease(failed, parts_.membership.probing_time());
   }
   parts_.membership.note_vouched_for(from, probe.leaves);
   parts_.membership.consider_leaves(probe.leaves);
   parts_.membership.lasting().consider(probe.lasting);
   if (!probe.reply) {
     wire::LeafProbe reply = state_.leaf_probe(probe.nonce, true);
-    // A peer that said goodbye holds no lease for a newcomer to wait for.
+    // A peer that said goodbye, or failed long ago, holds no lease for a newcomer to wait for.
+    const MonoTime lease_ago = state_.now() - state_.config.lease;
     if (!probe.active)
-      std::erase_if(reply.failed, [&](PeerRef peer) { return !state_.departed.fell_silent(peer); });
+      std::erase_if(reply.failed,
+                    [&](PeerRef peer) { return !state_.departed.failed_after(peer, lease_ago); });
     state_.relays.answer(from, std::move(reply));
   } else if (answer && state_.maintains()) {
     parts_.membership.compare_with(from, probe.leaves);
@@ -228,10 +261,19 @@ void Receiver::on(PeerRef from, const wire::ProbeReply& reply) {
   if (!answer.round_trip) return;
   if (answer.goals == goal::distance && state_.round_trips.is_jump(from, *answer.round_trip))
     state_.proximity.restart_average(from, *answer.round_trip);
+  const Duration allowance = state_.round_trips.for_answer(from);
+  const bool was_measured = state_.proximity.round_trip(from).has_value();
   parts_.membership.on_measured(from, *answer.round_trip);
+  if (was_measured && state_.round_trips.for_answer(from) < allowance / 2) revise_timeouts();
   if ((answer.goals & goal::distance) != 0 && state_.holds(from)) {
     state_.send(from, wire::DistanceReport{distance_of(*answer.round_trip)});
   }
+}
+
+void Receiver::revise_timeouts() {
+  const Duration before = state_.round_trips.for_answer();
+  state_.round_trips.update(state_.leaves);
+  if (state_.round_trips.for_answer() < before) parts_.prober.shorten_waits();
 }
 
 void Receiver::on(PeerRef from, const wire::DistanceReport& report) {
@@ -316,9 +358,28 @@ void Receiver::on(PeerRef from, const wire::JoinDeferred& deferred) {
 }
 
 void Receiver::on(PeerRef from, const wire::Departure& departure) {
-  ++state_.counters.departures;
+  if (state_.holds(from) || !state_.relays.came_by_relay(from)) ++state_.counters.departures;
+  if (state_.config.maintenance && state_.leaves.contains(from)) spread_goodbye(from, departure);
   parts_.membership.drop(from, Loss::goodbye);
   if (parts_.activation.member()) parts_.membership.consider_leaves(departure.leaves);
+}
+
+// This node may have named the leaver to newcomers that it has never met. They would probe it as a
+// failed peer, and hold their keys' messages meanwhile.
+void Receiver::spread_goodbye(PeerRef leaver, const wire::Departure& departure) {
+  LeafSet told(state_.id(leaver), state_.config.leaf_set_size);
+  for (const PeerRef peer : departure.leaves) told.insert(peer, state_.id(peer));
+  const auto tell = [&](PeerRef peer) {
+    if (peer && peer != leaver && told.would_take(state_.id(peer)))
+      pass_goodbye(leaver, peer, departure);
+  };
+  for (const Leaf& leaf : state_.leaves.all()) tell(leaf.peer);
+  if (!state_.leaves.contains(parts_.helper.current())) tell(parts_.helper.current());
+}
+
+void Receiver::pass_goodbye(PeerRef leaver, PeerRef to, const wire::Departure& departure) {
+  state_.env.send(to,
+                  wire::Relay{leaver, to, std::make_shared<const wire::Message>(departure), {}});
 }
 
 void Receiver::on(PeerRef from, const wire::HopAck& ack) {

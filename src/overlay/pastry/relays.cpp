@@ -11,6 +11,8 @@ namespace canopy::pastry {
 namespace {
 
 constexpr std::size_t candidates_max = 4;
+// Every leaf of a dead peer asks, and only its two neighbours' verdicts move its keys.
+constexpr std::size_t distant_candidates_max = 2;
 
 }  // namespace
 
@@ -51,8 +53,9 @@ std::vector<PeerRef> Relays::candidates(PeerRef peer) const {
   for (const Leaf& leaf : leaves_.all()) {
     if (leaf.peer != peer && !contains(leaf.peer)) others.push_back(leaf);
   }
-  const std::size_t count = std::min(candidates_max, others.size());
   const Id& id = env_.peers().id(peer);
+  const std::size_t count =
+      std::min(leaves_.is_next(id) ? candidates_max : distant_candidates_max, others.size());
   std::partial_sort(others.begin(), others.begin() + static_cast<std::ptrdiff_t>(count),
                     others.end(),
                     [&id](const Leaf& a, const Leaf& b) { return closer_to(id, a.id, b.id); });

@@ -1,8 +1,8 @@
-// Neighbours on the ring that this node does not reach itself, but others do.
+// Members of the leaf set that this node does not reach itself, but others do.
 //
 // A partition may be partial: two nodes cut from each other and from nobody else. If they
 // gave each other up, each would have leases from those beyond, and both act for what lies
-// between them. So the last try of a neighbour's probe goes by way of a few other leaves as
+// between them. So the last try of a leaf's probe goes by way of a few other leaves as
 // well (as the indirect probes of Das, Gupta, Motivala, "SWIM", DSN 2002). Where only that
 // is answered the neighbour stays, and all that is for it goes through the one that was
 // quickest (as in Alfatafta et al., "Nifty", OSDI 2020). Meanwhile it is tried directly every

@@ -36,6 +36,10 @@ void RoundTrips::note(Duration round_trip) {
 PeerRef RoundTrips::review(const LeafSet& leaves) {
   if (config_.round_trip_max == 0s || env_.now() < review_at_) return {};
   review_at_ = env_.now() + config_.heartbeat_interval;
+  return update(leaves);
+}
+
+PeerRef RoundTrips::update(const LeafSet& leaves) {
   ring_excess_ = 0s;
   PeerRef farthest;
   for (const Leaf& leaf : leaves.all()) {

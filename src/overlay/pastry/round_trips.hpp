@@ -39,6 +39,8 @@ class RoundTrips {
   // lengthens the timeouts, if any. The caller measures it again, so that one slow answer does not
   // count for ever.
   PeerRef review(const LeafSet& leaves);
+  // The same at once.
+  PeerRef update(const LeafSet& leaves);
 
  private:
   // TCP takes two round trips to repeat a lost packet. Three such waits also cover a new connection

@@ -11,7 +11,7 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
     : host_(host),
       overlay_(config, self, host, *this),
       context_{options, state_, host.peers(), overlay_, host, [this] { after_input(); }},
-      durable_({scribe(), host, self, [this] { return context_.is_stopping(); }}),
+      durable_({scribe(), relaying_, self, [this] { return context_.is_stopping(); }}),
       interest_({config.scribe, pastry(), scribe(), host}, index, on_missed()) {
   durable_.appender.set_observer([this](const wire::Publish& publish, bool is_durable) {
     interest::KnownLogs& logs = interest_.known_logs();
@@ -53,7 +53,8 @@ void Peer::stop() {
 
 void Peer::receive(PeerRef from, wire::Message&& message) {
   if (const auto* data = std::get_if<wire::GatewayData>(&message)) {
-    if (data->durable) durable_.transport.receive(from, data->body);
+    pastry().heard_from(from);
+    gateway_data(from, *data);
   } else {
     overlay_.receive(from, std::move(message));
   }
@@ -67,6 +68,7 @@ void Peer::tick() {
 }
 
 void Peer::unreachable(PeerRef other) {
+  if (pastry().relayed(other)) return;
   overlay_.unreachable(other);
   interest_.unreachable(other);
   durable_.client.on_unreachable(context_.peers[other]);
@@ -138,6 +140,10 @@ void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
   interest_.on_lost(group, cause);
 }
 
+void Peer::gateway_data(PeerRef from, const wire::GatewayData& data) {
+  data.durable ? durable_.transport.receive(from, data.body) : host_.gateway_data(from, data.body);
+}
+
 void Peer::request_end_of_turn() {
   host_.after(Duration::zero(), [this] { scribe().end_turn(); });
 }
@@ -180,7 +186,10 @@ void Peer::root_state_lost(const wire::GroupName& group, const std::string& what
 }
 
 void Peer::join_stalled(std::string_view reason) {
-  host_.info(fmt::format("{}: cannot join the ring yet: {}", context_.options.name, reason));
+  const PeerRef obstacle = pastry().join_obstacle();
+  host_.info(fmt::format(
+      "{}: cannot join the ring yet: {}{}", context_.options.name, reason,
+      obstacle ? fmt::format("; peer '{}' is unreachable", context_.peers[obstacle].name) : ""));
 }
 
 }  // namespace canopy::peer

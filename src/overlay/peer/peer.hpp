@@ -7,6 +7,7 @@
 #include "overlay/durable/parts.hpp"
 #include "overlay/peer/group_admin.hpp"
 #include "overlay/peer/messaging.hpp"
+#include "overlay/peer/relaying_env.hpp"
 
 namespace canopy::peer {
 
@@ -36,6 +37,9 @@ class Peer final : private scribe::Events {
   node::Messaging& messaging() noexcept { return messaging_; }
   node::GroupAdmin& admin() noexcept { return admin_; }
   const node::OperationContext& context() const noexcept { return context_; }
+  void send_to_gateway(PeerRef to, Buffer data) {
+    relaying_.send(to, wire::GatewayData{std::move(data)});
+  }
 
   // --- Layers ---
   scribe::OverlayPeer& overlay() noexcept { return overlay_; }
@@ -73,6 +77,7 @@ class Peer final : private scribe::Events {
   void interest_data(PeerRef from, const wire::InterestData& data) override {
     interest_.on_data(from, data);
   }
+  void gateway_data(PeerRef from, const wire::GatewayData& data) override;
   void became_joinable(const Id& group) override { interest_.announce_again(group); }
   bool allows_loans() override { return interest_.index().uses_routes(); }
   bool expects_loans() override { return true; }
@@ -117,6 +122,7 @@ class Peer final : private scribe::Events {
   Host& host_;
   NodeState state_ = NodeState::created;
   scribe::OverlayPeer overlay_;
+  RelayingEnv relaying_{host_, pastry()};
   const node::OperationContext context_;
   durable::Parts durable_;
   delivery::Parts interest_;

@@ -11,7 +11,7 @@ void OverlayPeer::receive(PeerRef from, wire::Message message) {
   if (wire::for_pastry(message)) {
     pastry_.receive(from, std::move(message));
     scribe_.flush();
-  } else {
+  } else if (!departing_ || pastry_.active()) {  // Scribe's work ends with the goodbye
     pastry_.heard_from(from);
     scribe_.receive(from, std::move(message));
   }
@@ -40,9 +40,9 @@ void OverlayPeer::depart() {
 }
 
 void OverlayPeer::finish_departure() {
-  if (!departing_ || goodbye_said_ || !scribe_.departed()) return;
-  goodbye_said_ = true;
+  if (!departing_ || departed_ || !scribe_.departed()) return;
   pastry_.depart();
+  departed_ = !pastry_.awaits_hop_acks();
 }
 
 void OverlayPeer::collect_peers(std::vector<PeerRef>& in_use) const {

@@ -24,9 +24,9 @@ class OverlayPeer {
   void unreachable(PeerRef peer);
   // Begins the departure: hands state over, sees children off, says goodbye.
   // The host goes on passing messages and ticks in until departed() is true
-  // (Config::departure_timeout at the latest) and its queues are flushed.
+  // (soon after Config::departure_timeout at the latest) and its queues are flushed.
   void depart();
-  bool departed() const noexcept { return goodbye_said_; }
+  bool departed() const noexcept { return departed_; }
 
   pastry::Pastry& pastry() noexcept { return pastry_; }
   const pastry::Pastry& pastry() const noexcept { return pastry_; }
@@ -41,7 +41,7 @@ class OverlayPeer {
   pastry::Pastry pastry_;
   Scribe scribe_;
   bool departing_ = false;
-  bool goodbye_said_ = false;
+  bool departed_ = false;
 };
 
 }  // namespace canopy::scribe

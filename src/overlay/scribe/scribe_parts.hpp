@@ -3,6 +3,7 @@
 
 #include "overlay/scribe/flow/flow_control.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
+#include "overlay/scribe/flow/reorder_buffer.hpp"
 #include "overlay/scribe/members/member_counts.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/order/ordering.hpp"
@@ -174,6 +175,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
   void on(PeerRef from, wire::InterestData& m) {
     core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
   }
+  void on(PeerRef from, wire::GatewayData& m) {
+    core.upcalls.call([this, from, data = std::move(m)] { core.events.gateway_data(from, data); });
+  }
   template <class OfPastry>
   void on(PeerRef, const OfPastry&) {
     ++core.counters.malformed;
@@ -208,7 +212,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
   template <class Visit>
   void for_each(Visit visit) {
     const auto each = [&](auto&... part) { (visit(part), ...); };
-    each(core.chores, repair, relocations);
+    each(core.chores, reorder_buffer, repair, relocations);
     if (remover) each(*remover);
     if (loans) each(*loans);
     each(collapse, tree, counts, last, table.kept, catch_up, search, states, keeping, roots,
@@ -221,6 +225,9 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
   FlowControl flow{core, table};
   LossReports losses{core, table, flow, *this};
   Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
+  ReorderBuffer reorder_buffer{core, table, [this](PeerRef from, wire::Message& m) {
+                                 if (!plans.receive(from, m)) handle(from, m);
+                               }};
   Tracking tracking{core, table,
                     [this](const TrackedRound& round) { dissemination.report(round); }};
   Tree tree{core, table, *this, tracking};

@@ -21,6 +21,11 @@ EvictionChecker::EvictionChecker(const Simulation& simulation) : simulation_(sim
 }
 
 void EvictionChecker::sent(NodeIndex from, NodeIndex to, const wire::Message& message) {
+  // A node may pass on a goodbye that it has been sent.
+  const auto* relay = std::get_if<wire::Relay>(&message);
+  if (relay && relay->message && std::holds_alternative<wire::Departure>(*relay->message) &&
+      goodbyes_.contains({simulation_.ref(from), relay->from}))
+    goodbyes_.insert({relay->to, relay->from});
   const auto* leaves = std::get_if<wire::LeafProbe>(&message);
   const bool asks = leaves != nullptr && !leaves->reply;
   if (!asks && !std::holds_alternative<wire::Probe>(message)) return;

@@ -55,6 +55,11 @@ Finding assess_ring(const NodeFacts& facts) {
     return {"ring", Severity::error, awaits_copies_text, "Wait before you stop another daemon."};
   if (facts.state == NodeState::active)
     return {"ring", Severity::ok, fmt::format("active, with {} neighbour(s)", facts.neighbors)};
+  if (!facts.join_obstacle.empty())
+    return {"ring", Severity::error,
+            fmt::format("this peer has not joined a ring: it cannot reach peer '{}'",
+                        facts.join_obstacle),
+            "Check that peer's advertised address, and the firewalls between the two hosts."};
   return {"ring", Severity::error, "this peer has not joined a ring",
           "Check --join. An existing cluster needs one reachable seed, and a new one needs a "
           "majority of its seeds."};

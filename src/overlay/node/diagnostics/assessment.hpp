@@ -103,7 +103,8 @@ struct NodeFacts {
   NodeState state = NodeState::created;
   std::string name = {};
   std::size_t neighbors = 0;
-  std::string seed_problem = {};  // why its seeds keep it from being ready
+  std::string seed_problem = {};   // why its seeds keep it from being ready
+  std::string join_obstacle = {};  // the name of the peer that a joining node cannot reach
   std::string software = {};
   WallTime now = {};
   FileFacts files = {};

@@ -209,6 +209,8 @@ void HealthMonitor::add_facts(NodeFacts& facts) {
     facts.peers.push_back(std::move(peer));
   }
   facts.logs = logs_;
+  if (const PeerRef peer = parts_.pastry.join_obstacle())
+    facts.join_obstacle = parts_.peers[peer].name;
   facts.peers_postponed = peer_turns_.postponed();
   facts.logs_postponed = log_turns_.postponed();
   facts.settings = parts_.doctor.settings();

@@ -43,6 +43,8 @@ class Host : public wire::TaskEnv {
   std::function<void()> posting(Task task) {
     return [host = handle(), task = std::move(task)] { host->post_always(task); };
   }
+  // Bytes from another peer's gateway.
+  virtual void gateway_data(PeerRef /*from*/, const Buffer& /*data*/) {}
 
  protected:
   ~Host() = default;

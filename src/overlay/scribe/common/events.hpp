@@ -132,6 +132,8 @@ class Events {
   // Whether a log captures the name, which then counts as created. Must not call Scribe.
   virtual bool is_log_subject(const wire::GroupName& /*name*/) { return false; }
   virtual void interest_data(PeerRef /*from*/, const wire::InterestData& /*data*/) {}
+  // Only what a third peer has relayed comes this way.
+  virtual void gateway_data(PeerRef /*from*/, const wire::GatewayData& /*data*/) {}
   // As in pastry::Application.
   virtual void join_stalled(std::string_view /*reason*/) {}
   virtual void superseded(PeerRef /*by*/) {}

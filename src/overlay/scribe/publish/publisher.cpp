@@ -23,6 +23,8 @@ constexpr std::size_t routed_bursts_below = 512;
 // After this many retries, time on the link counts towards the timeout, or a root that never
 // answers would be waited for as long as retries keep the link busy.
 constexpr std::uint32_t patient_retries_max = 3;
+// After this many retries, another peer's failure no longer restarts the timeout.
+constexpr std::uint32_t failover_retries_max = 15;
 // The link from a holder to the root cannot be watched from here, so a retry waits longer.
 constexpr int retry_intervals_with_holder = 3;
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
@@ -40,6 +42,12 @@ void put_in_doubt(PendingPublish& publish) {
 
 Duration retry_interval(const Environment& core, const PendingPublish& publish) {
   return core.retry_interval() * (publish.via ? retry_intervals_with_holder : 1);
+}
+
+// The time for member acknowledgements is the user's choice.
+bool awaits_failover(const PendingPublish& publish) {
+  return publish.retries != 0 && publish.retries < failover_retries_max &&
+         publish.message.ack != wire::AckMode::members;
 }
 
 wire::PublishAck failure_ack(errc error) { return {{}, static_cast<std::uint16_t>(error)}; }
@@ -641,6 +649,14 @@ void Publisher::peer_failed(PeerRef peer) {
     // Whoever is the root now may not have it. But in an order its place counts, even
     // if it got lost with that root: another one would be behind later messages.
     if (pending.placed && !pending.placed->ordered) pending.placed.reset();
+  }
+  // A new root may wait for any failed peer near it, so failures in a row add up.
+  if (!core_.pastry.has_left(peer)) {
+    for (const auto& [group, lane] : lanes_) {
+      const std::vector<std::uint64_t> waiting = pending_.after(group, 0);
+      if (!waiting.empty() && awaits_failover(*pending_.find(waiting.front())))
+        on_held({.group = group, .overflow = true});
+    }
   }
   avoid(peer);
 }

@@ -101,6 +101,7 @@ void Roots::handed_over_to(PeerRef peer, const Id& id) {
   Group* group = table_.find(id);
   if (!group || group->standing() != Standing::handing_over) return;
   ++core_.counters.handovers;
+  transfers_.cancel(peer, Purpose::handover, id);  // a second copy would name another end
   RootRecord& record = *registry_.find(id);
   record.own = record.doubted = false;
   record.successor = {};
@@ -124,7 +125,9 @@ void Roots::resume(const Id& id, RootRecord& record) {
   // It may have taken others for its children, too.
   Group& group = *table_.find(id);
   tracking_.root_lost(group, record.successor);
-  const bool refused = states_.is_leaving(record.successor);
+  // A successor that had taken the group would have confirmed that before its goodbye.
+  const bool refused =
+      states_.is_leaving(record.successor) || core_.pastry.has_left(record.successor);
   record.successor = record.replaced_root = {};
   group.become_root();
   // It may have begun one, and have told it to some.
@@ -161,8 +164,9 @@ void Roots::lose_successor(PeerRef peer) {
 }
 
 void Roots::depart() {
+  std::map<Id, std::vector<wire::RoutedBody>> held;
   for (const Id& id : search_.all()) {
-    search_.take(id);  // who asked asks again, and somebody else then
+    held[id] = search_.take(id).held;
     if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
       group->step_down();
     }
@@ -172,6 +176,8 @@ void Roots::depart() {
   }
   repair_.pass_all_on();
   states_.send_transfers();
+  for (auto& [id, bodies] : held)
+    for (wire::RoutedBody& body : bodies) core_.pastry.route(id, std::move(body));
 }
 
 void Roots::send_state_ahead(const Id& id) {
@@ -215,12 +221,13 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
       state.loan && group && group->serves_as_root() && !record.successor &&
       (group->lent ? group->loan == state.loan && same_reign(group->last_number, state.last_number)
                    : record.revoked == state.loan && group->last_number == record.unused_number);
+  const bool was_root = group && group->serves_as_root();
   if (shares_loan) {
     ++core_.counters.roots_merged;
     begin_epoch(state.group, record);
     losses_.inherit_loan(*group, state.group, state.last_number, state.loan);
     states_.replicate(state.group, record);
-  } else if (group && group->serves_as_root()) {
+  } else if (was_root) {
     rare<"roots: two roots become one">();
     ++core_.counters.roots_merged;
     // If the other root has numbered nothing, this one's members have missed nothing.
@@ -249,6 +256,9 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   if (record.state.name == state.name) {
     tree_.adopt_old_root(state.group, from);
     losses_.announce_reign(state.group);
+    // An old root that departs sends no JOIN, but its subtree needs the start of the new epoch.
+    if (state.closed && record.state.mode == wire::GroupMode::ordered && !was_root)
+      ordering_.on_refill_request(from, {state.group, state.closed, {}});
   }
   if (search_.contains(state.group)) finish_search(state.group);
   return true;

@@ -13,6 +13,7 @@ namespace {
 constexpr unsigned count_bits = 40;
 constexpr std::uint64_t count_mask = (std::uint64_t{1} << count_bits) - 1;
 constexpr std::size_t stretches_max = 1024;
+constexpr std::size_t retired_reigns_max = 16;
 
 }  // namespace
 
@@ -33,6 +34,19 @@ const LossMeter::Reign* LossMeter::find(std::uint64_t number) const {
   return found == reigns_.end() || found->mark == 0 ? nullptr : &*found;
 }
 
+bool LossMeter::is_retired(std::uint64_t number) const {
+  return !find(number) && std::ranges::any_of(retired_, [number](std::uint64_t last) {
+    return same_reign(number, last) && number <= last;
+  });
+}
+
+bool LossMeter::is_behind(const wire::StreamState& stream) const {
+  const std::uint64_t own = state().latest;
+  if (own == 0 || stream.latest >> count_bits == 0 || is_retired(stream.latest)) return false;
+  if (const Reign* reign = find(stream.latest)) return count_of(stream.latest) > reign->highest;
+  return count_of(stream.latest) != 0 || stream.previous != own;
+}
+
 // The first reign is counted from after `number`, and later ones from their start.
 LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
   const std::uint64_t mark = number >> count_bits;
@@ -42,6 +56,10 @@ LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
   auto& [latest, oldest] = reigns_;
   for (const auto& [first, stretch] : oldest.missing) lost_early_ += stretch.last - first + 1;
   root_changed_early_ |= oldest.unexplained_since != never;
+  if (latest.previous != 0) {
+    if (retired_.size() == retired_reigns_max) retired_.erase(retired_.begin());
+    retired_.push_back(latest.previous);
+  }
   oldest = std::exchange(latest, Reign{mark, 0, {}});
   if (oldest.mark == 0) {
     latest.start = latest.floor = latest.highest = count_of(number);
@@ -52,7 +70,7 @@ LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
 }
 
 void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, LossCause cause) {
-  if (count_of(last) < count) return;
+  if (count_of(last) < count || is_retired(last)) return;
   const std::uint64_t before = last - count;
   Reign& reign = reign_of(before, now);
   extend(reign, count_of(before), now, cause);
@@ -61,7 +79,7 @@ void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, Loss
 }
 
 void LossMeter::expect(const wire::StreamState& stream, MonoTime now, LossCause cause) {
-  if (stream.latest == 0) return;
+  if (stream.latest == 0 || is_retired(stream.latest)) return;
   Reign& reign = reign_of(stream.latest, now);
   extend(reign, count_of(stream.latest), now, cause);
   auto& [latest, oldest] = reigns_;

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <vector>
 
 #include "base/id.hpp"
 #include "base/time.hpp"
@@ -45,6 +46,8 @@ class LossMeter {
   bool drop_unused_reign(std::uint64_t number);
 
   bool knows_reign_of(std::uint64_t number) const { return find(number) != nullptr; }
+  // Whether the sender of this state has seen a message or a root that this meter would skip.
+  bool is_behind(const wire::StreamState& stream) const;
   // All three are false for a number that the meter knows nothing about.
   bool has_received(std::uint64_t number) const;
   bool awaits(std::uint64_t number) const;
@@ -78,6 +81,7 @@ class LossMeter {
     std::uint64_t start = 0;                   // counting began after this one
   };
   const Reign* find(std::uint64_t number) const;
+  bool is_retired(std::uint64_t number) const;
   Reign& reign_of(std::uint64_t number, MonoTime now);
   void extend(Reign& reign, std::uint64_t count, MonoTime now, LossCause cause);
   static void fill(Reign& reign, std::uint64_t first, std::uint64_t last, MonoTime now);
@@ -86,6 +90,8 @@ class LossMeter {
   // Counted without waiting, for lack of room.
   std::uint64_t lost_early_ = 0;
   bool root_changed_early_ = false;
+  // The last numbers of earlier reigns that were handed over. A slower path may still repeat them.
+  std::vector<std::uint64_t> retired_;
 };
 
 }  // namespace canopy::scribe

@@ -432,7 +432,8 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       break;
     case AckVerdict::surplus:
       rare<"trees: a second parent">();
-      send_leave(from, id, ack.nonce);
+      // The former parent goes on sending until this node has another.
+      if (group->in_tree() || from != group->untold_parent()) send_leave(from, id, ack.nonce);
       break;
     case AckVerdict::loop:  // from one that does not keep the protocol
       send_leave(from, id, ack.nonce,

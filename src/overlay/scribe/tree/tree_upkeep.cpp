@@ -308,7 +308,8 @@ void Tree::send_off(Group& group, const Id& id, PeerRef peer) {
     core_.send(peer, wire::Orphaned{id});
   } else {
     core_.send(peer, wire::JoinRefused{id, child.nonce, wire::JoinRefusal::loop});
-    lose_child(group, id, peer);
+    // A former root is in the tree already while its JOIN waits.
+    if (!child.answered_for) lose_child(group, id, peer);
   }
 }
 
