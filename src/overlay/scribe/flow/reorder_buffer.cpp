@@ -60,6 +60,9 @@ bool ReorderBuffer::is_ahead(const Id& id, PeerRef from, const wire::StreamState
   if (!group) return false;
   const PeerRef source = group->parent() ? group->parent() : group->untold_parent();
   if (!source || source == from || !core_.config.maintenance) return false;
+  // A parent that fell silent may count this node for longer, and is not worth waiting for.
+  if (source == group->left_parent && group->left_until > core_.now() + table_.settling_time())
+    return false;
   // Ordered groups, loans and relay plans fetch what is missing.
   if (!group->losses || group->order || group->loan || group->has_plans) return false;
   return group->standing() != Standing::root && !core_.pastry.suspected(source) &&
