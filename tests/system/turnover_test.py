@@ -42,6 +42,11 @@ def call_each(peer, method, groups, action):
                              groups))
 
 
+def definitions_at(peer):
+    with ThreadPoolExecutor(4) as pool:
+        return list(pool.map(lambda name: peer.query("access", name), GROUPS))
+
+
 class Turnover(PeerCase):
     def setUp(self):
         super().setUp()
@@ -65,8 +70,7 @@ class Turnover(PeerCase):
     def revoke_and_delete(self):
         self.change(GROUPS[::2], f"set-access?join=key:{'ab' * 32}")
         self.change(DELETED, "delete")
-        self.definitions = call_each(self.ring[0], "GET", GROUPS, "access")
-        self.assertEqual({status for status, _ in self.definitions}, {200})
+        self.definitions = definitions_at(self.ring[0])
 
     @contextlib.contextmanager
     def traffic(self, peer):
@@ -92,7 +96,7 @@ class Turnover(PeerCase):
 
     def check_cluster(self):
         peer = self.ring[-1]
-        self.assertEqual(call_each(peer, "GET", GROUPS, "access"), self.definitions)
+        self.assertEqual(definitions_at(peer), self.definitions)
         for groups, action, expected in ((GROUPS, "events", 403), (DELETED, "access", 404),
                                          (DELETED, "events", 404)):
             self.assertEqual({status for status, _ in call_each(peer, "GET", groups, action)},
