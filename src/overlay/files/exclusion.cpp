@@ -44,6 +44,16 @@ void check_patterns(const std::vector<std::string>& patterns) {
     throw FileError("--exclude takes up to 256 patterns, each a name or path of 1 to 1,024 bytes");
 }
 
+std::string normalize_pattern(std::string pattern) {
+  if (pattern.starts_with("./")) pattern.erase(0, 1);
+  if (pattern.ends_with("/.")) pattern.pop_back();
+  for (const std::string_view needless : {"/./", "//"}) {
+    for (auto at = pattern.find(needless); at != std::string::npos; at = pattern.find(needless, at))
+      pattern.erase(at, needless.size() - 1);
+  }
+  return pattern;
+}
+
 bool is_excluded(const std::vector<std::string>& patterns, const std::string& path,
                  bool is_directory) {
   return std::ranges::any_of(patterns, [&](const std::string& pattern) {

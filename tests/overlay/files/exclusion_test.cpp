@@ -15,6 +15,12 @@ TEST(Exclusion, PatternsMatchAsTheManualSays) {
   EXPECT_FALSE(is_excluded({"build/"}, "app/a/build", false));
 }
 
+TEST(Exclusion, OtherSpellingsOfAPathAreNormalized) {
+  EXPECT_EQ(normalize_pattern("./uploads"), "/uploads");
+  EXPECT_EQ(normalize_pattern("a///b/././c/."), "a/b/c/");
+  EXPECT_EQ(normalize_pattern(".git/.*"), ".git/.*");
+}
+
 TEST(Exclusion, AnAnchoredPatternStartsAtOrBelowTheTopLevelName) {
   EXPECT_TRUE(is_excluded({"/data"}, "app/data", true));
   EXPECT_TRUE(is_excluded({"/app/data"}, "app/data", true));

@@ -19,6 +19,7 @@ class DiskSource final : public Source {
   explicit DiskSource(SendFilesOptions options) : options_(std::move(options)) {}
 
   std::string scan() override {
+    for (std::string& pattern : options_.exclude) pattern = normalize_pattern(pattern);
     check_patterns(options_.exclude);
     if (options_.paths.empty()) throw FileError("there is no path to send");
     for (const std::string& path : options_.paths) add_root(path);
@@ -133,7 +134,7 @@ class DiskSource final : public Source {
     throw FileError(fmt::format("'{}' changed while it was being sent", listing.path(index)));
   }
 
-  const SendFilesOptions options_;
+  SendFilesOptions options_;
   std::map<std::string, std::string> roots_;       // real paths, by top-level name
   std::map<std::size_t, std::string> real_paths_;  // of those and of followed links, by entry
   std::vector<std::uint64_t> stamps_;              // by entry
