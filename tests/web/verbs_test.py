@@ -63,6 +63,7 @@ class Verbs(WebCase):
         for body in ("before=7d", "before=7d\n", {"before": "7d"}, '\n {"before": 1}'):
             self.assertEqual(self.a.ok(purge, body)["removed"], 0)
         for body in ("befor=7d", "7d", "before=", '{"before": "7d"', '["before"]', {"x": 1},
+                     {"before": None}, '{"before": 1, "before": 9}',
                      "before=1&before=2", "--x\r\nbefore\r\n--x--", " " * 70000 + "before=1"):
             self.assertEqual(self.a.call(purge, body)[0], 400, body)
         self.assert_refused(self.a.call(purge + "?before=3", "before=2"), 400, "given twice")

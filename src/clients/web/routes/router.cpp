@@ -1,7 +1,9 @@
 #include "clients/web/routes/router.hpp"
 
+#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
+#include "base/json_text.hpp"
 #include "base/options/option_value.hpp"
 #include "base/process.hpp"
 #include "base/text.hpp"
@@ -68,6 +70,28 @@ Fields read_query(std::string_view query) {
   return fields;
 }
 
+std::size_t count_json_keys(std::string_view text) {
+  std::size_t keys = 0;
+  bool in_string = false;
+  for (std::size_t at = 0; at < text.size(); at += text[at] == '\\' ? 2 : 1) {
+    if (text[at] == '"') in_string = !in_string;
+    if (text[at] == ':' && !in_string) ++keys;
+  }
+  return keys;
+}
+
+// The parser would keep only the last of two equal keys, and null would count as absent. A purge
+// would then lose its limit, and a create its access list.
+Fields read_json_parameters(std::string_view body) {
+  Fields fields = Fields::from_json(body);
+  const json::value parsed = parse_json_text(body);
+  for (const auto& field : parsed.get_object())
+    if (field.value().is_null()) fields.refuse(field.key(), "must not be null");
+  if (count_json_keys(body) != count_json_keys(json::serialize(parsed)))
+    throw InvalidRequest("a parameter is given twice");
+  return fields;
+}
+
 // The text decides between JSON and a form, because `curl -d` labels both as a form.
 Fields read_body_parameters(std::string_view body) {
   constexpr std::size_t bytes_max = std::size_t{64} << 10;
@@ -76,7 +100,8 @@ Fields read_body_parameters(std::string_view body) {
     throw InvalidRequest("the body of this route holds parameters, and is limited to 64 KiB");
   body = body.substr(0, body.find_last_not_of(blanks) + 1);
   body.remove_prefix(std::min(body.find_first_not_of(blanks), body.size()));
-  return body.starts_with('{') ? Fields::from_json(body) : read_query(body == "null" ? "" : body);
+  return body.starts_with('{') ? read_json_parameters(body)
+                               : read_query(body == "null" ? "" : body);
 }
 
 void call_verb(const Verb& verb, Exchange& exchange) {
