@@ -118,6 +118,7 @@ class Turnover(PeerCase):
                 self.ring.pop(0).signal(signal.SIGTERM if number % 2 else signal.SIGKILL)
                 self.add_daemon()
         self.check_cluster()
+        self.assertEqual(self.ring[0].canopy("groups", "--all").stderr, "")
 
     @unittest.skipIf(os.environ.get("CANOPY_SANITIZE"), "Python cannot load that library")
     def test_a_crowd_of_embedded_nodes_is_killed_at_once(self):

@@ -10,6 +10,11 @@ namespace {
 
 constexpr std::size_t concurrent_censuses_max = 16;
 
+bool may_hide_something(const GonePeer& gone) {
+  return gone.reason == GonePeer::Reason::failed &&
+         (gone.stores || !(gone.replaced || is_transient(gone.peer)));
+}
+
 }  // namespace
 
 CensusTaker::CensusTaker(const OperationContext& node, durable::Parts& peer, const GonePeers& gone)
@@ -70,14 +75,13 @@ void CensusTaker::take(durable::Call call, const std::shared_ptr<Operation<List>
 void CensusTaker::ask_all(durable::Call call, std::function<void(const calls::Census&)> done) {
   std::vector<PeerDescriptor> first = leaves();
   first.push_back(node_.peers[peer_.host.self]);
-  calls::take_census(
-      peer_.transport, first, std::move(call),
-      [this, done = std::move(done)](calls::Census&& census) {
-        for (const GonePeer& gone : gone_.list(net::mono_now()))
-          if (gone.reason == GonePeer::Reason::failed && !census.entries.contains(gone.peer.id))
-            census.lost.push_back(gone.peer.name);
-        done(census);
-      });
+  calls::take_census(peer_.transport, first, std::move(call),
+                     [this, done = std::move(done)](calls::Census&& census) {
+                       for (const GonePeer& gone : gone_.list(net::mono_now()))
+                         if (may_hide_something(gone) && !census.entries.contains(gone.peer.id))
+                           census.lost.push_back(gone.peer.name);
+                       done(census);
+                     });
   node_.after_input();
 }
 
