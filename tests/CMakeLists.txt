@@ -56,7 +56,7 @@ if(TEST compat.mixed_ring_test)
   # These tests may have to build the releases first.
   set_tests_properties(compat.mixed_files_test compat.mixed_gateways_test compat.mixed_interest_test
     compat.mixed_ring_test compat.mixed_stream_test compat.package_upgrade_test
-    compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
+    compat.replaced_hosts_test compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.procedures_test)
   # These tests may have to make a Debian root first.

@@ -309,6 +309,7 @@ void Overlay::skip_timeouts() {
 
 void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
+  if (state_ < NodeState::active) definitions_.connected(hello);
   bootstrap_.connected(peer, hello);
   doctor_.verify_advertised(hello);
   peer_.interest().on_link(peer, hello.features);
@@ -344,13 +345,14 @@ void Overlay::input_handled() {
 }
 
 void Overlay::activated() {
+  definitions_.activated();
   bootstrap_.activated();
   monitor_.start();
 }
 
 // Whoever sees the node start may stop another one, which could hold the only other copies.
 bool Overlay::awaits_copies() {
-  return state_ == NodeState::active && !peer_.scribe().has_caught_up();
+  return state_ == NodeState::active && (!peer_.scribe().has_caught_up() || definitions_.is_busy());
 }
 
 void Overlay::finish_start() {

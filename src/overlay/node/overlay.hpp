@@ -33,6 +33,7 @@
 #include "overlay/node/bootstrap/name_guard.hpp"
 #include "overlay/node/bootstrap/neighbor_watch.hpp"
 #include "overlay/node/census_taker.hpp"
+#include "overlay/node/definition_fetcher.hpp"
 #include "overlay/node/diagnostics/doctor.hpp"
 #include "overlay/node/diagnostics/monitor.hpp"
 #include "overlay/node/disk/cluster_record.hpp"
@@ -218,6 +219,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   NeighborWatch neighbors_;
   CensusTaker census_{context(), peer_.durable(), neighbors_.gone()};
   TrafficSurvey traffic_{context(), peer_.durable(), census_, peer_.memberships()};
+  DefinitionFetcher definitions_{context(), peer_.durable().transport};
   Doctor doctor_;
   HealthMonitor monitor_;
   GroupRecord groups_kept_;
