@@ -52,10 +52,10 @@ class Turnover(PeerCase):
         super().setUp()
         self.ring = []
 
-    def add_daemon(self):
+    def add_daemon(self, *arguments):
         peer, = self.peers([f"p{len(self.all_peers)}"])
         peer.start(*peer.data, *joins(self.ring[-2:]), "--http", "127.0.0.1:0",
-                   "--http-allow-anonymous")
+                   "--http-allow-anonymous", *arguments)
         self.wait_for(lambda: peer.console_url() and call(peer, "GET", "/readyz")[0] == 200,
                       f"{peer.name} to be ready")
         self.ring.append(peer)
@@ -137,6 +137,26 @@ class Turnover(PeerCase):
             workers.kill()
             self.wait_for_ring(*self.ring)
         self.check_cluster()
+
+    def test_a_partial_restart_is_reported_and_can_refuse_unknown_names(self):
+        for _ in range(4):
+            self.add_daemon("--scribe-root-replicas", "2", "--group-creators", "peer:p0")
+        for name in GROUPS[:20]:
+            self.ring[0].query("create", name, "--allow-join", "peer:guest")
+        first, *others = self.ring
+        self.wait_for(lambda: (first.data[1] / "peers.json").exists()
+                      and "p3" in (first.data[1] / "peers.json").read_text(), "stored neighbours")
+        for peer in self.ring:
+            peer.kill()
+        first.restart()
+        self.wait_for_ring(first)
+        self.assertIn(("replicas", "warning"), first.problems())
+        self.assertEqual({status for status, _ in call_each(first, "GET", GROUPS[:20], "events")},
+                         {403, 404})
+        for peer in others:
+            peer.restart()
+        self.wait_for_ring(*self.ring)
+        self.assertNotIn(("replicas", "warning"), first.problems())
 
     def test_a_ready_daemon_has_its_copies(self):
         self.add_daemon()

@@ -11,8 +11,7 @@ namespace {
 constexpr std::size_t concurrent_censuses_max = 16;
 
 bool may_hide_something(const GonePeer& gone) {
-  return gone.reason == GonePeer::Reason::failed &&
-         (gone.stores || !(gone.replaced || is_transient(gone.peer)));
+  return is_vacancy(gone) || (gone.reason == GonePeer::Reason::failed && gone.stores);
 }
 
 }  // namespace

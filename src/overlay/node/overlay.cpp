@@ -228,6 +228,8 @@ Health Overlay::current_health(NodeFacts facts) {
   monitor_.add_facts(facts);
   facts.awaits_copies = awaits_copies();
   facts.groups_under_replicated = peer_.scribe().counters().groups_under_replicated;
+  facts.may_lack_groups =
+      state_ == NodeState::active && bootstrap_.missing_neighbors() >= config_.scribe.root_replicas;
   facts.repairs_overdue = peer_.scribe().counters().repairs_overdue;
   Health health{std::move(status), node::assess(facts), {}};
   const MonoTime at = net::mono_now();

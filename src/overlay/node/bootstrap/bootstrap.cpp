@@ -44,8 +44,10 @@ Bootstrap::Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save
             life_cycle_config(options_, pastry_.config()), random, *this),
       resolver_(parts.loop, parts.timers, options_.join, life_),
       cluster_record_(options_.name, parts.timers, save_cluster_),
-      peer_record_(options_.name, parts.timers, std::move(save_peers),
-                   [this] { return nearest_peers(); }) {
+      peer_record_(options_.name, parts.timers, std::move(save_peers), [this] {
+        end_wait_if_ring_is_back();
+        return nearest_peers();
+      }) {
   wire::Hello hello = links_.self();
   hello.seed_list = life_.seed_list();
   links_.set_self(std::move(hello));
@@ -54,6 +56,7 @@ Bootstrap::Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save
 void Bootstrap::remember(const KnownPeers& peers) {
   has_met_peers_ |= !peers.empty();
   remembered_ = peers;
+  awaits_remembered_until_ = net::mono_now() + std::chrono::hours(1);
   life_.remember(addresses_of(peers));
   peer_record_.restore(peers);
 }
@@ -218,13 +221,34 @@ bool Bootstrap::shares_ring_with(PeerRef peer) const {
   return leaves.contains(peer) || (leaves.full() && !leaves.would_take(peers_.id(peer)));
 }
 
+void Bootstrap::end_wait_if_ring_is_back() {
+  if (std::ssize(pastry_.lasting_leaves()) >=
+      std::ranges::count(remembered_, true, &KnownPeer::holds_copies))
+    awaits_remembered_until_ = MonoTime::min();
+}
+
+std::size_t Bootstrap::missing_neighbors() {
+  const MonoTime now = net::mono_now();
+  std::set<std::string> missing;
+  for (const GonePeer& gone : life_.gone().list(now))
+    if (is_vacancy(gone)) missing.insert(gone.peer.name);
+  end_wait_if_ring_is_back();
+  for (const KnownPeer& peer : remembered_)
+    if (peer.holds_copies && now < awaits_remembered_until_) missing.insert(peer.name);
+  for (const pastry::Leaf& leaf : pastry_.lasting_leaves().all())
+    missing.erase(peers_[leaf.peer].name);
+  return missing.size();
+}
+
+// Transient peers are unlikely to be there after a restart.
 KnownPeers Bootstrap::nearest_peers() const {
-  const pastry::LeafSet& leaves = pastry_.leaf_set();
+  const bool lasting = !pastry_.lasting_leaves().empty();
+  const pastry::LeafSet& leaves = lasting ? pastry_.lasting_leaves() : pastry_.leaf_set();
   KnownPeers nearest;
   for (std::size_t i = 0; i < leaves.side_size(); ++i)
     for (const PeerRef peer : {leaves.larger(i).peer, leaves.smaller(i).peer})
       if (const auto& of_peer = peers_[peer].addresses; !of_peer.empty())
-        nearest.push_back({format_endpoint(of_peer.front()), {}, peers_[peer].name});
+        nearest.push_back({format_endpoint(of_peer.front()), {}, peers_[peer].name, lasting});
   return nearest;
 }
 

@@ -52,6 +52,9 @@ class Bootstrap final : private LifeCycleHost {
   LifeCycle& life() noexcept { return life_; }
   FoundingStep first_step() const noexcept { return life_.first(); }
   bool has_always_been_alone() const noexcept { return !has_met_peers_ && options_.join.empty(); }
+  // The lasting neighbours that have failed and were not replaced, or have not returned since this
+  // node's restart.
+  std::size_t missing_neighbors();
   bool founded() const noexcept { return founded_; }
   std::uint64_t disk_failures() const {
     return cluster_record_.failures() + peer_record_.failures();
@@ -88,6 +91,7 @@ class Bootstrap final : private LifeCycleHost {
   std::optional<wire::HelloReject> screen(const wire::Hello& hello,
                                           const std::function<bool()>& adopt);
   KnownPeers nearest_peers() const;
+  void end_wait_if_ring_is_back();
 
   const NodeOptions& options_;
   const PeerTable& peers_;
@@ -105,6 +109,7 @@ class Bootstrap final : private LifeCycleHost {
   bool founded_ = false;
   bool has_met_peers_ = false;
   bool join_begun_ = false;
+  MonoTime awaits_remembered_until_ = MonoTime::min();
   KnownPeers remembered_;
   TimerQueue::Entry timer_ = TimerQueue::none;
 };

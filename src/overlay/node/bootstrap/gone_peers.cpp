@@ -8,10 +8,6 @@ namespace {
 
 bool has_failed(const GonePeer& gone) { return gone.reason == GonePeer::Reason::failed; }
 
-bool is_vacancy(const GonePeer& gone) {
-  return has_failed(gone) && !is_transient(gone.peer) && !gone.replaced;
-}
-
 bool may_be_cut_off(const GonePeer& gone) { return is_vacancy(gone) && !gone.ended; }
 
 int importance_of(const GonePeer& gone) {
@@ -20,6 +16,10 @@ int importance_of(const GonePeer& gone) {
 }
 
 }  // namespace
+
+bool is_vacancy(const GonePeer& gone) {
+  return has_failed(gone) && !is_transient(gone.peer) && !gone.replaced;
+}
 
 void GonePeers::set_stores(const Id& peer, bool stores) {
   storing_.erase(peer);

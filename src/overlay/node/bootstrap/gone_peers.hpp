@@ -30,6 +30,9 @@ struct GonePeer {
   bool said_goodbye = false;
 };
 
+// Whether it is a lasting peer that has failed, and has not been replaced.
+bool is_vacancy(const GonePeer& gone);
+
 class GonePeers {
  public:
   // Beyond this, the oldest of the least important entries is dropped.

@@ -201,7 +201,13 @@ void assess_settings(const NodeFacts& facts, Findings& findings) {
 }
 
 void assess_replicas(const NodeFacts& facts, Findings& findings) {
-  if (facts.repairs_overdue != 0) {
+  if (facts.may_lack_groups) {
+    findings.push_back({"replicas", Severity::warning,
+                        "so many daemons are missing that some groups and their access lists may "
+                        "be unknown or out of date",
+                        "Start the missing daemons with their data, or check and create the groups "
+                        "again. With --group-creators, nobody can join a name that is unknown."});
+  } else if (facts.repairs_overdue != 0) {
     findings.push_back(
         {"replicas", Severity::warning,
          fmt::format("{} group(s) have too few copies", facts.groups_under_replicated),

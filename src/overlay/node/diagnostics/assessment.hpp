@@ -123,6 +123,7 @@ struct NodeFacts {
   // Of the groups whose root it is; see scribe::Counters.
   std::uint64_t groups_under_replicated = 0;
   std::uint64_t repairs_overdue = 0;
+  bool may_lack_groups = false;  // as many neighbours are missing as a group has copies
 };
 
 struct Assessment {

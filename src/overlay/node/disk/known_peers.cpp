@@ -35,7 +35,8 @@ std::string to_text(const Uuid& cluster, const KnownPeers& peers) {
   for (const KnownPeer& peer : peers)
     entries.push_back({{"address", peer.address},
                        {"seen", peer.seen.time_since_epoch().count()},
-                       {"name", peer.name}});
+                       {"name", peer.name},
+                       {"holds_copies", peer.holds_copies}});
   const json::value value{
       {"format", peers_format}, {"cluster", cluster.to_string()}, {"peers", std::move(entries)}};
   return json::serialize(value) + "\n";
@@ -54,6 +55,8 @@ KnownPeers from_text(const std::string& text, const Uuid& cluster) {
     peer.seen = WallTime(WallTime::duration(entry.at("seen").to_number<std::int64_t>()));
     if (const json::value* name = entry.as_object().if_contains("name"))
       peer.name = json::value_to<std::string>(*name);
+    if (const json::value* holds = entry.as_object().if_contains("holds_copies"))
+      peer.holds_copies = holds->as_bool();
     if (!is_valid_name(peer.name)) peer.name.clear();
     const bool usable = peer.address.size() <= address_max && parse_endpoint(peer.address);
     if (usable && peers.size() < known_peers_max) peers.push_back(std::move(peer));
@@ -87,7 +90,8 @@ std::vector<std::string> addresses_of(const KnownPeers& peers) {
 
 bool are_news(const KnownPeers& peers, const KnownPeers& on_disk) {
   const auto same = [](const KnownPeer& one, const KnownPeer& other) {
-    return one.address == other.address && one.name == other.name;
+    return one.address == other.address && one.name == other.name &&
+           one.holds_copies == other.holds_copies;
   };
   if (!std::ranges::is_permutation(peers, on_disk, same)) return true;
   if (peers.empty() || peers.front().seen <= on_disk.front().seen) return false;

@@ -6,7 +6,8 @@
 // is news. The file's functions block on the disk, and are not for the overlay's thread.
 //
 // The file: {"format": 1, "cluster": UUID, "peers": [{"address": HOST:PORT, "seen": TIME}]},
-// nearest first, the time in milliseconds since 1970. An entry may also have a "name".
+// nearest first, the time in milliseconds since 1970. An entry may also have a "name" and
+// "holds_copies".
 #pragma once
 
 #include <chrono>
@@ -22,9 +23,10 @@
 namespace canopy::node {
 
 struct KnownPeer {
-  std::string address;  // endpoint, as text
-  WallTime seen{};      // in the ring, last
-  std::string name{};   // empty up to version 0.4.0
+  std::string address;        // endpoint, as text
+  WallTime seen{};            // in the ring, last
+  std::string name{};         // empty up to version 0.4.0
+  bool holds_copies = false;  // it was a lasting neighbour at the latest look
   bool operator==(const KnownPeer&) const = default;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/find.hpp"
 #include "io/clock.hpp"
 #include "io/log.hpp"
 
@@ -23,9 +24,11 @@ void PeerRecord::start() {
 void PeerRecord::look_now() {
   const KnownPeers in_ring = look_();
   peers_ = updated(peers_, addresses_of(in_ring), net::wall_now());
-  for (KnownPeer& peer : peers_)
-    for (const KnownPeer& member : in_ring)
-      if (member.address == peer.address) peer.name = member.name;
+  for (KnownPeer& peer : peers_) {
+    const KnownPeer* member = find_by(in_ring, peer.address, &KnownPeer::address);
+    if (member) peer.name = member->name;
+    peer.holds_copies = member && member->holds_copies;
+  }
   if (!under_way_ && are_news(peers_, on_disk_)) write();
 }
 
