@@ -49,37 +49,37 @@ void Keeping::look_after_kept() {
 
 void Keeping::note_change(const Id& id) {
   core_.events.root_state_changed(id);
-  if (core_.config.keeps_states) changed_.insert(id);
+  if (core_.config.keeps_states) disk().changed.insert(id);
 }
 
 void Keeping::write_changes() {
-  if (changed_.empty()) return;
-  for (const Id& id : std::exchange(changed_, {})) {
+  if (!disk_ || disk_->changed.empty()) return;
+  for (const Id& id : std::exchange(disk().changed, {})) {
     const RootRecord* record = states_.registry().find(id);
     if (record && is_persistent(record->state)) {
-      written_.try_emplace(id);
+      disk().written.try_emplace(id);
       wire::GroupState state = RootRegistry::told(*record, core_.now());
       state.awaits_claims = false;
       state.requests.clear();
       core_.upcalls.call(
           [&events = core_.events, state = std::move(state)] { events.keep_state(state); });
-    } else if (written_.erase(id) > 0) {
+    } else if (disk().written.erase(id) > 0) {
       core_.upcalls.call([&events = core_.events, id] { events.forget_state(id); });
     }
   }
 }
 
 void Keeping::on_written(const Id& id, std::uint64_t epoch, std::uint64_t version) {
-  const auto written = written_.find(id);
-  if (written != written_.end()) written->second = {epoch, version};
+  const auto written = disk().written.find(id);
+  if (written != disk().written.end()) written->second = {epoch, version};
   look_after_kept();
 }
 
-bool Keeping::is_kept(const Id& id, const RootRecord& record) const {
+bool Keeping::is_kept(const Id& id, const RootRecord& record) {
   if (core_.config.keeps_states) {
-    const auto written = written_.find(id);
+    const auto written = disk().written.find(id);
     const Version version{record.state.epoch, record.state.version};
-    if (written == written_.end() || written->second != version) return false;
+    if (written == disk().written.end() || written->second != version) return false;
   }
   return states_.is_replicated(id, record);
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include <vector>
 
+#include "base/lazy.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/root/root_states.hpp"
 
@@ -26,7 +27,7 @@ class Keeping {
   // The disk has this version of the state.
   void on_written(const Id& id, std::uint64_t epoch, std::uint64_t version);
   void on_restored(const wire::GroupState& state) {
-    written_[state.group] = {state.epoch, state.version};
+    disk().written[state.group] = {state.epoch, state.version};
   }
 
   MonoTime next_deadline() const noexcept {
@@ -46,14 +47,18 @@ class Keeping {
     MonoTime deadline{};
   };
   using Version = std::pair<std::uint64_t, std::uint64_t>;  // epoch and version
+  struct Disk {
+    std::set<Id> changed;           // since the host was told last
+    std::map<Id, Version> written;  // what the host's disk has confirmed
+  };
 
-  bool is_kept(const Id& id, const RootRecord& record) const;
+  Disk& disk() { return get_or_make(disk_); }
+  bool is_kept(const Id& id, const RootRecord& record);
 
   Environment& core_;
   RootStates& states_;
   std::vector<Wait> waits_;
-  std::set<Id> changed_;           // since the host was told last
-  std::map<Id, Version> written_;  // what the host's disk has confirmed
+  std::unique_ptr<Disk> disk_;  // made by disk()
 };
 
 }  // namespace canopy::scribe

@@ -96,7 +96,7 @@ bool ReplicaRepair::may_forget(const RootRecord& record) const {
 }
 
 bool ReplicaRepair::awaits_review(PeerRef peer) const {
-  return core_.pastry.active() && !core_.departing && !states_.registry().records().empty() &&
+  return core_.pastry.active() && !core_.departing &&
          core_.pastry.lasting_leaves().contains(peer) && !has_peer(reviewed_leaves_, peer);
 }
 

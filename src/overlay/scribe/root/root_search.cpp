@@ -1,9 +1,11 @@
 #include "overlay/scribe/root/root_search.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "base/assert.hpp"
+#include "base/find.hpp"
 #include "overlay/pastry/body_peers.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/root/replica_placement.hpp"
@@ -108,6 +110,7 @@ bool RootSearch::begin_round(const Id& id, Search& search) {
   }
   search.unanswered = search.asked;
   search.caught_up.clear();
+  search.overdue = false;
   std::erase(search.unanswered, core_.self);
   search.wait = core_.answer_time(core_.config.root_search_timeout);
   search.early = rings_are_merging() && core_.pastry.expects_leaves();
@@ -158,7 +161,7 @@ bool RootSearch::go_on(const Id& id, const RootRecord* record) {
     return start(id, {});
   }
   if (!search.unanswered.empty()) {
-    silent_.insert(search.unanswered.begin(), search.unanswered.end());
+    search.overdue = true;
     // Repeated questions would only add to the backlog of a link that is busy with handovers.
     const bool busy =
         core_.now() < handover_at_ + core_.answer_time(core_.config.root_search_timeout);
@@ -237,8 +240,12 @@ void RootSearch::drop_held(Search& search) {
   search.held_since.clear();
 }
 
-void RootSearch::probe_silent_peers() {
-  for (const PeerRef peer : std::exchange(silent_, {})) core_.pastry.suspect(peer);
+void RootSearch::probe_silent_peers(const std::vector<Id>& groups) {
+  std::set<PeerRef> silent;
+  for (const Id& id : groups)
+    if (const Search* search = find_mapped(searches_, id); search && search->overdue)
+      silent.insert(search->unanswered.begin(), search->unanswered.end());
+  for (const PeerRef peer : silent) core_.pastry.suspect(peer);
 }
 
 std::vector<Id> RootSearch::peer_failed(PeerRef peer) {

@@ -10,8 +10,6 @@
 
 #include <map>
 
-#include <boost/container/flat_set.hpp>
-
 #include "base/quota.hpp"
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/root/catch_up.hpp"
@@ -36,8 +34,9 @@ class RootSearch {
     bool moving = false;  // the group may have passed from one peer to another during this round
     bool early = false;   // the round began before the leaf set of a merged ring was complete
     bool paused = false;
-    bool wide = false;  // asks the whole leaf set
-    PeerRef lost_root;  // of the tree that this node was in
+    bool overdue = false;  // an answer in this round
+    bool wide = false;     // asks the whole leaf set
+    PeerRef lost_root;     // of the tree that this node was in
   };
 
   // All searches together hold as many messages as this number of groups may hold each.
@@ -65,8 +64,8 @@ class RootSearch {
   // Returns the searches that were waiting only for this peer.
   std::vector<Id> peer_failed(PeerRef peer);
   std::vector<Id> take_due() { return timers_.take_due(core_.now()); }
-  // Probes the peers for which go_on() has decided to wait longer.
-  void probe_silent_peers();
+  // Probes the peers that these searches have had to ask again.
+  void probe_silent_peers(const std::vector<Id>& groups);
   MonoTime next_deadline() const { return timers_.next(); }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -110,7 +109,6 @@ class RootSearch {
   const CatchUp& catch_up_;
   std::map<Id, Search> searches_;
   DeadlineSet<Id> timers_;
-  boost::container::flat_set<PeerRef> silent_;
   Quota held_;  // of all searches
   MonoTime newcomer_until_{};
   MonoTime peer_failed_at_ = MonoTime::min();

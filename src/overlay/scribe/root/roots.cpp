@@ -260,8 +260,8 @@ void Roots::activated() {
 }
 
 void Roots::ring_changed() {
-  repair_.ring_changed();
   if (registry_.records().empty()) return;
+  repair().ring_changed();
   review_at_ = core_.now();
   core_.wake_at(review_at_);
 }
@@ -277,7 +277,7 @@ void Roots::doubt() {
 void Roots::review() {
   const Id from = *std::exchange(review_from_, std::nullopt);
   if (!core_.pastry.active()) return;
-  if (core_.departing) return repair_.pass_all_on();
+  if (core_.departing) return repair().pass_all_on();
   std::vector<Id> ids;
   const auto& records = registry_.records();
   auto next = records.lower_bound(from);
@@ -293,7 +293,7 @@ void Roots::review() {
     const bool inherits = !record.own && core_.pastry.is_root(id) && core_.pastry.may_act(id);
     if (record.own ? !search_.may_trace() : inherits && search_.size() >= review_searches_max)
       return pause_at(id);
-    repair_.review(id, record);
+    repair().review(id, record);
     if (record.own) {
       review_own(id, record);
     } else if (inherits) {
@@ -304,7 +304,7 @@ void Roots::review() {
       states_.offer_again(record);
     }
   }
-  if (!review_from_) repair_.end_review();
+  if (!review_from_) repair().end_review();
 }
 
 void Roots::review_own(const Id& id, RootRecord& record) {
@@ -341,7 +341,7 @@ void Roots::leaf_failed(PeerRef peer) {
   std::vector<Id> groups;
   for (const auto& [group, record] : registry_.records())
     if (record.root == peer || record.former_root == peer) groups.push_back(group);
-  if (!groups.empty()) failed_roots_.emplace_back(peer, core_.now(), std::move(groups));
+  if (!groups.empty()) failures().roots.emplace_back(peer, core_.now(), std::move(groups));
 }
 
 Roots::Failures& Roots::failures() {
@@ -528,7 +528,7 @@ void Roots::refresh() {
   const MonoTime since = core_.now() - replica_refreshes * core_.config.child_refresh_interval;
   for (const Id& id : registry_.expired(since, core_.now())) {
     const RootRecord& record = *registry_.find(id);
-    if (!record.state.created || repair_.may_forget(record)) forget(id);
+    if (!record.state.created || repair().may_forget(record)) forget(id);
   }
   forget_oldest_deletions(core_.config.deletions_max, SIZE_MAX);
   states_.offer_kept();
@@ -536,8 +536,9 @@ void Roots::refresh() {
 
 void Roots::tick() {
   const MonoTime now = core_.now();
-  for (const Id& id : search_.take_due()) continue_search(id);
-  search_.probe_silent_peers();
+  const std::vector<Id> due = search_.take_due();
+  for (const Id& id : due) continue_search(id);
+  search_.probe_silent_peers(due);
   if (!review_from_ && review_at_ <= now) {
     // Changes of the ring start a review at once, so a node with many groups can wait longer.
     const auto intervals =
@@ -546,7 +547,7 @@ void Roots::tick() {
                      ? never
                      : core_.due_at(now + intervals * core_.config.heartbeat_interval);
     review_from_ = Id{};
-    repair_.begin_review();
+    repair().begin_review();
     report_lost_rivals();
   }
   if (review_from_ && review_resumes_at_ <= now) review();

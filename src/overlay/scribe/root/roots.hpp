@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 
+#include "base/lazy.hpp"
 #include "overlay/scribe/root/keeping.hpp"
 #include "overlay/scribe/root/replica_repair.hpp"
 #include "overlay/scribe/root/root_search.hpp"
@@ -134,6 +135,7 @@ class Roots {
   void await_claims(RootRecord& record);
   struct Failures;
   Failures& failures();
+  ReplicaRepair& repair() { return get_or_make(repair_, core_, states_); }
   static bool may_lose_orphans(const RootRecord& record);
   void begin_rounds(Group& group, RootRecord& record);
   void resume(const Id& id, RootRecord& record);
@@ -182,13 +184,13 @@ class Roots {
   RootSearch& search_;
   RootStates& states_;
   Keeping& keeping_;
-  RootRegistry& registry_;     // of states_
-  StateTransfers& transfers_;  // of states_
-  ReplicaRepair repair_{core_, states_};
+  RootRegistry& registry_;                 // of states_
+  StateTransfers& transfers_;              // of states_
+  std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
   Replay replay_;
-  // Neighbours that have just failed, and the groups whose root they were. Only compared.
-  std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> failed_roots_;
   struct Failures {
+    // Neighbours that have just failed, and the groups whose root they were. Only compared.
+    std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> roots;
     std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared
     std::array<MonoTime, 2> evicted_at = {MonoTime::min(), MonoTime::min()};  // the latest first
   };

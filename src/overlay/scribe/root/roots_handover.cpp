@@ -174,7 +174,7 @@ void Roots::depart() {
   for (auto& [id, record] : registry_.records()) {
     if (record.own) hand_over_or_drop(id, record);
   }
-  repair_.pass_all_on();
+  repair().pass_all_on();
   states_.send_transfers();
   for (auto& [id, bodies] : held)
     for (wire::RoutedBody& body : bodies) core_.pastry.route(id, std::move(body));
@@ -267,7 +267,8 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
 // --- A second root that cannot hand over ---
 
 void Roots::peer_returned(PeerRef peer) {
-  std::erase_if(failed_roots_, [peer](const auto& failed) { return std::get<0>(failed) == peer; });
+  std::erase_if(failures().roots,
+                [peer](const auto& failed) { return std::get<0>(failed) == peer; });
   search_.peer_returned();
   // After a short cut, this node may have given up children that have no other root.
   const Duration heartbeat = core_.config.heartbeat_interval;
@@ -303,7 +304,7 @@ bool Roots::meet_stranger(const wire::RoutedBody& body) {
 // can tell the other root. Their offers name an end, which releases up to ae117b8c ignore.
 void Roots::report_lost_rivals() {
   const Duration window = core_.answer_time(10 * core_.config.heartbeat_interval);
-  std::erase_if(failed_roots_, [&](const auto& failed) {
+  std::erase_if(failures().roots, [&](const auto& failed) {
     const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
     if (search_.peer_returned_at() < failed_at - window) return true;

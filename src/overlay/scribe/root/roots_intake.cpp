@@ -88,7 +88,7 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   if (record.root && record.root != from) record.former_root = record.root;
   record.root = from;
   record.rootless = record.is_surplus = false;
-  if (!adds_to(state, record.state)) repair_.rely_on_root(record);
+  if (!adds_to(state, record.state)) repair().rely_on_root(record);
   // It may be stricter than the root knows, or deleted.
   const bool newer =
       mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
@@ -135,11 +135,12 @@ void Roots::on_states(PeerRef from, const wire::RootStates& message) {
 }
 
 void Roots::on_catch_up_request(PeerRef from, const wire::RootStateRequest& request) {
-  if (repair_.awaits_review(from)) ring_changed();
-  core_.send(from, wire::RootStateReply{
-                       .group = request.group,
-                       .catching_up = !search_.has_caught_up(),
-                       .owes_copies = repair_.awaits_review(from) || transfers_.is_behind(from)});
+  const bool awaits_review = !registry_.records().empty() && repair().awaits_review(from);
+  if (awaits_review) ring_changed();
+  core_.send(from,
+             wire::RootStateReply{.group = request.group,
+                                  .catching_up = !search_.has_caught_up(),
+                                  .owes_copies = awaits_review || transfers_.is_behind(from)});
 }
 
 void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
