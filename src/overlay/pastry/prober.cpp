@@ -17,6 +17,13 @@ constexpr unsigned stranger_tries_max = 2;
 // So long the last try is left to the direct way: most are answered at once.
 constexpr int direct_part = 4;  // of its timeout
 
+// A lasting peer is still needed if transient ones have taken its place in the leaf set.
+bool has_place_for(const NodeState& state, PeerRef peer) {
+  const bool counts_lasting = state.lasting && !is_transient(state.env.peers()[peer]);
+  return state.leaves.would_take(state.id(peer)) ||
+         (counts_lasting && state.lasting->would_take(state.id(peer)));
+}
+
 }  // namespace
 
 const Prober::Pending* Prober::find(PeerRef peer) const noexcept {
@@ -92,8 +99,7 @@ void Prober::send_waiting() {
   if (waiting_ > 0) {
     std::erase_if(pending_, [this](const Pending& pending) {
       const bool ousted = pending.waiting && pending.candidate && pending.tries == 0 &&
-                          pending.goals == goal::leaves &&
-                          !state_.leaves.would_take(state_.id(pending.peer));
+                          pending.goals == goal::leaves && !has_place_for(state_, pending.peer);
       waiting_ -= ousted ? 1 : 0;
       return ousted;
     });

@@ -93,6 +93,10 @@ class TurnoverRun {
     for (std::size_t count = 8 + random_.below(40); count > 0 && crowd_.size() < crowd_max; --count)
       crowd_.push_back(start_peer(true, any_of(lasting_)));
     await_ready(crowd_);
+    for (const NodeIndex node : crowd_) {
+      if (cluster_.simulation().peer(node).pastry().lasting_leaves().empty())
+        findings_.push_back(fmt::format("node {} knows no lasting peer", node));
+    }
   }
 
   void await_ready(const std::vector<NodeIndex>& nodes) {

@@ -103,6 +103,25 @@ TEST_F(Turnover, ACrowdThatFillsTheLeafSetsTakesNothingWithIt) {
   cluster->run_for(20s);
 }
 
+TEST_F(Turnover, ACrowdThatStartsAtOnceKnowsTheDaemonsBeforeItServes) {
+  start_with(2, 10);
+  Random places(1);
+  while (cluster->size() < 150)
+    cluster->add_peer({.place = {10 * places.unit(), 10 * places.unit()}, .transient = true});
+  std::set<NodeIndex> unaware;
+  run_until([&] {
+    bool all_serve = true;
+    for (NodeIndex node = 2; node < cluster->size(); ++node) {
+      all_serve &= cluster->serves(node);
+      if (cluster->serves(node) &&
+          cluster->simulation().peer(node).pastry().lasting_leaves().size() != 2)
+        unaware.insert(node);
+    }
+    return all_serve;
+  });
+  EXPECT_EQ(unaware, std::set<NodeIndex>());
+}
+
 TEST_F(Turnover, ACrowdThatStopsCleanlyBringsNoDeletedGroupBack) {
   start_with(3, 90);
   const std::vector<NodeIndex> crowd = add_crowd(16);
