@@ -49,6 +49,7 @@ class TurnoverRun {
                                          "replacements, crowds and scaling"};
   static constexpr int steps_min = 6;
   static constexpr std::size_t crowd_max = 50;
+  static constexpr Duration detection_time = 5s;
 
   SimulationConfig make_config(const FuzzOptions& options) {
     SimulationConfig config;
@@ -112,7 +113,19 @@ class TurnoverRun {
     random_.chance(0.5) ? cluster_.kill(node) : cluster_.kill_and_reset(node);
   }
 
+  // In a small ring, a newcomer is not ready before the previous failure has been detected. In a
+  // larger one it may be, and no protocol survives the loss of all copies within that time.
+  void pace_kills() {
+    const scribe::OverlayConfig& config = cluster_.simulation().overlay_config();
+    std::erase_if(kills_, [this](MonoTime at) { return at + detection_time < cluster_.now(); });
+    if (lasting_.size() > config.pastry.leaf_set_size &&
+        kills_.size() + 1 >= config.scribe.root_replicas)
+      work_for(detection_time);
+    kills_.push_back(cluster_.now());
+  }
+
   void remove_lasting(bool cleanly) {
+    if (!cleanly) pace_kills();
     const NodeIndex node = random_.chance(0.8) ? lasting_.front() : any_of(lasting_);
     std::erase(lasting_, node);
     end_peer(node, cleanly);
@@ -182,6 +195,7 @@ class TurnoverRun {
   GroupModel model_;
   std::vector<NodeIndex> lasting_;  // the oldest first
   std::vector<NodeIndex> crowd_;
+  std::vector<MonoTime> kills_;  // of lasting peers
   Findings findings_;
 };
 
