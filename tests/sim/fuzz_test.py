@@ -13,7 +13,7 @@ SEEDS = "1..200" if FULL and not SANITIZED else "1..4"
 PLANTED_SEEDS = "1..500"
 SLOW_TO_FIND = ("lost-forgotten", "gap-not-told", "word-not-repeated", "last-not-fetched",
                 "anycast-retaken")
-RARE_SEEDS = "700..899"  # which of them take the rarest branches changes with the protocol
+RARE_SEEDS = "700..949"  # which of them take the rarest branches changes with the protocol
 
 
 def fuzz(*arguments, planted_bug=None):
