@@ -33,6 +33,8 @@ class Application {
   // A peer that this node had evicted is alive, or a new neighbour is active already, as after a
   // partition.
   virtual void peer_returned(PeerRef /*peer*/) {}
+  // The first message after Pastry::is_isolated() has arrived. It is handled after this call.
+  virtual void isolation_ended(MonoTime /*began*/) {}
 
   // This node's own probes of the peer failed, its links cannot be restored,
   // it said goodbye, or a new incarnation took its place.

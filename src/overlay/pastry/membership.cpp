@@ -27,9 +27,13 @@ bool crosses(const LeafSet& leaves, const Id& self, const Id& id) {
 // Notes a sign of life. False for peers that are not to be listened to: an
 // older self of a peer that has restarted since, and whoever has this node's id.
 bool Membership::admit(PeerRef from) {
+  const MonoTime now = state_.now();
+  const bool was_isolated = is_isolated(now);
+  const MonoTime heard_before = std::exchange(last_heard_at_, now);
+  if (was_isolated) application_.isolation_ended(heard_before);
   if (state_.relays.came_by_relay(from)) state_.relays.refresh(from);
   prober_.heard(from);
-  if (state_.proximity.heard(from, state_.now())) return true;
+  if (state_.proximity.heard(from, now)) return true;
   const Id& id = state_.id(from);
   if (id == state_.self_id) {
     if (from != state_.self && newer(from, state_.self)) application_.superseded(from);

@@ -46,6 +46,11 @@ class Membership {
   // Whether the neighbour that this node watches has failed, which all leaves must be told.
   bool take_failure_to_announce() { return std::exchange(announce_failure_, false); }
   LastingLeaves& lasting() { return lasting_; }
+  MonoTime last_heard_at() const { return last_heard_at_; }
+  bool is_isolated(MonoTime now) const {
+    return state_.config.maintenance &&
+           last_heard_at_ < now - 3 * state_.config.heartbeat_interval / 2;
+  }
 
  private:
   void came_back(PeerRef from);
@@ -64,6 +69,7 @@ class Membership {
   Forwarder& forwarder_;
   Activation& activation_;
   LastingLeaves lasting_{state_, prober_};
+  MonoTime last_heard_at_ = never;  // from any peer
   bool announce_failure_ = false;
 };
 

@@ -81,6 +81,9 @@ class Pastry {
   // --- Services for the layer above ---
   // Any sign of life counts for failure detection.
   void heard_from(PeerRef peer);
+  // Whether all peers have fallen silent: this node is cut off, was paused, or is the last one.
+  bool is_isolated() const { return parts_.membership.is_isolated(state_.now()); }
+  MonoTime last_heard_at() const { return parts_.membership.last_heard_at(); }
   // Notices if this process was stopped, as receive and tick do: for what the
   // layer above is asked to do by its host.
   void look_at_clock();

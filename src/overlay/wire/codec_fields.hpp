@@ -161,6 +161,7 @@ FIELDS_OF(GroupState) {
   PART(name);
   SCALARS(mode, epoch, version, created);
   OPTIONAL(closed);
+  OPTIONAL(recovered);
   OPTIONAL(access);
   SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
   SCALARS(awaits_claims);
@@ -430,6 +431,8 @@ FIELDS_OF(Publish) {
   SCALARS(reply_within_ms, in_filters, in_routes);
   SCALARS(holder, omitted);
   OPTIONAL(root);
+  SCALAR_AS(acked_epoch, acked.epoch);
+  SCALAR_AS(acked_sequence, acked.sequence);
   OPTIONAL(stored);
   codec.frame_body(value.body);
 }

@@ -52,7 +52,7 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<Publish> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, name, id, origin, ack, after, body, within_ms, proof, reply_within_ms, count,
-         waits_for_credit, stored, in_filters, holder, omitted, root, in_routes] = value;
+         waits_for_credit, stored, in_filters, holder, omitted, root, in_routes, acked] = value;
   cursor.require(!proof && stored == Position{} && holder == 0 && omitted == 0 && !root);
   cursor.part(3, name);
   cursor.part(4, id);
@@ -65,6 +65,8 @@ void walk(Cursor& cursor, T& value) {
   cursor.number(51, waits_for_credit);
   cursor.number(120, in_filters);
   cursor.number(121, in_routes);
+  cursor.fixed(180, acked.epoch);
+  cursor.number(181, acked.sequence);
   cursor.require(origin && ack <= AckMode::members);
   cursor.batch(body, count, id.sequence);
   cursor.group(group);

@@ -96,6 +96,8 @@ struct GroupState {
   // The latest creates and deletes, so that no root carries out a late duplicate. Since 0.5.0.
   std::vector<std::uint64_t> requests = {};
   static constexpr std::size_t requests_max = 16;
+  // Ordered: the last position of a failed root that its successor has found. Since 0.5.0.
+  Position recovered = {};
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };
@@ -196,6 +198,7 @@ struct Publish {
   std::uint32_t omitted = 0;      // only to the holder: replaces `count` and `body`
   PeerRef root = {};              // with `omitted`: where the holder sends it
   bool in_routes = false;         // subscribers with routes get it from the publisher
+  Position acked = {};            // ordered: of the publisher's latest acknowledged message
 };
 
 // How an anycast is shared among equally near members

@@ -44,6 +44,8 @@ struct Config {
   Duration departure_timeout = 2s;       // how long children may take to move
   Duration departure_time_max = 4500ms;  // a node with many groups extends that up to this
 
+  Duration retention = 45s;  // how long messages are kept for peers that have missed them
+
   // Whether a node that is no member and has one child leaves the way to it.
   bool path_collapse = true;
 
@@ -70,7 +72,7 @@ struct Config {
 
   // Ordered groups. The history outlasts twice the time in which a tree mends,
   // and giving up takes longer than that.
-  Duration history_age_max = 30s;
+  Duration history_age_max = retention;
   Duration refill_timeout = 10s;      // without progress: what is missing is lost
   Duration root_refill_timeout = 2s;  // the same at a root, where all wait for it
   std::size_t history_bytes_max = std::size_t{16} << 20;       // per group
