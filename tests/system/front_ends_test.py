@@ -18,7 +18,6 @@ from collections import Counter
 from harness.cluster import network
 from harness.errors import NotAllowed
 from harness.full_run import FULL, full_only
-from harness.manuals import failure_table
 from harness.waiting import poll_gently
 from lib import front_ends
 from lib.peer_case import PeerCase, joins
@@ -43,6 +42,7 @@ class Publisher(threading.Thread):
         self.label, self.path = daemon.name, f"/v1/groups/{name}/messages"
         self.http = http.client.HTTPConnection(urllib.parse.urlsplit(daemon.console_url()).netloc)
         self.acknowledged = []
+        self.errors = []
         self.ending = threading.Event()
         self.start()
 
@@ -52,9 +52,11 @@ class Publisher(threading.Thread):
                 return self.http.close()
             self.http.request("POST", self.path, f"{self.label} {number}")
             with self.http.getresponse() as response:
-                response.read()
+                body = response.read()
                 if response.status == 200:
                     self.acknowledged.append(f"{self.label} {number}")
+                else:
+                    self.errors.append(body)
 
 
 def outcome_of(subscriber, publishers):
@@ -65,6 +67,16 @@ def outcome_of(subscriber, publishers):
     return {"lost": sum(each not in copies for one in publishers for each in one.acknowledged),
             "repeated": copies.total() - len(copies), "reports": subscriber.reports,
             "reordered": sum(each != sorted(each) for each in numbers)}
+
+
+def exceptions(kind, role, event):
+    """The fields of an outcome that need not be zero."""
+    if kind == "queue":
+        return {"repeated", "reports"} if role in ("subscriber", "publisher") else set()
+    if kind == "ordered":
+        return {"reports"} if role == "root" and event != "stop" else set()
+    kills_root = event == "kill" and (role == "root" or kind == "pattern")
+    return {"reports"} if kills_root and kind in ("plain", "bridge", "pattern") else set()
 
 
 class FrontEnds(PeerCase):
@@ -137,25 +149,15 @@ class FrontEnds(PeerCase):
         for publisher in publishers:
             publisher.join()
             self.assertGreater(len(publisher.acknowledged), 20)
-        table = failure_table.read_table()
-        # The table assumes members on two daemons. The page allows a report if all are cut off.
-        long_cut = ("Subscriber's", "is cut off for 20 s"), "queue"
-        # The jobs for a NATS member go to nobody else, and are kept for only 15 s.
-        effect = "loss" if front_ends.Nats in clients["queue"] else "report"
-        table[long_cut] = failure_table.Cell(table[long_cut].effects | {effect})
-        # It also allows a repeat if a cut falls between a job and its receipt.
-        for (row, column), cell in table.items():
-            if column == "queue" and row[1] in ("is cut off for 5 s", "is cut off for 20 s"):
-                table[row, column] = failure_table.Cell(cell.effects | {"repeat"})
+            self.assertEqual(publisher.errors, [])
 
         def violations():
             for kind, (subscribers, both) in streams.items():
-                place = failure_table.place_of({"peer": role, "event": event, "seconds": seconds,
-                                                "subscriber": kind})
+                allowed = exceptions(kind, role, event)
                 for one in [front_ends.Team(subscribers)] if kind == "queue" else subscribers:
                     outcome = outcome_of(one, both)
-                    for problem in table[place].violations(outcome):
-                        yield kind, type(one).__name__, problem, outcome
+                    if any(outcome[effect] for effect in outcome.keys() - allowed):
+                        yield kind, type(one).__name__, outcome
 
         poll_gently(lambda: not list(violations()), 30, 0.5)  # for late messages and reports
         self.assertEqual(list(violations()), [])

@@ -60,6 +60,7 @@ void print_outcome(const Combination& combination, const Outcome& outcome, bool 
       .add("reports", outcome.reports)
       .add("failed", outcome.failed)
       .add("longest_delay_seconds", delay, 3)
+      .add("catch_up_seconds", std::chrono::duration<double>(outcome.catch_up_time).count(), 3)
       .add("findings", outcome.findings);
   fmt::print("{}\n", line.text());
 }
@@ -76,7 +77,7 @@ int run(const FailuresCommand& command) {
   }
   TraceFile trace(command.trace);
   if (!trace.open()) return 2;
-  bool clean = true;
+  std::size_t broken = 0;
   ProgressBar bar;
   for (std::size_t index = 0; index < chosen.size(); ++index) {
     const std::string name = chosen[index].name();
@@ -89,9 +90,14 @@ int run(const FailuresCommand& command) {
     std::fflush(stdout);
     for (const std::string& finding : outcome.findings)
       fmt::print(stderr, "canopy-sim: {}: {}\n", name, finding);
-    clean = clean && outcome.findings.empty();
+    if (outcome.findings.empty()) continue;
+    ++broken;
+    fmt::print(stderr, "  repeat with: canopy-sim failures --only {} --seed {}\n", name,
+               command.seed);
   }
-  return trace.close() && clean ? 0 : 1;
+  if (broken != 0)
+    fmt::print(stderr, "canopy-sim: {} of {} runs broke a guarantee\n", broken, chosen.size());
+  return trace.close() && broken == 0 ? 0 : 1;
 }
 
 }  // namespace canopy::tools

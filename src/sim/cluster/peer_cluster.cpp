@@ -88,6 +88,8 @@ void PeerCluster::enter_ring(NodeIndex node, NodeIndex seed) {
 }
 
 bool PeerCluster::reaches(NodeIndex from, NodeIndex to) {
+  const auto stalled = stalled_until_.find({from, to});
+  if (stalled != stalled_until_.end() && now() < stalled->second) return false;
   return from != to && serves(to) && !simulation_.network().cut(from, to, now());
 }
 
@@ -154,14 +156,35 @@ void PeerCluster::pause(NodeIndex node, Duration span) {
   });
 }
 
-void PeerCluster::cut(const std::vector<NodeIndex>& side, Duration span) {
+std::vector<NodeIndex> PeerCluster::note_cut(const std::vector<NodeIndex>& side, Duration span) {
   note_fault(FaultKind::cut, side, span);
   std::vector<NodeIndex> others;
   for (NodeIndex node = 0; node < size(); ++node)
     if (std::ranges::count(side, node) == 0 && !simulation_.stopped(node)) others.push_back(node);
   note_fault(FaultKind::cut, others, span);
+  return others;
+}
+
+void PeerCluster::cut(const std::vector<NodeIndex>& side, Duration span) {
+  note_cut(side, span);
   Network& network = simulation_.network();
   network.heal(network.partition(side, Cut::both_ways, now(), span), now());
+}
+
+void PeerCluster::cut_all(Duration span) {
+  for (NodeIndex node = 0; node < size(); ++node) cut({node}, span);
+}
+
+void PeerCluster::stall(const std::vector<NodeIndex>& side, Duration span) {
+  Network& network = simulation_.network();
+  for (const NodeIndex other : note_cut(side, span + 1s)) {
+    for (const NodeIndex node : side) {
+      for (const auto& link : {std::pair(node, other), std::pair(other, node)}) {
+        stalled_until_[link] = now() + span + network.random().jittered(500ms, 0.99);
+        network.clog(link.first, link.second, stalled_until_[link]);
+      }
+    }
+  }
 }
 
 void PeerCluster::stall_links_to(NodeIndex node, Duration span) {

@@ -80,6 +80,10 @@ class PeerCluster {
   void restart(NodeIndex node);
   void pause(NodeIndex node, Duration span);
   void cut(const std::vector<NodeIndex>& side, Duration span);
+  // Cuts every peer off from every other, as the restart of a switch does.
+  void cut_all(Duration span);
+  // A cut that loses nothing, as with TCP. Each link resumes within a second of its end.
+  void stall(const std::vector<NodeIndex>& side, Duration span);
   // What is sent to the node meanwhile arrives afterwards.
   void stall_links_to(NodeIndex node, Duration span);
   void degrade_links(const LinkFaults& faults, Duration span);
@@ -129,6 +133,8 @@ class PeerCluster {
   NodeIndex seed_for(NodeIndex node, NodeIndex first);
   void mend_ring();
   void note_fault(FaultKind kind, const std::vector<NodeIndex>& nodes, Duration span = {});
+  // Returns the other side.
+  std::vector<NodeIndex> note_cut(const std::vector<NodeIndex>& side, Duration span);
   void trace(NodeIndex node, const std::string& event, std::size_t number);
   boost::system::error_code await(const std::optional<boost::system::error_code>& result);
   void request(std::size_t number, const SendSetup& setup);
@@ -138,6 +144,7 @@ class PeerCluster {
   ClientHistory history_;
   std::uint64_t work_lost_before_ = 0;                   // by processes that have ended
   std::map<NodeIndex, std::set<NodeIndex>> neighbours_;  // all that each has had
+  std::map<std::pair<NodeIndex, NodeIndex>, MonoTime> stalled_until_;
   Plane plane_;
   std::multimap<MonoTime, std::function<void()>> tasks_;
   std::map<NodeIndex, std::unique_ptr<MemoryLogs>> logs_;

@@ -11,7 +11,9 @@ using namespace std::chrono_literals;
 
 constexpr std::array subscriber_names{"plain", "ordered",   "durable", "no-positions", "pattern",
                                       "queue", "responder", "last",    "bridge"};
-constexpr std::array event_names{"stop", "kill", "pause", "cut", "new-root", "rolling-restart"};
+constexpr std::array event_names{"stop",     "kill",        "new-root",  "rolling-restart",
+                                 "pause",    "cut",         "stall",     "split",
+                                 "blackout", "ends-in-cut", "all-in-cut"};
 constexpr std::array target_names{"publisher", "subscriber",       "root",
                                   "forwarder", "other-subscriber", "bystander"};
 
@@ -19,12 +21,18 @@ std::vector<Combination> all_events() {
   std::vector<Combination> all;
   for (std::size_t index = 0; index < target_names.size(); ++index) {
     const auto target = static_cast<Target>(index);
-    for (const Event event : {Event::stop, Event::kill})
-      for (const Duration length : {5s, 0s})
+    const auto add = [&](Event event, std::initializer_list<Duration> lengths) {
+      for (const Duration length : lengths)
         all.push_back({.event = event, .length = length, .target = target});
-    for (const Event event : {Event::pause, Event::cut})
-      for (const Duration length : {2s, 5s, 20s, 0s})
-        all.push_back({.event = event, .length = length, .target = target});
+    };
+    for (const Event event : {Event::stop, Event::kill}) add(event, {5s, 0s});
+    for (const Event event : {Event::pause, Event::cut}) add(event, {2s, 5s, 20s, 0s});
+    if (target == Target::other_subscriber || target == Target::bystander) continue;
+    add(Event::stall, {2s, 8s, 20s});
+    add(Event::split, {8s, 20s, 60s});
+    add(Event::blackout, {8s, 20s});  // the target only chooses the layout
+    add(Event::ends_in_cut, {3s, 20s});
+    add(Event::all_in_cut, {8s, 20s, 60s});
   }
   all.push_back({.event = Event::new_root, .target = Target::root});
   // A rolling restart leaves out the clients' peers, or includes them.
@@ -53,6 +61,7 @@ std::vector<Combination> all_combinations() {
   for (std::size_t subscriber = 0; subscriber < subscriber_names.size(); ++subscriber) {
     for (Combination one : all_events()) {
       one.subscriber = static_cast<Subscriber>(subscriber);
+      if (one.subscriber == Subscriber::last && one.event > Event::stall) continue;
       for (unsigned choice = 0; choice < 8; ++choice) {
         one.publishers = 1 + choice / 4;
         one.busy = (choice & 2) != 0;

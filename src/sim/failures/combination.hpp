@@ -22,7 +22,19 @@ enum class Subscriber : std::uint8_t {
   bridge,  // resumes on another peer when its own has gone
 };
 
-enum class Event : std::uint8_t { stop, kill, pause, cut, new_root, rolling_restart };
+enum class Event : std::uint8_t {
+  stop,
+  kill,
+  new_root,
+  rolling_restart,
+  pause,  // this and the following ones are outages
+  cut,
+  stall,        // a cut whose frames arrive afterwards, as with TCP
+  split,        // the peer is cut off together with two others
+  blackout,     // every peer is cut off from every other
+  ends_in_cut,  // the stream ends during a cut
+  all_in_cut,   // it also begins during the cut
+};
 
 enum class Target : std::uint8_t {
   publisher,
@@ -45,6 +57,18 @@ struct Combination {
   // subscriber, unless it is the publisher's peer. For the other targets, the other subscriber
   // makes the opposite choice about positions.
   bool variant = false;
+
+  bool is_outage() const { return event >= Event::pause; }
+  bool begins_in_outage() const { return event == Event::all_in_cut; }
+  bool ends_in_outage() const { return event >= Event::ends_in_cut; }
+  bool hits_several() const { return event == Event::split || event == Event::blackout; }
+  bool hits_root() const {
+    return target == Target::root || event == Event::blackout ||
+           (variant && (target == Target::publisher || target == Target::subscriber));
+  }
+  bool shares_work() const {
+    return subscriber == Subscriber::queue || subscriber == Subscriber::responder;
+  }
 
   // Such as "plain/2/busy/pause-5/root/a".
   std::string name() const;

@@ -7,6 +7,7 @@
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "sim/cluster/peer_cluster.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
+#include "sim/failures/promise.hpp"
 
 namespace canopy::sim::failures {
 namespace {
@@ -18,7 +19,7 @@ constexpr const char* stream_pattern = "news.>";
 constexpr Duration stream_lead = 4s;  // long enough for a loan or a route
 constexpr Duration stream_tail = 6s;
 constexpr Duration absence_for_good = 12s;  // how long the stream goes on after such an event
-constexpr Duration settling_time = 35s;
+constexpr Duration settling_time = 50s;     // a report may take the retention time
 
 // A peer whose id differs from the key in a later byte is closer to it. Traces and boot marks tell
 // peers apart by the first eight.
@@ -33,17 +34,23 @@ class FailureRun {
 
   Outcome run() {
     form_ring();
-    for (const NodeIndex publisher : publishers_) publish(publisher);
+    if (!case_.begins_in_outage()) start_stream();
     cluster_.run_for(stream_lead + random_.jittered(500ms, 0.9));
     event_at_ = cluster_.now();
     // The newest message must be one that the event concerns.
     if (is(Subscriber::last)) stream_ends_at_ = event_at_ + 1500ms;
+    if (case_.begins_in_outage())
+      cluster_.after(random_.jittered(2s, 0.95), [this] { start_stream(); });
+    if (case_.ends_in_outage())
+      stream_ends_at_ = event_at_ + std::min<Duration>(case_.length * 3 / 4, 10s);
     act();
     cluster_.run_for(stream_tail);
     stream_ends_at_ = std::min(stream_ends_at_, cluster_.now());
     cluster_.run_for(settling_time);
     is(Subscriber::last) ? judge_last() : judge_stream();
     judge_publishers();
+    for (const std::string& finding : check_promise(case_, outcome_))
+      outcome_.findings.push_back(finding);
     return outcome_;
   }
 
@@ -55,7 +62,7 @@ class FailureRun {
   }
 
   bool is(Subscriber kind) const { return case_.subscriber == kind; }
-  bool shares_work() const { return is(Subscriber::queue) || is(Subscriber::responder); }
+  bool shares_work() const { return case_.shares_work(); }
   bool has_variant(Target target) const { return case_.variant && case_.target == target; }
 
   // --- The ring and its clients ---
@@ -136,6 +143,10 @@ class FailureRun {
     cluster_.after(250ms, [this] { keep_subscribed(); });
   }
 
+  void start_stream() {
+    for (const NodeIndex publisher : publishers_) publish(publisher);
+  }
+
   void publish(NodeIndex node) {
     if (cluster_.now() >= stream_ends_at_) return;
     if (cluster_.serves(node)) {
@@ -164,19 +175,36 @@ class FailureRun {
     }
   }
 
+  // The first publisher and the subscriber are not both among them.
+  std::vector<NodeIndex> hit_two_more() {
+    const NodeIndex spared = case_.target == Target::subscriber ? publishers_[0] : home_;
+    while (hit_.size() < 3) {
+      const auto node = static_cast<NodeIndex>(random_.below(cluster_.size()));
+      if (node != spare_ && node != spared) hit_.insert(node);
+    }
+    return {hit_.begin(), hit_.end()};
+  }
+
   void hit(NodeIndex node) {
     hit_.insert(node);
     const bool returns = case_.length != Duration::zero();
     const Duration length = returns ? case_.length : 1h;
     if (case_.event == Event::pause) {
       cluster_.pause(node, length);
-    } else if (case_.event == Event::cut) {
+    } else if (case_.event == Event::stall) {
+      cluster_.stall({node}, length);
+    } else if (case_.event == Event::split) {
+      cluster_.cut(hit_two_more(), length);
+    } else if (case_.event == Event::blackout) {
+      cluster_.cut_all(length);
+    } else if (case_.is_outage()) {
       cluster_.cut({node}, length);
     } else {
       case_.event == Event::kill ? cluster_.kill_and_reset(node) : cluster_.stop(node);
       await([&] { return cluster_.simulation().stopped(node); });
     }
     cluster_.run_for(returns ? length : absence_for_good);
+    if (returns) returned_at_ = cluster_.now();
     if (!returns || !cluster_.simulation().stopped(node)) return;
     cluster_.restart(node);
     await([&] { return cluster_.serves(node); });
@@ -185,8 +213,7 @@ class FailureRun {
   // --- The outcome ---
 
   bool is_out_of_reach(NodeIndex node) const {
-    return case_.length == Duration::zero() && hit_.contains(node) &&
-           (case_.event == Event::pause || case_.event == Event::cut);
+    return case_.length == Duration::zero() && hit_.contains(node) && case_.is_outage();
   }
 
   // A client whose peer has gone knows that from its connection, and is owed nothing more.
@@ -212,6 +239,8 @@ class FailureRun {
         const SentRecord& message = sent[got.number];
         if (copies[got.number]++ != 0) continue;
         outcome_.longest_delay = std::max(outcome_.longest_delay, got.at - message.sent_at);
+        outcome_.catch_up_time =
+            std::max(outcome_.catch_up_time, got.at - std::max(message.sent_at, returned_at_));
         std::size_t& newest = latest[message.node];
         outcome_.reordered += got.number < newest && !shares_work() ? 1 : 0;
         newest = std::max(newest, got.number);
@@ -223,8 +252,6 @@ class FailureRun {
       ++outcome_.acknowledged;
       outcome_.lost += copies[number] == 0 ? 1 : 0;
     }
-    if (outcome_.lost != 0 && outcome_.reports == 0)
-      outcome_.findings.push_back(fmt::format("{} losses were not reported", outcome_.lost));
     // The general checker does not know that some peers stay out of reach.
     if (is_out_of_reach(target())) return;
     DeliveryTally tally;
@@ -251,10 +278,18 @@ class FailureRun {
     if (record.received.empty()) return;
     const ReceivedRecord& last = record.received.front();
     outcome_.lost = last.number < newest[sent[last.number].node] ? 1 : 0;
-    outcome_.longest_delay = last.at - asked_at;
+    outcome_.catch_up_time = outcome_.longest_delay = last.at - asked_at;
   }
 
   void judge_publishers() {
+    std::set<NodeIndex> have_succeeded;
+    for (const SentRecord& sent : cluster_.history().sent) {
+      if (sent.acknowledged()) {
+        have_succeeded.insert(sent.node);
+      } else if (sent.error != errc::no_such_group || have_succeeded.contains(sent.node)) {
+        ++outcome_.failed_anywhere;
+      }
+    }
     if (!is_listening(subscriber_) || hit_.contains(home_)) return;
     for (const SentRecord& sent : cluster_.history().sent)
       outcome_.failed += !hit_.contains(sent.node) && !sent.acknowledged() ? 1 : 0;
@@ -274,6 +309,7 @@ class FailureRun {
   VirtualSubscriber* subscriber_ = nullptr;
   VirtualSubscriber* other_subscriber_ = nullptr;
   MonoTime event_at_ = never;
+  MonoTime returned_at_ = {};
   MonoTime stream_ends_at_ = never;
   Outcome outcome_;
 };

@@ -16,8 +16,11 @@ struct Outcome {
   std::uint64_t reordered = 0;  // came after a later message of the same publisher
   std::uint64_t reports = 0;
   std::uint64_t failed = 0;  // publishes and requests of peers that the event did not hit
+  // Those of all peers, except for no_such_group before a publisher's first success.
+  std::uint64_t failed_anywhere = 0;
   Duration longest_delay = {};
-  Findings findings = {};  // broken guarantees, such as a loss without a report
+  Duration catch_up_time = {};  // the longest delay, without the time until the peer's return
+  Findings findings = {};       // broken guarantees, such as a loss without a report
 };
 
 Outcome run(const Combination& combination, std::uint64_t seed, std::ostream* trace = nullptr);
