@@ -67,6 +67,10 @@ if(TEST system.gateway_postgres_test)
   # A full run repeats most gateway tests.
   set_tests_properties(system.gateway_postgres_test PROPERTIES TIMEOUT 1800)
 endif()
+if(TEST system.short_outage_test)
+  # A full run has ten rings.
+  set_tests_properties(system.short_outage_test PROPERTIES TIMEOUT 1200)
+endif()
 if(TEST system.postgres_history_test)
   # A full run promotes 26 standbys.
   set_tests_properties(system.postgres_history_test PROPERTIES TIMEOUT 1800)

@@ -65,6 +65,29 @@ def run(*command, text=None):
         raise NotAllowed(f"{' '.join(command)}: {result.stderr.strip()}")
 
 
+def ports(hosts):
+    return "{ " + ", ".join(f'"{Network.port(host)}"' for host in sorted(hosts)) + " }"
+
+
+def split_rules(side):
+    return [f"iifname {ports(side)} oifname != {ports(side)} drop",
+            f"iifname != {ports(side)} oifname {ports(side)} drop"]
+
+
+def filter_bridges(rules):
+    """Replaces the nftables rules for forwarded packets, in one step."""
+    lines = "\n".join(rules)
+    run("nft", "-f", "-", text=f"""table {TABLE} {{ }}
+delete table {TABLE}
+table {TABLE} {{
+chain forward {{
+type filter hook forward priority 0; policy accept;
+{lines}
+}}
+}}
+""")
+
+
 class Network:
     """Hosts count from 0. `delay_ms` one way and `loss_percent`, of each packet between two."""
 
@@ -122,9 +145,6 @@ class Network:
 
     def apply(self):
         """Makes what is deaf, mute, severed or split so, in one step."""
-        def ports(hosts):
-            return "{ " + ", ".join(f'"{self.port(host)}"' for host in sorted(hosts)) + " }"
-
         rules = []
         if self.deaf:
             rules.append(f"oifname {ports(self.deaf)} drop")
@@ -134,17 +154,7 @@ class Network:
             rules.append(f"iifname {ports([one])} oifname {ports([other])} drop")
             rules.append(f"iifname {ports([other])} oifname {ports([one])} drop")
         for split in self.splits:
-            rules.append(f"iifname {ports(split)} oifname != {ports(split)} drop")
-            rules.append(f"iifname != {ports(split)} oifname {ports(split)} drop")
+            rules += split_rules(split)
         if self.loss_percent > 0:
             rules.append(f"numgen random mod 100000 < {round(self.loss_percent * 1000)} drop")
-        lines = "\n".join(rules)
-        run("nft", "-f", "-", text=f"""table {TABLE} {{ }}
-delete table {TABLE}
-table {TABLE} {{
-chain forward {{
-type filter hook forward priority 0; policy accept;
-{lines}
-}}
-}}
-""")
+        filter_bridges(rules)

@@ -65,6 +65,7 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         ("--message-bytes", int, 16, 1_000_000, "size of a message"),
         ("--seconds", float, 0.1, 3600, "feeding time; feeding ends sooner once a link would "
          "need this long for the stream"),
+        ("--load", float, 0, 1, "publish at this share of the link; 0 means full speed"),
         ("--groups", int, 1, 2000, "busy groups; host N publishes to group N, and all others join"),
         ("--quiet-rate", float, 0, 50, "messages a second in the quiet group; 0 omits it"),
         ("--zones", int, 1, 8, "zones of consecutive hosts, with a link between each pair"),

@@ -30,6 +30,7 @@ class Row:
     message_bytes: int = 1000
     mode: str = "best-effort"
     seconds: float = 10
+    load: float = 0  # the share of the link that is published; 0 means full speed
     groups: int = 1
     quiet_rate: float = 10  # messages per second
     zones: int = 1
@@ -110,6 +111,7 @@ class Row:
             "a replay needs --mode durable and a --rate":
                 self.replay and (self.mode != "durable" or not self.rate),
             "--zones exceeds --hosts": self.zones > self.hosts,
+            "--load needs a --rate": self.load and not self.rate,
             "--weak needs a --rate": self.weak and not self.rate,
             "--kill must spare the publishers, roots, gateways and one more host":
                 self.kill and self.kill + protected >= self.hosts,
@@ -148,6 +150,8 @@ ROWS = {row.name: row for row in [
           at_most={"zone_entries_max": 1.3}) for zones in (2, 3)),
     Row("kill", "16 hosts, ordered, three relays killed in mid-stream", mode="ordered", kill=3,
         systems=CANOPY, at_most={"recovery_s": 3}),
+    Row("kill-relay", "16 hosts, best-effort at 0.6 of the link, one relay killed", load=0.6,
+        kill=1, systems=CANOPY, at_most={"lost": 0}),
     Row("groups", "16 hosts, eight busy groups", groups=8,
         at_most={"share_spread": 2, "quiet_p99_ms": 250}),
     Row("starved", "16 unshaped hosts on one core beside three busy loops, for two minutes",

@@ -98,6 +98,9 @@ class Traffic:
         capacity = self.row.stream_bytes()
         if now >= self.row.seconds or stream.published * size >= capacity:
             return stream.finish()
+        if self.row.load:
+            capacity = min(capacity, self.row.load * self.row.link_bytes_per_s() * now
+                           / len(self.busy))
         positions = [subscriber.output.position for subscriber in stream.subscribers]
         if self.paced:
             front, progress, least = min(positions) * size, self.slowest, PACED_AHEAD_BYTES_MIN

@@ -27,6 +27,8 @@ class Client:
         self.unanswered_pings = 0
         self.problem = ""  # why the connection has ended
         self.payloads: dict[str, set[bytes]] = defaultdict(set)  # by subject
+        self.on_message: Callable[[str, bytes], None] = (
+            lambda subject, payload: self.payloads[subject].add(payload))
         parts = urlsplit(url)
         with on_host(host):
             self.socket = socket.create_connection((parts.hostname, parts.port or 0), TIMEOUT_S)
@@ -84,7 +86,7 @@ class Client:
                 if len(rest) < size + 2:
                     return
                 head = int(words.pop()) if verb == "HMSG" else 0
-                self.payloads[words[0]].add(rest[head:size])
+                self.on_message(words[0], rest[head:size])
                 rest = rest[size + 2:]
                 if words[2:]:
                     self.send(pub(words[2], b"%d" % self.host))

@@ -5,6 +5,8 @@ from collections import defaultdict
 from harness.bench.rounds import Figures
 from harness.tables import format_table
 
+FAULTS_SHOWN = 12
+
 # The name and the figures of one measurement within a row.
 Part = tuple[str, Figures]
 
@@ -19,7 +21,7 @@ def format_parts(parts: dict[str, Figures]) -> str:
     names = dict.fromkeys(name for figures in parts.values() for name in figures)
     return format_table([["", *parts, ""], *(
         [name, *(figures.get(name, "") for figures in parts.values()), ""]
-        for name in names if name != "problems")])
+        for name in names if name not in ("problems", "faults"))])
 
 
 def format_result(result: Figures) -> str:
@@ -30,7 +32,11 @@ def format_result(result: Figures) -> str:
         tables[next(iter(figures))][part] = figures
         remarks += [f"{part}: {count} client(s) failed: {problem}"
                     for problem, count in figures.get("problems", {}).items()]
+        if faults := figures.get("faults"):
+            more = ["... --json and --logs have the rest"] if faults[FAULTS_SHOWN:] else []
+            remarks.append("\n".join(faults[:FAULTS_SHOWN] + more))
     if "error" in result:
         remarks.append(f"stopped: {result['error']}")
-    return "\n\n".join([f"{result['row']}, {result['daemons']} daemons",
+    outage = f", {result['outage_s']:g} s" if "outage_s" in result else ""
+    return "\n\n".join([f"{result['row']}, {result['daemons']} daemons{outage}",
                         *map(format_parts, tables.values()), *remarks]) + "\n"

@@ -37,6 +37,17 @@ class Settings:
     recovery_s: float
     subscribe_s: float
     wildcards: int
+    systems: list[str]
+    seed: int
+    linger_s: float
+    older: Path | None
+    older_hosts: tuple[int, ...]
+    daemon_flags: list[str]
+    outage_s: float = 0
+
+    def programs_of(self, host: int) -> Path:
+        is_older = host in self.older_hosts if self.older_hosts else host % 3 == 1
+        return self.older if self.older and is_older else self.programs
 
 
 def check_neighbour_limit(hosts: int, setting: Path = NEIGHBOUR_LIMIT) -> None:
@@ -54,12 +65,12 @@ def pause(seconds: float, reason: str) -> None:
 
 
 @contextmanager
-def hosts_for(system: str, hosts: int, settings: Settings) -> Iterator[Deployment]:
+def hosts_for(system: str, hosts: int, settings: Settings, label: str = "") -> Iterator[Deployment]:
     """Fresh namespaces on one bridge. Their processes have ended when the block is left."""
     say(f"creating {hosts} hosts")
     row = Row("ring", "", hosts=hosts, rate=0)
     with test_bed(row, settings.programs):
-        logs = tempfile.mkdtemp(prefix=f"{system}-{hosts}-", dir=settings.logs or SCRATCH)
+        logs = tempfile.mkdtemp(prefix=f"{label}{system}-{hosts}-", dir=settings.logs or SCRATCH)
         run = Deployment(row, system, settings.programs, Path(logs), [], None, [], None)
         try:
             yield run
@@ -90,16 +101,17 @@ def start_commands(run: Deployment, name: str, commands: dict[int, Words]) -> di
                 for host, words in commands.items()}
 
 
-def start_daemon(run: Deployment, host: int, closed: int, cleanup: ExitStack) -> socket.socket:
+def start_daemon(run: Deployment, host: int, closed: int, cleanup: ExitStack,
+                 settings: Settings) -> socket.socket:
     """Returns the socket on which the daemon reports its state, as it does to systemd."""
     path = str(SCRATCH / f"{host_name(host)}.notify")
     reports = cleanup.enter_context(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
     reports.bind(path)
     reports.setblocking(False)
     flags = [word for seed in range(SEEDS) for word in ("--join", endpoint(seed))]
-    flags += ["--nats", f"127.0.0.1:{NATS_PORT}", "--nats-allow-anonymous"]
+    flags += ["--nats", f"127.0.0.1:{NATS_PORT}", "--nats-allow-anonymous", *settings.daemon_flags]
     run.daemons[host] = run.add(host, Daemon(
-        host_name(host), SCRATCH, run.programs, flags, endpoint(host), GATE, run.logs,
+        host_name(host), SCRATCH, settings.programs_of(host), flags, endpoint(host), GATE, run.logs,
         stdin=closed, env=os.environ | {"NOTIFY_SOCKET": path}))
     return reports
 
@@ -109,7 +121,8 @@ def form_ring(run: Deployment, settings: Settings) -> float:
     hosts = run.row.hosts
     with ExitStack() as cleanup:
         with gate() as closed:
-            joining = {host: start_daemon(run, host, closed, cleanup) for host in range(hosts)}
+            joining = {host: start_daemon(run, host, closed, cleanup, settings)
+                       for host in range(hosts)}
         start = time.monotonic()
 
         # Polling every daemon with `canopy status` would slow the ring down.
