@@ -145,6 +145,10 @@ struct NodeOptions {
   // Whether up to three seeds also manage the groups that this node creates without naming a
   // manager. Set it if the node's name will not be used again.
   bool seeds_manage_groups = false;
+
+  // Memory for the messages that this node has published lately, which subscribers fetch after an
+  // outage (docs/failures.md). With 0, they are told of a loss instead.
+  std::size_t retention_bytes_max = 64U << 20;
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

@@ -306,6 +306,11 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
     return "limit.histories must not be less than limit.history: raise the one or lower the other";
   });
   table
+      .add("limit.kept-messages", scribe.retention_bytes_max,
+           "memory for published messages, which subscribers fetch after an outage; 0 keeps none")
+      .bytes()
+      .range(0, std::size_t{1} << 40);
+  table
       .add("limit.last-messages", scribe.last_bytes_max,
            "memory for the last messages of all groups (join --last); 0 keeps none")
       .bytes()
@@ -459,6 +464,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   options.history_bytes_max = overlay.scribe.history_bytes_max;
   options.history_node_bytes_max = overlay.scribe.history_node_bytes_max;
   options.last_bytes_max = overlay.scribe.last_bytes_max;
+  options.retention_bytes_max = overlay.scribe.retention_bytes_max;
   options.flow = overlay.scribe.flow;
   options.relay = overlay.scribe.relay;
   options.sole_publisher_routes = overlay.scribe.borrows;

@@ -120,6 +120,7 @@ class Parts {
   // Returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group, LossCause cause);
+  void on_doubted(const Id& group, LossCause cause) { directories_.on_lost(group, cause, false); }
   void on_detached(const Id& group, boost::system::error_code reason);
   void on_data(PeerRef from, const wire::InterestData& data);
   void loan_unaccounted(const wire::GroupName& name) {

@@ -368,7 +368,8 @@ wire::LinkStatus Links::status(PeerRef peer) {
           use.supports(wire::feature::relay_plans),
           entry->link->leaves_machine(),
           entry->link->round_trip(),
-          use.supports(wire::feature::routes)};
+          use.supports(wire::feature::routes),
+          use.supports(wire::feature::recovery)};
 }
 
 wire::LinkProgress Links::progress(PeerRef peer) {

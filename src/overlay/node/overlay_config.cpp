@@ -68,6 +68,7 @@ scribe::OverlayConfig overlay_config(const NodeOptions& options) {
   config.scribe.history_bytes_max = options.history_bytes_max;
   config.scribe.history_node_bytes_max = options.history_node_bytes_max;
   config.scribe.last_bytes_max = options.last_bytes_max;
+  config.scribe.retention_bytes_max = options.retention_bytes_max;
   // The rest of the time is for the goodbye.
   config.scribe.departure_time_max = options.departure_time_max - options.departure_time_max / 10;
   config.scribe.flow = options.flow;

@@ -57,6 +57,8 @@ void add_trees(Names& names, const scribe::Counters& trees) {
   names.push_back({"flow.publishes_held", trees.publishes_held});
   names.push_back({"flow.peers_lagging", trees.children_lagging});
   names.push_back({"flow.congestion_drops", trees.congestion_drops});
+  names.push_back({"recovery.messages_resent", trees.messages_resent});
+  names.push_back({"recovery.messages_recovered", trees.messages_recovered});
   names.push_back({"route.loans_taken", trees.loans_taken});
   names.push_back({"route.loans_revoked", trees.loans_revoked});
   names.push_back({"route.messages_numbered", trees.loan_messages});

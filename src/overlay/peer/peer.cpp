@@ -32,7 +32,8 @@ void Peer::depart(const std::function<void()>& leaving) {
 // A new root's messages would overtake those that are still on their way from this peer.
 void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
-  if (host_.now() < deadline && (!scribe().are_roots_drained() || interest_.has_kept_copies())) {
+  if (host_.now() < deadline &&
+      (!scribe().are_roots_drained() || scribe().is_resending() || interest_.has_kept_copies())) {
     host_.after(std::chrono::milliseconds(5),
                 [this, leaving, deadline] { leave_when_drained(leaving, deadline); });
   } else {
@@ -90,6 +91,10 @@ void Peer::add_counters(std::vector<Counter>& all) const {
   all.push_back({"node.joins_over_limit", memberships_.refused()});
   all.push_back({"node.malformed_contents", memberships_.malformed()});
   all.push_back({"node.messages_lost", memberships_.lost()});
+  const scribe::Scribe::Retained retained = overlay_.scribe().retained();
+  all.push_back({"recovery.kept_bytes", retained.bytes});
+  all.push_back({"recovery.covered_seconds",
+                 static_cast<std::uint64_t>(retained.coverage / std::chrono::seconds(1))});
   const durable::Incidents& logs = durable_.host.incidents;
   all.push_back({"durable.logs_set_aside", logs.logs_set_aside});
   all.push_back({"durable.ids_forgotten_early", logs.ids_forgotten_early});
@@ -138,6 +143,11 @@ void Peer::multicast(const wire::Multicast& message) {
 void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
   memberships_.lost(group, count, cause);
   interest_.on_lost(group, cause);
+}
+
+void Peer::doubted(const Id& group, std::uint64_t count, LossCause cause) {
+  if (count == 0) memberships_.warn_resumed(group, cause);
+  interest_.on_doubted(group, cause);
 }
 
 void Peer::gateway_data(PeerRef from, const wire::GatewayData& data) {

@@ -81,6 +81,7 @@ class Peer final : private scribe::Events {
   void became_joinable(const Id& group) override { interest_.announce_again(group); }
   bool allows_loans() override { return interest_.index().uses_routes(); }
   bool expects_loans() override { return true; }
+  void doubted(const Id& group, std::uint64_t count, LossCause cause) override;
   void request_end_of_turn() override;
   PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
   bool stores(const Id& group) override {

@@ -175,10 +175,8 @@ void Scribe::last(const Id& group, LastCompletion done) {
 }
 
 void Scribe::set_subscribers_full(const Id& group, bool full) {
-  const Group* found = parts_->table.find(group);
-  if (!found || found->subscribers_full == full) return;
-  parts_->flow.set_subscribers_full(group, full);
-  if (found->loan) parts_->loans->enrolments().room_changed(*found);
+  Group* found = parts_->table.find(group);
+  if (found && std::exchange(found->subscribers_full, full) != full) parts_->room_changed(group);
 }
 
 bool Scribe::ignores_subscribers(const Id& id) const {
@@ -232,7 +230,17 @@ wire::StreamState Scribe::stream(const Id& id) const {
 
 bool Scribe::has_unreported_loss(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->losses && group->losses->oldest() != never;
+  return group && ((group->losses && group->losses->oldest() != never) || group->in_doubt ||
+                   (group->inbox && group->inbox->has_holes()));
+}
+
+Scribe::Retained Scribe::retained() const {
+  const recovery::SendHistory& history = parts_->make_recovery().source().history();
+  return {history.bytes(), history.coverage(parts_->core.now())};
+}
+
+bool Scribe::is_resending() const {
+  return parts_->recoveries && parts_->recoveries->source().is_needed();
 }
 
 std::uint64_t Scribe::access_version(const Id& id) const {
@@ -249,6 +257,7 @@ void Scribe::depart() {
   Environment& core = parts_->core;
   if (core.departing) return;
   parts_->publisher.stop_waiting_for_host();
+  if (parts_->recoveries) parts_->recoveries->receiver().close_all();
   core.departing = true;
   parts_->departure_deadline = core.now() + departure_time(core, parts_->table.groups.size());
   core.wake_at(parts_->departure_deadline);
@@ -368,6 +377,7 @@ void Scribe::unreachable(PeerRef peer) {
   parts_->taker.peer_failed(peer);
   parts_->plans.unreachable(peer);
   if (parts_->loans) parts_->loans->unreachable(peer);
+  if (parts_->recoveries) parts_->recoveries->source().unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
     parts_->core.pastry.suspect(peer);

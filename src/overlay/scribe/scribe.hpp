@@ -157,6 +157,14 @@ class Scribe final : public pastry::Application {
   // Before depart(): the busy groups of this root take no more publishes.
   void drain_roots();
   bool are_roots_drained() const;
+  // Whether members are fetching messages that this node has published.
+  bool is_resending() const;
+  // The memory for such messages, and the age up to which all are kept.
+  struct Retained {
+    std::size_t bytes = 0;
+    Duration coverage = {};
+  };
+  Retained retained() const;
   // Whether this node numbers the group's messages. Such a group has no join or publish list.
   bool holds_loan(const Id& group) const;
   // As far as this node's place in the tree tells; empty if it has none.

@@ -10,6 +10,7 @@
 #include "overlay/scribe/plan/plans.hpp"
 #include "overlay/scribe/publish/dissemination.hpp"
 #include "overlay/scribe/publish/last_messages.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/request/anycasts.hpp"
 #include "overlay/scribe/request/asker.hpp"
 #include "overlay/scribe/request/replier.hpp"
@@ -28,15 +29,26 @@ namespace canopy::scribe {
 
 // Each part refers only to parts declared before it. Calls in the other direction go through the
 // callbacks and interfaces that are connected here.
-struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listener, Loans::Owner {
+struct Scribe::Parts final : Tree::Listener,
+                             Ordering::Root,
+                             LossReports::Listener,
+                             Loans::Owner,
+                             RecoveryOwner,
+                             recovery::Host {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
-      : core{config, pastry, env, events, [this] { table.unsettle_all(); }} {}
+      : core{config, pastry, env, events, [this] { stalled(); }} {}
+
+  void stalled() {
+    table.unsettle_all();
+    if (recoveries) recoveries->receiver().stalled();
+  }
 
   // --- Tree::Listener ---
   void membership_begins(Group& group, const Id& id) override {
     roots.note_in_use(id);
     Ordering::begin_membership(group);
     losses.begin_membership(group);
+    make_recovery().receiver().begin_membership(group, id);
   }
   bool admits_join(const Group& group, const Id& id) override {
     return !group.loan || !loan::is_lendable(group) ||
@@ -61,6 +73,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
   void table_is_full() override { roots.evict_empty_group(never); }
   void stream_ends(Group& group, const wire::JoinRefused& end) override {
     group.order ? ordering.close(group, end) : losses.close(group, end);
+    make_recovery().receiver().close(group, end.group);
   }
   void has_newer_list(const Group& group, const Id& id) override { states.offer_list(group, id); }
 
@@ -89,6 +102,27 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
     return group && group->loan && group->member && !group->order ? group : nullptr;
   }
   bool postpone_for_loan(const wire::RoutedBody& body);
+
+  // --- Recovery ---
+  Recovery& make_recovery() override {
+    if (!recoveries) recoveries = std::make_unique<Recovery>(recovery::Context{core, table, *this});
+    return *recoveries;
+  }
+  void loop_back(const wire::RecoveryData& data) override { recoveries->on(core.self, data); }
+  const wire::Publish* oldest_pending(const Id& id) override {
+    return publisher.oldest_pending(id);
+  }
+  void report_loss(const Group& group, const Id& id, std::uint64_t count,
+                   LossCause cause) override {
+    losses.tell_now(group, id, count, cause);
+  }
+  void acknowledge(const wire::MessageId& message) override { tracking.released(message); }
+  void decline(const wire::Multicast& request) override { replier.open(request, 0); }
+  void room_changed(const Id& id) override {
+    flow.room_changed(id);
+    const Group* group = table.find(id);
+    if (group && group->loan) loans->enrolments().room_changed(*group);
+  }
 
   // --- Routed messages ---
   pastry::ForwardAction forward(PeerRef from, wire::Routed& message, PeerRef& next_hop);
@@ -172,6 +206,7 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
   void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
   void on(PeerRef from, const wire::LoanCall& m) { make_loans().on(from, m); }
   void on(PeerRef from, const wire::LoanData& m) { make_loans().on(from, m); }
+  void on(PeerRef from, const wire::RecoveryData& m) { make_recovery().on(from, m); }
   void on(PeerRef from, wire::InterestData& m) {
     core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
   }
@@ -218,10 +253,12 @@ struct Scribe::Parts final : Tree::Listener, Ordering::Root, LossReports::Listen
     each(collapse, tree, counts, last, table.kept, catch_up, search, states, keeping, roots,
          changes, ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts,
          taker, visits, asker, replier, requests, administration);
+    if (recoveries) recoveries->for_each(each);
   }
 
   Environment core;
-  GroupTable table{core};
+  GroupTable table{core, *this};
+  std::unique_ptr<Recovery> recoveries;
   FlowControl flow{core, table};
   LossReports losses{core, table, flow, *this};
   Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};

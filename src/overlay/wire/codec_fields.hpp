@@ -89,6 +89,14 @@ void life_field(Codec& /*codec*/, Struct& value, Proto& proto) {
   }
 }
 
+template <class Codec, class Struct, class Proto>
+void chain_fields(Codec& codec, Struct& value, Proto& proto) {
+  SCALAR_AS(chain_stream, chain.stream);
+  SCALAR_AS(chain_index, chain.index);
+  SCALAR_AS(chain_skipped, chain.skipped);
+  SCALAR_AS(chain_continues, chain.continues);
+}
+
 // --- Parts of messages ---
 
 FIELDS_OF(TableRow) {
@@ -164,7 +172,7 @@ FIELDS_OF(GroupState) {
   OPTIONAL(recovered);
   OPTIONAL(access);
   SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
-  SCALARS(awaits_claims);
+  SCALARS(awaits_claims, served_ms, has_ledger);
   LIST(requests, GroupState::requests_max);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
@@ -430,6 +438,7 @@ FIELDS_OF(Publish) {
   OPTIONAL(proof);
   SCALARS(reply_within_ms, in_filters, in_routes);
   SCALARS(holder, omitted);
+  chain_fields(codec, value, proto);
   OPTIONAL(root);
   SCALAR_AS(acked_epoch, acked.epoch);
   SCALAR_AS(acked_sequence, acked.sequence);
@@ -463,6 +472,7 @@ FIELDS_OF(Multicast) {
   OPTIONAL(stored);
   OPTIONAL(chunks);
   SCALARS(omitted);
+  chain_fields(codec, value, proto);
   if (codec.is_in_part()) return;  // the head of a Chunk has no body
   codec.expect_batch(value.count, std::min(value.id.sequence, value.sequence));
   codec.frame_body(value.body);
@@ -499,6 +509,8 @@ FIELDS_OF(StreamUpdate) {
 
 FIELDS_OF(LoanCall) {
   SCALARS(group, serial, step, count, number, reign, last_id, ignore_subscribers);
+  SCALARS(takes_chains);
+  chain_fields(codec, value, proto);
   PART(origin);
   LIST(children, limit::peers);
   codec.frame_body(value.body);
@@ -506,6 +518,14 @@ FIELDS_OF(LoanCall) {
 
 FIELDS_OF(LoanData) {
   SCALARS(header);
+  codec.frame_body(value.body);
+}
+
+FIELDS_OF(RecoveryData) {
+  SCALARS(group, cached_ms);
+  OPTIONAL(origin);
+  LIST(peers, limit::peers);
+  OPTIONAL(proof);
   codec.frame_body(value.body);
 }
 

@@ -23,6 +23,8 @@ struct LinkStatus {
   bool remote = false;           // the link is known to leave this machine
   Duration round_trip{};         // of the path, without its queues; 0 if unknown
   bool loans = true;             // false once the peer is known not to support them
+  bool recovery = true;          // false once the peer is known not to support it
+  bool refused = false;          // the peer's machine has refused the latest connection
 };
 
 // What the transport knows below the level of messages. All zero if it knows nothing.

@@ -35,6 +35,7 @@ inline constexpr std::uint64_t interest_table = 1U << 9;
 inline constexpr std::uint64_t routes = 1U << 11;         // and loans; bit 10 is retired
 inline constexpr std::uint64_t shared_rounds = 1U << 12;  // of the interest table
 inline constexpr std::uint64_t passes_copies = 1U << 13;  // of root states, even if not their root
+inline constexpr std::uint64_t recovery = 1U << 16;       // keeps Chain, and knows RecoveryData
 // These two describe the sender, so they count even if the receiver lacks them.
 inline constexpr std::uint64_t wants_settings = 1U << 20;    // see Hello::settings
 inline constexpr std::uint64_t no_private_store = 1U << 21;  // no queues that only it knows of

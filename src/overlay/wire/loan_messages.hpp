@@ -43,6 +43,8 @@ struct LoanCall {
   Buffer body = {};                 // of the message `last_id`
   bool ignore_subscribers = false;  // as in GroupState
   Peers children = {};
+  Chain chain = {};           // of the message `last_id`
+  bool takes_chains = false;  // in a report, since 0.5.0
 
   LoanRef loan() const noexcept { return {origin, serial}; }
 };

@@ -208,6 +208,10 @@ std::size_t content_size(const LoanCall& m) noexcept {
   return id_bytes + peer_bytes + 6 * number_bytes + size_of(m.children) + m.body.size();
 }
 std::size_t content_size(const LoanData& m) noexcept { return m.header.size() + m.body.size(); }
+std::size_t content_size(const RecoveryData& m) noexcept {
+  return id_bytes + (m.origin ? peer_bytes : 0) + size_of(m.peers) + size_of(m.proof) +
+         m.body.size();
+}
 std::size_t content_size(const PlanUpdate& m) noexcept {
   std::size_t size = id_bytes + 3 * number_bytes;
   for (const PlanPlace& place : m.places)
@@ -259,6 +263,8 @@ TrafficClass traffic_class(const Message& message) noexcept {
   if (const auto* data = std::get_if<InterestData>(&message); data && data->urgent)
     return TrafficClass::control;
   if (const auto* data = std::get_if<LoanData>(&message); data && data->urgent)
+    return TrafficClass::control;
+  if (const auto* data = std::get_if<RecoveryData>(&message); data && data->urgent)
     return TrafficClass::control;
   if (const auto* call = std::get_if<LoanCall>(&message);
       call && (call->step == loan_step::take || !call->body.empty()))

@@ -27,7 +27,7 @@ struct OpaqueBody {
 // What can be routed to a key. A variant whose special members are compiled
 // once, in message.cpp: inline they would fill every object file.
 struct RoutedBody : std::variant<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
-                                 TreeRequest, GroupChange, LoanCall, OpaqueBody> {
+                                 TreeRequest, GroupChange, LoanCall, RecoveryData, OpaqueBody> {
   CANOPY_DECLARE_SPECIAL_MEMBERS(RoutedBody);
 };
 
@@ -97,8 +97,8 @@ struct Message
                    PlanReport, Chunk, ChunkRequest, ChunkBarrier, InterestData,
                    // Anycasts, direct
                    AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal,
-                   // Loans
-                   LoanCall, LoanData> {
+                   // Loans and recovery
+                   LoanCall, LoanData, RecoveryData> {
   CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
 };
 

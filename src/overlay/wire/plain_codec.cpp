@@ -49,10 +49,20 @@ void walk(Cursor& cursor, T& value) {
   cursor.require(is_printable(name) && is_printable(creator));
 }
 
+template <class Cursor, Is<Chain> T>
+void walk(Cursor& cursor, T& value) {
+  auto& [stream, index, skipped, continues, delayed] = value;  // the last is not transmitted
+  cursor.number(140, stream);
+  cursor.number(141, index);
+  cursor.number(142, skipped);
+  cursor.number(143, continues);
+}
+
 template <class Cursor, Is<Publish> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, name, id, origin, ack, after, body, within_ms, proof, reply_within_ms, count,
-         waits_for_credit, stored, in_filters, holder, omitted, root, in_routes, acked] = value;
+         waits_for_credit, stored, in_filters, holder, omitted, root, in_routes, chain, acked] =
+      value;
   cursor.require(!proof && stored == Position{} && holder == 0 && omitted == 0 && !root);
   cursor.part(3, name);
   cursor.part(4, id);
@@ -65,6 +75,7 @@ void walk(Cursor& cursor, T& value) {
   cursor.number(51, waits_for_credit);
   cursor.number(120, in_filters);
   cursor.number(121, in_routes);
+  walk(cursor, chain);
   cursor.fixed(180, acked.epoch);
   cursor.number(181, acked.sequence);
   cursor.require(origin && ack <= AckMode::members);
@@ -75,7 +86,7 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<Multicast> T>
 void walk(Cursor& cursor, T& value) {
   auto& [group, id, epoch, sequence, stripe, key, body, tracking, reign, asking, count,
-         after_congestion, stored, chunks, in_filters, omitted, in_routes] = value;
+         after_congestion, stored, chunks, in_filters, omitted, in_routes, chain] = value;
   cursor.require(key.empty() && tracking.round == Position{} && !asking.asker &&
                  stored == Position{} && !chunks && omitted == 0);
   cursor.part(3, id);
@@ -89,6 +100,7 @@ void walk(Cursor& cursor, T& value) {
   cursor.number(51, after_congestion);
   cursor.number(120, in_filters);
   cursor.number(121, in_routes);
+  walk(cursor, chain);
   cursor.batch(body, count, std::min(id.sequence, sequence));
   cursor.group(group);
 }

@@ -49,6 +49,19 @@ struct Position {
   friend auto operator<=>(const Position&, const Position&) = default;
 };
 
+// A batch's place among its publisher's messages to the group (scribe/recovery/README.md). Peers up
+// to version 0.4.0 drop it.
+struct Chain {
+  std::uint64_t stream = 0;   // the sequence in the id of the stream's first message; 0 for none
+  std::uint64_t index = 0;    // counts the stream's messages from 1
+  std::uint32_t skipped = 0;  // messages just before the batch whose publishes have failed
+  bool continues = false;     // whoever has numbered the batch had numbered the one before it
+  bool delayed = false;       // it was held back or fetched; not transmitted
+
+  explicit operator bool() const noexcept { return stream != 0; }
+  friend bool operator==(const Chain&, const Chain&) = default;
+};
+
 enum class GroupMode : std::uint8_t { best_effort = 1, ordered = 2, durable = 3 };
 enum class AckMode : std::uint8_t { none = 0, root = 1, members = 2 };
 
@@ -96,6 +109,9 @@ struct GroupState {
   // The latest creates and deletes, so that no root carries out a late duplicate. Since 0.5.0.
   std::vector<std::uint64_t> requests = {};
   static constexpr std::size_t requests_max = 16;
+  // In a handover since 0.5.0; see scribe/recovery/ledgers.hpp.
+  std::uint32_t served_ms = 0;  // by the sender and the roots that handed over to it
+  bool has_ledger = false;
   // Ordered: the last position of a failed root that its successor has found. Since 0.5.0.
   Position recovered = {};
 
@@ -198,7 +214,8 @@ struct Publish {
   std::uint32_t omitted = 0;      // only to the holder: replaces `count` and `body`
   PeerRef root = {};              // with `omitted`: where the holder sends it
   bool in_routes = false;         // subscribers with routes get it from the publisher
-  Position acked = {};            // ordered: of the publisher's latest acknowledged message
+  Chain chain = {};
+  Position acked = {};  // ordered: of the publisher's latest acknowledged message
 };
 
 // How an anycast is shared among equally near members
@@ -411,6 +428,7 @@ struct Multicast {
   bool in_filters = false;    // as in Publish
   std::uint32_t omitted = 0;  // as in Publish
   bool in_routes = false;     // as in Publish
+  Chain chain = {};
 };
 
 enum class TrackState : std::uint8_t {
@@ -704,6 +722,18 @@ struct StreamUpdate {
   StreamState stream = {};
   LoanRef loan = {};
   Position last = {};  // as in JoinAck
+};
+
+// Between peers with feature::recovery. It can be routed to a group's root or, with the publisher's
+// id as `group` and without an origin, to a publisher.
+struct RecoveryData {
+  Id group = {};
+  Buffer body = {};     // scribe/recovery/records.hpp
+  PeerRef origin = {};  // a publisher or witness that writes to the root
+  Peers peers = {};
+  ProofRef proof = {};          // of the origin's right to publish
+  std::uint32_t cached_ms = 0;  // to be added to the ages in the body
+  bool urgent = false;          // it counts as control traffic; not transmitted
 };
 
 // --- Flow control (overlay/scribe/flow/flow_control.hpp) ---

@@ -33,6 +33,8 @@ Batched part_of(const Batched& batch, std::uint32_t first, std::uint32_t length,
   Batched part = batch;
   part.body = std::move(body);
   part.count = length;
+  if (part.chain) part.chain.index -= batch.count - first - length;
+  if (first != 0) part.chain.skipped = 0;
   adapt_header(part, first, batch.count - first - length);
   return part;
 }

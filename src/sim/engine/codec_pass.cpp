@@ -11,7 +11,7 @@ namespace {
 template <class Data>
 void copy_outbox_fields(const wire::Message& original, wire::Message& decoded) {
   if (auto* data = std::get_if<Data>(&decoded)) {
-    data->key = std::get<Data>(original).key;
+    if constexpr (requires { data->key; }) data->key = std::get<Data>(original).key;
     data->urgent = std::get<Data>(original).urgent;
   }
 }
@@ -28,6 +28,7 @@ std::optional<wire::Message> through_codec(const wire::Message& message, PeerTab
   CANOPY_ASSERT(decoded.has_value() && decoded->has_value());
   copy_outbox_fields<wire::InterestData>(message, **decoded);
   copy_outbox_fields<wire::LoanData>(message, **decoded);
+  copy_outbox_fields<wire::RecoveryData>(message, **decoded);
   return std::move(**decoded);
 }
 

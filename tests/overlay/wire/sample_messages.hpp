@@ -217,6 +217,8 @@ class Sampler {
     boost::pfr::for_each_field(to, [this](auto& field) { fill(field); });
     constrain(to);
     if constexpr (std::is_same_v<T, GatewayData>) to.key = {};  // it is not transmitted
+    if constexpr (std::is_same_v<T, Chain>) to.delayed = false;
+    if constexpr (std::is_same_v<T, RecoveryData>) to.urgent = false;
     // Its other members are for the sender's outbox.
     if constexpr (std::is_same_v<T, InterestData> || std::is_same_v<T, LoanData>)
       to = {to.header, to.body};

@@ -36,6 +36,8 @@ constexpr Planted bugs[] = {
     {.name = "loan-returned-early", .in_scribe = scribe::PlantedBug::loan_returned_early},
     {.name = "route-not-drained", .in_scribe = scribe::PlantedBug::route_not_drained},
     {.name = "frame-overtakes", .in_scribe = scribe::PlantedBug::frame_overtakes},
+    {.name = "hole-ignored", .in_scribe = scribe::PlantedBug::hole_ignored},
+    {.name = "tail-not-fetched", .in_scribe = scribe::PlantedBug::tail_not_fetched},
     {.name = "copies-not-passed-on", .in_scribe = scribe::PlantedBug::copies_not_passed_on},
     {.name = "transients-counted", .in_scribe = scribe::PlantedBug::transients_counted},
 };

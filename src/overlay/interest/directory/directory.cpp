@@ -5,6 +5,7 @@
 
 #include "base/text.hpp"
 #include "overlay/scribe/common/group_name.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::interest {
 namespace {
@@ -35,7 +36,7 @@ std::optional<std::int32_t> take_age(std::string_view& line) {
 }  // namespace
 
 wire::GroupName subscribers_group(const wire::GroupName& name, Scope scope) {
-  return directory_group("subscribers:", name, scope);
+  return directory_group(std::string(scribe::announcements_prefix), name, scope);
 }
 
 wire::GroupName publishers_group(const wire::GroupName& name, Scope scope) {

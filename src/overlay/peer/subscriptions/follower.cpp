@@ -21,16 +21,13 @@ Gap to_gap(const scribe::Missed& missed, LossCause cause) {
 
 }  // namespace
 
-Gap to_gap(const scribe::Missed& missed) {
-  if (missed.congestion) return to_gap(missed, LossCause::congestion);
-  return to_gap(missed, missed.last == 0 ? LossCause::root_change : LossCause::peer_failure);
-}
+Gap to_gap(const scribe::Missed& missed) { return to_gap(missed, scribe::cause_of(missed)); }
 
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
                          const scribe::OrderHistory* history, const Translate& translate) {
   const std::uint64_t number = multicast.sequence | scribe::accounted_bit;
-  if (multicast.epoch == 0 && number - multicast.count < resumed_after &&
-      scribe::same_reign(number, resumed_after)) {
+  if (multicast.epoch == 0 && !multicast.chain.delayed &&
+      number - multicast.count < resumed_after && scribe::same_reign(number, resumed_after)) {
     if (number <= resumed_after) return;
     const auto rest = static_cast<std::uint32_t>(number - resumed_after);
     Message run = message;

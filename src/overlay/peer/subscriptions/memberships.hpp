@@ -75,6 +75,8 @@ class Memberships {
   // So many subscriptions owe a reply, if it asks for any.
   std::size_t multicast(const wire::Multicast& message);
   void prefetch(std::span<const Id> ids) const;
+  // Another root may have numbered messages while these subscribers were away.
+  void warn_resumed(const Id& id, LossCause cause);
   void gap(const Id& group, const scribe::Missed& missed);
   void lost(const Id& group, std::uint64_t count, LossCause cause);
   void replayed(const scribe::OrderItem& item);

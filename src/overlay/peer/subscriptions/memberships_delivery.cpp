@@ -123,6 +123,15 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
     observer->lost(id, {gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
 }
 
+void Memberships::warn_resumed(const Id& id, LossCause cause) {
+  Group* group = find_mapped(groups_, id);
+  if (!group) return;
+  for (Follower& follower : group->subscriptions) {
+    if (follower.has_resumed && host_.now() < follower.owed_since + scribe_.config().retention)
+      follower.lose({0, true, cause});
+  }
+}
+
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;

@@ -110,6 +110,11 @@ struct Config {
   std::uint32_t loans_max = 65'536;  // that a node holds
   std::uint32_t loan_members_max = 32;
 
+  // Recovery (recovery/README.md).
+  std::size_t retention_bytes_max = std::size_t{64} << 20;  // of what this node has published
+  // A peer that is silent for longer is no longer waited for.
+  Duration outage_max() const { return retention * 2 / 3; }
+
   // Requests.
   Duration reply_timeout = 10s;         // unless the asker says another
   std::uint32_t requests_max = 16'384;  // of this node that wait; the same of others, had here

@@ -117,6 +117,10 @@ struct Counters {
   std::uint64_t loans_revoked = 0;  // by this root, because the holder did not answer
   std::uint64_t loan_messages = 0;  // that this node has numbered as a holder
 
+  // Recovery
+  std::uint64_t messages_resent = 0;     // from this node's history
+  std::uint64_t messages_recovered = 0;  // for this node's members
+
   // Roots
   std::uint64_t roots_founded = 0;
   std::uint64_t takeovers = 0;

@@ -57,6 +57,8 @@ class Events {
   virtual void gap(const Id& /*group*/, const Missed& /*missed*/) {}
   // In a best-effort group: messages did not arrive. A count of 0 means that the number is unknown.
   virtual void lost(const Id& /*group*/, std::uint64_t /*count*/, LossCause /*cause*/) {}
+  // As lost(), but the messages may yet be recovered. If they are not, lost() follows.
+  virtual void doubted(const Id& /*group*/, std::uint64_t /*count*/, LossCause /*cause*/) {}
 
   // An item from before this node's history, in answer to Scribe::replay().
   virtual void replayed(const OrderItem& /*item*/) {}

@@ -2,12 +2,22 @@
 // it is not counted with the losses of applications.
 #pragma once
 
+#include "base/text/daemon_groups.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::scribe {
 
 inline bool is_housekeeping(const wire::GroupName& name) noexcept {
   return name.creator.starts_with("$canopy-") && !is_filter_group(name);
+}
+
+// The groups in which publishers announce names to pattern subscribers.
+inline constexpr std::string_view announcements_prefix = "subscribers:";
+
+// Whether publishers keep the group's messages, because applications would be told of their loss.
+inline bool is_recoverable(const wire::GroupName& name) noexcept {
+  if (!is_housekeeping(name)) return name.name != placement_group_name;
+  return is_internal(name) && name.name.starts_with(announcements_prefix);
 }
 
 // Every peer is a member of this group, which carries the changes to the interest table.

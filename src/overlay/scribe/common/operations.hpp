@@ -33,6 +33,7 @@ struct PublishOutcome {
   bool persisted = false;
   bool no_members = false;
   bool without_group = false;
+  bool recoverable = false;    // members that lack it can fetch it from this node
   bool duplicate = false;      // the log had these publish ids already
   std::string stored_in = {};  // as in PublishResult
   bool only_stored = false;    // the multicast has failed

@@ -90,6 +90,7 @@ wire::Multicast multicast_of(const wire::Publish& publish) {
   message.count = publish.count;
   message.in_filters = publish.in_filters;
   message.in_routes = publish.in_routes;
+  message.chain = publish.chain;
   if (publish.reply_within_ms != 0) message.asking = {publish.origin, publish.reply_within_ms};
   return message;
 }

@@ -40,6 +40,10 @@ struct Missed {
   bool congestion = false;  // as in LostUpTo
   friend bool operator==(const Missed&, const Missed&) = default;
 };
+inline LossCause cause_of(const Missed& missed) noexcept {
+  if (missed.congestion) return LossCause::congestion;
+  return missed.last == 0 ? LossCause::root_change : LossCause::peer_failure;
+}
 // What is missed by taking the item after `last`, on which it follows.
 std::optional<Missed> missed_by(const OrderItem& item, const wire::Position& last) noexcept;
 

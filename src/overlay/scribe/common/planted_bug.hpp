@@ -26,6 +26,8 @@ enum class PlantedBug {
   frame_overtakes = 14,       // a carried frame goes ahead of the one that waits before it
   copies_not_passed_on = 15,  // only roots send states to other peers
   transients_counted = 16,    // transient peers count towards the copies of a state
+  hole_ignored = 20,          // a member takes a batch although the one before it is missing
+  tail_not_fetched = 21,      // a member ignores how far the root says that a stream has got
 };
 
 #ifdef CANOPY_PLANTED_BUGS

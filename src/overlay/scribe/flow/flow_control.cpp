@@ -248,16 +248,15 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   release(*group, credit.group, stream);
 }
 
-void FlowControl::set_subscribers_full(const Id& id, bool full) {
-  Group* group = table_.find(id);
-  if (!group || std::exchange(group->subscribers_full, full) == full) return;
+void FlowControl::room_changed(const Id& id) {
+  const Group* group = table_.find(id);
+  if (!group) return;
   if (const auto stream = streams_.find(id); stream != streams_.end())
     release(*group, id, stream->second);
 }
 
 void FlowControl::release(const Group& group, const Id& id, Stream& stream) {
-  if (group.member && group.subscribers_full && !group.ignore_subscribers && !group.draining)
-    return;
+  if (group.member && group.wants_pause() && !group.draining) return;
   std::uint64_t returned = last_mark_;
   for (const auto& [peer, child] : stream.children) {
     if (child.lagging) continue;

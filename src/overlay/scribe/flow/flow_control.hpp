@@ -83,7 +83,7 @@ class FlowControl {
   }
   void on_request(PeerRef from, const wire::CreditRequest& request);
   void on_credit(PeerRef from, const wire::Credit& credit);
-  void set_subscribers_full(const Id& id, bool full);
+  void room_changed(const Id& id);
 
   std::vector<SlowConsumer> slow_consumers(const Id& id) const;
 

@@ -56,7 +56,9 @@ class LossReports {
   void close(Group& group, const wire::JoinRefused& end);
   // Messages to this peer may have been lost with its connection.
   void link_broken(PeerRef peer);
-  void tell(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
+  // Reports the loss unless the messages can be recovered.
+  void tell(Group& group, const Id& id, std::uint64_t count, LossCause cause);
+  void tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
   void schedule_announcement(const Id& id);
 
   void tick();
@@ -65,7 +67,7 @@ class LossReports {
   }
 
  private:
-  void schedule_report(const Group& group, const Id& id);
+  void schedule_report(Group& group, const Id& id);
   void report(Group& group, const Id& id);
   void report_due(Group& group, const Id& id, MonoTime due);
   bool announce(const Id& id);

@@ -58,7 +58,8 @@ wire::LoanCall Borrower::call_of(const Loan& loan, std::uint32_t call_step) cons
           .count = loan.claims,
           .number = is_unused ? 0 : loan.number,
           .reign = loan.reign,
-          .last_id = loan.last_id};
+          .last_id = loan.last_id,
+          .chain = loan.last_chain};
 }
 
 void Borrower::enter(Loan& loan, Phase phase) {
@@ -95,7 +96,10 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
 }
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
-  if (call.count != 0) sender_.add_member(loan, from);
+  if (call.count != 0) {
+    sender_.contact(from).takes_chains = call.takes_chains;
+    sender_.add_member(loan, from);
+  }
   const std::size_t remote = review_audience(loan);
   if (loan.feeds.size() > core_.config.loan_members_max ||
       loan.reported.size() + loan.awaited.size() > tree_peers_max)

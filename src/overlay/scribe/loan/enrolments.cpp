@@ -4,6 +4,7 @@
 
 #include "base/find.hpp"
 #include "base/prefetch.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/wire/codec.hpp"
 
 namespace canopy::scribe::loan {
@@ -32,6 +33,7 @@ Enrolments::Enrolment& Enrolments::enrol(const Group& group, const Id& id) {
 void Enrolments::report(const Group& group, const Id& id, const wire::LoanRef& loan) {
   wire::LoanCall call = call_of(id, loan, step::report);
   call.count = group.member ? 1 : 0;
+  call.takes_chains = true;
   for (const Child& child : group.children)
     if (group.may_get(child) && call.children.size() < wire::limit::peers)
       call.children.push_back(child.peer);
@@ -91,6 +93,7 @@ void Enrolments::finish_join(Group& group, Enrolment& enrolment) {
   const Joining joining = std::exchange(enrolment.joining, Joining::no);
   if (joining == Joining::no) return;
   losses_.begin_membership(group);
+  if (joining == Joining::waiting) table_.recovery().receiver().begin_membership(group, id);
   if (joining == Joining::late) losses_.tell(group, id, 0, LossCause::peer_failure);
   tree_.complete_joins(id);
 }
@@ -187,8 +190,10 @@ void Enrolments::prefetch(PeerRef from, std::span<const std::uint32_t> serials) 
   for (const Id* id : ids)
     if (const Group* group = table_.find(*id)) prefetch_objects(*groups.emplace_back(group));
   for (const Id* id : ids) table_.last.prefetch(*id);
-  for (const Group* group : groups)
+  for (const Group* group : groups) {
     if (group->losses) prefetch_objects(*group->losses);
+    if (group->inbox) prefetch_objects(*group->inbox);
+  }
 }
 
 void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
@@ -233,11 +238,12 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
                           .reign = batch.reign,
                           .count = batch.count,
                           .in_filters = (batch.flags & Batch::in_filters) != 0,
-                          .in_routes = (batch.flags & Batch::in_routes) != 0};
+                          .in_routes = (batch.flags & Batch::in_routes) != 0,
+                          .chain = batch.chain};
+  message.chain.continues = batch.index != 0;
   group.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
   table_.passed(message);
-  core_.counters.multicasts_delivered += batch.count;
-  core_.upcalls.multicast(std::move(message));
+  table_.recovery().receiver().offer(group, std::move(message));
   if (std::exchange(enrolment.lacks_last, false)) finish_fetches();
 }
 
@@ -292,7 +298,7 @@ void Enrolments::on_sync(PeerRef from, const Sync& sync) {
 
 void Enrolments::confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe) {
   enrolment.unconfirmed = false;
-  const bool full = group.subscribers_full && !group.ignore_subscribers;
+  const bool full = group.wants_pause();
   post_.add(enrolment.loan.holder,
             Receipt{enrolment.loan.serial, enrolment.next, full, failed_probe});
 }

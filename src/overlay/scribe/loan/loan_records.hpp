@@ -17,6 +17,7 @@ struct Batch {
   static constexpr std::uint32_t in_routes = 2;
   static constexpr std::uint32_t unhurried = 4;            // nobody waits for the receipt
   static constexpr std::uint32_t ignores_subscribers = 8;  // as in wire::GroupState
+  static constexpr std::uint32_t chained = 16;             // only for members since 0.5.0
 
   std::uint32_t serial = 0;
   std::uint64_t index = 0;  // counts the loan's batches from 0
@@ -26,6 +27,7 @@ struct Batch {
   std::uint32_t count = 1;
   std::uint32_t flags = 0;
   std::size_t size = 0;
+  wire::Chain chain = {};
 
   friend bool operator==(const Batch&, const Batch&) = default;
 };
@@ -64,6 +66,7 @@ struct Echo {
 
 void fields(auto& codec, Batch& r) {
   codec(r.serial, r.index, r.number, r.reign, r.last_id, r.count, r.flags, r.size);
+  if ((r.flags & Batch::chained) != 0) codec(r.chain.stream, r.chain.index, r.chain.skipped);
 }
 void fields(auto& codec, Sync& r) { codec(r.serial, r.first, r.end, r.number, r.probe, r.closed); }
 void fields(auto& codec, Beat& r) { codec(r.as_root, r.as_member); }

@@ -92,6 +92,7 @@ void Sender::send(Stream& stream, Outgoing&& message) {
                  message.count};
   last_bytes_ += stream.last.body.size();
   stream.last_id = message.last_id;
+  stream.last_chain = message.chain;
   stream.number += message.count;
 
   if (stream.kept.empty()) ++busy_streams_;
@@ -122,8 +123,10 @@ void Sender::transmit(const Stream& stream, Feed& feed) {
                       .reign = kept.reign,
                       .last_id = message.last_id,
                       .count = message.count,
-                      .flags = stream.flags | message.flags | (is_awaited ? 0 : Batch::unhurried),
-                      .size = message.body.size()};
+                      .flags = stream.flags | message.flags | (is_awaited ? 0 : Batch::unhurried) |
+                               (member.takes_chains ? Batch::chained : 0),
+                      .size = message.body.size(),
+                      .chain = message.chain};
     const Buffer& record = encoder_.encode(batch);
     if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
     // A full link takes turns among groups, and all bundles together would get one group's share.

@@ -19,6 +19,7 @@ struct Outgoing {
   std::uint32_t flags = 0;   // of Batch; unhurried for AckMode::none
   PublishCompletion done;
   std::function<void()> on_wait;
+  wire::Chain chain = {};
 };
 
 // For a PublishTerms or a wire::Publish.
@@ -39,6 +40,7 @@ class Sender {
     Duration round_trip = {};
     unsigned quiet_reviews = 0;
     bool remote = false;
+    bool takes_chains = false;
     bool overdue = false;  // publishes complete without its receipts
     bool silent = false;   // nor does it hold up the window
     bool slow = false;     // its link is below the minimum rate
@@ -82,6 +84,7 @@ class Sender {
     boost::container::small_vector<Feed, 4> feeds;
     wire::Batch last;
     std::uint64_t last_id = 0;
+    wire::Chain last_chain;
     std::uint32_t flags = 0;  // of every Batch
     bool closed = false;
 

@@ -10,6 +10,7 @@
 #include "base/rare.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/common/time_left.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::scribe {
@@ -62,6 +63,8 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
     if (oldest != rounds_.end() && oldest->second.done()) forget(oldest);
   }
   if (const auto before = rounds_.find(message.id); before != rounds_.end()) forget(before);
+  const bool is_withheld = has_it && table_.recovery().receiver().withholds(group, message);
+  has_it &= !is_withheld;
   if (!has_room_for(message.body)) {
     ++core_.counters.tracked_refused;
     wire::Reach reach = only_missing(core_.self);
@@ -78,10 +81,10 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
                             .first->second;
   begun.ask(asker);
   begun.reach.members = has_it ? 1 : 0;
-  if (group.member && !has_it) miss(begun.reach, core_.self);
+  if (group.member && !has_it && !is_withheld) miss(begun.reach, core_.self);
   note_lost(begun, group);
   await_children(begun, group, asker);
-  if (has_it && core_.events.defers_ack(message)) begun.await(core_.self);
+  if (is_withheld || (has_it && core_.events.defers_ack(message))) begun.await(core_.self);
   if (begun.awaited().empty()) return finish(begun);
   begun.pause = core_.answer_time(core_.config.heartbeat_interval / ack_again_share);
   look_at(begun, now + begun.pause);
@@ -198,6 +201,13 @@ void Tracking::passed_by(PeerRef from, const wire::Multicast& message) {
 
 void Tracking::not_yet(PeerRef from, const wire::Multicast& message) {
   answer(from, message, wire::TrackState::under_way);
+}
+
+void Tracking::released(const wire::MessageId& id) {
+  TrackedRound* round = find(id);
+  if (!round || round->done() || !round->awaits(core_.self)) return;
+  ++round->reach.members;
+  acknowledge(id);
 }
 
 void Tracking::acknowledge(const wire::MessageId& id) {

@@ -77,6 +77,8 @@ class Tracking {
   void not_yet(PeerRef from, const wire::Multicast& message);
   // See Events::defers_ack().
   void acknowledge(const wire::MessageId& id);
+  // The member has got a message that was held back behind an earlier one.
+  void released(const wire::MessageId& id);
 
   // --- Messages ---
   void on_ack(PeerRef from, const wire::MulticastAck& ack);

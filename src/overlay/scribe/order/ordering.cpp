@@ -7,6 +7,7 @@
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/members/tracking.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 #include "overlay/wire/split.hpp"
 
@@ -84,6 +85,7 @@ void Ordering::drop(Group& group, const Id& id) {
   }
   core_.counters.publishes_shed += order.waiting.take_all(core_.now()).size();
   group.order.reset();
+  if (last && group.member) table_.recovery().receiver().loosen(group, id);
   timers_.cancel(id);
 }
 
@@ -261,7 +263,10 @@ void Ordering::miss(const Id& id, const Missed& missed, bool member) {
     else
       ++core_.counters.order_gaps_open;
   }
-  if (member && planted_bug != PlantedBug::gap_not_told) core_.upcalls.gap(id, missed);
+  if (!member || planted_bug == PlantedBug::gap_not_told) return;
+  const std::uint64_t count = missed.last == 0 ? 0 : missed.last - missed.first + 1;
+  if (!table_.recovery().receiver().doubt(*table_.find(id), id, count, cause_of(missed)))
+    core_.upcalls.gap(id, missed);
 }
 
 void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step& step,
@@ -293,6 +298,8 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
     rare<"ordering: a message has been overtaken by a later one">();
     ++core_.counters.order_overtaken;
     order.stream.withhold(position, Withheld::overtaken);
+    if (Group& group = *table_.find(id); member && group.recovers() && multicast->chain)
+      return table_.recovery().receiver().offer_overtaken(group, *multicast);
     return miss(id, {position.epoch, first_position(step.item).sequence, position.sequence},
                 member);
   }
@@ -304,10 +311,7 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
   }
   order.latest.note(multicast->id, window);
   table_.passed(*multicast);
-  if (member) {
-    core_.counters.multicasts_delivered += multicast->count;
-    core_.upcalls.multicast(*multicast);
-  }
+  if (member) table_.recovery().receiver().offer(*table_.find(id), *multicast);
 }
 
 void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {

@@ -7,6 +7,7 @@
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/order/ordering.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 
 namespace canopy::scribe {
 
@@ -157,6 +158,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   message.sequence = position.sequence;
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_at_root(core_, publish.within_ms);
+  table_.recovery().ledgers().note(*group, message);
   table_.plans->send_chunks(*group, message, publish);
   std::vector<OrderStream::Step> steps;
   offer_own(stream, message, core_.now(), steps);

@@ -65,6 +65,9 @@ bool Plans::receive(PeerRef from, wire::Message& message) {
     signalling_.on_report(from, *report);
   } else if (std::holds_alternative<wire::ChunkBarrier>(message)) {
     on_edge_message(from, message);
+  } else if (const auto* data = std::get_if<wire::RecoveryData>(&message)) {
+    return !table_.plans.empty() && !data->origin && data->peers.empty() &&
+           on_edge_message(from, message);
   } else {
     return !table_.plans.empty() &&
            holds_any_of<wire::Multicast, wire::CreditRequest, wire::StreamUpdate, wire::EpochStart,

@@ -12,6 +12,7 @@
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/order/ordering.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/root/roots.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 #include "overlay/wire/split.hpp"
@@ -240,6 +241,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     message.reign = roots_.record(publish.group)->state.epoch;
     if (group->durable) message.stored = publish.stored;
     losses_.number(*group, message);
+    table_.recovery().ledgers().note(*group, message);
     if (tracked) {
       message.tracking = {time_at_root(core_, publish.within_ms), Tracking::next_round(*group)};
     }
@@ -420,8 +422,7 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
   }
   if (fresh) table_.passed(message, &group);
   if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {
-    core_.counters.multicasts_delivered += message.count;
-    core_.upcalls.multicast(message);
+    table_.recovery().receiver().offer(group, message);
   }
 }
 

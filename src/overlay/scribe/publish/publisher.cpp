@@ -9,6 +9,7 @@
 #include "overlay/scribe/common/reach.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 
 namespace canopy::scribe {
 namespace {
@@ -89,9 +90,8 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   core_.counters.publishes += terms.count;
   if (loan::Borrower::Loan* loan = ready_loan(name, ack, body.size(), terms)) {
     const wire::MessageId id = core_.next_message_id(terms.count);
-    loans_.loans->borrower().send(
-        *loan, {std::move(body), id.sequence, terms.count, 0, loan::flags_of(terms, ack),
-                std::move(done), terms.on_wait});
+    send_to_members(*loan, {std::move(body), id.sequence, terms.count, 0,
+                            loan::flags_of(terms, ack), std::move(done), terms.on_wait});
     return id;
   }
   if (!latest_group_) latest_group_ = std::make_unique<std::pair<wire::GroupName, Id>>();
@@ -186,6 +186,7 @@ void Publisher::send_queued(const Id& group) {
       // AckMode::none never times out: the message leaves without credit.
       PendingPublish late = dequeue(lane, true);
       tell(late, {});
+      table_.recovery().source().keep(late.message);
       send(late.message, {});
     } else if (const auto way = send_on_loan(group, lane); way != loan::Borrower::Way::tree) {
       if (way == loan::Borrower::Way::wait) break;
@@ -300,6 +301,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   CachedRoot* cached = roots_known_.use(message.group);
   const PeerRef root = cached ? cached->root : PeerRef{};
   const PeerRef via = publish.via = holder_of(publish);
+  recovery::Source& source = table_.recovery().source();
   ask_for_loan(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
   if (is_request(publish)) message.reply_within_ms = scribe::time_left(publish.replies_until, now);
@@ -309,10 +311,13 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
     publish.on_wait = nullptr;
     if (!via && !needs_ack(message, cached)) {
       if (cached) cached->unconfirmed += credit_cost(message);
+      source.keep(message);
+      if (cached && !cached->ordered) source.sent_through(message.group, root);
       return send(message, root);
     }
     message.ack = wire::AckMode::root;
   }
+  source.keep(message);
 
   publish.sent_to = root;
   publish.line_until = publish.deadline;
@@ -335,6 +340,16 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   } else {
     send(copy, root);
   }
+}
+
+const wire::Publish* Publisher::oldest_pending(const Id& group) {
+  const std::vector<std::uint64_t> waiting = pending_.after(group, 0);
+  return waiting.empty() ? nullptr : &pending_.find(waiting.front())->message;
+}
+
+void Publisher::withdraw(wire::Publish& failed) {
+  table_.recovery().source().history().withdraw(failed.group, std::exchange(failed.chain, {}),
+                                                failed.count);
 }
 
 void Publisher::leave_window(PendingPublish& pending) {
@@ -521,6 +536,7 @@ std::unique_ptr<PendingPublish> Publisher::conclude(std::uint64_t sequence,
                                                     const wire::PublishAck& ack) {
   auto pending = pending_.take(sequence);
   if (pending) leave_window(*pending);
+  if (pending && ack.error != 0) withdraw(pending->message);
   if (!pending || !pending->done) return pending;
   if (ack.error != 0) chains_.break_at(pending->chain);
   tell(*pending, ack);
@@ -553,6 +569,7 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
     outcome.sequence = last.sequence - (outcome.count - 1);
   }
   outcome.reach = ack.reach;
+  outcome.recoverable = static_cast<bool>(pending.message.chain);
   outcome.no_members = ack.no_members && !outcome.persisted;
   outcome.retry_after = std::chrono::milliseconds(ack.retry_after_ms);
   // A root that does not track it says nothing of anybody.
@@ -578,6 +595,8 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
     return;
   }
   pending->via = {};
+  if (ack.error == 0 && (!ack.ordered || is_filter_group(pending->message.name)))
+    table_.recovery().source().sent_through(pending->message.group, ack.root);
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
     if (CachedRoot* cached = roots_known_.use(pending->message.group))

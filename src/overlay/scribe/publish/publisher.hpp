@@ -65,6 +65,7 @@ class Publisher final : public loan::TreePublishes {
   void stop_waiting_for_host();
   std::uint64_t last_in_flight(const Id& group) const override;
   std::size_t backlog(const Id& group) const override;
+  const wire::Publish* oldest_pending(const Id& group);
 
   void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
   void on_held(const wire::PublishHeld& held);
@@ -102,6 +103,7 @@ class Publisher final : public loan::TreePublishes {
   bool host_is_ready(const Id& group, Lane& lane);
   PendingPublish dequeue(Lane& lane, bool whole);
   void launch(Lane& lane, PendingPublish&& publish);
+  void withdraw(wire::Publish& failed);
   void leave_window(PendingPublish& pending);
   void fail_queued(const Id& group, const wire::PublishAck& ack,
                    const std::function<bool(const PendingPublish&)>& selects);
@@ -116,6 +118,7 @@ class Publisher final : public loan::TreePublishes {
   loan::Borrower::Loan* ready_loan(const wire::GroupName& name, wire::AckMode ack,
                                    std::size_t bytes, const PublishTerms& terms);
   loan::Borrower::Way send_on_loan(const Id& group, Lane& lane);
+  void send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& message);
 
   // In publisher_logs.cpp:
   void store(PendingPublish publish);

@@ -2,6 +2,7 @@
 #include "base/text/daemon_groups.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/publish/publisher.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 
 namespace canopy::scribe {
 namespace {
@@ -67,6 +68,16 @@ loan::Borrower::Loan* Publisher::ready_loan(const wire::GroupName& name, wire::A
   return is_ready ? loan : nullptr;
 }
 
+void Publisher::send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& message) {
+  static_assert(loan::Batch::in_filters == recovery::KeptBatch::in_filters &&
+                loan::Batch::in_routes == recovery::KeptBatch::in_routes);
+  const auto flags = static_cast<std::uint16_t>(message.flags &
+                                                (loan::Batch::in_filters | loan::Batch::in_routes));
+  message.chain = table_.recovery().source().keep(loan.group, message.last_id, message.count, flags,
+                                                  message.body);
+  loans_.loans->borrower().send(loan, std::move(message));
+}
+
 // Sends the lane's first publish if the way is direct.
 loan::Borrower::Way Publisher::send_on_loan(const Id& group, Lane& lane) {
   using LoanWay = loan::Borrower::Way;
@@ -81,9 +92,9 @@ loan::Borrower::Way Publisher::send_on_loan(const Id& group, Lane& lane) {
   if (!host_is_ready(group, lane)) return LoanWay::wait;
   PendingPublish publish = dequeue(lane, true);
   wire::Publish& message = publish.message;
-  loans_.loans->borrower().send(*loan, {std::move(message.body), message.id.sequence, message.count,
-                                        publish.offset, loan::flags_of(message, message.ack),
-                                        std::move(publish.done), std::move(publish.on_wait)});
+  send_to_members(*loan, {std::move(message.body), message.id.sequence, message.count,
+                          publish.offset, loan::flags_of(message, message.ack),
+                          std::move(publish.done), std::move(publish.on_wait)});
   return way;
 }
 

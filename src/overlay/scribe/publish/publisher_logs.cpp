@@ -57,6 +57,7 @@ void Publisher::store_all(const Id& group) {
     if (!is_storable(*pending_.find(sequence))) continue;
     auto sent = pending_.take(sequence);
     leave_window(*sent);
+    withdraw(sent->message);
     leave_line(group, sequence);
     store(std::move(*sent));
   }

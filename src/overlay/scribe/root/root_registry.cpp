@@ -30,7 +30,8 @@ RootRecord* RootRegistry::merge(const wire::GroupState& state, MonoTime now) {
   }
   record->state.closed = {};  // said of a handover, not of the group
   record->state.loan = {};
-  record->state.awaits_claims = false;
+  record->state.awaits_claims = record->state.has_ledger = false;
+  record->state.served_ms = 0;
   record->touched = now;
   record->placed_in = 0;
   if (!record->state.deleted()) {

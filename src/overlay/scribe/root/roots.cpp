@@ -10,6 +10,7 @@
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/members/tracking.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/state/sequencer.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 
@@ -160,6 +161,8 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   if (is_failover) await_claims(record);
   record.unused_number = group->last_number;
   record.replaced_root = replaced_root;
+  group->root_since = std::min(group->root_since, core_.now());
+  table_.recovery().ledgers().note_witness(*group, id, replaced_root);
   group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);

@@ -118,6 +118,7 @@ bool Group::first_sight(const wire::MessageId& id, std::size_t window, std::uint
 }
 
 void Group::collect_peers(std::vector<PeerRef>& in_use) const {
+  if (known_root) in_use.push_back(known_root);
   if (loan) in_use.push_back(loan.holder);
   in_use.insert(in_use.end(), root_path_.begin(), root_path_.end());
   for (const Child& child : children) in_use.push_back(child.peer);

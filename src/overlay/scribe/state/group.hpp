@@ -17,6 +17,8 @@
 #include "base/time.hpp"
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/duplicate_window.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/recovery/inbox.hpp"
 #include "overlay/scribe/state/children_table.hpp"
 #include "overlay/scribe/state/group_access.hpp"
 #include "overlay/scribe/state/group_order.hpp"
@@ -61,7 +63,10 @@ class Group {
  public:
   using Name = std::shared_ptr<const wire::GroupName>;
 
-  explicit Group(Name name) : name_(std::move(name)) {}
+  explicit Group(Name name)
+      : name_(std::move(name)),
+        recoverable_(is_recoverable(*name_)),
+        is_filter_(is_filter_group(*name_)) {}
 
   const Name& name() const noexcept { return name_; }
   // Up to where this node has everything; none where the group is not ordered.
@@ -95,6 +100,18 @@ class Group {
   bool lent = false;       // at the root: the holder of `loan` numbers the messages
   bool unannounced = false;  // at the root: patterns have to join before its first message
   wire::LoanRef loan;        // that is being prepared or is in use
+
+  // Recovery (recovery/README.md). Ordered groups and logs have histories of their own.
+  bool recovers() const noexcept { return recoverable_ && !durable && (!order || is_filter_); }
+  bool in_doubt = false;     // the root's numbers show a loss that is neither repaired nor reported
+  bool catching_up = false;  // publishers are to wait for the member's fetches
+  PeerRef known_root;
+  std::unique_ptr<recovery::Inbox> inbox;
+  MonoTime joined_at{};
+  MonoTime root_since = never;  // including the roots that have handed over to this one
+  bool wants_pause() const noexcept {
+    return (subscribers_full || catching_up) && !ignore_subscribers;
+  }
 
   std::unique_ptr<GroupAccess> access;
   wire::AccessRef list() const { return access ? access->list : nullptr; }
@@ -211,6 +228,8 @@ class Group {
   Way way_ = Way::usual;
   bool former_parent_told_ = true;
   bool been_in_tree_ = false;
+  bool recoverable_;
+  bool is_filter_;
   Standing standing_ = Standing::joining;
 };
 

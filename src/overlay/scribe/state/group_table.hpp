@@ -17,16 +17,29 @@
 
 namespace canopy::scribe {
 
+class Recovery;
+
+// Makes a node's Recovery at its first use, which keeps idle nodes small.
+class RecoveryOwner {
+ public:
+  virtual Recovery& make_recovery() = 0;
+
+ protected:
+  ~RecoveryOwner() = default;
+};
+
 class GroupTable {
  public:
-  explicit GroupTable(Environment& env)
+  GroupTable(Environment& env, RecoveryOwner& owner)
       : order_room{HistoryRoom(env.config.history_node_bytes_max),
                    Quota(env.config.held_items_max, env.config.held_items_bytes_max)},
         neighbors(env.config),
         kept(env.config.window_budget),
-        env_(env) {}
+        env_(env),
+        owner_(owner) {}
 
   OrderStream::Room order_room;
+  std::size_t inbox_bytes = 0;  // that members hold back
   IdMap<Group> groups;
   std::size_t internal_groups = 0;  // among them
   Neighbors neighbors;
@@ -45,6 +58,7 @@ class GroupTable {
   Fifo<MemberNews> member_news;  // since MemberCounts looked last
 
   const PeerTable& peers() const { return env_.env.peers(); }
+  Recovery& recovery() const { return owner_.make_recovery(); }
 
   Group* find(const Id& id) { return find_mapped(groups, id); }
   const Group* find(const Id& id) const { return find_mapped(groups, id); }
@@ -120,6 +134,7 @@ class GroupTable {
 
  private:
   Environment& env_;
+  RecoveryOwner& owner_;
 };
 
 }  // namespace canopy::scribe

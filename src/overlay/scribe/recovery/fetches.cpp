@@ -1,0 +1,137 @@
+#include "overlay/scribe/recovery/fetches.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+constexpr std::size_t fetch_entries_max = 65'536;  // askers repeat the others
+constexpr int cache_heartbeats = 10;               // longer than orphans take to rejoin
+
+bool answers(const Page& page, const Fetch& fetch) {
+  return page.after <= fetch.after && fetch.after < page.end;
+}
+
+std::size_t cached_cost(const Page& page, const Buffer& encoded) {
+  return 256 + encoded.size() + page.batches.size() * sizeof(KeptBatch);
+}
+
+}  // namespace
+
+void Fetches::on_fetch(Group& group, PeerRef from, const Fetch& fetch) {
+  const std::pair key(fetch.group, fetch.stream);
+  if (fetch.until <= fetch.after || is_being_answered(context_, from, fetch) ||
+      (entries_.size() >= fetch_entries_max && !entries_.contains(key)))
+    return;
+  Entry& entry = entries_[key];
+  if (sweep_at_ == never)
+    sweep_at_ = context_.core.start_timer(context_.now() + context_.heartbeat());
+  for (const Cached& cached : entry.pages)
+    if (answers(cached.page, fetch)) return answer(group, fetch.group, from, cached);
+  Question& question = entry.questions[from];
+  if (question.fetch.after != fetch.after) question = {};
+  question.fetch = fetch;
+  question.asked_at = context_.now();
+  pass_on(group, entry, from);
+}
+
+// A parent remembers one question of each child, so only the earliest range is passed on.
+void Fetches::pass_on(Group& group, Entry& entry, PeerRef asker) {
+  const MonoTime now = context_.now();
+  Question& question = entry.questions.at(asker);
+  const Fetch fetch = question.fetch;
+  const Duration patience = context_.retry_time(0) * 3 / 4;
+  for (const auto& [peer, other] : entry.questions)
+    if (now < other.passed_at + patience && other.fetch.after <= fetch.after) return;
+  if (!group.serves_as_root() && !group.parent()) return;
+  question.passed_at = now;
+  if (group.serves_as_root()) {
+    if (ask_publisher(fetch)) return;
+  } else if (context_.core.env.link_status(group.parent()).recovery) {
+    return context_.send(group.parent(),
+                         {.group = fetch.group, .body = encode(fetch), .urgent = true});
+  }
+  const Page lost = Page::all_lost(fetch);
+  on_page(group, {fetch.group, encode(lost)}, lost);
+}
+
+// Returns false if the publisher has ended.
+bool Fetches::ask_publisher(Fetch fetch) {
+  const PeerTable& peers = context_.table.peers();
+  const PeerRef publisher = peers.find(fetch.stream.publisher);
+  const bool is_known = publisher && peers[publisher].incarnation == fetch.stream.incarnation;
+  if (is_known && context_.is_mute(publisher)) return false;
+  fetch.from_root = true;
+  if (is_known) {
+    context_.send(publisher, {.group = fetch.group, .body = encode(fetch), .urgent = true});
+  } else {
+    context_.route({fetch.stream.publisher, encode(fetch)});
+  }
+  return true;
+}
+
+// The batches may have been acknowledged by a root that did not know the access list, or by none.
+void Fetches::on_publisher_page(Group& group, const wire::RecoveryData& data, Page page) {
+  const bool is_allowed = context_.may_publish(group, data);
+  if (is_allowed && !context_.core.access.limits_rates()) return on_page(group, data, page);
+  std::erase_if(page.batches,
+                [](const KeptBatch& batch) { return (batch.flags & KeptBatch::unconfirmed) != 0; });
+  if (!is_allowed && !page.batches.empty()) {
+    page.dropped = page.batches.back().index;
+    page.dropped_age_ms = page.batches.back().age_ms;
+    page.batches.clear();
+  }
+  on_page(group, {data.group, encode(page)}, page);
+}
+
+void Fetches::on_page(Group& group, const wire::RecoveryData& data, const Page& page) {
+  const auto found = entries_.find({data.group, page.stream});
+  if (found == entries_.end()) return;
+  Entry& entry = found->second;
+  Cached cached{page, data.body, time_of(data.cached_ms, context_.now())};
+  const std::size_t answered = std::erase_if(entry.questions, [&](const auto& question) {
+    if (!answers(page, question.second.fetch)) return false;
+    answer(group, data.group, question.first, cached);
+    return true;
+  });
+  if (answered == 0) return;
+  if (!page.batches.empty() && !group.children.empty()) {
+    cached_bytes_ += cached_cost(page, data.body);
+    entry.pages.push_back(std::move(cached));
+    while (cached_bytes_ > context_.core.config.held_bytes_max && !entry.pages.empty())
+      drop_oldest(entry);
+  }
+  if (entry.questions.empty()) return;
+  const auto earliest = std::ranges::min_element(
+      entry.questions, {}, [](const auto& question) { return question.second.fetch.after; });
+  if (!group.serves_as_root()) earliest->second.passed_at = MonoTime::min();
+  pass_on(group, entry, earliest->first);
+}
+
+void Fetches::answer(Group& group, const Id& id, PeerRef asker, const Cached& cached) {
+  if (asker == context_.core.self) return receiver_.on_page(group, id, cached.page, cached.made_at);
+  context_.send_down(
+      group, asker,
+      {.group = id, .body = cached.encoded, .cached_ms = age_of(cached.made_at, context_.now())});
+}
+
+void Fetches::drop_oldest(Entry& entry) {
+  cached_bytes_ -= cached_cost(entry.pages.front().page, entry.pages.front().encoded);
+  entry.pages.pop_front();
+}
+
+void Fetches::tick() {
+  const MonoTime oldest = context_.now() - cache_heartbeats * context_.heartbeat();
+  for (auto next = entries_.begin(); next != entries_.end();) {
+    Entry& entry = next->second;
+    std::erase_if(entry.questions, [&](const auto& one) { return one.second.asked_at < oldest; });
+    while (!entry.pages.empty() && entry.pages.front().made_at < oldest) drop_oldest(entry);
+    next = entry.questions.empty() && entry.pages.empty() ? entries_.erase(next) : std::next(next);
+  }
+  sweep_at_ = entries_.empty() ? never : context_.now() + context_.heartbeat();
+}
+
+void Fetches::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [key, entry] : entries_)
+    for (const auto& [peer, question] : entry.questions) in_use.push_back(peer);
+}
+
+}  // namespace canopy::scribe::recovery

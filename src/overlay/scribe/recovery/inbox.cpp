@@ -1,0 +1,174 @@
+#include "overlay/scribe/recovery/inbox.hpp"
+
+#include "overlay/scribe/common/planted_bug.hpp"
+#include "overlay/scribe/common/time_left.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+// A smaller body is copied, because it would pin the block that it was read into.
+constexpr std::size_t shared_body_min = std::size_t{16} << 10;
+
+std::size_t held_cost(const wire::Multicast& message) {
+  return sizeof(Inbox::Hole::Held) + 64 + message.body.size();
+}
+
+wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch) {
+  return {.id = {stream.publisher, stream.incarnation, batch.last_id},
+          .body = batch.body,
+          .count = batch.count,
+          .in_filters = (batch.flags & KeptBatch::in_filters) != 0,
+          .in_routes = (batch.flags & KeptBatch::in_routes) != 0,
+          .chain = {stream.sequence, batch.index}};
+}
+
+}  // namespace
+
+std::uint64_t Inbox::Stream::missing_until() const {
+  return hole->held.empty() ? hole->known : predecessor_of(hole->held.begin()->second.message);
+}
+
+Inbox::Stream* Inbox::find(const StreamId& id) {
+  const std::span all = streams();
+  if (all.size() == 1) return all[0].id == id ? all.data() : nullptr;
+  const auto found = std::ranges::lower_bound(all, id, {}, &Stream::id);
+  return found != all.end() && found->id == id ? &*found : nullptr;
+}
+
+Inbox::Stream* Inbox::enter(const StreamId& id, MonoTime now, Output& output) {
+  if (Stream* known = find(id)) return known;
+  if (streams_.size() == streams_.capacity() || streams_.size() == streams_max) {
+    const auto is_old = [&](const Stream& one) {
+      return !one.hole && one.heard_at + memory_ < now;
+    };
+    streams_.erase(std::remove_if(streams_.begin(), streams_.end(), is_old), streams_.end());
+  }
+  if (streams_.size() == streams_max) return nullptr;
+  const auto place = std::partition_point(streams_.begin(), streams_.end(),
+                                          [&](const Stream& one) { return one.id < id; });
+  // A publisher starts another stream only when the previous one has expired.
+  if (place != streams_.begin() && same_publisher(place[-1].id, id))
+    give_up(place[-1], now, output);
+  return &*streams_.insert(place, Stream{.id = id, .heard_at = now});
+}
+
+Inbox::Verdict Inbox::judge(const Stream& stream, const wire::Multicast& message) {
+  const std::uint64_t index = message.chain.index;
+  if (index > stream.index) {
+    const bool follows = stream.loose || predecessor_of(message) <= stream.index;
+    return follows || planted_bug == PlantedBug::hole_ignored ? Verdict::next : Verdict::early;
+  }
+  if (index <= stream.lost_up_to) return Verdict::lost;
+  return index <= stream.start && !stream.was_fetched(message.id) ? Verdict::late : Verdict::repeat;
+}
+
+void Inbox::start_after(Stream& stream, std::uint64_t index) {
+  stream.started = true;
+  stream.loose = false;
+  if (index > stream.index) stream.start = stream.index = index;
+}
+
+void Inbox::accept(Stream& stream, wire::Multicast& message) {
+  start_after(stream, predecessor_of(message));
+  const std::uint64_t fresh = message.chain.index - stream.index;
+  stream.index = message.chain.index;
+  if (fresh >= message.count) return;
+  const auto rest = static_cast<std::uint32_t>(fresh);
+  unaccount(message.count - rest);
+  message = wire::slice(message, message.count - rest, rest);
+}
+
+void Inbox::expect(Stream& stream, std::uint64_t index, MonoTime now) {
+  if (index <= stream.index) return;
+  if (!stream.hole) {
+    stream.hole = std::make_unique<Hole>(Hole{.held = {}, .progress_at = now});
+    ++holes_;
+  }
+  stream.hole->known = std::max(stream.hole->known, index);
+}
+
+void Inbox::hold(Stream& stream, wire::Multicast&& message, MonoTime now) {
+  const std::uint64_t index = message.chain.index;
+  expect(stream, index, now);
+  if (message.body.size() < shared_body_min) message.body = Buffer::copy_of(message.body.view());
+  const std::size_t cost = held_cost(message);
+  if (!stream.hole->held.try_emplace(index, Hole::Held{std::move(message), now}).second) return;
+  held_bytes_ += cost;
+  node_bytes_ += cost;
+}
+
+// Moves on to `index`, and delivers the held batches on the way and those that then follow.
+void Inbox::advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now,
+                    Output& output) {
+  const auto skip_to = [&](std::uint64_t last) {
+    if (last <= stream.index) return;
+    const std::uint64_t count = last - std::exchange(stream.index, last);
+    if (!stream.started) stream.start = last;
+    if (!stream.started || !is_loss) return;
+    stream.lost_up_to = last;
+    accounted += count;
+    output.lose(count);
+  };
+  auto& held = stream.hole->held;
+  while (!held.empty() && stream.missing_until() <= std::max(index, stream.index)) {
+    skip_to(stream.missing_until());
+    auto [message, since] = std::move(held.extract(held.begin()).mapped());
+    held_bytes_ -= held_cost(message);
+    node_bytes_ -= held_cost(message);
+    if (message.chain.index <= stream.index) {
+      unaccount(message.count);
+      continue;
+    }
+    accept(stream, message);
+    message.asking.within_ms = left_after(message.asking.within_ms, now - since);
+    output.deliver(std::move(message), true);
+  }
+  skip_to(index);
+}
+
+void Inbox::release(Stream& stream, MonoTime now, Output& output) {
+  stream.heard_at = now;
+  if (!stream.hole) return;
+  advance(stream, stream.index, false, now, output);
+  stream.hole->progress_at = now;
+  stream.hole->asked_at = never;
+  if (stream.index < stream.hole->known) return;
+  stream.hole.reset();
+  --holes_;
+}
+
+void Inbox::fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime joined_at,
+                 MonoTime now, Output& output) {
+  if (!stream.hole || page.after > stream.index || page.end <= stream.index) return;
+  if (!stream.started && page.dropped > stream.index &&
+      time_of(page.dropped_age_ms, made_at) >= joined_at)
+    gap_at = now;
+  // The page may answer a member that misses more. Later messages are still on their way here.
+  const std::uint64_t known = stream.hole->known;
+  advance(stream, std::min(page.dropped, known), true, now, output);
+  for (const KeptBatch& batch : page.batches) {
+    if (batch.index - batch.count >= known) break;
+    advance(stream, batch.index - batch.count, false, now, output);
+    if (batch.index <= stream.index ||
+        (!stream.started && time_of(batch.age_ms, made_at) < joined_at))
+      continue;
+    wire::Multicast message = multicast_from(stream.id, batch);
+    accounted += batch.count;
+    accept(stream, message);
+    stream.first_fetched_id = std::min(stream.first_fetched_id, wire::first_id(message).sequence);
+    stream.last_fetched_id = batch.last_id;
+    output.deliver(std::move(message), false);
+  }
+  advance(stream, std::min(page.end, known), false, now, output);
+  release(stream, now, output);
+}
+
+void Inbox::give_up(Stream& stream, MonoTime now, Output& output) {
+  if (!stream.hole) return;
+  if (!stream.started) gap_at = now;
+  advance(stream, stream.hole->known, true, now, output);
+  release(stream, now, output);
+}
+
+}  // namespace canopy::scribe::recovery

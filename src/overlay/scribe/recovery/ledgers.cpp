@@ -1,0 +1,213 @@
+#include "overlay/scribe/recovery/ledgers.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+constexpr std::size_t ledger_entries_max = Inbox::streams_max / 2;
+// Beyond this, a silent peer gets only a sample of the requests.
+constexpr std::size_t unanswered_max = 4096;
+constexpr std::size_t unanswered_sample = 64;
+
+}  // namespace
+
+bool Ledgers::applies_to(const Group& group) const {
+  return group.recovers() && context_.core.config.maintenance;
+}
+
+Ledgers::Ledger& Ledgers::ledger_of(const Id& id) {
+  const auto [found, is_new] = ledgers_.try_emplace(id);
+  if (is_new) context_.core.start_timer(expiries_, id, context_.now() + lifetime());
+  return found->second;
+}
+
+Ledgers::Entry* Ledgers::entry_of(const Id& id, const StreamId& stream) {
+  Ledger& ledger = ledger_of(id);
+  auto& entries = ledger.entries;
+  const auto place = std::partition_point(entries.begin(), entries.end(),
+                                          [&](const Entry& one) { return one.stream < stream; });
+  if (place != entries.end() && place->stream == stream) return &*place;
+  if (entries.size() < ledger_entries_max) return &*entries.insert(place, Entry{stream});
+  ledger.gap_at = context_.now();
+  return nullptr;
+}
+
+void Ledgers::note(const Group& group, wire::Multicast& message) {
+  if (!applies_to(group)) return;
+  if (!message.chain) return note_gap(group, message.group);
+  Entry* entry = entry_of(message.group, stream_of(message));
+  if (entry == nullptr) return;
+  message.chain.continues = predecessor_of(message) <= entry->numbered;
+  entry->numbered = std::max(entry->numbered, message.chain.index);
+  entry->index = std::max(entry->index, entry->numbered);
+  entry->at = context_.now();
+}
+
+bool Ledgers::note(const Id& id, const Mark& mark, bool is_numbered) {
+  Entry* entry = mark.index == 0 ? nullptr : entry_of(id, mark.stream);
+  if (entry == nullptr) return false;
+  if (is_numbered) entry->numbered = std::max(entry->numbered, mark.index);
+  if (mark.index <= entry->index) return false;
+  entry->index = mark.index;
+  entry->at = std::max(entry->at, time_of(mark.age_ms, context_.now()));
+  return true;
+}
+
+void Ledgers::note_returned_loan(const Group& group, const wire::LoanCall& call) {
+  if (!applies_to(group)) return;
+  const PeerDescriptor& holder = context_.table.peers()[call.origin];
+  note(call.group, {{holder.id, holder.incarnation, call.chain.stream}, call.chain.index}, true);
+  if (!call.chain && call.number != 0) note_gap(group, call.group);
+  // A holder that has also been a root still owes its ledger.
+  std::erase_if(ledger_of(call.group).witnesses, [&](const Witness& witness) {
+    return witness.peer == call.origin && witness.since == context_.now();
+  });
+}
+
+void Ledgers::note_gap(const Group& group, const Id& id) {
+  if (applies_to(group)) ledger_of(id).gap_at = context_.now();
+}
+
+void Ledgers::note_witness(const Group& group, const Id& id, PeerRef peer) {
+  if (peer && applies_to(group)) await(id, peer);
+}
+
+void Ledgers::await(const Id& id, PeerRef peer) {
+  if (peer == context_.core.self) {
+    if (const std::optional<Mark> own = source_.mark_of(id)) note(id, *own, false);
+    return;
+  }
+  Ledger& ledger = ledger_of(id);
+  if (Witness* known = find_by(ledger.witnesses, peer, &Witness::peer)) {
+    if (known->state == Witness::State::heard) *known = {peer, context_.now()};
+    return;
+  }
+  if (ledger.witnesses.size() >= witnesses_max) {
+    std::erase_if(ledger.witnesses,
+                  [](const Witness& one) { return one.state != Witness::State::awaited; });
+  }
+  if (ledger.witnesses.size() < witnesses_max) {
+    ledger.witnesses.push_back({peer, context_.now()});
+  } else {
+    ledger.gap_at = context_.now();
+  }
+}
+
+// --- Handovers ---
+
+void Ledgers::describe(wire::GroupState& state) const {
+  const Group* group = context_.table.find(state.group);
+  if (group == nullptr || group->root_since == never) return;
+  state.served_ms = std::max(age_of(group->root_since, context_.now()), 1U);
+  state.has_ledger = ledgers_.contains(state.group);
+}
+
+void Ledgers::handed_over(Group& group, const Id& id, PeerRef successor) {
+  group.root_since = never;
+  if (ledgers_.contains(id) && !context_.is_mute(successor)) send_copy(successor, id, true);
+}
+
+// Two roots that have served side by side for long may have forgotten their early publishers.
+void Ledgers::take_over(Group& group, PeerRef from, const wire::GroupState& state,
+                        MonoTime root_since) {
+  const MonoTime now = context_.now();
+  const MonoTime theirs = time_of(state.served_ms == 0 ? UINT32_MAX : state.served_ms, now);
+  if (state.served_ms == 0 || std::max(root_since, theirs) < now - context_.core.config.retention)
+    note_gap(group, state.group);
+  group.root_since = std::min(root_since, theirs);
+  if (state.has_ledger) note_witness(group, state.group, from);
+  if (state.loan != group.loan) note_witness(group, state.group, state.loan.holder);
+}
+
+// --- Witnesses ---
+
+bool Ledgers::may_ask(PeerRef peer) {
+  if (unanswered_.size() > unanswered_max) unanswered_.clear();
+  const std::size_t count = ++unanswered_[peer];
+  return count <= unanswered_max || count % unanswered_sample == 0;
+}
+
+void Ledgers::ask_witnesses(const Id& id) {
+  Ledger* ledger = find_mapped(ledgers_, id);
+  if (ledger == nullptr) return;
+  const MonoTime now = context_.now();
+  const Duration patience = context_.core.config.outage_max();
+  for (Witness& witness : ledger->witnesses) {
+    if (witness.state != Witness::State::awaited) continue;
+    witness.first_asked_at = std::min(witness.first_asked_at, now);
+    if (const bool is_mute = context_.is_mute(witness.peer);
+        is_mute || now >= witness.first_asked_at + patience) {
+      witness.state = is_mute ? Witness::State::ended : Witness::State::heard;
+      ledger->gap_at = std::max(ledger->gap_at, std::min(now, witness.since + patience));
+    } else if (now >= witness.asked_at + context_.retry_time(0) / 2 && may_ask(witness.peer)) {
+      witness.asked_at = now;
+      context_.send(witness.peer, {id, encode(LedgerRequest{})});
+    }
+  }
+}
+
+Publishers Ledgers::publishers(const Id& id) const {
+  const Ledger* ledger = find_mapped(ledgers_, id);
+  if (ledger == nullptr) return {.is_final = true};
+  const MonoTime now = context_.now();
+  Publishers list;
+  for (const Entry& entry : ledger->entries)
+    if (entry.at + lifetime() > now)
+      list.marks.push_back({entry.stream, entry.index, age_of(entry.at, now)});
+  if (ledger->gap_at != MonoTime::min()) list.gap_age_ms = age_of(ledger->gap_at, now);
+  list.is_final = !find_by(ledger->witnesses, Witness::State::awaited, &Witness::state);
+  return list;
+}
+
+void Ledgers::send_copy(PeerRef to, const Id& id, bool handover) {
+  LedgerCopy copy{publishers(id)};
+  const Group* group = context_.table.find(id);
+  copy.publishers.is_final = handover || group == nullptr || !group->serves_as_root();
+  if (const std::optional<Mark> own = handover ? std::nullopt : source_.mark_of(id))
+    copy.publishers.marks.push_back(*own);
+  wire::RecoveryData data{id, encode(copy), context_.core.self};
+  data.urgent = handover && context_.core.departing;  // only that is flushed before a link closes
+  if (const Ledger* ledger = find_mapped(ledgers_, id)) {
+    for (const Witness& witness : ledger->witnesses)
+      if (witness.state == Witness::State::awaited) data.peers.push_back(witness.peer);
+  }
+  context_.send(to, std::move(data));
+}
+
+void Ledgers::on_copy(PeerRef from, const wire::RecoveryData& data, const LedgerCopy& copy) {
+  unanswered_.erase(from);
+  Ledger* ledger = find_mapped(ledgers_, data.group);
+  Witness* witness = ledger != nullptr ? find_by(ledger->witnesses, from, &Witness::peer) : nullptr;
+  if (witness == nullptr) return;
+  const auto& [marks, gap_age_ms, is_final] = copy.publishers;
+  if (is_final) witness->state = Witness::State::heard;
+  if (gap_age_ms) ledger->gap_at = std::max(ledger->gap_at, time_of(*gap_age_ms, context_.now()));
+  // Two witnesses may name each other.
+  for (const PeerRef peer : data.peers)
+    if (!find_by(ledger->witnesses, peer, &Witness::peer)) await(data.group, peer);
+  for (const Mark& mark : marks) note(data.group, mark, false);
+}
+
+void Ledgers::tick() {
+  const MonoTime oldest = context_.now() - lifetime();
+  for (const Id& id : expiries_.take_due(context_.now())) {
+    auto& [entries, witnesses, gap_at] = ledgers_.at(id);
+    entries.erase(std::remove_if(entries.begin(), entries.end(),
+                                 [&](const Entry& entry) { return entry.at <= oldest; }),
+                  entries.end());
+    std::erase_if(witnesses, [&](const Witness& witness) { return witness.since <= oldest; });
+    if (entries.empty() && witnesses.empty() && gap_at <= oldest) {
+      ledgers_.erase(id);
+    } else {
+      expiries_.schedule(id, context_.now() + lifetime() / 4);
+    }
+  }
+  if (ledgers_.empty()) unanswered_.clear();
+}
+
+void Ledgers::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [id, ledger] : ledgers_)
+    for (const Witness& witness : ledger.witnesses) in_use.push_back(witness.peer);
+  for (const auto& [peer, count] : unanswered_) in_use.push_back(peer);
+}
+
+}  // namespace canopy::scribe::recovery

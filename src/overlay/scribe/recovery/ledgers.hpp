@@ -1,0 +1,76 @@
+// For each group whose root this node is or has lately been: who has published, and how far.
+//
+// A witness is a peer that may know of other messages, which is another root or the holder of a
+// loan. A ledger is complete once its witnesses have answered. Otherwise it has a gap.
+// Not thread-safe.
+#pragma once
+
+#include "overlay/scribe/recovery/source.hpp"
+
+namespace canopy::scribe::recovery {
+
+class Ledgers {
+ public:
+  Ledgers(const Context& context, Source& source) : context_(context), source_(source) {}
+
+  // This root is numbering the message. Sets Chain::continues.
+  void note(const Group& group, wire::Multicast& message);
+  void note_returned_loan(const Group& group, const wire::LoanCall& call);
+  // Returns whether the mark is news.
+  bool note(const Id& id, const Mark& mark, bool is_numbered);
+  void note_witness(const Group& group, const Id& id, PeerRef peer);
+  // Messages may have been acknowledged of which no known peer can tell.
+  void note_gap(const Group& group, const Id& id);
+
+  // --- Handovers ---
+  void describe(wire::GroupState& state) const;
+  void handed_over(Group& group, const Id& id, PeerRef successor);
+  // `root_since` is what Group::root_since was before.
+  void take_over(Group& group, PeerRef from, const wire::GroupState& state, MonoTime root_since);
+
+  // Asks the witnesses that have not answered, and gives up on those that will not.
+  void ask_witnesses(const Id& id);
+  Publishers publishers(const Id& id) const;
+  void send_copy(PeerRef to, const Id& id, bool handover);
+  void on_copy(PeerRef from, const wire::RecoveryData& data, const LedgerCopy& copy);
+
+  void tick();
+  MonoTime next_deadline() const { return expiries_.next(); }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Entry {
+    StreamId stream;
+    std::uint64_t index = 0;
+    std::uint64_t numbered = 0;  // the latest index that this root or its loan has passed
+    MonoTime at = MonoTime::min();
+  };
+  struct Witness {
+    enum class State : std::uint8_t { awaited, heard, ended };
+    PeerRef peer;
+    MonoTime since;
+    MonoTime first_asked_at = never;
+    MonoTime asked_at = MonoTime::min();
+    State state = State::awaited;
+  };
+  struct Ledger {
+    boost::container::small_vector<Entry, 1> entries;  // sorted
+    std::vector<Witness> witnesses;
+    MonoTime gap_at = MonoTime::min();
+  };
+
+  bool applies_to(const Group& group) const;
+  Duration lifetime() const { return 2 * context_.core.config.retention; }
+  Ledger& ledger_of(const Id& id);
+  Entry* entry_of(const Id& id, const StreamId& stream);
+  void await(const Id& id, PeerRef peer);
+  bool may_ask(PeerRef peer);
+
+  const Context& context_;
+  Source& source_;
+  IdMap<Ledger> ledgers_;
+  DeadlineSet<Id> expiries_;
+  std::map<PeerRef, std::size_t> unanswered_;  // requests since each peer's latest answer
+};
+
+}  // namespace canopy::scribe::recovery

@@ -1,0 +1,444 @@
+#include "overlay/scribe/recovery/receiver.hpp"
+
+#include "overlay/scribe/common/planted_bug.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+// A hole may be nothing but two messages that have changed places.
+constexpr int fetch_delay_share = 20;  // of a heartbeat interval
+constexpr int survey_delay_share = 5;
+// A member that holds this much back makes publishers wait, as long as its holes are shrinking.
+constexpr std::size_t catching_up_bytes = std::size_t{4} << 20;
+constexpr int catching_up_heartbeats = 3;
+constexpr int former_root_heartbeats = 4;
+
+bool has_open_numbers(const Group& group) {
+  if (group.order) return group.order->stream.hole().has_value();
+  return group.losses && group.losses->oldest() != never;
+}
+
+}  // namespace
+
+// Gives the member what its Inbox releases. The messages take the group's present position, because
+// their own would move a subscriber's backwards. Only the last of them can make that exact.
+class Receiver::Delivery final : public Inbox::Output {
+ public:
+  Delivery(Receiver& receiver, const Group& group, const Id& id)
+      : receiver_(receiver), group_(group), id_(id) {}
+  Delivery(const Delivery&) = delete;
+  Delivery& operator=(const Delivery&) = delete;
+  ~Delivery() { flush(true); }
+
+  void deliver(wire::Multicast&& message, bool was_held) override {
+    flush(false);
+    if (!was_held) receiver_.context_.core.counters.messages_recovered += message.count;
+    latest_ = std::make_unique<wire::Multicast>(std::move(message));
+  }
+  void lose(std::uint64_t count) override {
+    flush(false);
+    receiver_.context_.host.report_loss(group_, id_, count, LossCause::peer_failure);
+  }
+
+ private:
+  void flush(bool is_last) {
+    if (!latest_) return;
+    const auto message = std::move(latest_);
+    message->group = id_;
+    message->chain.delayed = true;
+    message->epoch = 0;
+    message->sequence = group_.losses && !group_.order ? group_.losses->state().latest : 0;
+    if (!is_last) message->sequence &= ~accounted_bit;
+    const Context& context = receiver_.context_;
+    if (message->tracking.within_ms != 0)
+      context.core.upcalls.call([&context, id = message->id] { context.host.acknowledge(id); });
+    receiver_.deliver(std::move(*message));
+  }
+
+  Receiver& receiver_;
+  const Group& group_;
+  const Id& id_;
+  std::unique_ptr<wire::Multicast> latest_;
+};
+
+bool Receiver::applies_to(const Group& group) const {
+  return group.member && group.recovers() && context_.core.config.maintenance;
+}
+
+Inbox& Receiver::inbox_of(Group& group) {
+  // A stream must be remembered for longer than a root may list it.
+  if (!group.inbox) {
+    group.inbox =
+        std::make_unique<Inbox>(context_.table.inbox_bytes, 3 * context_.core.config.retention);
+  }
+  return *group.inbox;
+}
+
+Receiver::Incident& Receiver::incident_of(const Id& id) {
+  return incidents_.try_emplace(id, Incident{context_.now()}).first->second;
+}
+
+void Receiver::begin_membership(Group& group, const Id& id) {
+  group.inbox.reset();
+  group.joined_at = context_.now();
+  group.in_doubt = false;
+  set_catching_up(group, id, false);
+  incidents_.erase(id);
+  reviews_.cancel(id);
+}
+
+// --- Messages ---
+
+bool Receiver::is_loose(const Inbox& inbox) const {
+  return context_.now() < inbox.loose_at + 2 * context_.core.config.retention;
+}
+
+// A parent cannot tell a child that was out of reach from a slow one, and drops messages for both.
+bool Receiver::follows_outage(const Id& id) const {
+  const Incident* incident = find_mapped(incidents_, id);
+  const bool has_rejoined = incident != nullptr && incident->lasts_until != MonoTime{};
+  return context_.now() < std::max(stalled_at_, has_rejoined ? incident->began_at : stalled_at_) +
+                              context_.core.config.outage_max();
+}
+
+// If the root has numbered the previous message too, and none of its numbers is missing here, then
+// that message came before the join.
+bool Receiver::may_start(const Group& group, const wire::Multicast& message) const {
+  return is_loose(*group.inbox) ||
+         (message.chain.continues && !group.in_doubt && !has_open_numbers(group));
+}
+
+bool Receiver::withholds(Group& group, const wire::Multicast& message) {
+  if (!message.chain || !applies_to(group)) return false;
+  const Inbox::Stream* stream = inbox_of(group).find(stream_of(message));
+  if (stream == nullptr) return predecessor_of(message) != 0 && !may_start(group, message);
+  const Inbox::Verdict verdict = Inbox::judge(*stream, message);
+  return verdict == Inbox::Verdict::early || verdict == Inbox::Verdict::lost;
+}
+
+void Receiver::offer(Group& group, wire::Multicast message) {
+  if (!applies_to(group)) return deliver(std::move(message));
+  const Id id = message.group;
+  Inbox& inbox = inbox_of(group);
+  // Fetching would add to the congestion.
+  if (message.after_congestion && !follows_outage(id)) loosen(group, id);
+  if (!message.chain) return offer_unchained(group, std::move(message));
+  const MonoTime now = context_.now();
+  Inbox::Stream* stream = inbox.find(stream_of(message));
+  if (stream == nullptr) {
+    Delivery earlier(*this, group, id);
+    stream = inbox.enter(stream_of(message), now, earlier);
+    if (stream == nullptr) return offer_unchained(group, std::move(message));
+    stream->loose = is_loose(inbox);
+    if (!stream->loose && may_start(group, message))
+      Inbox::start_after(*stream, predecessor_of(message));
+  }
+  Delivery later(*this, group, id);
+  switch (Inbox::judge(*stream, message)) {
+    case Inbox::Verdict::next:
+      if (stream->loose && predecessor_of(message) > stream->index) inbox.gap_at = now;
+      inbox.accept(*stream, message);
+      deliver(std::move(message));
+      return inbox.release(*stream, now, later);
+    case Inbox::Verdict::early:
+      inbox.hold(*stream, std::move(message), now);
+      incident_of(id);
+      if (context_.table.inbox_bytes > context_.core.config.held_bytes_max)
+        inbox.give_up(*stream, now, later);
+      if (stream->hole && inbox.held_bytes() >= catching_up_bytes &&
+          now < stream->hole->progress_at + context_.heartbeat() / fetch_delay_share)
+        set_catching_up(group, id, true);
+      return review_by(id, now + context_.heartbeat() / fetch_delay_share);
+    case Inbox::Verdict::late: return deliver(std::move(message));
+    case Inbox::Verdict::repeat:
+    case Inbox::Verdict::lost: return drop(inbox, message);
+  }
+}
+
+void Receiver::offer_overtaken(Group& group, const wire::Multicast& message) {
+  const Inbox::Stream* stream = inbox_of(group).find(stream_of(message));
+  if (stream != nullptr && !stream->loose && message.chain.index > stream->start)
+    return offer(group, message);
+  context_.host.report_loss(group, message.group, message.count, LossCause::peer_failure);
+}
+
+// Its publisher keeps nothing, or a peer on its way is of version 0.4.0 or earlier.
+void Receiver::offer_unchained(Group& group, wire::Multicast&& message) {
+  Inbox& inbox = *group.inbox;
+  inbox.gap_at = inbox.loose_at = context_.now();
+  for (Inbox::Stream& stream : inbox.streams()) {
+    if (!same_publisher(stream.id, message.id)) continue;
+    if (stream.was_fetched(message.id)) return drop(inbox, message);
+    Delivery held(*this, group, message.group);
+    stream.started = false;  // the root's numbers count what is missing
+    inbox.give_up(stream, context_.now(), held);
+    stream.loose = true;
+  }
+  deliver(std::move(message));
+}
+
+void Receiver::deliver(wire::Multicast&& message) {
+  context_.core.counters.multicasts_delivered += message.count;
+  context_.core.upcalls.multicast(std::move(message));
+}
+
+void Receiver::drop(Inbox& inbox, const wire::Multicast& message) {
+  inbox.unaccount(message.count);
+  context_.core.counters.duplicates_dropped += message.count;
+  if (message.asking.asker)
+    context_.core.upcalls.call([this, message] { context_.host.decline(message); });
+}
+
+void Receiver::give_up_holes(Group& group, const Id& id) {
+  Delivery held(*this, group, id);
+  for (Inbox::Stream& stream : inbox_of(group).streams())
+    group.inbox->give_up(stream, context_.now(), held);
+}
+
+void Receiver::loosen(Group& group, const Id& id) {
+  give_up_holes(group, id);
+  group.inbox->gap_at = group.inbox->loose_at = context_.now();
+  for (Inbox::Stream& stream : group.inbox->streams()) stream.loose = true;
+}
+
+// --- Fetching ---
+
+void Receiver::ask(const Id& id, Inbox::Stream& stream) {
+  const bool repeated = std::exchange(stream.hole->asked_at, context_.now()) != never;
+  const Fetch fetch{id, stream.id, stream.index, stream.missing_until(), repeated};
+  context_.send(context_.core.self, {id, encode(fetch)});
+}
+
+// Through a former parent or a former root's relays.
+bool Receiver::may_still_arrive(const Group& group, const Id& id) const {
+  return (group.in_tree() && group.untold_parent() && has_open_numbers(group)) ||
+         (group.has_plans && context_.table.plans->is_draining(id));
+}
+
+void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime made_at) {
+  Inbox::Stream* stream =
+      group.inbox && applies_to(group) ? group.inbox->find(page.stream) : nullptr;
+  if (stream == nullptr || !stream->hole) return;
+  const MonoTime now = context_.now();
+  if (page.dropped > stream->index && stream->started && may_still_arrive(group, id)) return;
+  incident_of(id).fetched_at = now;
+  Delivery fetched(*this, group, id);
+  group.inbox->fill(*stream, page, made_at, group.joined_at, now, fetched);
+  // The next page is due as soon as the subscribers have taken this one.
+  if (stream->hole && stream->hole->asked_at == never)
+    stream->hole->progress_at = now - context_.heartbeat() / fetch_delay_share;
+  review_by(id, now);
+}
+
+void Receiver::set_catching_up(Group& group, const Id& id, bool catching_up) {
+  if (std::exchange(group.catching_up, catching_up) == catching_up) return;
+  context_.core.upcalls.call([this, id] { context_.host.room_changed(id); });
+}
+
+void Receiver::review_holes(Group& group, const Id& id) {
+  Inbox& inbox = *group.inbox;
+  const MonoTime now = context_.now();
+  const Duration delay = context_.heartbeat() / fetch_delay_share;
+  const Duration retry = context_.retry_time(incidents_.size());
+  bool is_shrinking = false;
+  Delivery held(*this, group, id);
+  for (Inbox::Stream& stream : inbox.streams()) {
+    if (!stream.hole) continue;
+    Inbox::Hole& hole = *stream.hole;
+    if (group.subscribers_full && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
+    if (now >= hole.progress_at + context_.core.config.outage_max()) {
+      inbox.give_up(stream, now, held);
+      continue;
+    }
+    is_shrinking |= now < hole.progress_at + catching_up_heartbeats * context_.heartbeat();
+    const MonoTime due = hole.asked_at == never ? hole.progress_at + delay : hole.asked_at + retry;
+    if (now >= due) ask(id, stream);
+    review_by(id, now >= due ? now + retry : due);
+  }
+  set_catching_up(group, id, is_shrinking && inbox.held_bytes() >= catching_up_bytes);
+}
+
+// --- Doubts ---
+
+void Receiver::note_root(Group& group, const Id& id) {
+  const PeerRef root = group.root_path().empty() ? context_.core.self : group.root_path().front();
+  const PeerRef former = std::exchange(group.known_root, root);
+  if (!former || !applies_to(group)) return;
+  const MonoTime now = context_.now();
+  Incident& incident = incident_of(id);
+  incident.lasts_until = now + former_root_heartbeats * context_.heartbeat();
+  if (former != root && !add_witness(incident.former_roots, former)) inbox_of(group).gap_at = now;
+  start_survey(id, now + context_.heartbeat() / survey_delay_share);
+}
+
+void Receiver::suspect(Group& group, const Id& id) {
+  if (applies_to(group))
+    start_survey(id, context_.now() + context_.heartbeat() / survey_delay_share);
+}
+
+bool Receiver::doubt(Group& group, const Id& id, std::uint64_t count, LossCause cause) {
+  if (!applies_to(group)) return false;
+  if (cause == LossCause::congestion && !follows_outage(id)) {
+    if (group.order) loosen(group, id);
+    if (inbox_of(group).accounted == 0 && !group.inbox->has_holes()) return false;
+  }
+  Incident& incident = incident_of(id);
+  if (!std::exchange(group.in_doubt, true)) incident.doubted_at = context_.now();
+  incident.missing += count;
+  if (count == 0) {
+    incident.unknown_loss = cause;
+    incident.root_changed = true;
+  } else {
+    incident.missing_cause = cause;
+  }
+  start_survey(id, context_.now());
+  context_.core.upcalls.call(
+      [&events = context_.core.events, id, count, cause] { events.doubted(id, count, cause); });
+  return true;
+}
+
+void Receiver::start_survey(const Id& id, MonoTime time) {
+  Incident& incident = incident_of(id);
+  incident.survey = surveys_ + 1;
+  incident.survey_at = std::min(incident.survey_at, time);
+  review_by(id, time);
+}
+
+void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& reply) {
+  if (!applies_to(group)) return;
+  const MonoTime now = context_.now();
+  const auto& [marks, gap_age_ms, is_final] = reply.publishers;
+  if (gap_age_ms)
+    inbox_of(group).gap_at = std::max(inbox_of(group).gap_at, time_of(*gap_age_ms, now));
+  Delivery held(*this, group, id);
+  for (const Mark& mark : marks) {
+    Inbox& inbox = inbox_of(group);
+    if (inbox.find(mark.stream) == nullptr && is_loose(inbox)) {
+      inbox.gap_at = now;
+      continue;
+    }
+    Inbox::Stream* stream = inbox.enter(mark.stream, now, held);
+    if (stream == nullptr || (stream->loose && stream->index < mark.index)) {
+      inbox.gap_at = now;
+    } else if (!stream->started && time_of(mark.age_ms, now) < group.joined_at) {
+      if (!stream->hole) stream->start = stream->index = std::max(stream->index, mark.index);
+    } else if (planted_bug != PlantedBug::tail_not_fetched) {
+      inbox.expect(*stream, mark.index, now);
+    }
+  }
+  Incident& incident = incident_of(id);
+  if (is_final && reply.number >= incident.survey) incident.survey_at = never;
+  review_by(id, now);
+}
+
+// Under one root, the numbers say exactly how many messages have to be accounted for. After a
+// change of root, only a complete list of publishers can show that none is missing.
+void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
+  const Config& config = context_.core.config;
+  const MonoTime now = context_.now();
+  const Inbox* inbox = group.inbox.get();
+  MonoTime gap_at = long_stall_at_;
+  MonoTime needed_from = std::max(group.joined_at, incident.doubted_at - config.retention);
+  if (inbox != nullptr) {
+    gap_at = std::max(gap_at, inbox->gap_at);
+    needed_from = std::max(needed_from, inbox->warned_at);
+  }
+  const bool is_surveyed = incident.survey_at == never;
+  const bool is_overdue =
+      now >= incident.doubted_at + (is_surveyed ? 2 * config.retention : config.outage_max());
+  const bool has_gap = gap_at > needed_from || is_overdue;
+  if (has_gap) incident.root_changed = false;
+  if (has_gap && incident.unknown_loss) {
+    inbox_of(group).warned_at = now;
+    context_.host.report_loss(group, id, 0, *std::exchange(incident.unknown_loss, {}));
+  }
+  if (is_overdue || (is_surveyed && (inbox == nullptr || !inbox->has_holes())))
+    end_doubt(group, id, incident, incident.root_changed);
+}
+
+void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is_complete) {
+  const std::uint64_t missing = std::exchange(incident.missing, 0);
+  const std::optional<LossCause> unknown = std::exchange(incident.unknown_loss, {});
+  const std::uint64_t accounted = group.inbox ? group.inbox->accounted : 0;
+  if (group.inbox) group.inbox->unaccount(missing);
+  group.in_doubt = false;
+  if (group.inbox && unknown && is_complete) group.inbox->accounted = 0;
+  if (is_complete) return;
+  if (missing > accounted)
+    context_.host.report_loss(group, id, missing - accounted, incident.missing_cause);
+  if (unknown) context_.host.report_loss(group, id, 0, *unknown);
+}
+
+void Receiver::close(Group& group, const Id& id) {
+  Incident* incident = find_mapped(incidents_, id);
+  if (incident == nullptr) return;
+  if (group.member) {
+    give_up_holes(group, id);
+    end_doubt(group, id, *incident, false);
+  }
+  begin_membership(group, id);
+}
+
+void Receiver::close_all() {
+  for (const Id& id : reviews_.take_due(never, SIZE_MAX))
+    if (Group* group = context_.table.find(id)) close(*group, id);
+  incidents_.clear();
+}
+
+// Roots may have forgotten who published during a long pause.
+void Receiver::stalled() {
+  stalled_at_ = context_.now();
+  if (context_.core.clock.stale_by() > context_.core.config.retention) long_stall_at_ = stalled_at_;
+}
+
+// --- Time ---
+
+void Receiver::review_by(const Id& id, MonoTime time) {
+  if (time < reviews_.deadline_of(id)) context_.core.start_timer(reviews_, id, time);
+}
+
+void Receiver::review(const Id& id) {
+  Group* group = context_.table.find(id);
+  if (group == nullptr) return static_cast<void>(incidents_.erase(id));
+  if (!applies_to(*group)) return close(*group, id);
+  const MonoTime now = context_.now();
+  Incident& incident = incident_of(id);
+  if (group->inbox) review_holes(*group, id);
+  if (group->in_doubt) review_doubt(*group, id, incident);
+  const bool is_open = group->in_doubt || has_open_numbers(*group);
+  if (!is_open) incident.survey_at = never;
+  if (now >= incident.survey_at) {
+    incident.survey_at = now + context_.retry_time(incidents_.size());
+    context_.send(
+        context_.core.self,
+        {.group = id, .body = encode(Survey{++surveys_}), .peers = incident.former_roots});
+  }
+  // The root's numbers may show a hole only after it has been filled.
+  const bool awaits_numbers = group->inbox && group->inbox->accounted != 0 &&
+                              now < incident.fetched_at + context_.core.config.outage_max() / 2;
+  if (is_open || awaits_numbers || now < incident.lasts_until ||
+      (group->inbox && group->inbox->has_holes())) {
+    return review_by(id, std::min(incident.survey_at,
+                                  std::max(incident.lasts_until, now + context_.heartbeat())));
+  }
+  if (group->inbox) group->inbox->accounted = 0;
+  incidents_.erase(id);
+}
+
+void Receiver::tick() {
+  for (const Id& id : reviews_.take_due(context_.now())) review(id);
+}
+
+void Receiver::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [id, incident] : incidents_) {
+    in_use.insert(in_use.end(), incident.former_roots.begin(), incident.former_roots.end());
+    const Group* group = context_.table.find(id);
+    if (group == nullptr || !group->inbox) continue;
+    for (const Inbox::Stream& stream : group->inbox->streams()) {
+      if (!stream.hole) continue;
+      for (const auto& [index, held] : stream.hole->held) collect_peers_of(held.message, in_use);
+    }
+  }
+}
+
+}  // namespace canopy::scribe::recovery

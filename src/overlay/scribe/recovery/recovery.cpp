@@ -1,0 +1,65 @@
+#include "overlay/scribe/recovery/recovery.hpp"
+
+namespace canopy::scribe {
+
+void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
+  const auto decoded = recovery::decode(data.body, context_.core.config.body_max);
+  if (!decoded || (from && data.origin && from != data.origin)) {
+    ++context_.core.counters.malformed;
+    return;
+  }
+  const recovery::Record& record = *decoded;
+  if (const auto* fetch = std::get_if<recovery::Fetch>(&record); fetch && fetch->from_root)
+    return source_.on_fetch(from, *fetch);
+  Group* group = context_.table.find(data.group);
+  const bool is_root = group != nullptr && group->serves_as_root();
+  if (is_root && data.origin) on_publisher_record(*group, data, record);
+  if (!from) return;
+  if (const auto* ping = std::get_if<recovery::Ping>(&record)) {
+    if (ping->is_answer) return source_.on_pong(from);
+    context_.send(from, {.body = recovery::encode(recovery::Ping{true}), .urgent = true});
+  } else if (const auto* reminder = std::get_if<recovery::Reminder>(&record)) {
+    if (reminder->is_answer) source_.on_reminded(from, data.group);
+  } else if (std::holds_alternative<recovery::LedgerRequest>(record)) {
+    ledgers_.send_copy(from, data.group, false);
+  } else if (const auto* copy = std::get_if<recovery::LedgerCopy>(&record)) {
+    ledgers_.on_copy(from, data, *copy);
+    if (is_root) surveys_.ledger_changed(*group, data.group);
+  } else if (group != nullptr && !data.origin) {
+    on_tree_record(*group, from, data, record);
+  }
+}
+
+void Recovery::on_tree_record(Group& group, PeerRef from, const wire::RecoveryData& data,
+                              const recovery::Record& record) {
+  if (from == group.parent()) {
+    if (const auto* page = std::get_if<recovery::Page>(&record))
+      fetches_.on_page(group, data, *page);
+    if (const auto* reply = std::get_if<recovery::SurveyReply>(&record))
+      surveys_.on_reply(group, data.group, *reply);
+  } else if (context_.is_below(group, from)) {
+    if (const auto* fetch = std::get_if<recovery::Fetch>(&record);
+        fetch && fetch->group == data.group)
+      fetches_.on_fetch(group, from, *fetch);
+    if (const auto* survey = std::get_if<recovery::Survey>(&record))
+      surveys_.on_survey(group, from, data, *survey);
+  }
+}
+
+void Recovery::on_publisher_record(Group& group, const wire::RecoveryData& data,
+                                   const recovery::Record& record) {
+  const Id publisher = context_.table.peers().id(data.origin);
+  const auto* page = std::get_if<recovery::Page>(&record);
+  if (page != nullptr && page->stream.publisher == publisher)
+    fetches_.on_publisher_page(group, data, *page);
+  const auto* reminder = std::get_if<recovery::Reminder>(&record);
+  if (reminder == nullptr || reminder->mark.stream.publisher != publisher ||
+      group.standing() != Standing::root)
+    return;
+  if (group.recovers() && context_.may_publish(group, data) &&
+      ledgers_.note(data.group, reminder->mark, false))
+    surveys_.on_reply(group, data.group, {0, {{reminder->mark}}});
+  context_.send(data.origin, {data.group, recovery::encode(recovery::Reminder{{}, true})});
+}
+
+}  // namespace canopy::scribe

@@ -1,0 +1,37 @@
+// Recovers lost messages from their publisher's memory (README.md). This class holds the parts,
+// checks who has sent a message, and passes it on. A part of a Scribe node. Not thread-safe.
+#pragma once
+
+#include "overlay/scribe/recovery/fetches.hpp"
+#include "overlay/scribe/recovery/surveys.hpp"
+
+namespace canopy::scribe {
+
+class Recovery {
+ public:
+  explicit Recovery(const recovery::Context& context) : context_(context) {}
+
+  recovery::Source& source() noexcept { return source_; }
+  recovery::Ledgers& ledgers() noexcept { return ledgers_; }
+  recovery::Receiver& receiver() noexcept { return receiver_; }
+
+  // `from` is empty if it was routed.
+  void on(PeerRef from, const wire::RecoveryData& data);
+
+  void for_each(const auto& visit) { visit(source_, ledgers_, receiver_, fetches_, surveys_); }
+
+ private:
+  void on_tree_record(Group& group, PeerRef from, const wire::RecoveryData& data,
+                      const recovery::Record& record);
+  void on_publisher_record(Group& group, const wire::RecoveryData& data,
+                           const recovery::Record& record);
+
+  const recovery::Context context_;
+  recovery::Source source_{context_};
+  recovery::Ledgers ledgers_{context_, source_};
+  recovery::Receiver receiver_{context_};
+  recovery::Fetches fetches_{context_, receiver_};
+  recovery::Surveys surveys_{context_, ledgers_, receiver_};
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,178 @@
+#include "overlay/scribe/recovery/send_history.hpp"
+
+#include <cstring>
+
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+constexpr std::size_t block_bytes_max = std::size_t{64} << 10;  // unless it has one batch
+constexpr std::size_t block_overhead = 112;                     // its list node and allocations
+constexpr std::size_t failed_ranges_max = 1024;
+
+// Precedes each body in a block.
+struct BatchHeader {
+  std::uint64_t index = 0;
+  std::uint64_t last_id = 0;
+  MonoTime sent_at = {};
+  std::uint32_t size = 0;
+  std::uint16_t count = 0;
+  std::uint16_t flags = 0;
+};
+
+bool has_failed(const SendHistory::Stream& stream, std::uint64_t index) {
+  const auto range = std::ranges::lower_bound(stream.failed, index, {}, &SendHistory::Range::last);
+  return range != stream.failed.end() && range->after < index;
+}
+
+}  // namespace
+
+wire::Chain SendHistory::add(const Id& group, std::uint64_t last_id, std::uint32_t count,
+                             std::uint16_t flags, std::string_view body, MonoTime now) {
+  Stream* stream = find(group);
+  if (stream == nullptr) {
+    if ((streams_.size() + 1) * stream_cost > config_.retention_bytes_max / 2) {
+      dropped_sent_at_ = now;
+      return {};
+    }
+    stream = &streams_[group];
+    stream->number = last_id - count + 1;
+  }
+  Block& block = stream->newest;
+  wire::Chain chain{stream->number, block.index + count};
+  if (!stream->failed.empty() && stream->failed.back().last == block.index) {
+    chain.skipped = static_cast<std::uint32_t>(
+        std::min<std::uint64_t>(block.index - stream->failed.back().after, UINT32_MAX));
+  }
+  const std::size_t size = sizeof(BatchHeader) + body.size();
+  const bool grows = size > block.capacity - block.used;
+  if (grows) start_block(*stream, size);
+  const BatchHeader header{chain.index,
+                           last_id,
+                           now,
+                           static_cast<std::uint32_t>(body.size()),
+                           static_cast<std::uint16_t>(count),
+                           flags};
+  char* const place = block.bytes.get() + block.used;
+  std::memcpy(place, &header, sizeof header);
+  wire::copy_bytes(body, place + sizeof header);
+  block.used += static_cast<std::uint32_t>(size);
+  block.index = chain.index;
+  block.sent_at = now;
+  if (grows) make_room(*stream);
+  return chain;
+}
+
+// Blocks grow with their stream, so that neither their unused ends nor their number matter.
+void SendHistory::start_block(Stream& stream, std::size_t size) {
+  Block& block = stream.newest;
+  if (block.bytes) stream.older.push_back(block);
+  const std::size_t batches = std::min(stream.bytes / 4, block_bytes_max) / size;
+  block.capacity = static_cast<std::uint32_t>(std::max<std::size_t>(batches, 1) * size);
+  block.bytes = std::make_shared_for_overwrite<char[]>(block.capacity);
+  block.used = 0;
+  stream.bytes += block.capacity + block_overhead;
+  block_bytes_ += block.capacity + block_overhead;
+}
+
+void SendHistory::make_room(Stream& grown) {
+  if (largest_ == nullptr || grown.bytes > largest_->bytes) largest_ = &grown;
+  while (bytes() > config_.retention_bytes_max) drop_oldest(choose_victim(grown));
+}
+
+SendHistory::Stream& SendHistory::choose_victim(Stream& grown) {
+  const auto is_large = [this](const Stream& stream) {
+    return stream.bytes * streams_.size() >= block_bytes_;
+  };
+  if (!grown.older.empty() && is_large(grown) && grown.bytes + grown.bytes / 4 >= largest_->bytes)
+    return grown;
+  if (is_large(*largest_)) return *largest_;
+  for (auto next = streams_.find(hand_);;) {
+    if (next == streams_.end() || ++next == streams_.end()) next = streams_.begin();
+    if (!is_large(next->second)) continue;
+    hand_ = next->first;
+    largest_ = &next->second;
+    return *largest_;
+  }
+}
+
+void SendHistory::drop_oldest(Stream& stream) {
+  Block& block = stream.older.empty() ? stream.newest : stream.older.front();
+  stream.bytes -= block.capacity + block_overhead;
+  block_bytes_ -= block.capacity + block_overhead;
+  stream.dropped = std::max(stream.dropped, block.index);
+  stream.dropped_sent_at = std::max(stream.dropped_sent_at, block.sent_at);
+  dropped_sent_at_ = std::max(dropped_sent_at_, block.sent_at);
+  block = {.bytes = {}, .index = block.index, .sent_at = block.sent_at};
+  if (!stream.older.empty()) stream.older.pop_front();
+  std::erase_if(stream.failed, [&](const Range& range) { return range.last < stream.dropped; });
+}
+
+void SendHistory::withdraw(const Id& group, const wire::Chain& chain, std::uint32_t count) {
+  Stream* stream = find(group);
+  if (stream == nullptr || stream->number != chain.stream) return;
+  std::vector<Range>& failed = stream->failed;
+  Range range{chain.index - count, chain.index};
+  auto next = std::ranges::lower_bound(failed, range.after, {}, &Range::last);
+  for (; next != failed.end() && next->after <= range.last; next = failed.erase(next))
+    range = {std::min(range.after, next->after), std::max(range.last, next->last)};
+  failed.insert(next, range);
+  if (failed.size() <= failed_ranges_max) return;
+  stream->dropped = std::max(stream->dropped, failed.front().last);
+  stream->dropped_sent_at = stream->newest.sent_at;
+  failed.erase(failed.begin());
+}
+
+Page SendHistory::read(const Stream& stream, std::uint64_t after, std::uint64_t until,
+                       std::size_t bytes_max, MonoTime now) {
+  Page page{.after = after, .dropped = std::min(stream.dropped, until)};
+  page.end = std::max(after, page.dropped);
+  page.dropped_age_ms = age_of(stream.dropped_sent_at, now);
+  std::size_t bytes = 0;
+  // Returns whether the page has room for more.
+  const auto read_block = [&](const Block& block) {
+    BatchHeader header;
+    for (std::size_t at = 0; block.index > page.end && at < block.used; at += header.size) {
+      std::memcpy(&header, block.bytes.get() + at, sizeof header);
+      at += sizeof header;
+      if (header.index <= page.end) continue;
+      if (page.end >= until) return false;
+      if (!has_failed(stream, header.index)) {
+        bytes += sizeof header + wire::flow_bytes(header.size, header.count);
+        if (bytes > bytes_max && !page.batches.empty()) return false;
+        page.batches.push_back({header.index, header.last_id, header.count, header.flags,
+                                age_of(header.sent_at, now), Buffer(block.bytes, at, header.size)});
+      }
+      page.end = header.index;
+    }
+    return true;
+  };
+  if (std::ranges::all_of(stream.older, read_block)) read_block(stream.newest);
+  return page;
+}
+
+// When memory is short, messages that few members still wait for go before those of busy streams.
+void SendHistory::expire(MonoTime now) {
+  const bool is_short = bytes() > config_.retention_bytes_max / 8 * 7;
+  const MonoTime oldest = now - (is_short ? config_.outage_max() : config_.retention);
+  for (auto next = streams_.begin(); next != streams_.end();) {
+    Stream& stream = next->second;
+    while (stream.bytes != 0 &&
+           (stream.older.empty() ? stream.newest : stream.older.front()).sent_at <= oldest)
+      drop_oldest(stream);
+    if (stream.newest.sent_at > now - config_.retention) {
+      ++next;
+      continue;
+    }
+    if (largest_ == &stream) largest_ = nullptr;
+    next = streams_.erase(next);
+  }
+}
+
+Duration SendHistory::coverage(MonoTime now) const {
+  if (config_.retention_bytes_max == 0) return {};
+  return now - std::max(dropped_sent_at_, now - config_.retention);
+}
+
+}  // namespace canopy::scribe::recovery

@@ -1,0 +1,160 @@
+#include "overlay/scribe/recovery/source.hpp"
+
+#include "overlay/scribe/common/housekeeping.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+constexpr std::size_t page_bytes_max = std::size_t{512} << 10;
+// In reviews, of which there is one in each heartbeat interval:
+constexpr unsigned ping_after = 2;
+constexpr unsigned remind_after = 4;
+
+}  // namespace
+
+void Source::keep(wire::Publish& publish) {
+  if (publish.stored || !is_recoverable(publish.name)) return;
+  const auto flags =
+      static_cast<std::uint16_t>((publish.in_filters ? KeptBatch::in_filters : 0) |
+                                 (publish.in_routes ? KeptBatch::in_routes : 0) |
+                                 (publish.ack == wire::AckMode::none ? KeptBatch::unconfirmed : 0));
+  publish.chain = keep(publish.group, publish.id.sequence, publish.count, flags, publish.body);
+  if (publish.chain && publish.proof) history_.find(publish.group)->proof = publish.proof;
+}
+
+wire::Chain Source::keep(const Id& group, std::uint64_t last_id, std::uint32_t count,
+                         std::uint16_t flags, const Buffer& body) {
+  if (!context_.core.config.maintenance) return {};
+  const MonoTime now = context_.now();
+  if (review_at_ == never) review_at_ = context_.core.start_timer(now + context_.heartbeat());
+  return history_.add(group, last_id, count, flags, body.view(), now);
+}
+
+void Source::sent_through(const Id& group, PeerRef root) {
+  SendHistory::Stream* stream = history_.find(group);
+  if (stream == nullptr || !root) return;
+  stream->root = root;
+  if (root != context_.core.self) watched_[root] = 0;
+}
+
+// A publish that still waits for its root may yet be refused.
+std::uint64_t Source::settled_index(const Id& group, const SendHistory::Stream& stream) const {
+  const wire::Publish* pending = context_.host.oldest_pending(group);
+  if (pending == nullptr || pending->stored) return stream.newest.index;
+  return pending->chain.stream == stream.number ? pending->chain.index - pending->count : 0;
+}
+
+std::optional<Mark> Source::mark_of(const Id& group) {
+  const SendHistory::Stream* stream = history_.find(group);
+  if (stream == nullptr) return std::nullopt;
+  Mark mark{context_.core.next_message_id(0), stream->newest.index,
+            age_of(stream->newest.sent_at, context_.now())};
+  mark.stream.sequence = stream->number;
+  if (!stream->failed.empty() && stream->failed.back().last == mark.index)
+    mark.index = stream->failed.back().after;
+  return mark;
+}
+
+// --- Fetches ---
+
+// Only the group's root may have the messages, so the answer to any other peer is routed.
+void Source::on_fetch(PeerRef from, const Fetch& fetch) {
+  Environment& core = context_.core;
+  const wire::MessageId self = core.next_message_id(0);
+  if (fetch.stream.publisher != self.publisher) return;
+  const SendHistory::Stream* stream = history_.find(fetch.group);
+  const bool is_direct = from && (from == core.self || (stream != nullptr && from == stream->root));
+  const PeerRef hop = is_direct ? from : core.pastry.next_hop(fetch.group);
+  if (hop && is_being_answered(context_, hop, fetch)) return;
+  Page page = Page::all_lost(fetch);
+  if (stream != nullptr && same_publisher(fetch.stream, self) &&
+      stream->number == fetch.stream.sequence) {
+    page = SendHistory::read(*stream, fetch.after,
+                             std::min(fetch.until, settled_index(fetch.group, *stream)),
+                             std::min(page_bytes_max, core.config.body_max), context_.now());
+    page.stream = fetch.stream;
+    needed_until_ = context_.now() + context_.retry_time(0);
+  }
+  if (page.end <= page.after) return;
+  for (const KeptBatch& batch : page.batches) core.counters.messages_resent += batch.count;
+  wire::RecoveryData data{fetch.group, encode(page), core.self};
+  if (stream != nullptr) data.proof = stream->proof;
+  is_direct ? context_.send(from, std::move(data)) : context_.route(std::move(data));
+}
+
+// --- Roots that fail ---
+
+void Source::on_pong(PeerRef root) {
+  const auto found = watched_.find(root);
+  if (found != watched_.end() && found->second >= ping_after) watched_.erase(found);
+}
+
+void Source::unreachable(PeerRef peer) {
+  if (const auto found = watched_.find(peer); found != watched_.end())
+    found->second = std::max(found->second, ping_after);
+}
+
+void Source::peer_failed(PeerRef peer) {
+  watched_.erase(peer);
+  // A root that leaves hands its ledgers over.
+  if (context_.core.pastry.has_left(peer)) return;
+  for (const auto& [group, stream] : history_.streams()) {
+    if (stream.root != peer || reminders_.contains(group)) continue;
+    context_.core.start_timer(reminders_, group, context_.now());
+    if (stream.newest.sent_at + remind_after * context_.heartbeat() > context_.now())
+      needed_until_ = context_.now() + remind_after * context_.heartbeat();
+  }
+}
+
+void Source::review_roots() {
+  wire::Peers silent;
+  for (auto& [root, reviews] : watched_) {
+    if (++reviews < ping_after) continue;
+    if (reviews >= remind_after || context_.is_mute(root)) {
+      silent.push_back(root);
+    } else {
+      context_.send(root, {.body = encode(Ping{}), .urgent = true});
+    }
+  }
+  for (const PeerRef root : silent) {
+    watched_.erase(root);
+    if (context_.core.env.link_status(root).recovery) peer_failed(root);
+  }
+}
+
+// It is repeated, ever less often, until a root answers or the stream expires.
+void Source::remind(const Id& group) {
+  const std::optional<Mark> mark = mark_of(group);
+  if (!mark || context_.core.departing) return;
+  context_.route({.group = group,
+                  .body = encode(Reminder{*mark}),
+                  .origin = context_.core.self,
+                  .proof = history_.find(group)->proof});
+  reminders_.schedule(group, context_.now() + 2 * context_.retry_time(reminders_.size()) +
+                                 std::chrono::milliseconds(mark->age_ms / 8));
+}
+
+void Source::on_reminded(PeerRef root, const Id& group) {
+  if (!reminders_.contains(group)) return;
+  reminders_.cancel(group);
+  sent_through(group, root);
+  if (reminders_.size() == 0)
+    needed_until_ = std::min(needed_until_, context_.now() + context_.retry_time(0));
+}
+
+void Source::tick() {
+  const MonoTime now = context_.now();
+  for (const Id& group : reminders_.take_due(now)) remind(group);
+  if (now < review_at_) return;
+  review_roots();
+  history_.expire(now);
+  review_at_ = history_.streams().empty() && watched_.empty() ? never : now + context_.heartbeat();
+}
+
+void Source::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [root, reviews] : watched_) in_use.push_back(root);
+  for (const auto& [group, stream] : history_.streams())
+    if (stream.root) in_use.push_back(stream.root);
+}
+
+}  // namespace canopy::scribe::recovery

@@ -1,0 +1,52 @@
+// A publisher's side of recovery: keeps its batches, answers fetches, and tells a new root how far
+// its streams had got under one that failed. Not thread-safe.
+#pragma once
+
+#include <boost/container/flat_map.hpp>
+
+#include "overlay/scribe/recovery/context.hpp"
+#include "overlay/scribe/recovery/send_history.hpp"
+
+namespace canopy::scribe::recovery {
+
+class Source {
+ public:
+  explicit Source(const Context& context) : context_(context), history_(context.core.config) {}
+
+  // Sets the chain of a publish that is about to be sent for the first time.
+  void keep(wire::Publish& publish);
+  wire::Chain keep(const Id& group, std::uint64_t last_id, std::uint32_t count, std::uint16_t flags,
+                   const Buffer& body);
+  // This root has the group's latest batch, and may not have passed it on yet.
+  void sent_through(const Id& group, PeerRef root);
+  SendHistory& history() noexcept { return history_; }
+  std::optional<Mark> mark_of(const Id& group);
+  // Whether members are fetching messages, or are about to.
+  bool is_needed() const { return context_.now() < needed_until_; }
+
+  // `from` is empty if it was routed.
+  void on_fetch(PeerRef from, const Fetch& fetch);
+  void on_reminded(PeerRef root, const Id& group);
+  void on_pong(PeerRef root);
+  void unreachable(PeerRef peer);
+  void peer_failed(PeerRef peer);
+
+  void tick();
+  MonoTime next_deadline() const { return std::min(review_at_, reminders_.next()); }
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  std::uint64_t settled_index(const Id& group, const SendHistory::Stream& stream) const;
+  void review_roots();
+  void remind(const Id& group);
+
+  const Context& context_;
+  SendHistory history_;
+  // The roots that are not known to have outlived their latest batch, and the reviews since then.
+  boost::container::flat_map<PeerRef, unsigned> watched_;
+  DeadlineSet<Id> reminders_;
+  MonoTime review_at_ = never;
+  MonoTime needed_until_ = MonoTime::min();
+};
+
+}  // namespace canopy::scribe::recovery

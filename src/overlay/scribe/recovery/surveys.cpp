@@ -1,0 +1,100 @@
+#include "overlay/scribe/recovery/surveys.hpp"
+
+namespace canopy::scribe::recovery {
+namespace {
+
+constexpr int survey_pause_share = 10;  // of a heartbeat interval, between two of one group
+constexpr int survey_heartbeats = 15;   // until an unrepeated one is forgotten
+
+}  // namespace
+
+void Surveys::on_survey(Group& group, PeerRef from, const wire::RecoveryData& data,
+                        const Survey& survey) {
+  Open& open = open_[data.group];
+  for (const PeerRef peer : data.peers)
+    if (!add_witness(open.former_roots, peer)) return;
+  // The asker's oldest question stays, or its repeats would outrun the answers of a slow link.
+  if (open.askers.count(from) > 1) open.askers.erase(std::prev(open.askers.upper_bound(from)));
+  open.askers.emplace(from, Asker{survey.number, last_number_ + 1});
+  const MonoTime due = open.passed_at + context_.heartbeat() / survey_pause_share;
+  open.is_due = true;
+  if (context_.now() >= due) return pass_on(group, data.group, open);
+  context_.core.start_timer(timers_, data.group, due);
+}
+
+void Surveys::pass_on(Group& group, const Id& id, Open& open) {
+  Environment& core = context_.core;
+  open.is_due = false;
+  open.passed_at = context_.now();
+  open.passed = ++last_number_;
+  core.start_timer(timers_, id, context_.now() + survey_heartbeats * context_.heartbeat());
+  if (group.standing() == Standing::root) {
+    // A root that has left has handed its ledger over.
+    for (const PeerRef peer : std::exchange(open.former_roots, {}))
+      if (!core.pastry.has_left(peer)) ledgers_.note_witness(group, id, peer);
+    if (group.lent) ledgers_.note_witness(group, id, group.loan.holder);
+    ledgers_.ask_witnesses(id);
+    const SurveyReply reply{open.passed, ledgers_.publishers(id)};
+    const auto& [marks, gap_age_ms, is_final] = reply.publishers;
+    if (is_final || gap_age_ms || !marks.empty()) on_reply(group, id, reply);
+  } else if (group.parent() && !core.env.link_status(group.parent()).recovery) {
+    on_reply(group, id, {open.passed, {.gap_age_ms = 0, .is_final = true}});
+  } else if (group.parent()) {
+    context_.send(group.parent(),
+                  {.group = id, .body = encode(Survey{open.passed}), .peers = open.former_roots});
+  }
+}
+
+void Surveys::ledger_changed(Group& group, const Id& id) {
+  const Open* open = find_mapped(open_, id);
+  if (open == nullptr || group.standing() != Standing::root) return;
+  // The question was last passed to a parent, so its witnesses have not been asked here.
+  if (!open->is_due && !open->former_roots.empty()) return;
+  ledgers_.ask_witnesses(id);
+  const SurveyReply reply{open->passed, ledgers_.publishers(id)};
+  if (reply.publishers.is_final) on_reply(group, id, reply);
+}
+
+void Surveys::on_reply(Group& group, const Id& id, const SurveyReply& reply) {
+  if (reply.number == 0) {
+    for (const Child& child : group.children) answer(group, id, child.peer, reply);
+    return answer(group, id, context_.core.self, reply);
+  }
+  Open* open = find_mapped(open_, id);
+  if (open == nullptr) return;
+  std::map<PeerRef, std::uint64_t> answered;
+  std::erase_if(open->askers, [&](const auto& asker) {
+    if (asker.second.needs > reply.number) return false;
+    answered[asker.first] = asker.second.number;
+    return reply.publishers.is_final;
+  });
+  for (const auto& [asker, number] : answered) answer(group, id, asker, {number, reply.publishers});
+  if (!open->askers.empty()) return;
+  open_.erase(id);
+  timers_.cancel(id);
+}
+
+void Surveys::answer(Group& group, const Id& id, PeerRef asker, const SurveyReply& reply) {
+  if (asker == context_.core.self) return receiver_.on_publishers(group, id, reply);
+  context_.send_down(group, asker, {id, encode(reply)});
+}
+
+void Surveys::tick() {
+  for (const Id& id : timers_.take_due(context_.now())) {
+    Group* group = context_.table.find(id);
+    if (group != nullptr && open_.at(id).is_due) {
+      pass_on(*group, id, open_.at(id));
+    } else {
+      open_.erase(id);
+    }
+  }
+}
+
+void Surveys::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [id, open] : open_) {
+    in_use.insert(in_use.end(), open.former_roots.begin(), open.former_roots.end());
+    for (const auto& [peer, asker] : open.askers) in_use.push_back(peer);
+  }
+}
+
+}  // namespace canopy::scribe::recovery
