@@ -26,6 +26,8 @@ bool Scribe::Parts::age(std::uint32_t& within_ms, PeerRef origin, std::uint32_t 
 
 bool Scribe::Parts::age(wire::RoutedBody& body, std::uint32_t waited_ms) {
   if (auto* publish = std::get_if<wire::Publish>(&body)) {
+    // A publisher waits for the answers to its announcement, and a late one does no harm.
+    if (publish->reply_within_ms != 0 && is_internal(publish->name)) return true;
     // Late or not, it is published: only its publisher knows no more of it.
     age(publish->reply_within_ms, publish->origin, waited_ms);
     if (!age(publish->within_ms, publish->origin, waited_ms)) publish->within_ms = 1;
@@ -172,7 +174,7 @@ bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
 // --- Direct messages ---
 
 void Scribe::Parts::on(PeerRef from, wire::Publish& message) {
-  message.reply_within_ms = core.left_of(message.reply_within_ms);
+  if (!is_internal(message.name)) message.reply_within_ms = core.left_of(message.reply_within_ms);
   if (!dissemination.acceptable(message.body)) {
     ++core.counters.limits_met;
   } else if (!outlived(message, 0)) {

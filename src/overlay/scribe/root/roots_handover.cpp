@@ -255,6 +255,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     group = table_.find(state.group);
     if (!group) return false;
     record.replaced_root = {};
+    record.failed_epoch = 0;  // continuing the other root's loan would hide this side's messages
   }
   table_.recovery().ledgers().take_over(*group, from, state, root_since);
   if (state.awaits_claims || (had_loan && !group->lent)) await_claims(record);
