@@ -8,10 +8,13 @@
 namespace canopy::channel {
 namespace {
 
-// In heartbeats. By then a publisher has given up on an unanswered batch.
-constexpr int stream_memory = 40;
 constexpr Duration route_poll_interval = std::chrono::milliseconds(20);
 constexpr Duration receipt_delay = std::chrono::milliseconds(5);
+
+// By then a publisher has given up on an unanswered batch.
+Duration stream_memory(const interest::Host& host) {
+  return host.config.retention + 40 * host.heartbeat();
+}
 
 bool is_valid(const interest::pb::Delivery& delivery, const Buffer& body) {
   const std::uint32_t count = delivery.count();
@@ -96,7 +99,7 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
   if (delivery.attempt() < stream.attempt) return;
   if (delivery.attempt() > stream.attempt) stream = {delivery.attempt(), delivery.oldest()};
   stream.used = true;
-  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(stream_memory * host_.heartbeat());
+  if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(stream_memory(host_));
 
   touched_.clear();
   absent_.clear();
@@ -255,7 +258,7 @@ void Receiver::tick() {
     std::erase_if(waiting_, [this](const Address& member) {
       return !streams_.contains({member.shared ? 0 : member.id, member.publisher, member.shared});
     });
-    sweep_at_ = streams_.empty() ? never : now + stream_memory * host_.heartbeat();
+    sweep_at_ = streams_.empty() ? never : now + stream_memory(host_);
   }
   host_.env.wake_at(std::min({sweep_at_, poll_at_, answer_at_}));
 }

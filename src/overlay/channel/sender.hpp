@@ -6,8 +6,8 @@
 // then starts a new attempt, so nothing arrives twice unless a peer stops answering.
 //
 // A peer that does not answer is first *overdue*: publishes stop waiting for it, and its copies are
-// kept. Once it is *silent*, work that may run twice goes to other members. When it is *down*, the
-// kept copies are dropped.
+// kept. Once it is *silent*, work that may run twice goes to other members. After the retention
+// time it is *down*, and the kept copies are dropped.
 #pragma once
 
 #include <deque>
@@ -72,6 +72,7 @@ class Sender {
     bool is_suspected() const noexcept { return receiver.suspected; }
     bool is_overdue() const noexcept { return receiver.overdue; }
     bool is_down() const noexcept { return receiver.down || (repeats && receiver.silent); }
+    bool may_return() const noexcept { return !receiver.down && !gone; }
     bool is_remote() const noexcept { return receiver.remote; }
     bool is_distant() const noexcept { return receiver.distant; }
     bool has_room() const noexcept { return unconfirmed < room && !receiver.suspected; }
@@ -120,6 +121,8 @@ class Sender {
 
   // The destination is told when its peer answers.
   static void note_loss(Destination& destination, bool is_certain);
+  // A copy is kept for it outside the channels.
+  static void note_kept(Destination& destination) { destination.receiver.unsettled = true; }
   bool has_kept_copies() const;
   void tell(PeerRef peer, const interest::pb::Frame& frame) { send_(peer, frame, {}); }
 

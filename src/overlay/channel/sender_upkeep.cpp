@@ -11,8 +11,6 @@ namespace {
 constexpr int ticks_per_heartbeat = 4;
 // How long a peer may leave its channels unanswered; longer while anything else arrives from it.
 constexpr unsigned silent_ticks_max = 3 * ticks_per_heartbeat;
-// How long copies are kept. After an outage of 6.4 to 12.6 s, TCP retransmits at about 13 s.
-constexpr unsigned kept_ticks_max = 15 * ticks_per_heartbeat;
 constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
 constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 constexpr int asked_members_max = 1024;  // in one probe
@@ -194,16 +192,17 @@ void Sender::note_silence(Remote& receiver) {
       5 * host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer(peer);
   const bool is_heard = link.received_at > host_.env.now() - silence_max;
   if (receiver.silent_ticks > ticks_per_heartbeat) receiver.suspected = true;
-  // A peer that refuses connections need not be waited for, unless its work might run twice.
-  const bool has_ended = receiver.link_failures > 2 &&
-                         std::ranges::none_of(receiver.destinations,
-                                              [](const auto& one) { return one.second.repeats; });
   const bool is_silent =
       receiver.silent_ticks > (is_heard ? slow_link_ticks_max : silent_ticks_max);
+  // A peer that refuses connections need not be waited for, unless its work might run twice.
+  const auto repeats = [](const auto& one) { return one.second.repeats; };
+  const bool has_ended = receiver.link_failures > 2 &&
+                         (is_silent || std::ranges::none_of(receiver.destinations, repeats));
+  const bool has_expired =
+      receiver.silent_ticks * host_.heartbeat() / ticks_per_heartbeat > host_.config.retention;
   const bool falls_silent = is_silent && !std::exchange(receiver.silent, true);
   if (receiver.down) return;
-  if (!has_ended &&
-      !(is_silent && (receiver.silent_ticks > kept_ticks_max || !owner_.may_keep()))) {
+  if (!has_ended && !(is_silent && (has_expired || !owner_.may_keep()))) {
     if (falls_silent)
       give_up(receiver, [](const Copy& copy, bool) { return copy.destination->repeats; });
     if (falls_silent || (!receiver.overdue && receiver.suspected && !is_heard)) pass_over(receiver);

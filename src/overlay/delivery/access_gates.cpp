@@ -36,6 +36,12 @@ void AccessGates::look(const wire::GroupName& name) {
   host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(),
                            asked_at = host_.env.now()](boost::system::error_code error,
                                                        const wire::GroupState& state) {
+    if (const channel::PendingBatch& oldest = *gate.waiting.front().first;
+        error == errc::timed_out && oldest.terms.outage == scribe::OutagePolicy::extend_timeout &&
+        host_.env.now() < oldest.started + host_.config.retention) {
+      gate.looking = false;
+      return look(name);
+    }
     // With a limit on creators, a name without a group may be used only as a log's subject.
     const bool open = !error || (error == errc::no_such_group &&
                                  (!host_.config.creators || index_.has_log_for(name)));

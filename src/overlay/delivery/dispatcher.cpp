@@ -75,10 +75,44 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t first, s
 void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
   copy.pending->has_direct_copies = true;
   ++copy.pending->items[copy.item].copies;
-  const bool is_behind = !queue_group.waiting.empty() && copy.entry().number == 0;
+  const bool is_behind =
+      copy.entry().number == 0 ? !queue_group.waiting.empty() : queue_group.has_waiting_keys;
   if (!is_behind && assign(copy, queue_group)) return;
+  // Besides this copy, the item has one for its routing.
+  const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
+  if (item.accepted || item.copies > 2) keep_for_silent_members(copy);
+  wait(copy, queue_group);
+}
+
+void Dispatcher::wait(const Copy& copy, QueueGroup& queue_group) {
   queue_group.waiting.push_back(copy);
+  queue_group.has_waiting_keys |= copy.entry().number != 0;
   waiting_queue_groups_.insert(queue_group_key_);
+}
+
+// If no member answers, one whose return the copy is to wait for.
+Dispatcher::Destination* Dispatcher::silent_member(const Copy& copy) {
+  const scribe::PublishTerms& terms = copy.pending->terms;
+  if (terms.outage != scribe::OutagePolicy::extend_timeout || terms.expects_reply) return nullptr;
+  Destination* silent = nullptr;
+  for (const interest::Entry* member : members_) {
+    if (!admits(copy, *member)) continue;
+    Destination& destination = channels_.destination_of(*member);
+    if (!destination.may_return()) continue;
+    if (!destination.is_down()) return nullptr;
+    silent = &destination;
+  }
+  return silent;
+}
+
+// A silent queue group must not hold up a publisher that has other subscribers.
+void Dispatcher::keep_for_silent_members(Copy& copy) {
+  Destination* silent = copy.kept || !may_keep_ ? nullptr : silent_member(copy);
+  if (!silent) return;
+  copy.kept = copy.owed = true;
+  copy.destination = silent;
+  channel::Sender::note_kept(*silent);
+  on_kept(copy);
 }
 
 void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {
@@ -184,6 +218,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   }
 
   if (!best) {
+    if (silent_member(copy)) return false;
     for (const interest::Entry* member : members_) {
       if (!admits(copy, *member)) continue;
       Destination& destination = channels_.destination_of(*member);
@@ -244,10 +279,12 @@ void Dispatcher::on_returned(std::vector<Copy> copies) {
       continue;
     }
     ++reassigned_;
-    if (copy.entry().number == 0)
+    if (copy.entry().number == 0) {
       unkeyed.push_back(copy);
-    else
-      assign(copy, queue_group_again(copy, destination.queue));
+    } else if (QueueGroup& queue_group = queue_group_again(copy, destination.queue);
+               !assign(copy, queue_group)) {
+      wait(copy, queue_group);
+    }
   }
   for (; !unkeyed.empty(); unkeyed.pop_back()) {
     QueueGroup& queue_group = queue_group_again(unkeyed.back(), unkeyed.back().destination->queue);
@@ -266,9 +303,10 @@ void Dispatcher::flush() {
   channels_.flush();
   while (std::exchange(room_changed_, false)) {
     std::erase_if(waiting_queue_groups_, [this](std::uint64_t key) {
-      auto& [queue, waiting, turn] = queue_groups_.at(key);
+      auto& [queue, waiting, turn, has_waiting_keys] = queue_groups_.at(key);
       while (!waiting.empty() && assign(waiting.front(), queue_group_again(waiting.front(), queue)))
         waiting.pop_front();
+      has_waiting_keys &= !waiting.empty();
       return waiting.empty();
     });
     channels_.flush();
@@ -277,6 +315,15 @@ void Dispatcher::flush() {
 
 void Dispatcher::tick() {
   if (!channels_.tick()) return;
+  for (const std::uint64_t key : waiting_queue_groups_) {
+    QueueGroup& queue_group = queue_groups_.at(key);
+    for (Copy& copy : queue_group.waiting) {
+      if (copy.kept || !copy.pending->items[copy.item].accepted) continue;
+      queue_group_again(copy, queue_group.queue);
+      keep_for_silent_members(copy);
+      if (!copy.kept) break;
+    }
+  }
   if (queue_groups_.size() > 4 * channels_.destinations())
     std::erase_if(queue_groups_,
                   [](const auto& queue_group) { return queue_group.second.waiting.empty(); });

@@ -61,6 +61,7 @@ class Dispatcher final : private channel::Sender::Owner {
     std::string queue;
     std::deque<Copy> waiting;  // for any member that has room
     std::size_t turn = 0;
+    bool has_waiting_keys = false;
   };
 
   void on_confirmed(const Copy& copy) override;
@@ -78,6 +79,9 @@ class Dispatcher final : private channel::Sender::Owner {
   void offer(Copy copy, QueueGroup& queue_group);
   // Returns false if the copy has to wait.
   bool assign(Copy& copy, QueueGroup& queue_group);
+  void wait(const Copy& copy, QueueGroup& queue_group);
+  Destination* silent_member(const Copy& copy);
+  void keep_for_silent_members(Copy& copy);
   void send_copy(Destination& destination, const Copy& copy);
   void skip(const Copy& copy, Destination& destination);
   void note_loss(const Copy& copy, Destination& destination);

@@ -190,9 +190,9 @@ void Distributor::send_direct_copies(channel::PendingBatch& pending) {
       dispatcher_.dispatch(pending, start.end, stretch.end, direct);
     for (std::uint32_t index = start.end; index < stretch.end && !fans_.empty(); ++index) {
       if (pending.items[index].sequence == 0) continue;
-      if (!direct.empty()) dispatcher_.dispatch(pending, index, direct);
       ++routed_;
       pending.items[index].accepted = true;  // as by a root, even if every subscriber has gone
+      if (!direct.empty()) dispatcher_.dispatch(pending, index, direct);
       for (const Dispatcher::Fan& fan : fans_) dispatcher_.fan_out(pending, index, fan);
     }
     start = stretch;
@@ -243,6 +243,7 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
   scribe::PublishTerms terms = pending.terms;
   terms.in_filters = part.path == Path::both;
   terms.in_routes = part.in_routes;
+  terms.is_listed = index_.find_name(interest::hash_name(pending.creator, name)) != nullptr;
   // That the name has no group is no failure if a queue member takes the message.
   if (part.gated && part.path == Path::group) terms.chain = 0;
   // The queue members' copies need the root's verdict.
@@ -282,7 +283,7 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part)
   scribe::PublishTerms terms = pending.terms;
   terms.key = nullptr;
   terms.labels = nullptr;
-  terms.in_filters = true;
+  terms.in_filters = terms.is_listed = true;
   terms.in_routes = part.in_routes;
   for (auto next = items.begin(); next != items.end();) {
     Part sent{.items = {}, .tree = tree.name};

@@ -23,8 +23,9 @@ OverdueNotices::Mark OverdueNotices::mark_of(PeerRef peer) const {
   return boot_mark(descriptor.id, descriptor.incarnation);
 }
 
+// After an outage, the link to the publisher may return some seconds later than that to a witness.
 Duration OverdueNotices::patience() const {
-  return 3 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
+  return 5 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
 }
 
 // The root alone would not do, because it may be the publisher.

@@ -10,6 +10,8 @@ using boost::system::error_code;
 
 namespace {
 constexpr Duration call_time_max = std::chrono::seconds(20);
+// It outlasts an outage of 20 s and the recovery, but not a command's default timeout.
+constexpr Duration append_time_max = std::chrono::seconds(25);
 constexpr Duration attempt_timeout = std::chrono::seconds(2);  // grows with each timeout
 constexpr Duration retry_pause = std::chrono::milliseconds(200);
 // A gateway that has just started needs a moment to become known.
@@ -175,7 +177,8 @@ void Client::give_up(Exchange& exchange) {
 
 void Client::retry(const ExchangePtr& exchange) {
   if (host_.is_stopping()) return exchange->done(failure(errc::shutting_down));
-  if (host_.env.now() - exchange->started >= call_time_max) return give_up(*exchange);
+  const Duration time_max = is_append(exchange->call) ? append_time_max : call_time_max;
+  if (host_.env.now() - exchange->started >= time_max) return give_up(*exchange);
   host_.env.after(retry_pause, [this, exchange] { attempt(exchange); });
 }
 

@@ -5,10 +5,9 @@
 namespace canopy::interest {
 namespace {
 
-// In heartbeats. An owner expires after six to seven intervals of silence.
+// In heartbeats.
 constexpr int sign_lead = 2;
 constexpr int age_interval = 5;
-constexpr unsigned silent_rounds_max = 6;
 constexpr unsigned busy_mismatches_max = 3;
 constexpr std::size_t signs_max = 50'000;  // their marks fit in one digest
 
@@ -21,6 +20,13 @@ void Liveness::note_update() {
   if (digest_at_ != never) return;
   digest_at_ = now + sign_interval * host_.heartbeat();
   sign_at_ = digest_at_ - sign_lead * host_.heartbeat();
+}
+
+// An owner's last sign of life may be a whole interval older than its outage.
+unsigned Liveness::silent_rounds_max() const {
+  const auto heartbeats = static_cast<int>(host_.config.retention / host_.heartbeat());
+  return static_cast<unsigned>(std::max(heartbeats + sign_interval, 3 * sign_interval) /
+                               age_interval);
 }
 
 void Liveness::on_sign(const pb::Sign& sign) {
@@ -70,7 +76,7 @@ void Liveness::tick() {
     sign_at_ = is_needed ? digest_at_ - sign_lead * host_.heartbeat() : never;
   }
   if (now >= age_at_)
-    age_at_ = table_.age(silent_rounds_max) ? now + age_interval * host_.heartbeat() : never;
+    age_at_ = table_.age(silent_rounds_max()) ? now + age_interval * host_.heartbeat() : never;
   host_.env.wake_at(std::min({sign_at_, digest_at_, age_at_}));
 }
 

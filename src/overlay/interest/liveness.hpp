@@ -21,6 +21,8 @@ class Liveness {
   // Returns whether this peer should compare its table with its parent's.
   bool on_digest(const pb::Digest& digest);
   void tick();
+  // Table::age() forgets an owner after so many calls without a sign of life.
+  unsigned silent_rounds_max() const;
 
  private:
   void send_digest();

@@ -328,7 +328,8 @@ void Replicator::answer_askers() {
 void Replicator::answer(PeerRef to, const pb::Fetch& fetch) {
   // The answer to an earlier request is still on its way.
   if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
-  std::vector<pb::Update> pages = table_.pages_for(fetch, host_.env.now());
+  std::vector<pb::Update> pages =
+      table_.pages_for(fetch, host_.env.now(), liveness_.silent_rounds_max());
   pb::Frame frame;
   for (pb::Update& page : pages) {
     *frame.mutable_page() = std::move(page);

@@ -439,12 +439,13 @@ pb::Fetch Table::versions(const std::set<PeerRef>& owners) const {
   return fetch;
 }
 
-std::vector<pb::Update> Table::pages_for(const pb::Fetch& fetch, MonoTime now) const {
+std::vector<pb::Update> Table::pages_for(const pb::Fetch& fetch, MonoTime now,
+                                         unsigned rounds_max) const {
   const auto known = versions_by_mark(fetch);
   std::vector<pb::Update> pages;
   for (const auto& [ref, owner] : owners_) {
     // An owner that is about to expire is not passed on, or peers could keep it alive in turn.
-    if (ref != self_ && (fetch.own_only() || owner.silent_rounds > 4)) continue;
+    if (ref != self_ && (fetch.own_only() || owner.silent_rounds > rounds_max - 2)) continue;
     const auto had = known.find(owner.mark);
     if (had == known.end() ? owner.version != 0 && !fetch.known_only()
                            : owner.version > had->second)

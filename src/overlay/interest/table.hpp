@@ -103,7 +103,8 @@ class Table {
   pb::Fetch versions() const;
   pb::Fetch versions(const std::set<PeerRef>& owners) const;
   // The pages that a peer with these versions lacks.
-  std::vector<pb::Update> pages_for(const pb::Fetch& fetch, MonoTime now) const;
+  std::vector<pb::Update> pages_for(const pb::Fetch& fetch, MonoTime now,
+                                    unsigned rounds_max = UINT32_MAX) const;
 
   const std::set<PeerRef>& behind() const noexcept { return behind_; }
   // Those of which it has lacked the same change since that time.

@@ -163,7 +163,14 @@ void GroupAdmin::restrictions(const GroupName& group,
                               const std::shared_ptr<Promise<GroupDefinition>>& done) {
   if (node_.scribe().holds_loan(scribe::group_id(node_.full_name(group), Id::bits)))
     return done->complete({}, GroupDefinition{});
-  access(group, done);
+  const wire::GroupName name = node_.full_name(group);
+  if (node_.refuse(done, &name)) return;
+  // A publish waits for this answer, and a pause of this process may have used up the time for it.
+  node_.scribe().look(name, [this, name, done](auto error, const wire::GroupState& state) {
+    if (error == errc::timed_out) return node_.scribe().look(name, tells(done));
+    tells(done)(error, state);
+  });
+  node_.after_input();
 }
 
 void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const AccessList& access,
@@ -171,6 +178,7 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
                             const std::shared_ptr<Promise<GroupDefinition>>& done) {
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
+  if (offline_.is_offline()) return done->fail(errc::unreachable);
   node_.scribe().set_access(name, version, to_wire(access), token_key(secret),
                             after_rematching(name, to_wire(access), after_storing(tells(done))));
   node_.after_input();
@@ -180,6 +188,7 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
                               const std::shared_ptr<Promise<>>& done) {
   const wire::GroupName name = node_.full_name(group);
   if (node_.refuse(done, &name) || !done->commit()) return;
+  if (offline_.is_offline()) return done->fail(errc::unreachable);
   // The answer to a deletion does not say whether the group had a log to delete as well.
   // Assume that it had, in case the deletion overtakes the question.
   const auto before = std::make_shared<wire::GroupState>();
@@ -208,6 +217,7 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
                           token_key(options.token), after_rematching(name, access, defined),
                           options.flow == FlowPolicy::drop, log);
   };
+  if (offline_.is_offline()) return done(errc::unreachable, {});
   if (options.mode > GroupMode::durable) return done(errc::unsupported, {});
   if (options.mode != GroupMode::durable) return define({}, done);
   if (options.retention.age.count() < 0) return done(errc::limit, {});
@@ -219,6 +229,7 @@ void GroupAdmin::create_group(const wire::GroupName& name, const CreateOptions& 
 
 scribe::StateCompletion GroupAdmin::after_storing(const scribe::StateCompletion& done) {
   return [this, done](boost::system::error_code error, const wire::GroupState& state) {
+    if (!error && offline_.is_offline()) error = errc::unconfirmed;
     if (error || state.mode != wire::GroupMode::durable) return done(error, state);
     logs_.definition_changed(state.name, [=] { done(error, state); });
   };

@@ -6,15 +6,16 @@
 
 #include "overlay/delivery/parts.hpp"
 #include "overlay/durable/client.hpp"
-#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/offline_hold.hpp"
 #include "overlay/scribe/common/access.hpp"
 
 namespace canopy::node {
 
 class GroupAdmin {
  public:
-  GroupAdmin(const OperationContext& node, delivery::Parts& interest, durable::Client& logs)
-      : node_(node), interest_(interest), logs_(logs) {}
+  GroupAdmin(const OperationContext& node, delivery::Parts& interest, durable::Client& logs,
+             const OfflineHold& offline)
+      : node_(node), interest_(interest), logs_(logs), offline_(offline) {}
 
   void create(const GroupName& group, GroupMode mode, const std::shared_ptr<Promise<>>& done);
   void create(const GroupName& group, const CreateOptions& options,
@@ -38,6 +39,7 @@ class GroupAdmin {
     return [this, name, restricted = scribe::restricts_joining(access), done](
                boost::system::error_code error, const auto&... results) {
       if (error && error != errc::unconfirmed) return done(error, results...);
+      if (offline_.is_offline()) error = errc::unconfirmed;
       interest_.group_changed(name, restricted,
                               [done, error, results...] { done(error, results...); });
     };
@@ -57,6 +59,7 @@ class GroupAdmin {
   const OperationContext& node_;
   delivery::Parts& interest_;
   durable::Client& logs_;
+  const OfflineHold& offline_;
   std::vector<Key> default_managers_;
 };
 

@@ -7,10 +7,12 @@
 #include <canopy/error.hpp>
 
 #include "base/error_cause.hpp"
+#include "base/text/daemon_groups.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/request_run.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/wire/content.hpp"
 
 namespace canopy::node {
@@ -31,6 +33,11 @@ wire::AckMode to_wire(Ack ack) {
 // Longer than anybody waits, and can be added to any time. 0 stays 0.
 Duration bounded(std::chrono::milliseconds time) {
   return std::clamp<std::chrono::milliseconds>(time, 0ms, 24h);
+}
+
+// The daemons recover from the failures of their own publishes.
+bool is_application_group(const wire::GroupName& name) {
+  return !scribe::is_housekeeping(name) && name.name != placement_group_name;
 }
 
 }  // namespace
@@ -67,17 +74,56 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
     return done->report({offset, batch.count, error});
   }
   for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
+  if (!offline_.is_holding() || !is_application_group(name))
+    return send(name, std::move(batch), offset, options, done, std::move(labels));
+  const Duration timeout = explicit_timeout(options).value_or(node_.scribe().config().retention);
+  offline_.hold(batch.body.size(), timeout, [=, this](errc error) {
+    if (error == errc{}) return send(name, batch, offset, options, done, labels);
+    break_chain(options.chain);
+    done->report({offset, batch.count, error});
+  });
+}
+
+// The daemon sets Tuning::request_timeout even if it is the profile's.
+std::optional<Duration> Messaging::explicit_timeout(const PublishOptions& options) const {
+  if (options.ack == Ack::members && options.members_time > 0ms)
+    return bounded(options.members_time);
+  static const Duration lan_timeout = scribe::Config::lan().request_timeout;
+  static const Duration wan_timeout = scribe::Config::wan().request_timeout;
+  const Duration timeout = node_.scribe().config().request_timeout;
+  if (timeout == (node_.options.profile == Profile::wan ? wan_timeout : lan_timeout)) return {};
+  return timeout;
+}
+
+void Messaging::confirm_when_online(BatchOutcome outcome, Duration timeout,
+                                    const BatchObserverRef& done) {
+  offline_.hold(0, timeout, [done, outcome = std::move(outcome)](errc error) mutable {
+    if (error != errc{}) outcome.error = error;
+    done->report(std::move(outcome));
+  });
+}
+
+void Messaging::send(const wire::GroupName& name, wire::Batch batch, std::uint32_t offset,
+                     const PublishOptions& options, const BatchObserverRef& done,
+                     wire::LabelsRef labels) {
+  const std::optional<Duration> timeout = explicit_timeout(options);
+  auto outage = timeout ? scribe::OutagePolicy::wait : scribe::OutagePolicy::extend_timeout;
+  if (!is_application_group(name)) outage = scribe::OutagePolicy::fail;
   // Scribe calls `on_wait` only while it still has `finish`.
   const auto on_wait = [observer = done.get()] { observer->report({}); };
   const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
-  auto finish = [this, done, offset, ack, chain = options.chain,
+  auto finish = [this, done, offset, ack, outage, chain = options.chain,
                  required = options.require_storage](const scribe::PublishOutcome& outcome) {
     boost::system::error_code error = outcome.error;
     if (required && !error && !outcome.persisted) {
       error = explained(errc::no_storage, ErrorCause::not_stored);
       break_chain(chain);
     }
-    done->report({offset + outcome.offset, outcome.count, error, result_of(outcome, ack)});
+    BatchOutcome part{offset + outcome.offset, outcome.count, error, result_of(outcome, ack)};
+    if (error || outage == scribe::OutagePolicy::fail || !offline_.is_offline())
+      return done->report(std::move(part));
+    const bool waits = outage == scribe::OutagePolicy::extend_timeout;
+    confirm_when_online(std::move(part), waits ? node_.scribe().config().retention : 0s, done);
   };
   interest_.publish(name, interest::hash_key(options.key), to_wire(ack), std::move(batch.body),
                     std::move(finish),
@@ -91,7 +137,8 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
                      .labels = std::move(labels),
                      .sender = options.sender,
                      .expects_reply = options.expects_reply,
-                     .unhurried = options.unhurried});
+                     .unhurried = options.unhurried,
+                     .outage = outage});
   node_.after_input();
 }
 

@@ -6,7 +6,7 @@
 #include <canopy/request.hpp>
 
 #include "overlay/peer/common/batch_outcome.hpp"
-#include "overlay/peer/operation_context.hpp"
+#include "overlay/peer/offline_hold.hpp"
 #include "overlay/peer/subscriptions/pattern_subscriptions.hpp"
 #include "overlay/peer/subscriptions/queue_members.hpp"
 #include "overlay/wire/batch.hpp"
@@ -16,12 +16,13 @@ namespace canopy::node {
 class Messaging {
  public:
   Messaging(const OperationContext& node, Memberships& memberships, PatternSubscriptions& patterns,
-            QueueMembers& queue_members, delivery::Parts& interest)
+            QueueMembers& queue_members, delivery::Parts& interest, OfflineHold& offline)
       : node_(node),
         memberships_(memberships),
         patterns_(patterns),
         queue_members_(queue_members),
-        interest_(interest) {}
+        interest_(interest),
+        offline_(offline) {}
 
   void join(const GroupName& group, JoinOptions options,
             std::shared_ptr<Promise<Subscription>> done);
@@ -48,6 +49,10 @@ class Messaging {
              const ReplyOptions& options, const std::shared_ptr<Promise<>>& done);
 
  private:
+  void send(const wire::GroupName& name, wire::Batch batch, std::uint32_t offset,
+            const PublishOptions& options, const BatchObserverRef& done, wire::LabelsRef labels);
+  void confirm_when_online(BatchOutcome outcome, Duration timeout, const BatchObserverRef& done);
+  std::optional<Duration> explicit_timeout(const PublishOptions& options) const;
   PublishResult result_of(const scribe::PublishOutcome& outcome, Ack ack) const;
   RequestResult result_of(const scribe::RequestOutcome& outcome) const;
 
@@ -56,6 +61,7 @@ class Messaging {
   PatternSubscriptions& patterns_;
   QueueMembers& queue_members_;
   delivery::Parts& interest_;
+  OfflineHold& offline_;
 };
 
 }  // namespace canopy::node

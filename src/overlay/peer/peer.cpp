@@ -22,6 +22,7 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
 
 void Peer::depart(const std::function<void()>& leaving) {
   if (std::exchange(state_, NodeState::departing) != NodeState::active) return;
+  offline_.shut_down();
   const Duration time_max = context_.options.departure_time_max * 3 / 5;
   memberships_.work().depart(time_max, [this, leaving, deadline = host_.now() + time_max] {
     scribe().drain_roots();
@@ -46,6 +47,7 @@ void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime dea
 
 void Peer::stop() {
   state_ = NodeState::stopped;
+  offline_.shut_down();
   memberships_.work().close();
   queue_members_.end(errc::shutting_down);
   patterns_.end(errc::shutting_down);
@@ -80,9 +82,11 @@ void Peer::after_input() {
   scribe().flush();
   if (state_ == NodeState::joining && pastry().active()) {
     state_ = NodeState::active;
+    offline_.activated();
     host_.activated();
     interest_.start();
   }
+  offline_.after_input();
   host_.input_handled();
 }
 

@@ -130,8 +130,10 @@ class Peer final : private scribe::Events {
   node::Memberships memberships_{scribe(), interest_, durable_.client, host_, context_.options};
   node::PatternSubscriptions patterns_{scribe(), interest_, memberships_};
   node::QueueMembers queue_members_{interest_, memberships_};
-  node::GroupAdmin admin_{context_, interest_, durable_.client};
-  node::Messaging messaging_{context_, memberships_, patterns_, queue_members_, interest_};
+  node::OfflineHold offline_{context_};
+  node::GroupAdmin admin_{context_, interest_, durable_.client, offline_};
+  node::Messaging messaging_{context_,       memberships_, patterns_,
+                             queue_members_, interest_,    offline_};
   LogRate lagging_log_;
 };
 

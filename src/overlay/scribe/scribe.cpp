@@ -523,6 +523,7 @@ void Scribe::leaf_set_changed() { parts_->roots.ring_changed(); }
 
 void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
 void Scribe::peer_returned(PeerRef peer) {
+  parts_->publisher.peer_returned(peer);
   parts_->roots.peer_returned(peer);
   if (parts_->loans) parts_->loans->peer_returned();
 }

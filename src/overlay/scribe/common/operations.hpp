@@ -40,6 +40,13 @@ struct PublishOutcome {
   bool bypassed_root = false;  // as in PublishResult
 };
 
+// What a publish does while its group is out of reach (publish/publisher_outages.cpp).
+enum class OutagePolicy : std::uint8_t {
+  fail,
+  wait,            // until its timeout
+  extend_timeout,  // wait for up to Config::retention
+};
+
 struct PublishTerms {
   // ack members: zero: Config::tracked_timeout; child_expiry at the most. Begins anew when
   // it is the message's turn, if it had to wait for that (publish_lines.hpp).
@@ -67,6 +74,8 @@ struct PublishTerms {
   bool in_routes = false;      // as in wire::Publish
   // While it returns false, the publish waits for Scribe::resume_publishing().
   std::function<bool()> may_leave = nullptr;
+  OutagePolicy outage = OutagePolicy::fail;
+  bool is_listed = false;  // the interest table shows that the group exists
 };
 
 // What the definition of a durable group has beside its mode. See wire::GroupState.

@@ -26,15 +26,26 @@ void PublishTable::look_again(std::uint64_t sequence, MonoTime at) {
   drop_stale_timers();
 }
 
+void PublishTable::set_aside(std::uint64_t sequence) {
+  Entry& entry = pending_.at(sequence);
+  if (memory_of(*entry.publish) > aside_bytes_left_ || std::exchange(entry.is_aside, true)) return;
+  aside_bytes_left_ -= memory_of(*entry.publish);
+  room_.give_back(entry.publish->message.body.size());
+}
+
 std::unique_ptr<PendingPublish> PublishTable::take(std::uint64_t sequence) {
   const auto found = pending_.find(sequence);
   if (found == pending_.end()) return nullptr;
   auto publish = std::move(found->second.publish);
+  if (found->second.is_aside) {
+    aside_bytes_left_ += memory_of(*publish);
+  } else {
+    room_.give_back(publish->message.body.size());
+  }
   pending_.erase(found);
   const auto group = by_group_.find(publish->message.group);
   group->second.erase(std::ranges::lower_bound(group->second, sequence));
   if (group->second.empty()) by_group_.erase(group);
-  room_.give_back(publish->message.body.size());
   drop_stale_timers();
   return publish;
 }

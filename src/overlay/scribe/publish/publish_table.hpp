@@ -50,6 +50,9 @@ struct PendingPublish {
   std::function<void()> on_wait = nullptr;
   wire::LabelsRef labels = nullptr;  // of the batch that was submitted
   bool duplicate = false;
+  bool outlasts_outage = false;
+  bool parked = false;    // its group was not found during an outage
+  Duration spare_time{};  // by which an outage may still extend the deadline
   MonoTime stored_at{};
   PeerRef via = {};  // the holder through which it is on its way to `sent_to`
 };
@@ -86,7 +89,8 @@ inline void restart_timeout(PendingPublish& publish, MonoTime from) {
 
 class PublishTable {
  public:
-  PublishTable(std::size_t count_max, std::size_t bytes_max) : room_(count_max, bytes_max) {}
+  PublishTable(std::size_t count_max, std::size_t bytes_max)
+      : room_(count_max, bytes_max), aside_bytes_left_(bytes_max) {}
 
   bool has_room_for(const Buffer& body) const noexcept { return room_.has_room_for(body.size()); }
   std::size_t size() const noexcept { return pending_.size(); }
@@ -95,6 +99,8 @@ class PublishTable {
   void add(std::uint64_t sequence, PendingPublish&& publish, MonoTime look_at);
   PendingPublish* find(std::uint64_t sequence);
   void look_again(std::uint64_t sequence, MonoTime at);
+  // Leaves its room to other publishes, unless `bytes_max` of memory is set aside already.
+  void set_aside(std::uint64_t sequence);
   // Null if there is none.
   std::unique_ptr<PendingPublish> take(std::uint64_t sequence);
 
@@ -116,6 +122,7 @@ class PublishTable {
   struct Entry {
     std::unique_ptr<PendingPublish> publish;
     MonoTime look_at = never;
+    bool is_aside = false;
   };
   using Timer = std::pair<MonoTime, std::uint64_t>;
 
@@ -129,6 +136,7 @@ class PublishTable {
   // A timer that was moved or cancelled stays until it comes to the top, which is always valid.
   std::priority_queue<Timer, std::vector<Timer>, std::greater<>> timers_;
   Quota room_;
+  std::size_t aside_bytes_left_;
 };
 
 }  // namespace canopy::scribe

@@ -120,6 +120,7 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.on_wait = terms.on_wait;
   publish.may_leave = terms.may_leave;
   publish.labels = terms.labels;
+  allow_for_outage(publish, terms);
   if (is_storable(publish) && (is_captured(publish) || core_.events.stores(group))) {
     // Earlier ones may still wait for the root's refusal. The log takes ids only in their order.
     const auto lane = lanes_.find(group);
@@ -173,6 +174,7 @@ void Publisher::send_queued(const Id& group) {
   while (!lane.queued.empty()) {
     PendingPublish& next = lane.queued.front();
     restart_timeout(next, lane.progress_at);
+    extend_timeout(next);
     if (next.message.holder != 0 && core_.now() - next.stored_at > KeptBodies::wait_max)
       next.message.holder = 0;
     const std::size_t window = batch_window(group);
@@ -248,6 +250,7 @@ std::size_t Publisher::batch_window(const Id& group) {
 
 bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
   const wire::Publish& next = lane.queued.front().message;
+  if (lane.parked != 0) return false;
   if (!pending_.has_room_for(next.body)) {
     if (!std::exchange(lane.waits_for_room, true)) lanes_without_room_.push(group);
     return false;
@@ -361,6 +364,7 @@ void Publisher::leave_window(PendingPublish& pending) {
   lane.bytes_in_flight -= credit_cost(pending.message);
   bytes_in_flight_ -= credit_cost(pending.message);
   --lane.batches_in_flight;
+  if (std::exchange(pending.parked, false)) --lane.parked;
 }
 
 void Publisher::fail_queued(const Id& group, const wire::PublishAck& ack,
@@ -582,7 +586,7 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   if (ack.id.publisher != self.id || ack.id.incarnation != self.incarnation) return;
   PendingPublish* pending = pending_.find(ack.id.sequence);
-  if (!pending) return;
+  if (!pending || park_if_group_is_missing(*pending, ack)) return;
   if (ack.error == static_cast<std::uint16_t>(errc::unsupported)) {
     const Id group = pending->message.group;
     if (ack.root && ack.root != core_.self)
@@ -671,6 +675,7 @@ void Publisher::peer_failed(PeerRef peer) {
   }
   // A new root may wait for any failed peer near it, so failures in a row add up.
   if (!core_.pastry.has_left(peer)) {
+    outages().note_evicted(peer);
     for (const auto& [group, lane] : lanes_) {
       const std::vector<std::uint64_t> waiting = pending_.after(group, 0);
       if (!waiting.empty() && awaits_failover(*pending_.find(waiting.front())))
@@ -705,7 +710,7 @@ bool Publisher::is_over(const PendingPublish& pending, std::uint64_t sequence) c
 void Publisher::review(std::uint64_t sequence) {
   PendingPublish* pending = pending_.find(sequence);
   if (!pending) return;  // another's retry has ended it
-  if (postpone_retry(*pending)) return;
+  if (postpone_retry(*pending) || wait_out_outage(*pending)) return;
   const Id& group = pending->message.group;
   if (is_over(*pending, sequence)) {
     give_up(*pending, sequence);

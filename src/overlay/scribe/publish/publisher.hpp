@@ -35,6 +35,7 @@
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/loan/loans.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
+#include "overlay/scribe/publish/outage_memory.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
 #include "overlay/scribe/publish/publish_lines.hpp"
 #include "overlay/scribe/publish/publish_table.hpp"
@@ -71,6 +72,7 @@ class Publisher final : public loan::TreePublishes {
   void on_held(const wire::PublishHeld& held);
   void on_root_address(const wire::RootAddress& address);
   void peer_failed(PeerRef peer);
+  void peer_returned(PeerRef peer);
   // Routes what would go, or went, straight to this peer.
   void avoid(PeerRef peer);
   void shut_down();
@@ -94,6 +96,8 @@ class Publisher final : public loan::TreePublishes {
     bool waits_for_loan = false;
     std::uint8_t loan_reviews = 0;
     bool waits_for_room = false;  // it is in lanes_without_room_
+    bool group_is_missing = false;
+    std::uint32_t parked = 0;  // of the batches in flight
   };
 
   void send_queued(const Id& group);
@@ -128,6 +132,13 @@ class Publisher final : public loan::TreePublishes {
   void send_through(PeerRef holder, const wire::Publish& publish, PeerRef root);
   void bypass_holder(PendingPublish& pending);
 
+  // In publisher_outages.cpp:
+  OutageMemory& outages();
+  void allow_for_outage(PendingPublish& publish, const PublishTerms& terms);
+  void extend_timeout(PendingPublish& publish) const;
+  bool park_if_group_is_missing(PendingPublish& pending, const wire::PublishAck& ack);
+  bool wait_out_outage(PendingPublish& pending);
+
   // In publisher_limits.cpp:
   bool back_off(PendingPublish& pending, const wire::PublishAck& ack);
   void leave_line(const Id& group, std::uint64_t sequence);
@@ -155,6 +166,7 @@ class Publisher final : public loan::TreePublishes {
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.
   std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;
+  std::unique_ptr<OutageMemory> outages_;
   IdMap<Lane> lanes_;
   std::vector<Id> lanes_to_review_;
   Fifo<Id> lanes_without_room_;  // in the table of pending publishes

@@ -1,0 +1,67 @@
+#include "overlay/peer/offline_hold.hpp"
+
+namespace canopy::node {
+
+void OfflineHold::activated() {
+  const pastry::Pastry& ring = node_.peer.pastry();
+  applies_ = is_transient(node_.peers[ring.self()]) && !ring.leaf_set().empty();
+}
+
+void OfflineHold::after_input() {
+  if (!applies_) return;
+  const pastry::Pastry& ring = node_.peer.pastry();
+  if (!ring.leaf_set().empty()) evictions_ = ring.counters().evictions;
+  // Until the rings have merged, this node may still be the root of every group.
+  if (is_offline()) merged_at_ = node_.host.now() + 2 * node_.scribe().config().heartbeat_interval;
+}
+
+bool OfflineHold::is_offline() const {
+  const pastry::Pastry& ring = node_.peer.pastry();
+  return applies_ && ring.leaf_set().empty() && ring.counters().evictions != evictions_;
+}
+
+// Peers fall silent some seconds before they are evicted.
+bool OfflineHold::is_unsettled() const {
+  const pastry::Pastry& ring = node_.peer.pastry();
+  if (ring.leaf_set().empty()) return is_offline();
+  return ring.is_isolated() || node_.host.now() < merged_at_;
+}
+
+void OfflineHold::hold(std::size_t bytes, Duration timeout, Task task) {
+  constexpr std::size_t task_bytes = 1024;
+  if (node_.is_stopping()) return task(errc::shutting_down);
+  // Outcomes have no bytes, and are limited by the publishes that were in flight.
+  if (bytes != 0 && bytes_ >= node_.scribe().config().pending_bytes_max / 2)
+    return task(errc::queue_full);
+  bytes_ += bytes + task_bytes;
+  held_[++last_number_] = {bytes + task_bytes, std::move(task)};
+  deadlines_.emplace(node_.host.now() + timeout, last_number_);
+  review_later();
+}
+
+void OfflineHold::review_later() {
+  if (held_.empty() || std::exchange(is_review_due_, true)) return;
+  node_.host.after(node_.scribe().config().heartbeat_interval / 10, [this] { review(); });
+}
+
+void OfflineHold::review() {
+  is_review_due_ = false;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= node_.host.now())
+    finish(deadlines_.extract(deadlines_.begin()).mapped(), errc::timed_out);
+  while (!held_.empty() && !is_unsettled()) finish(held_.begin()->first, {});
+  if (held_.empty()) deadlines_.clear();
+  review_later();
+}
+
+void OfflineHold::finish(std::uint64_t number, errc error) {
+  const auto entry = held_.extract(number);
+  if (!entry) return;
+  bytes_ -= entry.mapped().bytes;
+  entry.mapped().task(error);
+}
+
+void OfflineHold::shut_down() {
+  while (!held_.empty()) finish(held_.begin()->first, errc::shutting_down);
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,67 @@
+#include "overlay/scribe/publish/outage_memory.hpp"
+
+#include <algorithm>
+
+namespace canopy::scribe {
+namespace {
+
+constexpr std::size_t missing_peers_max = 256;
+constexpr int ring_merge_heartbeats = 8;
+
+}  // namespace
+
+void OutageMemory::note_used(const Id& group) {
+  if (used_[0].size() >= core_.config.groups_max / 2) used_[1] = std::exchange(used_[0], {});
+  used_[0].insert(std::hash<Id>{}(group));
+}
+
+void OutageMemory::forget(const Id& group) {
+  for (auto& hashes : used_) hashes.erase(std::hash<Id>{}(group));
+}
+
+bool OutageMemory::was_used(const Id& group) const {
+  const std::size_t hash = std::hash<Id>{}(group);
+  return used_[0].contains(hash) || used_[1].contains(hash);
+}
+
+OutageMemory::MissingPeer& OutageMemory::entry_of(PeerRef peer) {
+  const Id& id = core_.env.peers().id(peer);
+  const auto found = std::ranges::find(missing_, id, &MissingPeer::id);
+  if (found != missing_.end()) return *found;
+  if (missing_.size() < missing_peers_max) return missing_.emplace_back(MissingPeer{id});
+  return *std::ranges::min_element(missing_, {}, &MissingPeer::until) = {id};
+}
+
+void OutageMemory::note_silent(PeerRef peer) {
+  entry_of(peer).until = core_.now() + core_.config.retention;
+}
+
+// Pastry reports a dead peer again whenever it has probed it in vain.
+void OutageMemory::note_evicted(PeerRef peer) {
+  const std::uint64_t incarnation = core_.env.peers()[peer].incarnation;
+  if (std::exchange(entry_of(peer).evicted_incarnation, incarnation) != incarnation)
+    note_silent(peer);
+}
+
+void OutageMemory::note_returned(PeerRef peer) {
+  const auto found = std::ranges::find(missing_, core_.env.peers().id(peer), &MissingPeer::id);
+  if (found != missing_.end()) note_returned(*found);
+}
+
+void OutageMemory::note_returned(MissingPeer& missing) const {
+  const Duration merge = core_.answer_time(ring_merge_heartbeats * core_.config.heartbeat_interval);
+  missing.until = std::min(missing.until, core_.now() + merge);
+  missing.evicted_incarnation = 0;
+}
+
+bool OutageMemory::is_peer_missing() {
+  bool any = false;
+  for (MissingPeer& missing : missing_) {
+    if (core_.now() >= missing.until) continue;
+    any = true;
+    if (core_.pastry.leaf_set().find(missing.id)) note_returned(missing);  // it has restarted
+  }
+  return any;
+}
+
+}  // namespace canopy::scribe

@@ -1,0 +1,43 @@
+// Tells whether a root's "no such group" may only be the effect of an outage: this node has
+// published to the group, and a peer that may have it is missing. Bounded, and not thread-safe.
+#pragma once
+
+#include <array>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_set.hpp>
+
+#include "overlay/scribe/common/environment.hpp"
+
+namespace canopy::scribe {
+
+class OutageMemory {
+ public:
+  explicit OutageMemory(const Environment& core) : core_(core) {}
+
+  void note_used(const Id& group);
+  void forget(const Id& group);
+  bool was_used(const Id& group) const;
+
+  // A peer is missing for the retention time, or until the rings have merged after its return.
+  void note_silent(PeerRef peer);
+  void note_evicted(PeerRef peer);
+  void note_returned(PeerRef peer);
+  bool is_peer_missing();
+
+ private:
+  struct MissingPeer {
+    Id id;
+    MonoTime until = {};
+    std::uint64_t evicted_incarnation = 0;
+  };
+
+  MissingPeer& entry_of(PeerRef peer);
+  void note_returned(MissingPeer& missing) const;
+
+  const Environment& core_;
+  std::array<boost::unordered_flat_set<std::size_t>, 2> used_;  // hashes: recent and earlier
+  std::vector<MissingPeer> missing_;
+};
+
+}  // namespace canopy::scribe
