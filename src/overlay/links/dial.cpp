@@ -35,7 +35,8 @@ Dial::Dial(Dialer& dialer, bool retry, Dialer::Done done)
       deadline_(dialer.io_),
       stagger_(dialer.io_) {}
 
-void Dial::start(const std::vector<Endpoint>& addresses) {
+void Dial::start(const std::vector<Endpoint>& addresses, Duration time_max) {
+  options_.time_max = time_max;
   out_of_time_after(options_.time_max);
   for (const Endpoint& endpoint : addresses) {
     error_code not_numeric;

@@ -19,7 +19,7 @@ class Dial : public std::enable_shared_from_this<Dial> {
  public:
   Dial(Dialer& dialer, bool retry, Dialer::Done done);
 
-  void start(const std::vector<Endpoint>& addresses);
+  void start(const std::vector<Endpoint>& addresses, Duration time_max);
 
   // No callback follows. The dialer does it before it goes.
   void cancel();

@@ -14,10 +14,11 @@ Dialer::~Dialer() {
   for (const auto& dial : std::exchange(dials_, {})) dial->cancel();
 }
 
-std::shared_ptr<Dial> Dialer::start(std::vector<Endpoint> addresses, bool retry, Done done) {
+std::shared_ptr<Dial> Dialer::start(std::vector<Endpoint> addresses, bool retry, Done done,
+                                    std::optional<Duration> time_max) {
   auto dial = std::make_shared<Dial>(*this, retry, std::move(done));
   dials_.push_back(dial);
-  dial->start(addresses);
+  dial->start(addresses, time_max.value_or(options_.time_max));
   return dial;
 }
 

@@ -15,6 +15,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -46,8 +47,9 @@ class Dialer {
   Dialer& operator=(const Dialer&) = delete;
 
   // Calls `done` once, never inside this call, unless cancelled before.
-  // `retry`: the peer failed lately.
-  std::shared_ptr<Dial> start(std::vector<Endpoint> addresses, bool retry, Done done);
+  // `retry`: the peer failed lately. `time_max` replaces that of the options.
+  std::shared_ptr<Dial> start(std::vector<Endpoint> addresses, bool retry, Done done,
+                              std::optional<Duration> time_max = {});
   void cancel(const std::shared_ptr<Dial>& dial);
 
   std::size_t attempts() const noexcept { return attempts_; }

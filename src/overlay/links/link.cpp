@@ -85,6 +85,21 @@ void Link::fail(StreamEnd end) {
   finish();
 }
 
+void Link::reset_connection() {
+  reset_on_close(socket().native_handle());
+  fail({StreamEnd::Kind::failed, "replaced by a new connection after an outage"});
+}
+
+OutageDetector::State Link::check_for_outage() {
+  const int descriptor = socket().native_handle();
+  if (outage_.state() == OutageDetector::State::answering) {
+    if (delivered_ == bytes_written() || read_at() > mono_now() - std::chrono::milliseconds(500))
+      return outage_.state();
+    if (undelivered_bytes(descriptor) == 0) delivered_ = bytes_written();
+  }
+  return outage_.update(path_state(descriptor).value_or(PathState{}));
+}
+
 void Link::abandon() {
   state_ = State::gone;
   host_ = nullptr;
@@ -257,6 +272,7 @@ void Link::on_end(const StreamEnd& end) {
   const auto self = shared_from_this();
   input_ended_ = true;
   const bool orderly = end.kind == StreamEnd::Kind::closed;
+  read_to_end_ = orderly;
   const State before = state_;
   if (before != State::leaving && before != State::gone) host_->link_lost(*this, end);
   if (state_ == State::gone) return;

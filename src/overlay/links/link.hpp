@@ -30,6 +30,7 @@
 #include "overlay/links/frame_stream.hpp"
 #include "overlay/links/link_use.hpp"
 #include "overlay/links/options.hpp"
+#include "overlay/links/outage_detector.hpp"
 #include "overlay/links/path_length.hpp"
 #include "overlay/links/send_budget.hpp"
 #include "overlay/wire/env.hpp"
@@ -102,6 +103,9 @@ class Link final : public FrameStream {
   // Ends at once for something that must not be, with link_lost().
   void fail(StreamEnd end);
 
+  // Fails because a new connection replaces it. Data in the socket is never delivered afterwards.
+  void reset_connection();
+
   // Ends at once, without a word to the host.
   void abandon();
 
@@ -109,6 +113,11 @@ class Link final : public FrameStream {
   Duration socket_round_trip();
   // Asks whether the process at the other end still answers.
   void ask_alive();
+
+  // Costs system calls only if the link is quiet and may have unacknowledged data.
+  OutageDetector::State check_for_outage();
+  // Whether the other side has closed, and all that it sent has been read.
+  bool was_read_to_end() const noexcept { return read_to_end_; }
 
   // There is something to gather.
   void wake() { flush(); }
@@ -163,6 +172,7 @@ class Link final : public FrameStream {
   SendBudget budget_{leaves_machine_};
   FlightLimit flight_;
   PathLength length_;
+  OutageDetector outage_;
   CongestionChoice congestion_;
   std::string system_algorithm_;  // of congestion control; empty until another was asked for
   std::uint64_t written_when_checked_ = 0;  // by socket_is_full()
@@ -172,6 +182,7 @@ class Link final : public FrameStream {
   std::vector<wire::EncodedFrame> own_frames_;  // of the handshake and its like
   bool deliver_ = true;                         // while leaving
   bool input_ended_ = false;
+  bool read_to_end_ = false;
   std::unique_ptr<boost::asio::steady_timer> timer_;
 };
 

@@ -44,7 +44,8 @@ class LinkEvents {
   virtual void disconnected(PeerRef peer, Disconnect reason) = 0;
 
   // A dial has failed, or the peer turned out to be another process than the
-  // descriptor says. Told at every failure, while something is queued.
+  // descriptor says. Told at every failure, while something is queued. Also told
+  // when frames may have been lost with one connection while another keeps the link up.
   virtual void unreachable(PeerRef peer, std::string_view text) = 0;
 
   // Of a link that this side dialled; and with `duplicate_name` when another

@@ -54,6 +54,7 @@ struct LinkUse {
   wire::ReceiveDictionary receive_groups;
   MonoTime established_at{};
   MonoTime last_used{};
+  MonoTime redial_at{};  // no replacement is dialled before
 
   bool supports(std::uint64_t feature) const noexcept { return (features & feature) != 0; }
 };

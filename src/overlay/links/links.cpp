@@ -20,7 +20,7 @@ using boost::system::error_code;
 
 namespace {
 
-constexpr Duration sweep_interval_max = std::chrono::seconds(5);
+constexpr Duration sweep_interval_max = std::chrono::seconds(2);  // notices an outage in time
 constexpr Duration idle_before_eviction = std::chrono::seconds(1);
 
 // Larger bulk messages are sent in fragments.
@@ -68,6 +68,7 @@ Links::Links(asio::io_context& io, PeerTable& peers, LinkEvents& events, wire::H
       book_(peers_, options_.outbox, counters_.dropped_full),
       dialer_(io, options_.dial),
       sweep_timer_(io),
+      outage_timer_(io),
       shutdown_timer_(io) {}
 
 Links::~Links() {
@@ -197,7 +198,9 @@ void Links::link_lost(Link& link, const StreamEnd& end) {
                       end.reason);
     return;
   }
-  if (!entry || entry->link.get() != &link) return;
+  if (!entry) return;
+  if (end.kind != StreamEnd::Kind::closed && another_link(*entry, link)) report_lost_frames(link);
+  if (entry->link.get() != &link) return;
   if (end.kind != StreamEnd::Kind::closed) ++counters_.lost;
   lose_link(*entry, link.use.given_up ? Disconnect::stalled : reason_of(end.kind));
 }
@@ -205,6 +208,7 @@ void Links::link_lost(Link& link, const StreamEnd& end) {
 void Links::lose_link(PeerEntry& entry, Disconnect reason) {
   const auto link = std::exchange(entry.link, nullptr);
   --counters_.links;
+  cancel_dial(entry);
   if (entry.challenge) return challenge_won(entry);
   if (const auto other = another_link(entry, *link)) {
     entry.link = other;
@@ -226,6 +230,10 @@ void Links::lose_link(PeerEntry& entry, Disconnect reason) {
     dial_if_due(entry);
 }
 
+void Links::report_lost_frames(const Link& link) {
+  if (!shutting_down_) events_.unreachable(link.use.peer, "one of its connections has broken");
+}
+
 std::shared_ptr<Link> Links::another_link(const PeerEntry& entry, const Link& lost) const {
   for (const auto& [number, link] : links_) {
     if (link.get() != &lost && link->use.entry == &entry &&
@@ -237,7 +245,10 @@ std::shared_ptr<Link> Links::another_link(const PeerEntry& entry, const Link& lo
 
 void Links::link_gone(Link& link) {
   end_handshake(link);
-  if (const auto successor = link.use.successor.lock()) successor->resume_reading();
+  if (const auto successor = link.use.successor.lock()) {
+    if (!link.was_read_to_end()) report_lost_frames(link);
+    successor->resume_reading();
+  }
   links_.erase(link.number());
   if (shutting_down_ && links_.empty()) end_shutdown();
 }
@@ -310,6 +321,7 @@ void Links::sweep_later() {
 void Links::sweep() {
   sweep_armed_ = false;
   recheck_certificates(true);
+  check_for_outages();
   if (const auto suppressed = log_.take_suppressed())
     log::warn("{} more link messages were not logged", suppressed);
   const MonoTime now = mono_now();
@@ -414,7 +426,7 @@ void Links::begin_shutdown() {
   std::vector<PeerEntry*> entries;
   book_.for_each([&](PeerEntry& entry) { entries.push_back(&entry); });
   for (PeerEntry* entry : entries) {
-    if (entry->dial) dialer_.cancel(std::exchange(entry->dial, nullptr));
+    cancel_dial(*entry);
     entry->timer.reset();
     entry->challenge.reset();
     if (entry->link)

@@ -6,7 +6,8 @@
 // bulk, and what is dropped is counted. Between two peers the order within a
 // class of traffic and lane (outbox.hpp) holds for as long as a link lives, also where the dials of
 // two peers that know each other have crossed and one link gives way. A peer that does not
-// answer is dialled again, after growing pauses, while something waits for it.
+// answer is dialled again, after growing pauses, while something waits for it. A connection
+// that an outage has silenced is replaced as soon as the peer can be dialled.
 //
 // One thread, the one that runs the io_context; nothing here blocks it but
 // listen() with a host name, at start-up.
@@ -116,14 +117,21 @@ class Links final : private LinkHost {
   void dialled(PeerEntry& entry, DialResult result, Encryption encryption);
   void redial_without_tls(Link& link);
   std::vector<Endpoint> addresses_of(const PeerEntry& entry) const;
+  void cancel_dial(PeerEntry& entry);
   void dial_failed(PeerEntry& entry, const std::string& text);
   void retry_later(PeerEntry& entry);
   void wait_to_retry(PeerEntry& entry, Duration pause);
   void retry(PeerEntry& entry);
-  void greet(DialResult result, PeerEntry* wanted, AddressDial request, Encryption encryption);
+  void greet(DialResult result, PeerEntry* wanted, AddressDial request, Encryption encryption,
+             Duration delay = {});
   void greeting_failed(Link& link, const boost::system::error_code& error, const std::string& text);
   void accepted(boost::asio::ip::tcp::socket socket);
   std::shared_ptr<Link> make_link(Link::Side side, boost::asio::ip::tcp::socket socket);
+
+  // Outages (links_redial.cpp)
+  void check_for_outages();
+  void redial_if_due(PeerEntry& entry);
+  void redialled(PeerEntry& entry, DialResult result);
 
   // Handshakes (links_handshake.cpp)
   std::optional<wire::HelloReject> refusal_of(const Link& link, const wire::Hello& hello) const;
@@ -148,6 +156,7 @@ class Links final : private LinkHost {
   // Established links (links.cpp)
   void gather_message(Link& link, const wire::Message& message, WriteBatch& batch);
   void lose_link(PeerEntry& entry, Disconnect reason);
+  void report_lost_frames(const Link& link);
   std::shared_ptr<Link> another_link(const PeerEntry& entry, const Link& lost) const;
   void erase_if_unused(PeerEntry& entry);
   bool make_room_for_link();
@@ -183,6 +192,7 @@ class Links final : private LinkHost {
   std::size_t seeds_dialling_ = 0;
   std::map<std::string, std::size_t> handshakes_by_host_;  // accepted ones
   boost::asio::steady_timer sweep_timer_;
+  boost::asio::steady_timer outage_timer_;
   bool sweep_armed_ = false;
   MonoTime distant_used_at_ = MonoTime::min();
   LogLimit log_;

@@ -101,9 +101,15 @@ std::vector<Endpoint> Links::addresses_of(const PeerEntry& entry) const {
 
 void Links::dialled(PeerEntry& entry, DialResult result, Encryption encryption) {
   entry.dial.reset();
+  const bool silent = result.error && result.error != asio::error::connection_refused;
+  entry.silent_since = silent ? std::min(entry.silent_since, mono_now()) : never;
   if (result.error) return dial_failed(entry, result.text);
   if (!make_room_for_link()) return dial_failed(entry, "too many links");
   greet(std::move(result), &entry, {}, encryption);
+}
+
+void Links::cancel_dial(PeerEntry& entry) {
+  if (entry.dial) dialer_.cancel(std::exchange(entry.dial, nullptr));
 }
 
 void Links::dial_failed(PeerEntry& entry, const std::string& text) {
@@ -121,6 +127,8 @@ void Links::dial_failed(PeerEntry& entry, const std::string& text) {
 void Links::retry_later(PeerEntry& entry) {
   Duration pause = options_.backoff_min;
   for (unsigned i = 1; i < entry.failures && pause < options_.backoff_max; ++i) pause *= 2;
+  if (entry.silent_since != never && mono_now() - entry.silent_since < options_.outage_time_max)
+    pause = std::min(pause, options_.outage_backoff_max);
   pause = random_.jittered(std::min(pause, options_.backoff_max), 0.5);
   entry.retry_at = mono_now() + pause;
   wait_to_retry(entry, pause);
@@ -144,8 +152,8 @@ void Links::retry(PeerEntry& entry) {
     wait_to_retry(entry, remembered);
 }
 
-void Links::greet(DialResult result, PeerEntry* wanted, AddressDial request,
-                  Encryption encryption) {
+void Links::greet(DialResult result, PeerEntry* wanted, AddressDial request, Encryption encryption,
+                  Duration delay) {
   const auto link = make_link(Link::Side::dialled, std::move(result.socket));
   link->use.entry = wanted;
   wire::Hello hello = self_;
@@ -155,7 +163,12 @@ void Links::greet(DialResult result, PeerEntry* wanted, AddressDial request,
   if (hello.check != wire::Check::none) hello.version_min = hello.version_max = 0;
   link->use.request = std::move(request);
   if (wanted) wanted->greeting = link;
-  link->start(&hello, encryption == Encryption::off ? nullptr : tls_.credentials());
+  const auto credentials = encryption == Encryption::off ? nullptr : tls_.credentials();
+  if (delay == Duration::zero()) return link->start(&hello, credentials);
+  const auto timer = std::make_shared<asio::steady_timer>(io_, delay);
+  timer->async_wait([timer, link, hello, credentials](error_code) {
+    if (link->state() == Link::State::handshaking) link->start(&hello, credentials);
+  });
 }
 
 void Links::greeting_failed(Link& link, const error_code& error, const std::string& text) {

@@ -67,6 +67,11 @@ void Links::link_hello(Link& link, wire::Hello hello) {
   if (hello.peer.id == self_.peer.id) return refuse_namesake(link, hello.peer);
   const PeerRef peer = peers_.intern(hello.peer);
   PeerEntry* rival = book_.linked(hello.peer.id);
+  if (rival && rival->link->use.peer == peer && !rival->challenge &&
+      rival->link->check_for_outage() >= OutageDetector::State::silent) {
+    rival->link->reset_connection();
+    rival = book_.linked(hello.peer.id);
+  }
   if (rival) return settle(link, hello, peer, *rival);
   if (link.side() == Link::Side::accepted && !make_room_for_link()) {
     ++counters_.links_over_limit;
@@ -193,6 +198,8 @@ void Links::take_beside(Link& link, PeerRef peer, PeerEntry& entry, Verdict verd
   const bool old_is_in_use =
       verdict == Verdict::keep_both &&
       old_link->progress().received_at > mono_now() - std::chrono::seconds(1);
+  // If the peer has reset the old connection unnoticed, a ping reveals that.
+  if (verdict != Verdict::replace && link.side() == Link::Side::accepted) old_link->ask_alive();
   if (verdict == Verdict::keep)
     link.leave();
   else if (!old_is_in_use)
@@ -212,9 +219,10 @@ void Links::take_beside(Link& link, PeerRef peer, PeerEntry& entry, Verdict verd
 PeerEntry* Links::establish(Link& link, PeerEntry& entry, PeerRef peer) {
   PeerEntry* wanted = std::exchange(link.use.entry, &entry);
   if (wanted && wanted->greeting.get() == &link) wanted->greeting.reset();
-  if (entry.dial) dialer_.cancel(std::exchange(entry.dial, nullptr));
+  cancel_dial(entry);
   entry.timer.reset();
   entry.retry_at = {};
+  entry.silent_since = never;
   link.use.peer = peer;
   link.use.established_at = link.use.last_used = mono_now();
   end_handshake(link);
@@ -245,7 +253,7 @@ void Links::retire_others(const PeerEntry& entry, const PeerEntry* wanted) {
 void Links::retire(PeerEntry& entry) {
   entry.outbox.drop_all(counters_.dropped_unreachable);
   entry.timer.reset();
-  if (entry.dial) dialer_.cancel(std::exchange(entry.dial, nullptr));
+  cancel_dial(entry);
   if (const auto greeting = std::exchange(entry.greeting, nullptr)) drop(*greeting);
   if (entry.challenge)
     end_challenge(entry, {RejectCode::busy, "the peer with this name has just restarted"});

@@ -31,6 +31,9 @@ struct LinkOptions {
   // spread by half in either direction.
   Duration backoff_min = std::chrono::milliseconds(100);
   Duration backoff_max = std::chrono::seconds(10);
+  // While the peer's host does not answer at all, the pauses stay short for this long.
+  Duration outage_time_max = std::chrono::seconds(30);
+  Duration outage_backoff_max = std::chrono::milliseconds(400);
   Duration stable_after = std::chrono::seconds(5);  // a link this old clears its failures
   unsigned failures_max = 4;  // in a row; then what waits for the peer is dropped
 

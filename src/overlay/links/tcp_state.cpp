@@ -56,6 +56,11 @@ void set_undelivered_limit(int socket, std::size_t bytes) {
     setsockopt(socket, SOL_SOCKET, SO_SNDBUF, &half, sizeof half);
 }
 
+void reset_on_close(int socket) {
+  const linger at_once{1, 0};
+  setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+}
+
 std::string congestion_control(int socket) {
   std::array<char, algorithm_name_bytes + 1> name{};
   socklen_t size = algorithm_name_bytes;
@@ -78,14 +83,17 @@ std::optional<PathState> path_state(int socket, Duration since_read) {
   std::memcpy(&info, bytes.data(), sizeof info);
   std::memcpy(&shortest, bytes.data() + min_rtt_offset, sizeof shortest);
   const bool unread = queue_length(socket, SIOCINQ) != 0;
-  return PathState{
-      std::chrono::microseconds(info.tcpi_rtt),
-      info.tcpi_total_retrans,
-      unread ? Duration::zero()
-             : std::max<Duration>(milliseconds(info.tcpi_last_data_recv), since_read),
-      milliseconds(info.tcpi_last_ack_recv),
-      std::chrono::microseconds(std::min(shortest, info.tcpi_rtt)),
-      info.tcpi_snd_cwnd < info.tcpi_snd_ssthresh && info.tcpi_ca_state == TCP_CA_Open};
+  // A late acknowledgement of earlier data clears the count of retransmissions, but not the wait.
+  const std::uint8_t backoff = info.tcpi_unacked != 0 ? info.tcpi_backoff : 0;
+  return PathState{std::chrono::microseconds(info.tcpi_rtt),
+                   info.tcpi_total_retrans,
+                   unread ? Duration::zero()
+                          : std::max<Duration>(milliseconds(info.tcpi_last_data_recv), since_read),
+                   milliseconds(info.tcpi_last_ack_recv),
+                   std::chrono::microseconds(std::min(shortest, info.tcpi_rtt)),
+                   info.tcpi_snd_cwnd < info.tcpi_snd_ssthresh && info.tcpi_ca_state == TCP_CA_Open,
+                   std::max({info.tcpi_retransmits, info.tcpi_probes, backoff}),
+                   std::chrono::microseconds(info.tcpi_rto)};
 }
 
 }  // namespace canopy::net

@@ -20,6 +20,9 @@ std::size_t undelivered_bytes(int socket);
 // 0 lets the kernel choose again. Linux before 5.14 cannot do that, so there this has no effect.
 void set_undelivered_limit(int socket, std::size_t bytes);
 
+// Closing the socket then discards its data and resets the connection.
+void reset_on_close(int socket);
+
 std::string congestion_control(int socket);
 // Returns false if the kernel lacks the algorithm, or does not let this process or route use it.
 bool set_congestion_control(int socket, const std::string& name);
@@ -31,6 +34,8 @@ struct PathState {
   Duration acknowledgement_silence{};
   Duration shortest_round_trip{};
   bool slow_start = false;
+  unsigned timeouts = 0;  // retransmissions or window probes in a row that had no answer
+  Duration timeout{};     // the current wait between retransmissions
 };
 // gVisor always reports that data has just arrived. Unless data waits to be read, `data_silence` is
 // therefore at least `since_read`, the time since the caller last read any.

@@ -313,6 +313,7 @@ void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
   if (state_ < NodeState::active) definitions_.connected(hello);
   bootstrap_.connected(peer, hello);
+  neighbors_.connected(peer);
   doctor_.verify_advertised(hello);
   peer_.interest().on_link(peer, hello.features);
   after_input();

@@ -171,7 +171,14 @@ void Pastry::unreachable(PeerRef peer) {
 void Pastry::met(PeerRef peer) {
   const Turn turn(*this);
   if (state_.has_left || state_.holds(peer)) return;
-  if (state_.departed.renew(peer, state_.env.peers())) parts_.prober.probe(peer, goal::leaves);
+  if (state_.departed.renew(peer, state_.env.peers()))
+    return parts_.prober.probe(peer, goal::leaves);
+  if (!state_.departed.fell_silent(peer)) return;
+  // The probes that the peer would answer on its return were lost with the old connection.
+  if (state_.leaves.would_take(state_.id(peer)))
+    parts_.prober.probe_with_news(peer);
+  else
+    parts_.prober.probe(peer, goal::presence);
 }
 
 bool Pastry::is_overloaded() const { return parts_.acks.is_overloaded(); }

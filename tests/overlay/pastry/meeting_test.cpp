@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "overlay/pastry/recorder.hpp"
+#include "overlay/pastry/test_network.hpp"
 
 namespace canopy::pastry::test {
 namespace {
@@ -130,6 +131,21 @@ TEST_F(MeetingTest, AWalkIsBounded) {
   }
   EXPECT_LE(questions(), 64U);
   EXPECT_TRUE(compared_with().empty());
+}
+
+TEST(NewLinks, MergeARingWhosePeersHaveAllEvictedEachOther) {
+  for (const std::size_t size : {2U, 8U, 30U}) {
+    TestNetwork network(Config::lan(), size);
+    network.plane_ms = 1;
+    network.grow(size);
+    network.loss = 1;
+    network.run_for(20s);
+    ASSERT_FALSE(network.leaf_sets_exact());
+    network.loss = 0;
+    for (const auto& one : network.nodes())
+      for (const auto& other : network.nodes()) one.second->pastry->met(other.first);
+    EXPECT_TRUE(network.run_until([&] { return network.leaf_sets_exact(); }, 1s)) << size;
+  }
 }
 
 }  // namespace

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from harness.bench.links.measure import inspect_peers
 from harness.bench.links.network import batch, on_host
 from harness.bench.links.rows import host_name
 from harness.bench.links.systems import Deployment, start_nats_servers
@@ -160,9 +161,8 @@ class Trial:
         faults = "".join(f"{line}\n" for line in ledger.faults(returned_at + CATCH_UP_S))
         (self.run.logs / "faults.txt").write_text(faults)
         yield system, total | {"faults": faults.splitlines() if total.get("promise_failed") else []}
-        for host, daemon in self.run.daemons.items():
-            if host not in self.run.dead:
-                daemon.check_running()
+        if failures := inspect_peers(self.run)["failures"]:
+            raise Failure(failures[0])
 
     def breaks_promise(self, kind: str, figures: Figures) -> bool:
         has_reports = self.run.system == "canopy"

@@ -83,6 +83,12 @@ void NeighborWatch::removed(const PeerDescriptor& peer) {
   absent_.push_back({peer, now, now + pause_min});
 }
 
+// After a wide outage, Pastry may have forgotten this neighbour among all the failed peers.
+void NeighborWatch::connected(PeerRef peer) {
+  const auto is_peer = [&](const Absent& absent) { return absent.peer == peers_[peer]; };
+  if (std::ranges::any_of(absent_, is_peer)) found_(peer);
+}
+
 void NeighborWatch::stop() {
   timers_.cancel(timer_);
   absent_.clear();

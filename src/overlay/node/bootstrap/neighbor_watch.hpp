@@ -25,6 +25,8 @@ class NeighborWatch {
 
   // Call after every input to Pastry.
   void update();
+  // Call when there is a new link to the peer.
+  void connected(PeerRef peer);
   void stop();
 
   GonePeers& gone() noexcept { return gone_; }
