@@ -49,6 +49,8 @@ void Scribe::create(const wire::GroupName& name, wire::GroupMode mode, wire::Acc
 }
 
 void Scribe::join(const wire::GroupName& name, Completion done, const TokenKey& key) {
+  if (parts_->core.pastry.is_isolated())
+    parts_->roots.require_root(group_id(name, parts_->core.pastry.config().id_bits));
   parts_->operation()->tree.join(name, key, std::move(done));
 }
 
@@ -166,6 +168,7 @@ std::optional<Presence> Scribe::presence(const Id& group) const {
 
 void Scribe::last(const Id& group, LastCompletion done) {
   const auto parts = parts_->operation();
+  parts->roots.require_root(group);
   const Group* lent = parts->enrolled(group);
   if (!lent) return parts->last.ask(group, std::move(done));
   parts->loans->enrolments().fetch_last(*lent, group, [=, this](bool is_known) {
@@ -250,6 +253,7 @@ std::uint64_t Scribe::access_version(const Id& id) const {
 }
 
 void Scribe::replay(const Id& group, const wire::Position& after) {
+  parts_->roots.require_root(group);
   parts_->operation()->ordering.replay(group, after);
 }
 
@@ -527,6 +531,8 @@ void Scribe::peer_returned(PeerRef peer) {
   parts_->roots.peer_returned(peer);
   if (parts_->loans) parts_->loans->peer_returned();
 }
+
+void Scribe::isolation_ended(MonoTime began) { parts_->roots.isolation_ended(began); }
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;

@@ -237,6 +237,7 @@ class Scribe final : public pastry::Application {
   void leaf_set_changed() override;
   void leaf_failed(PeerRef peer) override;
   void peer_returned(PeerRef peer) override;
+  void isolation_ended(MonoTime began) override;
   void peer_failed(PeerRef peer) override;
   void measured(PeerRef peer, Duration round_trip) override;
   void activated() override;

@@ -31,6 +31,7 @@ namespace canopy::scribe {
 // callbacks and interfaces that are connected here.
 struct Scribe::Parts final : Tree::Listener,
                              Ordering::Root,
+                             Roots::Publishes,
                              LossReports::Listener,
                              Loans::Owner,
                              RecoveryOwner,
@@ -86,7 +87,11 @@ struct Scribe::Parts final : Tree::Listener,
     const RootRecord* record = roots.record(id);
     return record && record->own ? record->successor : PeerRef{};
   }
-  void renew_epoch(const Id& id) override { roots.renew_epoch(id); }
+  void epoch_overtaken(const Id& id) override { roots.epoch_overtaken(id); }
+
+  // --- Roots::Publishes ---
+  std::uint64_t kept_beyond(const Id&, const wire::Position&) const override { return 0; }
+  void resend_beyond(const Id&, const wire::Position&) override {}
 
   // --- Loans ---
   Loans::Host loan_host() override {
@@ -281,11 +286,17 @@ struct Scribe::Parts final : Tree::Listener,
   RootSearch search{core, catch_up};
   RootStates states{core, table, ordering};
   Keeping keeping{core, states};
-  Roots roots{core,     table,
-              tree,     ordering,
-              tracking, losses,
-              search,   states,
-              keeping,  [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
+  Roots roots{core,
+              table,
+              tree,
+              ordering,
+              tracking,
+              losses,
+              search,
+              states,
+              keeping,
+              *this,
+              [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
   RootAdministration changes{core, table, roots, states, keeping};
   Publisher publisher{core, table, *this, [this](const wire::Publish& publish) {
                         dissemination.serve(publish, Dissemination::Way::direct);

@@ -61,6 +61,7 @@ bool Admission::hold(const wire::Publish& publish, MonoTime now) {
     bytes_ += credit_cost(publish);
   } else if (publish.count == entry->second.publish.count) {
     entry->second.publish.after = publish.after;  // the one before it may have failed since
+    entry->second.publish.acked = publish.acked;
   }
   return true;
 }

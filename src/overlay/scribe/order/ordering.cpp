@@ -92,7 +92,9 @@ void Ordering::drop(Group& group, const Id& id) {
 // The membership before may have had another order.
 void Ordering::begin_membership(Group& group) {
   group.former_order.reset();
-  if (group.order) group.order->former = {};
+  if (!group.order) return;
+  group.order->former = {};
+  group.order->end_provisional();
 }
 
 // To a parent that is known to know of this.
@@ -120,7 +122,10 @@ Duration Ordering::patience(const Group& group) const {
 // --- Joining ---
 
 void Ordering::on_join(Group& group, const Id& id, const wire::GroupJoin& join) {
-  if (group.order) group.order->refills.remove(join.child);
+  if (group.order) {
+    group.order->refills.remove(join.child);
+    group.order->end_provisional();
+  }
   if (!join.position || (!group.order && group.in_tree())) return;
   ensure(group, id).refills.add(join.child, join.position, {});
   heard_of(group, id, join.position);
@@ -279,6 +284,8 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
   if (!multicast) return;
   const wire::Position position = position_of(step.item);
   order.placed.erase(multicast->id);
+  const std::size_t window = core_.config.ordered_duplicate_window;
+  if (order.latest_shared) order.latest_shared->note(multicast->id, window);
   // Another root may have placed the first part of the batch before, as single messages.
   const std::uint64_t first = wire::first_id(*multicast).sequence;
   std::uint64_t old = 0;
@@ -303,7 +310,6 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
     return miss(id, {position.epoch, first_position(step.item).sequence, position.sequence},
                 member);
   }
-  const std::size_t window = core_.config.ordered_duplicate_window;
   if (!order.seen.insert(multicast->id, window, member, multicast->count) ||
       order.latest.latest_of(multicast->id) == multicast->id.sequence) {
     core_.counters.duplicates_dropped += multicast->count;
@@ -594,6 +600,11 @@ void Ordering::look_at(Group& group, const Id& id) {
   GroupOrder& order = *group.order;
   const MonoTime now = core_.now();
   order.scheduled = never;
+  // Nobody could have answered while this node was paused or cut off.
+  if (core_.clock.is_stale(now) || (core_.pastry.is_isolated() && !group.root_role())) {
+    order.give_up_at = std::max(order.give_up_at, now + patience(group));
+    order.fetch_give_up_at = std::max(order.fetch_give_up_at, now + patience(group));
+  }
   if (order.ask_at <= now) close_hole(group, id);
   if (order.refill_at <= now || order.fetch_at <= now) refill(group, id);
   if (order.remind_at <= now) remind(group, id);

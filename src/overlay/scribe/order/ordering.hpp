@@ -31,6 +31,13 @@ namespace canopy::scribe {
 class Tracking;
 class Tree;
 
+// What a new root knows about the messages after the position from which it continues.
+enum class Succession : std::uint8_t {
+  handover,      // there are none, unless a higher epoch is known
+  rival_unused,  // there are none
+  uncertain,     // there may be some, so members get a gap after that position
+};
+
 class Ordering {
  public:
   // A publish has got its position; or has had one before, which is none if it
@@ -44,7 +51,7 @@ class Ordering {
     // empty.
     virtual PeerRef predecessor(const Id& id) const = 0;
     virtual PeerRef successor(const Id& id) const = 0;
-    virtual void renew_epoch(const Id& id) = 0;
+    virtual void epoch_overtaken(const Id& id) = 0;
   };
 
   Ordering(Environment& core, GroupTable& table, Tree& tree, Root& root, Tracking& tracking,
@@ -80,10 +87,16 @@ class Ordering {
 
   // --- For Roots ---
   // This node, the root, begins an epoch above this and all that it has heard
-  // of. `closed`: the old root's last position, if that has handed over. `rival_unused`: no message
-  // follows `closed`, even if a higher epoch is known.
+  // of. `closed`: the old root's last position, if it is known.
   std::uint64_t begin_epoch(Group& group, const Id& id, std::uint64_t known_epoch,
-                            const wire::Position& closed, bool rival_unused);
+                            const wire::Position& closed, Succession succession);
+  // How far a failed root's order can be continued, judging by this node and the children that
+  // have joined it, and the child that has the part which this node lacks.
+  struct Recovery {
+    wire::Position end;
+    PeerRef source;
+  };
+  static Recovery recoverable(const Group& group, bool has_list);
   // No message gets a place any more: the group is being handed over.
   void freeze(Group& group);
   // This node is not the root any more, and gives no positions.

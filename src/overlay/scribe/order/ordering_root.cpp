@@ -30,28 +30,33 @@ void offer_own(OrderStream& stream, const OrderItem& item, MonoTime now,
 // --- Epochs ---
 
 std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t known_epoch,
-                                    const wire::Position& closed, bool rival_unused) {
+                                    const wire::Position& closed, Succession succession) {
   GroupOrder& order = ensure(group, id);
   OrderStream& stream = order.stream;
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   const std::uint64_t highest =
       std::max({known_epoch, stream.position().epoch, order.highest.epoch, closed.epoch});
   // Not where another order is known of: its messages would be passed over without a word.
-  const auto handed = closed && closed.epoch == highest
+  const auto handed = closed && closed.epoch == highest && succession != Succession::uncertain
                           ? epoch_after(highest, self.id, self.incarnation)
                           : std::nullopt;
   const std::uint64_t epoch = handed ? *handed : epoch_above(highest, self.id, self.incarnation);
   std::vector<OrderStream::Step> steps;
-  const bool exact = handed || (closed && rival_unused);
-  if (!exact) {
+  const bool exact = handed || (closed && succession == Succession::rival_unused);
+  const bool continues =
+      exact || (succession == Succession::uncertain && closed > stream.position());
+  if (!continues) {
     while (stream.hole()) stream.give_up(core_.now(), steps);
   }
   order.sequencer = std::make_unique<RootSequencer>(epoch);
   order.frozen = false;
+  order.scope = EpochScope::shared;
+  order.diverged = false;
+  order.was_replaced = std::exchange(order.abdicated, false) && is_user_group(*group.name());
   ++core_.counters.epochs_begun;
-  if (!stream.started()) start(group, id, exact ? closed : wire::Position{epoch, 0});
+  if (!stream.started()) start(group, id, continues ? closed : wire::Position{epoch, 0});
   if (stream.position().epoch < epoch) {
-    const wire::EpochStart first{id, epoch, exact ? closed : stream.position(), exact};
+    const wire::EpochStart first{id, epoch, continues ? closed : stream.position(), exact};
     offer_own(stream, first, core_.now(), steps);
   }
   advance(group, steps, {});
@@ -61,6 +66,22 @@ std::uint64_t Ordering::begin_epoch(Group& group, const Id& id, std::uint64_t kn
   return epoch;
 }
 
+// With an access list, a child must not supply messages that the root has not checked. Publishers
+// then resend everything that a child lacks.
+Ordering::Recovery Ordering::recoverable(const Group& group, bool has_list) {
+  Recovery recovery{group.position(), {}};
+  if (!group.order) return recovery;
+  for (const Refill& owed : group.order->refills.all()) {
+    if (!group.children.contains(owed.peer)) continue;
+    if (!has_list) {
+      if (owed.cursor > recovery.end) recovery = {owed.cursor, owed.peer};
+    } else if (!group.position() && (!recovery.end || owed.cursor < recovery.end)) {
+      recovery.end = owed.cursor;
+    }
+  }
+  return recovery;
+}
+
 // Somebody has got further than this root knows of: another root was, or is, at
 // work. Messages of its epoch are taken before those of an older one, so this
 // node's has to be larger.
@@ -68,7 +89,7 @@ void Ordering::heard_of(Group& group, const Id& id, const wire::Position& positi
   GroupOrder& order = *group.order;
   order.highest = std::max(order.highest, position);
   if (order.sequencer && group.standing() == Standing::root) {
-    if (position > order.sequencer->last()) root_.renew_epoch(id);
+    if (position > order.sequencer->last()) root_.epoch_overtaken(id);
   } else if (group.parent() && position.epoch > order.stream.position().epoch) {
     core_.send(group.parent(), wire::RefillRequest{id, position, position});
   }
@@ -86,6 +107,8 @@ wire::Position Ordering::last_position(const Id& id) const {
 void Ordering::resign(Group& group) {
   if (!group.order) return;
   group.order->sequencer.reset();
+  group.order->latest_shared.reset();
+  group.order->end_provisional();
   group.order->frozen = false;
 }
 
@@ -94,6 +117,7 @@ void Ordering::handed_over(Group& group, PeerRef to) {
   if (!group.order) return;
   for (const wire::Publish& publish : group.order->waiting.take_all(core_.now()))
     core_.send(to, publish);
+  if (group.order->scope == EpochScope::withdrawn) return;
   // A pattern does not resume, but its members may lack what a root without any has accepted.
   const bool was_alone = !group.member && group.children.empty();
   if (!is_internal(*group.name()) || was_alone) pass_history(group, to);
@@ -159,6 +183,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_at_root(core_, publish.within_ms);
   table_.recovery().ledgers().note(*group, message);
+  if (group->member && publish.origin == core_.self) group->order->delivered_own_at = core_.now();
   table_.plans->send_chunks(*group, message, publish);
   std::vector<OrderStream::Step> steps;
   offer_own(stream, message, core_.now(), steps);

@@ -75,7 +75,8 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
   return group.standing() == Standing::root && !group.lent &&
-         !roots_.awaits_orphans(publish.group) && flow_.has_credit(group, publish) &&
+         !(group.order && group.order->is_catching_up()) && !roots_.awaits_orphans(publish.group) &&
+         flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
          host_is_ready(publish, group.unannounced) && table_.plans->admits(group, publish);
 }
@@ -229,7 +230,14 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
   if (tracked && !handing_over && !Ordering::serves(*group) && Tracking::overtaken(*group)) {
     roots_.renew_epoch(publish.group);
   }
-  if (Ordering::serves(*group)) return ordering_.serve(*group, publish.group, publish);
+  if (Ordering::serves(*group)) {
+    const wire::Position recovered = roots_.record(publish.group)->state.recovered;
+    // The publisher must first resend what a failed root has acknowledged, but not passed on.
+    if (publish.ack != wire::AckMode::none && is_beyond(publish.acked, recovered) &&
+        !same_order(recovered.epoch, group->order->sequencer->last().epoch))
+      return acknowledge(publish, errc::lost_root, way, recovered);
+    return ordering_.serve(*group, publish.group, publish);
+  }
   if (handing_over && (tracked || !group->has_seen(publish.id))) {
     return core_.send(roots_.record(publish.group)->successor, publish);
   }

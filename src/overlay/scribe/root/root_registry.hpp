@@ -40,6 +40,8 @@ struct ReignEnd {
   // root.
   void mark_unused() { last_number = 1 + (last_number >> 40); }
   bool is_unused() const { return last_number != 0 && last_number >> 40 == 0; }
+  // It has numbered only its own messages, and publishes them again.
+  bool is_withdrawn() const { return is_unused() && closed.sequence != 0; }
   explicit operator bool() const { return closed || last_number != 0; }
   friend bool operator==(const ReignEnd&, const ReignEnd&) = default;
 };

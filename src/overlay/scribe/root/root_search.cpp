@@ -181,6 +181,11 @@ bool RootSearch::go_on(const Id& id, const RootRecord* record) {
          begin_round(id, search);
 }
 
+void RootSearch::prolong(const Id& id) {
+  searches_.at(id).paused = true;
+  core_.start_timer(timers_, id, core_.now() + core_.config.root_search_timeout / 4);
+}
+
 std::vector<Id> RootSearch::all() const {
   std::vector<Id> ids;
   ids.reserve(searches_.size());

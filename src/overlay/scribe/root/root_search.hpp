@@ -59,6 +59,9 @@ class RootSearch {
   std::size_t size() const { return searches_.size(); }
   std::vector<Id> all() const;
   Search take(const Id& id);
+  const Search& at(const Id& id) const { return searches_.at(id); }
+  // Continues a search that would be over, after a pause.
+  void prolong(const Id& id);
   // Returns the updated search, or null if the reply was not expected.
   const Search* on_reply(PeerRef from, const wire::RootStateReply& reply);
   // Returns the searches that were waiting only for this peer.

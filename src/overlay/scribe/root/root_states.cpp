@@ -110,7 +110,8 @@ ReignEnd RootStates::reign_end(const Id& id) const {
   // In the daemons' own groups, the report also makes members repeat what the other side has
   // missed.
   if (!goes_back || is_housekeeping(record->state.name)) return end;
-  if (end.closed.sequence == 0 && count_of(end.last_number) == 0) end.mark_unused();
+  const bool withdrawn = group && group->order && group->order->scope == EpochScope::withdrawn;
+  if (withdrawn || (end.closed.sequence == 0 && count_of(end.last_number) == 0)) end.mark_unused();
   return end;
 }
 

@@ -32,7 +32,7 @@ PeerRef last_known_root(const Group* group) {
 
 Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering,
              Tracking& tracking, LossReports& losses, RootSearch& search, RootStates& states,
-             Keeping& keeping, Replay replay)
+             Keeping& keeping, Publishes& publishes, Replay replay)
     : core_(core),
       table_(table),
       tree_(tree),
@@ -42,6 +42,7 @@ Roots::Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& orderin
       search_(search),
       states_(states),
       keeping_(keeping),
+      publishes_(publishes),
       registry_(states.registry()),
       transfers_(states.transfers()),
       replay_(std::move(replay)) {}
@@ -139,7 +140,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   record.successor = record.given_to = {};
   record.holders.clear();
   const bool path_changed = !group->root_path().empty();
-  if (start == Start::takeover || path_changed) {
+  if (start != Start::founding || path_changed) {
     tracking_.root_lost(*group, path_changed ? group->root_path().front() : PeerRef{});
   }
   // Without a handover, the old root's children have yet to rejoin.
@@ -148,8 +149,11 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   group->become_root();
   group->draining = false;
   if (!group->member && group->children.empty()) note_empty(id, false);
-  if (start == Start::takeover || record.state.mode == wire::GroupMode::ordered) {
-    begin_epoch(id, record, end.closed);
+  if (!end && is_user_ordered(record.state)) {
+    recover_order(id, record);
+  } else if (start != Start::founding || record.state.mode == wire::GroupMode::ordered) {
+    begin_epoch(id, record, end.closed,
+                start == Start::merge ? Succession::uncertain : Succession::handover);
   } else {
     begin_rounds(*group, record);
   }
@@ -170,6 +174,17 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   keeping_.note_change(id);
   plan_refresh();
   plan_review();
+}
+
+// Whatever a member has received keeps its position. Publishers resend the rest.
+void Roots::recover_order(const Id& id, RootRecord& record) {
+  Group& group = *table_.find(id);
+  const auto [end, source] = Ordering::recoverable(group, record.state.access != nullptr);
+  if (source) record.predecessor = source;
+  begin_epoch(id, record, end, Succession::uncertain);
+  record.state.recovered = end;
+  if (is_cut_off())
+    group.order->scope = group.member ? EpochScope::isolated : EpochScope::provisional;
 }
 
 // A holder starts to claim up to 1.5 heartbeats after a failure. The claim then waits for the old
@@ -220,12 +235,12 @@ void Roots::learn_from_tree(wire::GroupState& state, const Group& group) {
 
 // The state goes to the replicas with the next word to them, which is now.
 void Roots::begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed,
-                        bool rival_unused) {
+                        Succession succession) {
+  if (!closed || succession == Succession::rival_unused) record.state.recovered = {};
   record.replaced_root = {};
   Group* group = table_.find(id);
   if (record.state.mode == wire::GroupMode::ordered) {
-    record.state.epoch =
-        ordering_.begin_epoch(*group, id, record.state.epoch, closed, rival_unused);
+    record.state.epoch = ordering_.begin_epoch(*group, id, record.state.epoch, closed, succession);
   } else {
     ordering_.drop(*group, id);
     ++record.state.epoch;
@@ -301,6 +316,7 @@ void Roots::review() {
       review_own(id, record);
     } else if (inherits) {
       if (record.state.deleted() && record.offered && !table_.find(id)) continue;
+      if (is_user_ordered(record.state) && (is_cut_off() || is_rejoining(false))) continue;
       start_search(id);
     } else if (record.rootless && !is_persistent(record.state) &&
                !states_.among_closest(id, core_.config.root_replicas)) {
@@ -388,6 +404,7 @@ void Roots::continue_search(const Id& id) {
 }
 
 void Roots::finish_search(const Id& id) {
+  if (postpone_takeover(id)) return;
   const Search search = search_.take(id);
   Group* group = table_.find(id);
   const bool wanted = group && (group->member || !group->children.empty());
@@ -413,7 +430,13 @@ void Roots::finish_search(const Id& id) {
   }
   if (RootRecord* record = registry_.find(id)) {
     record->unchecked = false;
-    if (record->doubted) end_doubt(id, *record, search);
+    if (record->doubted) {
+      end_doubt(id, *record, search);
+      group = table_.find(id);
+      if (group && group->standing() == Standing::root && Ordering::serves(*group) &&
+          group->order->highest > ordering_.last_position(id))
+        renew_epoch(id);
+    }
   }
   group = table_.find(id);
   if (group && group->standing() == Standing::searching) {
@@ -435,6 +458,7 @@ void Roots::abdicate(const Id& id, RootRecord& record) {
   record.rivalled = core_.pastry.counters().evictions != 0;
   Group* group = table_.find(id);
   ordering_.resign(*group);
+  if (group->order) group->order->abdicated = true;
   group->become_searching();
 }
 
@@ -472,6 +496,8 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
     RootRecord* record = registry_.find(reply.group);
     if (!record || !record->own || record->doubted) return redirect_search(reply.group, from);
+    const GroupOrder* order = table_.find(reply.group)->order.get();
+    if (order && order->scope == EpochScope::provisional) record->replaced_root = from;
     // The held messages must not reach that root before this node's tree is below it.
     begin_handover(reply.group, *record, from);
     return finish_search(reply.group);

@@ -34,9 +34,17 @@ class Roots {
   // tells whether this node serves the group now.
   using Replay = std::function<void(const wire::RoutedBody& body, bool known)>;
 
+  // This node's own acknowledged messages to ordered groups.
+  struct Publishes {
+    virtual ~Publishes() = default;
+    // The number of kept messages whose positions are beyond `end`.
+    virtual std::uint64_t kept_beyond(const Id& id, const wire::Position& end) const = 0;
+    virtual void resend_beyond(const Id& id, const wire::Position& end) = 0;
+  };
+
   Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering, Tracking& tracking,
         LossReports& losses, RootSearch& search, RootStates& states, Keeping& keeping,
-        Replay replay);
+        Publishes& publishes, Replay replay);
 
   // This node is to be the root of a group that it is in the tree of.
   void become_root_of(const Id& id);
@@ -77,6 +85,15 @@ class Roots {
   // Somebody has got further in the group's order, or rounds, than this root: it
   // begins a larger epoch.
   void renew_epoch(const Id& id);
+  // Makes the group's root tell the members that they may have missed messages.
+  void report_gap(const Id& id);
+
+  // --- Ordered groups at a node that hears no peer (roots_isolation.cpp) ---
+  void isolation_ended(MonoTime began);
+  // A local client cannot wait for the isolation to end.
+  void require_root(const Id& id);
+  // As renew_epoch(), but a root in doubt first looks for its replacement.
+  void epoch_overtaken(const Id& id);
 
   // --- Empty groups that nobody has created (roots_eviction.cpp) ---
   // Unless its subscribers have `left`, they are given time to come back.
@@ -88,7 +105,7 @@ class Roots {
   // --- For RootAdministration ---
   void found(wire::GroupState state);
   void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {},
-                   bool rival_unused = false);
+                   Succession succession = Succession::handover);
   void access_changed(const Id& id, RootRecord& record);
   bool withdraw_deleted(const Id& id, RootRecord& record);
 
@@ -129,7 +146,22 @@ class Roots {
   void end_doubt(const Id& id, RootRecord& record, const Search& search);
   void redirect_search(const Id& id, PeerRef root);
 
-  enum class Start { founding, takeover };
+  // In roots_isolation.cpp:
+  static bool is_user_ordered(const wire::GroupState& state) {
+    return state.mode == wire::GroupMode::ordered && is_user_group(state.name);
+  }
+  bool is_cut_off() const;
+  bool is_rejoining(bool root_is_needed) const;
+  bool needs_root(const Id& id, const Search& search) const;
+  bool postpone_takeover(const Id& id);
+  void wait_for_ring(const Id& id);
+  bool was_replaced(const RootRecord& record, const ReignEnd& end) const;
+  void succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs);
+  void withdraw_epoch(const Id& id, const RootRecord& record);
+
+  void recover_order(const Id& id, RootRecord& record);
+  // With `merge`, this node may have numbered messages beside the root that hands over.
+  enum class Start { founding, takeover, merge };
   void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
   // Somebody may hold a loan that this root does not know of, so changes of the group wait.
   void await_claims(RootRecord& record);
@@ -184,6 +216,7 @@ class Roots {
   RootSearch& search_;
   RootStates& states_;
   Keeping& keeping_;
+  Publishes& publishes_;
   RootRegistry& registry_;                 // of states_
   StateTransfers& transfers_;              // of states_
   std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
@@ -193,6 +226,7 @@ class Roots {
     std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> roots;
     std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared
     std::array<MonoTime, 2> evicted_at = {MonoTime::min(), MonoTime::min()};  // the latest first
+    MonoTime isolated_until = MonoTime::min();
   };
   std::unique_ptr<Failures> failures_;  // made by failures()
   MonoTime orphans_until_ = {};

@@ -93,6 +93,7 @@ void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
   group->hand_over();
   ordering_.freeze(*group);
   record.successor = closer;
+  withdraw_epoch(id, record);
   transfers_.enqueue(closer, Purpose::handover, id, core_.now());
   core_.wake_at(core_.now());
 }
@@ -220,7 +221,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   record.offered = true;
   const MonoTime root_since = group ? group->root_since : never;
   const bool had_loan = state.loan || (group && group->lent);
-  if (record.doubted) abdicate(state.group, record);
+  if (was_replaced(record, record.taken)) abdicate(state.group, record);
   // Only the loan's holder has numbered messages on either side.
   const bool shares_loan =
       state.loan && group && group->serves_as_root() && !record.successor &&
@@ -244,14 +245,20 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     record.successor = {};
     group->become_root();
     begin_epoch(state.group, record,
-                unused ? ordering_.last_position(state.group) : wire::Position{}, unused);
+                unused ? ordering_.last_position(state.group) : wire::Position{},
+                unused ? Succession::rival_unused : Succession::handover);
     if (!unused || !group->lent)
       losses_.begin_reign(*group, state.group, unused ? group->last_number : 0);
     states_.replicate(state.group, record);
   } else {
-    // Without the other root's end, its members are told that they may have missed messages.
-    record.rivalled ? serve(state.group, record, Start::takeover)
-                    : serve(state.group, record, Start::takeover, ReignEnd::of(state));
+    if (group && group->order && group->order->abdicated && state.closed &&
+        is_user_ordered(record.state)) {
+      succeed_replacement(state.group, record, state);
+    } else {
+      // Without the other root's end, its members are told that they may have missed messages.
+      record.rivalled ? serve(state.group, record, Start::takeover)
+                      : serve(state.group, record, Start::takeover, ReignEnd::of(state));
+    }
     group = table_.find(state.group);
     if (!group) return false;
     record.replaced_root = {};
@@ -315,15 +322,17 @@ void Roots::report_lost_rivals() {
     const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
     if (search_.peer_returned_at() < failed_at - window) return true;
-    core_.in_slices(groups, [this](const Id& id) {
-      const RootRecord* record = registry_.find(id);
-      if (!record) return;
-      wire::GroupState state = RootRegistry::told(*record, core_.now());
-      state.closed = every_round;
-      record->own ? adopt(state) : states_.offer(state);
-    });
+    core_.in_slices(groups, [this](const Id& id) { report_gap(id); });
     return true;
   });
+}
+
+void Roots::report_gap(const Id& id) {
+  const RootRecord* record = registry_.find(id);
+  if (!record) return;
+  wire::GroupState state = RootRegistry::told(*record, core_.now());
+  state.closed = every_round;
+  record->own ? adopt(state) : states_.offer(state);
 }
 
 // Tells the members that they may have missed the messages of another root.

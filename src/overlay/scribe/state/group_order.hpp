@@ -26,6 +26,19 @@ struct FormerOrder {
   PublisherMarks latest;
 };
 
+// Who has seen the messages of a root's current epoch (root/roots_isolation.cpp).
+enum class EpochScope : std::uint8_t {
+  shared,       // it began in a ring
+  isolated,     // it began while the root was isolated, and must be merged with the ring's order
+  provisional,  // the same, but no member has seen it, so it can still be withdrawn
+  withdrawn,    // its messages are published again in the ring's order
+};
+
+// The daemons' own groups and the trees of patterns recover from outages by other means.
+inline bool is_user_group(const wire::GroupName& name) noexcept {
+  return !name.creator.starts_with("$canopy-");
+}
+
 struct GroupOrder {
   GroupOrder(const Id& group, OrderStream::Room& room, const Config& config)
       : stream(group, room, config.history_bytes_max),
@@ -44,6 +57,16 @@ struct GroupOrder {
   std::set<wire::MessageId> placed;  // what has its place, but is not in order here yet
   bool frozen = false;               // on its way to another root: no place is given any more
   WaitingPublishes waiting;
+  EpochScope scope = EpochScope::shared;
+  MonoTime delivered_own_at{};  // when it last numbered a local message for a local member
+  bool diverged = false;        // it did that during its latest isolation
+  bool abdicated = false;       // it has found its replacement, and waits for the handover
+  bool was_replaced = false;    // its epoch follows that handover
+  // Replaces `latest` at a root that was replaced for a while. The rest of the tree may lack what
+  // it had numbered before, so it must accept those messages again.
+  std::unique_ptr<PublisherMarks> latest_shared;
+
+  MonoTime root_required_at{};  // by a local client
 
   // The hole that is being closed, from the parent's history.
   OrderStream::Hole hole;
@@ -75,13 +98,20 @@ struct GroupOrder {
   // publisher, which gets none before it.
   bool knows(const wire::MessageId& id) const {
     const auto next = placed.lower_bound(id);
-    return id.sequence <= latest.latest_of(id) ||
+    return id.sequence <= (latest_shared ? *latest_shared : latest).latest_of(id) ||
            (next != placed.end() && wire::same_publisher(*next, id));
   }
 
   // The same, or it waits at this root for the one before it.
   bool has(const wire::Publish& publish) const {
     return knows(publish.id) || waiting.has_early(publish);
+  }
+
+  // Such a root cannot recognize repeats until it has fetched the messages of its replacement.
+  bool is_catching_up() const { return was_replaced && stream.hole(); }
+
+  void end_provisional() noexcept {
+    if (scope == EpochScope::provisional) scope = EpochScope::isolated;
   }
 
   MonoTime scheduled = never;  // when Ordering is to look at it again

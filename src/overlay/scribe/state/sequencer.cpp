@@ -20,6 +20,10 @@ std::uint64_t short_mark_of(const Id& root, std::uint64_t incarnation) noexcept 
 
 }  // namespace
 
+bool same_order(std::uint64_t a, std::uint64_t b) noexcept {
+  return (a ^ b) >> (handover_bits + root_bits) == 0;
+}
+
 std::uint64_t epoch_above(std::uint64_t highest, const Id& root,
                           std::uint64_t incarnation) noexcept {
   const std::uint64_t count = highest >> epoch_count_shift;

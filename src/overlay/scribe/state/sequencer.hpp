@@ -52,6 +52,13 @@ class RootSequencer final : public Sequencer {
 // the other side of a parted ring had meanwhile. That lies above them all.
 inline constexpr int epoch_count_shift = 40;
 
+// Whether only handovers lie between the two epochs.
+bool same_order(std::uint64_t a, std::uint64_t b) noexcept;
+// Whether a failed root assigned `position` after the last one that its successor has recovered.
+inline bool is_beyond(const wire::Position& position, const wire::Position& recovered) noexcept {
+  return recovered && position > recovered && same_order(position.epoch, recovered.epoch);
+}
+
 // The first epoch of a new order, above `highest`.
 std::uint64_t epoch_above(std::uint64_t highest, const Id& root,
                           std::uint64_t incarnation) noexcept;
