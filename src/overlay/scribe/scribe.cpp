@@ -243,7 +243,8 @@ Scribe::Retained Scribe::retained() const {
 }
 
 bool Scribe::is_resending() const {
-  return parts_->recoveries && parts_->recoveries->source().is_needed();
+  return parts_->publisher.is_resending() ||
+         (parts_->recoveries && parts_->recoveries->source().is_needed());
 }
 
 std::uint64_t Scribe::access_version(const Id& id) const {

@@ -90,8 +90,16 @@ struct Scribe::Parts final : Tree::Listener,
   void epoch_overtaken(const Id& id) override { roots.epoch_overtaken(id); }
 
   // --- Roots::Publishes ---
-  std::uint64_t kept_beyond(const Id&, const wire::Position&) const override { return 0; }
-  void resend_beyond(const Id&, const wire::Position&) override {}
+  std::uint64_t kept_beyond(const Id& id, const wire::Position& end) const override {
+    return publisher.kept_beyond(id, end);
+  }
+  void resend_beyond(const Id& id, const wire::Position& end) override {
+    publisher.resend_beyond(
+        id, end, [this, id, failed = std::make_shared<bool>()](const PublishOutcome& outcome) {
+          if (outcome.error && !std::exchange(*failed, true) && core.pastry.active())
+            roots.report_gap(id);
+        });
+  }
 
   // --- Loans ---
   Loans::Host loan_host() override {
@@ -117,6 +125,7 @@ struct Scribe::Parts final : Tree::Listener,
   const wire::Publish* oldest_pending(const Id& id) override {
     return publisher.oldest_pending(id);
   }
+  wire::Position recovered(const Id& id) const override { return roots.recovered(id); }
   void report_loss(const Group& group, const Id& id, std::uint64_t count,
                    LossCause cause) override {
     losses.tell_now(group, id, count, cause);

@@ -231,10 +231,9 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     roots_.renew_epoch(publish.group);
   }
   if (Ordering::serves(*group)) {
-    const wire::Position recovered = roots_.record(publish.group)->state.recovered;
+    const wire::Position recovered = roots_.recovered(publish.group);
     // The publisher must first resend what a failed root has acknowledged, but not passed on.
-    if (publish.ack != wire::AckMode::none && is_beyond(publish.acked, recovered) &&
-        !same_order(recovered.epoch, group->order->sequencer->last().epoch))
+    if (publish.ack != wire::AckMode::none && is_beyond(publish.acked, recovered))
       return acknowledge(publish, errc::lost_root, way, recovered);
     return ordering_.serve(*group, publish.group, publish);
   }

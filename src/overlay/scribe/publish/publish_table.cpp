@@ -93,6 +93,12 @@ std::vector<std::uint64_t> PublishTable::all() const {
   return sequences;
 }
 
+std::vector<std::uint64_t> PublishTable::all_to(const Id& group) const {
+  const auto found = by_group_.find(group);
+  if (found == by_group_.end()) return {};
+  return {found->second.begin(), found->second.end()};
+}
+
 std::vector<std::uint64_t> PublishTable::sent_to(PeerRef peer) const {
   std::vector<std::uint64_t> sequences;
   for (const auto& [sequence, entry] : pending_) {

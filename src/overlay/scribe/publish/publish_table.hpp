@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include "base/time.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/recovery/records.hpp"
 #include "overlay/wire/split.hpp"
 
 namespace canopy::scribe {
@@ -55,6 +57,8 @@ struct PendingPublish {
   Duration spare_time{};  // by which an outage may still extend the deadline
   MonoTime stored_at{};
   PeerRef via = {};  // the holder through which it is on its way to `sent_to`
+  // Of a queued resend: the next batches, which take their places in the queue one at a time.
+  std::shared_ptr<std::deque<recovery::KeptBatch>> followers = nullptr;
 };
 
 inline std::size_t memory_of(const PendingPublish& publish) {
@@ -75,6 +79,7 @@ inline bool is_storable(const PendingPublish& publish) {
 // Splits off the first `count` messages, which must not be all.
 inline PendingPublish take_front(PendingPublish& publish, std::uint32_t count) {
   PendingPublish front = publish;
+  front.followers = nullptr;
   front.message = wire::slice(publish.message, 0, count);
   front.message.ack = publish.message.ack;
   publish.message = wire::slice(publish.message, count, publish.message.count - count);
@@ -114,6 +119,7 @@ class PublishTable {
   // Those to the group that wait for it and were published after this.
   std::vector<std::uint64_t> after(const Id& group, std::uint64_t sequence) const;
   std::vector<std::uint64_t> all() const;
+  std::vector<std::uint64_t> all_to(const Id& group) const;
   // Those that were sent to this peer directly, or through it.
   std::vector<std::uint64_t> sent_to(PeerRef peer) const;
   void collect_peers(std::vector<PeerRef>& in_use) const;

@@ -290,6 +290,7 @@ PendingPublish Publisher::dequeue(Lane& lane, bool whole) {
   if (whole || front.message.count == 1) {
     PendingPublish publish = std::move(front);
     lane.queued.pop_front();
+    if (publish.followers) queue_follower(lane, publish);
     return publish;
   }
   PendingPublish first = take_front(front, 1);
@@ -307,6 +308,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   recovery::Source& source = table_.recovery().source();
   ask_for_loan(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
+  name_position(message);
   if (is_request(publish)) message.reply_within_ms = scribe::time_left(publish.replies_until, now);
   if (message.ack == wire::AckMode::members) message.within_ms = time_left(publish);
   if (message.ack == wire::AckMode::none) {
@@ -320,7 +322,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
     }
     message.ack = wire::AckMode::root;
   }
-  source.keep(message);
+  if (!message.chain) source.keep(message);
 
   publish.sent_to = root;
   publish.line_until = publish.deadline;
@@ -505,6 +507,7 @@ void Publisher::send_again(std::uint64_t sequence) {
   const bool has_place = pending->overtaken || (polls && pending->placed->ordered);
   pending->message.after =
       has_place ? sequence : pending_.last_before(pending->message.group, sequence);
+  name_position(pending->message);
   if (pending->message.within_ms != 0) pending->message.within_ms = time_left(*pending);
   if (pending->message.reply_within_ms != 0) {
     pending->message.reply_within_ms = scribe::time_left(pending->replies_until, core_.now());
@@ -598,6 +601,9 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
     if (pending->via) send_again(ack.id.sequence);
     return;
   }
+  if (ack.error == static_cast<std::uint16_t>(errc::lost_root))
+    return resend_beyond(Id(pending->message.group), {ack.epoch, ack.sequence});
+  if (ack.ordered && ack.error == 0) note_position(*pending, ack);
   pending->via = {};
   if (ack.error == 0 && (!ack.ordered || is_filter_group(pending->message.name)))
     table_.recovery().source().sent_through(pending->message.group, ack.root);

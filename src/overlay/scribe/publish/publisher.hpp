@@ -34,6 +34,7 @@
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/loan/loans.hpp"
+#include "overlay/scribe/publish/acked_positions.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
 #include "overlay/scribe/publish/outage_memory.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
@@ -67,6 +68,13 @@ class Publisher final : public loan::TreePublishes {
   std::uint64_t last_in_flight(const Id& group) const override;
   std::size_t backlog(const Id& group) const override;
   const wire::Publish* oldest_pending(const Id& group);
+
+  // Acknowledged messages to an ordered group with positions beyond `end` (publisher_resend.cpp).
+  std::uint64_t kept_beyond(const Id& group, const wire::Position& end) const;
+  // `done` is called for each batch.
+  void resend_beyond(const Id& group, const wire::Position& end,
+                     const PublishCompletion& done = nullptr);
+  bool is_resending() const { return resends_ && resends_->unfinished.use_count() > 1; }
 
   void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
   void on_held(const wire::PublishHeld& held);
@@ -139,6 +147,16 @@ class Publisher final : public loan::TreePublishes {
   bool park_if_group_is_missing(PendingPublish& pending, const wire::PublishAck& ack);
   bool wait_out_outage(PendingPublish& pending);
 
+  // In publisher_resend.cpp:
+  struct Resends {
+    AckedPositions positions;
+    std::shared_ptr<void> unfinished = std::make_shared<char>();  // each resend holds a reference
+  };
+  void note_position(const PendingPublish& pending, const wire::PublishAck& ack);
+  void name_position(wire::Publish& message) const;
+  std::list<PendingPublish> recall_pending(const Id& group, const wire::Position& end);
+  void queue_follower(Lane& lane, PendingPublish& resent);
+
   // In publisher_limits.cpp:
   bool back_off(PendingPublish& pending, const wire::PublishAck& ack);
   void leave_line(const Id& group, std::uint64_t sequence);
@@ -178,6 +196,7 @@ class Publisher final : public loan::TreePublishes {
   PublishLines lines_;
   PublishChains chains_;
   RootCache roots_known_;
+  std::unique_ptr<Resends> resends_;  // from the first publish to an ordered group on
 };
 
 }  // namespace canopy::scribe

@@ -13,6 +13,10 @@ class Host {
   virtual void loop_back(const wire::RecoveryData& data) = 0;
   // The group's oldest publish that still waits for its root; null if there is none.
   virtual const wire::Publish* oldest_pending(const Id& group) = 0;
+  // Ordered groups: the root tells where a failed root's order ends, and publishers resend the
+  // rest.
+  virtual wire::Position recovered(const Id& group) const = 0;
+  virtual void resend_beyond(const Id& group, const wire::Position& end) = 0;
   virtual void report_loss(const Group& group, const Id& id, std::uint64_t count,
                            LossCause cause) = 0;
   // The member now has a tracked multicast that it had held back.

@@ -99,6 +99,7 @@ struct LedgerCopy {
 struct Reminder {
   Mark mark = {};
   bool is_answer = false;
+  wire::Position recovered = {};  // in an answer, as in wire::GroupState
 };
 struct Ping {
   bool is_answer = false;

@@ -19,7 +19,9 @@ void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
     if (ping->is_answer) return source_.on_pong(from);
     context_.send(from, {.body = recovery::encode(recovery::Ping{true}), .urgent = true});
   } else if (const auto* reminder = std::get_if<recovery::Reminder>(&record)) {
-    if (reminder->is_answer) source_.on_reminded(from, data.group);
+    if (!reminder->is_answer) return;
+    source_.on_reminded(from, data.group);
+    context_.host.resend_beyond(data.group, reminder->recovered);
   } else if (std::holds_alternative<recovery::LedgerRequest>(record)) {
     ledgers_.send_copy(from, data.group, false);
   } else if (const auto* copy = std::get_if<recovery::LedgerCopy>(&record)) {
@@ -59,7 +61,8 @@ void Recovery::on_publisher_record(Group& group, const wire::RecoveryData& data,
   if (group.recovers() && context_.may_publish(group, data) &&
       ledgers_.note(data.group, reminder->mark, false))
     surveys_.on_reply(group, data.group, {0, {{reminder->mark}}});
-  context_.send(data.origin, {data.group, recovery::encode(recovery::Reminder{{}, true})});
+  context_.send(data.origin, {data.group, recovery::encode(recovery::Reminder{
+                                              {}, true, context_.host.recovered(data.group)})});
 }
 
 }  // namespace canopy::scribe

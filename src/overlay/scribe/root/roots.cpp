@@ -187,6 +187,14 @@ void Roots::recover_order(const Id& id, RootRecord& record) {
     group.order->scope = group.member ? EpochScope::isolated : EpochScope::provisional;
 }
 
+// A replica may tell of a peer that has wrongly taken this root for dead.
+wire::Position Roots::recovered(const Id& id) const {
+  const wire::Position& end = registry_.find(id)->state.recovered;
+  if (!end) return {};
+  const wire::Position own = ordering_.last_position(id);
+  return own && !same_order(own.epoch, end.epoch) ? end : wire::Position{};
+}
+
 // A holder starts to claim up to 1.5 heartbeats after a failure. The claim then waits for the old
 // root to be evicted, which takes as long as it took here.
 void Roots::await_claims(RootRecord& record) {

@@ -87,6 +87,8 @@ class Roots {
   void renew_epoch(const Id& id);
   // Makes the group's root tell the members that they may have missed messages.
   void report_gap(const Id& id);
+  // At an ordered group's root: what it has of a failed root's order. Publishers resend the rest.
+  wire::Position recovered(const Id& id) const;
 
   // --- Ordered groups at a node that hears no peer (roots_isolation.cpp) ---
   void isolation_ended(MonoTime began);

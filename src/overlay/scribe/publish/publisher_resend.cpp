@@ -1,0 +1,148 @@
+// The part of Publisher that resends acknowledged messages which an ordered group's new root lacks.
+//
+// Each publish names the position of the latest acknowledged one. A root that has recovered less of
+// the old order refuses it, and says how much it has. The kept messages beyond that, and all
+// unacknowledged ones, then return to the front of the queue with their old ids.
+#include "overlay/scribe/publish/publisher.hpp"
+#include "overlay/scribe/recovery/recovery.hpp"
+
+namespace canopy::scribe {
+namespace {
+
+using recovery::KeptBatch;
+using recovery::SendHistory;
+
+void load_kept(wire::Publish& message, KeptBatch&& batch) {
+  message.id.sequence = batch.last_id;
+  message.chain.index = batch.index;
+  message.count = batch.count;
+  message.body = std::move(batch.body);
+  message.in_filters = (batch.flags & KeptBatch::in_filters) != 0;
+  message.in_routes = (batch.flags & KeptBatch::in_routes) != 0;
+}
+
+// An earlier resend may have split the batch.
+void trim_kept(KeptBatch& batch, const SendHistory::Range& range) {
+  const std::uint64_t begin = batch.index - batch.count;
+  const std::uint64_t after = std::max(begin, range.after);
+  const std::uint64_t last = std::min(batch.index, range.last);
+  const auto count = static_cast<std::uint32_t>(last - after);
+  if (count == batch.count) return;
+  const wire::Publish whole{.body = batch.body, .count = batch.count};
+  batch.body = wire::slice(whole, static_cast<std::uint32_t>(after - begin), count).body;
+  batch.last_id -= std::exchange(batch.index, last) - last;
+  batch.count = count;
+}
+
+}  // namespace
+
+void Publisher::note_position(const PendingPublish& pending, const wire::PublishAck& ack) {
+  const wire::Publish& message = pending.message;
+  if (!message.chain || is_request(pending) || !is_user_group(message.name) || ack.epoch == 0 ||
+      ack.sequence < message.count)
+    return;
+  recovery::Source& source = table_.recovery().source();
+  if (!resends_) resends_ = std::make_unique<Resends>(Resends{AckedPositions(source.history())});
+  resends_->positions.note(message, {ack.epoch, ack.sequence});
+  source.sent_through(message.group, ack.root);
+}
+
+void Publisher::name_position(wire::Publish& message) const {
+  const AckedPositions::Log* log = resends_ ? resends_->positions.find(message.group) : nullptr;
+  message.acked = log ? log->runs.back().last : wire::Position{};
+  if (!log || message.after != 0 || log->last_id >= message.id.sequence) return;
+  // Should this copy reach the ring's root, it must wait there for the withdrawn messages.
+  const Group* group = table_.find(message.group);
+  if (group && group->order && group->order->scope == EpochScope::provisional &&
+      message.acked.epoch == group->position().epoch)
+    message.after = log->last_id;
+}
+
+std::uint64_t Publisher::kept_beyond(const Id& group, const wire::Position& end) const {
+  if (!resends_) return 0;
+  const SendHistory::Stream* stream = table_.recovery().source().history().find(group);
+  std::uint64_t count = 0;
+  for (const SendHistory::Range& range : resends_->positions.beyond(group, end))
+    count += range.last - std::clamp(stream->dropped, range.after, range.last);
+  return count;
+}
+
+std::list<PendingPublish> Publisher::recall_pending(const Id& group, const wire::Position& end) {
+  std::list<PendingPublish> recalled;
+  for (const std::uint64_t sequence : pending_.all_to(group)) {
+    const auto& placed = pending_.find(sequence)->placed;
+    if (placed && !is_beyond({placed->epoch, placed->sequence}, end)) continue;
+    PendingPublish& publish = recalled.emplace_back(std::move(*pending_.take(sequence)));
+    leave_window(publish);
+    lines_.leave(group, sequence);
+    restart_timeout(publish, core_.now());
+    publish.placed.reset();
+    publish.overtaken = false;
+    if (!publish.done) publish.done = [](const PublishOutcome&) {};
+  }
+  return recalled;
+}
+
+void Publisher::resend_beyond(const Id& group, const wire::Position& end,
+                              const PublishCompletion& done) {
+  if (!resends_ || core_.departing) return;
+  const std::vector<SendHistory::Range> ranges = resends_->positions.beyond(group, end);
+  if (ranges.empty()) return;
+  const SendHistory::Stream& stream = *table_.recovery().source().history().find(group);
+  PendingPublish blank;
+  blank.message = {.group = group,
+                   .name = resends_->positions.find(group)->name,
+                   .id = core_.next_message_id(0),
+                   .origin = core_.self,
+                   .ack = wire::AckMode::root,
+                   .proof = stream.proof,
+                   .waits_for_credit = true};
+  blank.message.chain.stream = stream.number;
+  blank.done = [done, unfinished = resends_->unfinished](const PublishOutcome& outcome) {
+    if (done) done(outcome);
+  };
+  blank.time = core_.config.outage_max();
+  blank.deadline = core_.now() + blank.time;
+  resends_->positions.forget_after(group, ranges.front().after);
+
+  std::list<PendingPublish> queue = recall_pending(group, end);
+  auto later = queue.begin();
+  PendingPublish* head = nullptr;
+  for (const SendHistory::Range& range : ranges) {
+    recovery::Page page = SendHistory::read(stream, range.after, range.last, SIZE_MAX, core_.now());
+    for (KeptBatch& batch : page.batches) {
+      if (batch.index - batch.count >= range.last) break;
+      trim_kept(batch, range);
+      for (; later != queue.end() && later->message.id.sequence < batch.last_id; ++later)
+        head = nullptr;
+      if (later != queue.end() && later->message.id.sequence == batch.last_id) continue;
+      core_.counters.messages_resent += batch.count;
+      if (head) {
+        head->followers->push_back(std::move(batch));
+      } else {
+        head = &*queue.insert(later, blank);
+        head->followers = std::make_shared<std::deque<KeptBatch>>();
+        load_kept(head->message, std::move(batch));
+      }
+    }
+  }
+  for (const PendingPublish& publish : queue) queued_bytes_ += memory_of(publish);
+  Lane& lane = lanes_[group];
+  lane.queued.splice(lane.queued.begin(), queue);
+  lane.progress_at = core_.now();
+  roots_known_.forget(group);
+  lanes_to_review_.push_back(group);
+  core_.wake_at(core_.now());
+}
+
+void Publisher::queue_follower(Lane& lane, PendingPublish& resent) {
+  const auto followers = std::exchange(resent.followers, nullptr);
+  if (followers->empty()) return;
+  PendingPublish& next = lane.queued.emplace_front(resent);
+  load_kept(next.message, std::move(followers->front()));
+  followers->pop_front();
+  next.followers = followers;
+  queued_bytes_ += memory_of(next);
+}
+
+}  // namespace canopy::scribe
