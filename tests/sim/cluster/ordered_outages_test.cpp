@@ -107,7 +107,8 @@ class OrderedOutage : public ClusterFixture {
 
   // The root acknowledges messages that never reach these peers.
   void kill_root_ahead_of(const std::vector<NodeIndex>& laggards) {
-    for (const NodeIndex node : laggards) cluster->simulation().network().sever(root, node, never);
+    for (const NodeIndex node : laggards)
+      cluster->simulation().network().clog(root, node, cluster->now() + 1h);
     cluster->run_for(400ms);
     cluster->kill(root);
     ASSERT_GT(missing(*readers[0]), 0U);

@@ -36,6 +36,7 @@ void AckedPositions::note(const wire::Publish& publish, const wire::Position& la
   if (runs.capacity() > share || (runs.full() && runs.capacity() < share))
     runs.rset_capacity(std::min(share, 2 * runs.size() + 1));
   runs.push_back(run);
+  log.merge = {};
   log.last_id = publish.id.sequence;
 }
 

@@ -26,11 +26,15 @@ class AckedPositions {
     std::uint64_t stream = 0;
     std::uint64_t last_id = 0;  // of the latest run; 0 if that is not known
     boost::circular_buffer<Run> runs;
+    wire::Position merge;  // the start of a merged order, until a message has a position in it
   };
 
   explicit AckedPositions(const recovery::SendHistory& history) : history_(history) {}
 
   void note(const wire::Publish& publish, const wire::Position& last);
+  void note_merge(const Id& group, const wire::Position& start) {
+    if (Log* log = find_mapped(logs_, group)) log->merge = start;
+  }
   // Null if no position of the group's current stream is known.
   const Log* find(const Id& group) const;
   // The latest messages, as far as they are beyond `end` (sequencer.hpp), oldest first.

@@ -235,6 +235,11 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     // The publisher must first resend what a failed root has acknowledged, but not passed on.
     if (publish.ack != wire::AckMode::none && is_beyond(publish.acked, recovered))
       return acknowledge(publish, errc::lost_root, way, recovered);
+    // A copy that a partition has delayed may have a position on the other side. If its publisher
+    // still waits, it sends it again, and names the new epoch.
+    const std::uint64_t merged = roots_.record(publish.group)->merged_epoch;
+    if (publish.ack != wire::AckMode::none && publish.acked && publish.acked.epoch < merged)
+      return acknowledge(publish, errc::lost_root, way, {merged, 0});
     return ordering_.serve(*group, publish.group, publish);
   }
   if (handing_over && (tracked || !group->has_seen(publish.id))) {

@@ -602,7 +602,7 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
     return;
   }
   if (ack.error == static_cast<std::uint16_t>(errc::lost_root))
-    return resend_beyond(Id(pending->message.group), {ack.epoch, ack.sequence});
+    return on_other_order(*pending, {ack.epoch, ack.sequence});
   if (ack.ordered && ack.error == 0) note_position(*pending, ack);
   pending->via = {};
   if (ack.error == 0 && (!ack.ordered || is_filter_group(pending->message.name)))

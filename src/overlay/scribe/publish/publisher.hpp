@@ -153,6 +153,7 @@ class Publisher final : public loan::TreePublishes {
     std::shared_ptr<void> unfinished = std::make_shared<char>();  // each resend holds a reference
   };
   void note_position(const PendingPublish& pending, const wire::PublishAck& ack);
+  void on_other_order(const PendingPublish& refused, const wire::Position& end);
   void name_position(wire::Publish& message) const;
   std::list<PendingPublish> recall_pending(const Id& group, const wire::Position& end);
   void queue_follower(Lane& lane, PendingPublish& resent);

@@ -49,13 +49,21 @@ void Publisher::note_position(const PendingPublish& pending, const wire::Publish
 
 void Publisher::name_position(wire::Publish& message) const {
   const AckedPositions::Log* log = resends_ ? resends_->positions.find(message.group) : nullptr;
-  message.acked = log ? log->runs.back().last : wire::Position{};
+  message.acked = log ? std::max(log->runs.back().last, log->merge) : wire::Position{};
   if (!log || message.after != 0 || log->last_id >= message.id.sequence) return;
   // Should this copy reach the ring's root, it must wait there for the withdrawn messages.
   const Group* group = table_.find(message.group);
   if (group && group->order && group->order->scope == EpochScope::provisional &&
       message.acked.epoch == group->position().epoch)
     message.after = log->last_id;
+}
+
+void Publisher::on_other_order(const PendingPublish& refused, const wire::Position& end) {
+  const Id group = refused.message.group;
+  if (end <= refused.message.acked || !resends_) return resend_beyond(group, end);
+  // Two orders have merged, and the root asks whether the message still needs a position.
+  resends_->positions.note_merge(group, end);
+  if (!lines_.waits(group, refused.message.id.sequence)) send_again(refused.message.id.sequence);
 }
 
 std::uint64_t Publisher::kept_beyond(const Id& group, const wire::Position& end) const {

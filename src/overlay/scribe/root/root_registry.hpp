@@ -77,6 +77,7 @@ struct RootRecord {
   std::uint64_t unused_number = 0;
   std::uint64_t failed_epoch = 0;
   wire::LoanRef revoked = {};
+  std::uint64_t merged_epoch = 0;  // own, ordered: the first after a merge with another order
   MonoTime predecessor_until{};
   MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
   PeerRef given_by;             // the predecessor, also after it has gone or the group has moved

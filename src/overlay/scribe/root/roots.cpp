@@ -126,9 +126,13 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
     ++core_.counters.takeovers;
   }
   const bool is_failover = start == Start::takeover && !end;
-  const PeerRef replaced_root = is_failover && record.rootless ? record.root : PeerRef{};
+  const PeerRef replaced_root =
+      is_failover && (record.rootless || (is_user_ordered(record.state) && is_cut_off()))
+          ? record.root
+          : PeerRef{};
   record.failed_epoch = is_failover ? record.state.epoch : 0;
   record.revoked = {};
+  record.merged_epoch = 0;
   record.orphans_until = {};
   if (is_failover && may_lose_orphans(record) && core_.now() < orphans_until_) {
     record.orphans_until = orphans_until_;
@@ -505,7 +509,8 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
     RootRecord* record = registry_.find(reply.group);
     if (!record || !record->own || record->doubted) return redirect_search(reply.group, from);
     const GroupOrder* order = table_.find(reply.group)->order.get();
-    if (order && order->scope == EpochScope::provisional) record->replaced_root = from;
+    if (order && order->scope == EpochScope::provisional && !record->replaced_root)
+      record->replaced_root = from;
     // The held messages must not reach that root before this node's tree is below it.
     begin_handover(reply.group, *record, from);
     return finish_search(reply.group);

@@ -83,6 +83,10 @@ void Roots::trace_successor(const Id& id, RootRecord& record) {
 void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->serves_as_root());
+  // Only the root that this node has replaced can do without its epoch.
+  if (group->order && group->order->scope == EpochScope::provisional && record.replaced_root &&
+      closer != record.replaced_root && !core_.departing && is_rejoining(true))
+    return;
   if (record.successor && record.successor != closer) {
     if (record.given && transfers_.queued(record.successor, Purpose::handover, id)) return;
     transfers_.cancel(record.successor, Purpose::handover, id);
@@ -247,6 +251,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     begin_epoch(state.group, record,
                 unused ? ordering_.last_position(state.group) : wire::Position{},
                 unused ? Succession::rival_unused : Succession::handover);
+    if (!unused) record.merged_epoch = record.state.epoch;
     if (!unused || !group->lent)
       losses_.begin_reign(*group, state.group, unused ? group->last_number : 0);
     states_.replicate(state.group, record);

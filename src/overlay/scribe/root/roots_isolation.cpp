@@ -23,11 +23,10 @@ bool has_user_order(const Group* group) {
 
 }  // namespace
 
-// Peers that have said goodbye do not come back.
 bool Roots::is_cut_off() const {
   const MonoTime since = core_.pastry.last_heard_at();
-  return core_.config.maintenance && core_.pastry.is_isolated() && failures_ &&
-         failures_->evicted_at[0] >= since && core_.now() < since + core_.config.retention;
+  return core_.config.maintenance && core_.pastry.is_isolated() &&
+         core_.pastry.counters().evictions != 0 && core_.now() < since + core_.config.retention;
 }
 
 // Links return one by one, and probes that were sent during the cut may still evict live peers.
@@ -97,8 +96,11 @@ bool Roots::postpone_takeover(const Id& id) {
   const Search& search = search_.at(id);
   const bool is_alone = core_.pastry.leaf_set().empty();
   if (record && record->own) {
+    const bool links_may_lag =
+        failures_ && core_.now() < failures_->isolated_until + core_.config.heartbeat_interval;
     const bool may_be_replaced =
-        is_alone || (search.best && search.best->epoch > ordering_.last_position(id).epoch);
+        is_alone || links_may_lag || !search.unanswered.empty() ||
+        (search.best && search.best->epoch > ordering_.last_position(id).epoch);
     if (!record->doubted || !may_be_replaced || !is_rejoining(true)) return false;
   } else if (is_cut_off()) {
     if (needs_root(id, search)) return false;
@@ -151,10 +153,12 @@ void Roots::succeed_replacement(const Id& id, RootRecord& record, const wire::Gr
   const bool was_cut_off = !core_.clock.is_stale(failures().isolated_until);
   const bool may_have_more = (record.rivalled || was_cut_off) && own_end != theirs.recovered;
   // This node's member has those messages ahead of the replacement's, so nobody may get them later.
-  const wire::Position recovered = order.diverged ? wire::Position{} : theirs.recovered;
+  const bool diverged = order.diverged;
+  const wire::Position recovered = diverged ? wire::Position{} : theirs.recovered;
   record.state.recovered = recovered;
   if (is_beyond(own_end, recovered)) order.latest_shared = std::make_unique<PublisherMarks>();
   serve(id, record, may_have_more ? Start::merge : Start::takeover, ReignEnd::of(theirs));
+  if (diverged) record.merged_epoch = record.state.epoch;
   publishes_.resend_beyond(id, recovered);
 }
 
