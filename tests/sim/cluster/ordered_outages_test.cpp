@@ -16,6 +16,7 @@ class OrderedOutage : public ClusterFixture {
   void start_ring(NodeIndex peers = 8) {
     readers.clear();
     streams_end_at = never;
+    config.encode = true;
     start(1);
     const Id group = PeerCluster::id_of(name);
     for (NodeIndex node = 1; node < peers; ++node) {
@@ -196,7 +197,9 @@ TEST_F(OrderedOutage, StreamEndsWhileItsPublisherIsCutOff) {
 }
 
 TEST_F(OrderedOutage, PublishersResendWhatADeadRootHasNotPassedOn) {
-  for (const bool goes_on : {true, false}) {
+  for (config.seed = 1; config.seed <= 8; ++config.seed) {
+    SCOPED_TRACE(config.seed);
+    const bool goes_on = config.seed % 2 == 0;
     start_ring();
     start_clients({3, 6}, {4, 7});
     if (!goes_on) streams_end_at = cluster->now() + 300ms;
@@ -213,6 +216,19 @@ TEST_F(OrderedOutage, NewRootKeepsThePositionsThatOneMemberHas) {
     kill_root_ahead_of({laggard});
     outlast(1s);
     expect_no_loss();
+  }
+}
+
+TEST_F(OrderedOutage, PublisherBeyondItsBudgetCausesAReport) {
+  config.overlay.scribe.retention_bytes_max = 2048;
+  for (const NodeIndex publisher : {root, successor}) {
+    start_ring();
+    start_clients({publisher}, {4, 7});
+    cluster->cut({publisher}, 20s);
+    outlast(20s);
+    expect_one_order();
+    EXPECT_GT(missing(*readers[0]), 0U);
+    TearDown();
   }
 }
 

@@ -492,6 +492,9 @@ void Ordering::refill(Group& group, const Id& id) {
   std::erase_if(order.refills.all(), [&](Refill& owed) {
     const Child* child = group.children.find(owed.peer);
     if (child && !child->acknowledged) return false;
+    // Should this node become the root, it continues from a child that is ahead.
+    if (child && is_beyond(owed.cursor, group.position()) && is_user_group(*group.name()))
+      return false;
     if (!order.stream.history().covers(owed.cursor)) return false;
     if (owed.peer == core_.self || send_batch(order, owed)) return true;
     order.refill_at = core_.now() + batch_pace;

@@ -183,7 +183,9 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
 // Whatever a member has received keeps its position. Publishers resend the rest.
 void Roots::recover_order(const Id& id, RootRecord& record) {
   Group& group = *table_.find(id);
-  const auto [end, source] = Ordering::recoverable(group, record.state.access != nullptr);
+  const wire::AccessRef& list = record.state.access;
+  const bool is_open = grant_of(list, wire::Right::publish).everybody && !restricts_joining(list);
+  const auto [end, source] = Ordering::recoverable(group, !is_open);
   if (source) record.predecessor = source;
   begin_epoch(id, record, end, Succession::uncertain);
   record.state.recovered = end;

@@ -85,8 +85,11 @@ void Roots::begin_handover(const Id& id, RootRecord& record, PeerRef closer) {
   CANOPY_ASSERT(group && group->serves_as_root());
   // Only the root that this node has replaced can do without its epoch.
   if (group->order && group->order->scope == EpochScope::provisional && record.replaced_root &&
-      closer != record.replaced_root && !core_.departing && is_rejoining(true))
-    return;
+      closer != record.replaced_root && !core_.departing && is_rejoining(true)) {
+    const PeerTable& peers = core_.env.peers();
+    if (!closer_to(id, peers.id(closer), peers.id(record.replaced_root))) return;
+    record.replaced_root = closer;  // this node's replica was out of date
+  }
   if (record.successor && record.successor != closer) {
     if (record.given && transfers_.queued(record.successor, Purpose::handover, id)) return;
     transfers_.cancel(record.successor, Purpose::handover, id);

@@ -203,6 +203,9 @@ void Tree::on_access_update(PeerRef from, const wire::AccessUpdate& update) {
 
 void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
   ++core_.counters.parents_lost;
+  // A new forwarder would not tell the next root where the failed one's order has ended.
+  const bool knows_end = loss != Loss::told && group.order && group.root_path().size() == 1 &&
+                         is_user_group(*group.name());
   say_farewell(group, id);
   forget_parent(group, id);
   // Whoever counts what it counts may find out last that it is dead, or cut off.
@@ -213,7 +216,8 @@ void Tree::lose_parent(Group& group, const Id& id, Loss loss, Duration spread) {
     group.lose_parent();
   }
   const auto range = static_cast<std::uint64_t>(spread.count());
-  look_for_parent(id, Duration(range == 0 ? 0 : core_.env.random().below(range)));
+  look_for_parent(id, Duration(range == 0 ? 0 : core_.env.random().below(range)),
+                  knows_end ? Way::straight : Way::usual);
 }
 
 void Tree::parent_lost(PeerRef peer, Loss loss, Duration spread) {
