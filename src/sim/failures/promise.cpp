@@ -32,7 +32,8 @@ bool is_unnoticeable(const Combination& run) {
 bool may_lose(const Combination& run) {
   if (run.subscriber == Subscriber::durable) return false;
   if (is_too_long(run)) return true;
-  if (run.subscriber == Subscriber::ordered) return run.event == Event::split;
+  if (run.subscriber == Subscriber::ordered)
+    return run.event == Event::split || (run.hits_several() && run.publishers > 1);
   return ends_subscribers_peer(run) &&
          (run.subscriber == Subscriber::plain || run.subscriber == Subscriber::bridge);
 }
