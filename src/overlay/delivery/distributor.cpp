@@ -361,7 +361,13 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
       outcome.persisted && pending.terms.labels &&
       is_unknown_repeat(interest::hash_name(pending.creator, pending.items[*first].entry.name),
                         outcome);
-  if (error == errc::no_such_group || outcome.no_members || outcome.only_stored || in_doubt)
+  // Members that a root lacks fetch the message when they rejoin, or are told of its loss then.
+  const bool lacks_members = outcome.no_members && !outcome.recoverable;
+  if (outcome.no_members && part.path == Path::both) {
+    missed_.published().note_skipped(
+        interest::hash_name(pending.creator, pending.items[*first].entry.name), pending.started);
+  }
+  if (error == errc::no_such_group || lacks_members || outcome.only_stored || in_doubt)
     note_absent_subscribers(pending, part, outcome.only_stored || in_doubt, in_doubt);
   if (error == errc::no_such_group && !says_something && part.path == Path::both)
     missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));

@@ -29,6 +29,12 @@ std::size_t whole_bytes_max(const Link& link) {
   return slow && link.use.supports(wire::feature::fragments) ? 3 * link.budget() : SIZE_MAX;
 }
 
+// Version 0.4.0 decodes a message more slowly if it has unknown fields.
+void remove_chain(wire::Message& message) {
+  if (auto* multicast = std::get_if<wire::Multicast>(&message)) multicast->chain = {};
+  if (auto* publish = std::get_if<wire::Publish>(&message)) publish->chain = {};
+}
+
 // The next message for the link. Batches are split here if the peer does not support them.
 std::optional<wire::Message> next_message(Link& link, Outbox& outbox) {
   LinkUse& use = link.use;
@@ -36,6 +42,7 @@ std::optional<wire::Message> next_message(Link& link, Outbox& outbox) {
     return outbox.pop_beside(use.large_frame.lane(), whole_bytes_max(link));
   if (use.split_batch.empty()) {
     auto message = outbox.pop();
+    if (message && !use.supports(wire::feature::recovery)) remove_chain(*message);
     if (!message || use.supports(wire::feature::flow_control)) return message;
     for (wire::Message& part : wire::split_for_older_peer(*message))
       use.split_batch.push(std::move(part));
@@ -222,6 +229,7 @@ void Links::lose_link(PeerEntry& entry, Disconnect reason) {
     entry.failures = 0;
   else if (reason != Disconnect::idle)
     ++entry.failures;
+  entry.refused = false;
   if (entry.failures > 0) retry_later(entry);
   if (std::exchange(entry.announced, false)) events_.disconnected(entry.peer(), reason);
   if (entry.outbox.empty())
@@ -373,7 +381,7 @@ wire::LinkStatus Links::status(PeerRef peer) {
   const PeerEntry* entry = book_.find(peer);
   if (entry && !entry->link && entry->greeting)
     return {.round_trip = entry->greeting->socket_round_trip()};
-  if (!entry || !entry->link) return {};
+  if (!entry || !entry->link) return {.refused = entry && entry->refused};
   const LinkUse& use = entry->link->use;
   return {use.supports(wire::feature::flow_control),
           use.bytes_sent,

@@ -102,6 +102,7 @@ std::vector<Endpoint> Links::addresses_of(const PeerEntry& entry) const {
 void Links::dialled(PeerEntry& entry, DialResult result, Encryption encryption) {
   entry.dial.reset();
   const bool silent = result.error && result.error != asio::error::connection_refused;
+  entry.refused = result.error == asio::error::connection_refused;
   entry.silent_since = silent ? std::min(entry.silent_since, mono_now()) : never;
   if (result.error) return dial_failed(entry, result.text);
   if (!make_room_for_link()) return dial_failed(entry, "too many links");

@@ -46,6 +46,7 @@ struct PeerEntry {
   std::shared_ptr<Dial> dial;      // connecting; beside a link, to replace it
   std::shared_ptr<Link> greeting;  // connected by us, the handshake is under way
   bool announced = false;          // told connected(), and not disconnected() since
+  bool refused = false;            // the latest dial, and there has been no link since
   unsigned failures = 0;           // in a row
   MonoTime silent_since = never;   // its host has answered no dial since
   MonoTime retry_at{};             // no dial before

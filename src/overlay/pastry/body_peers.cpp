@@ -13,6 +13,7 @@ void collect_body_peers(const wire::RoutedBody& body, std::vector<PeerRef>& in_u
   std::visit(add_origin, body);
   if (const auto* trace = std::get_if<wire::RouteTrace>(&body)) add(trace->hops);
   if (const auto* data = std::get_if<wire::RecoveryData>(&body)) add(data->peers);
+  if (const auto* call = std::get_if<wire::LoanCall>(&body)) add(call->children);
   if (const auto* join = std::get_if<wire::GroupJoin>(&body)) add({join->child});
   if (const auto* request = std::get_if<wire::JoinRequest>(&body)) {
     add({request->joiner});

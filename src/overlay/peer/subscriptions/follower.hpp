@@ -38,8 +38,9 @@ class Follower {
   // Copies of the subscription's, so that a route need not touch it.
   detail::ArrivalOrder* order;
   std::uint64_t tag;
-  bool has_resumed = false;  // a best-effort group, and was given an exact count
-  bool takes_route = false;  // it ignores the multicasts that also took the routes
+  MonoTime burst_until = MonoTime::min();  // the latest of its groups
+  bool has_resumed = false;                // a best-effort group, and was given an exact count
+  bool takes_route = false;                // it ignores the multicasts that also took the routes
   LagDetector lag;
   std::uint64_t metered_losses = 0;   // see Memberships::meter_losses()
   std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead

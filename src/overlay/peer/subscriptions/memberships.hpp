@@ -124,6 +124,7 @@ class Memberships {
     bool advertised = false;
     bool counted = false;  // it was advertised as needing positions
     std::unique_ptr<RouteInlet> route;
+    MonoTime burst_until = MonoTime::min();  // all queues may overshoot, for recovered messages
     std::uint64_t head_start = 0;
     std::vector<Follower> subscriptions;
     std::vector<GroupObserver*> observers;

@@ -35,6 +35,9 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   auto position = groups_.find(multicast.group);
   if (position == groups_.end()) return 0;
   Group& group = position->second;
+  if (multicast.chain.delayed &&
+      std::exchange(group.burst_until, host_.now() + limits_.flow.recovery_time) <= host_.now())
+    review_flow(multicast.group);
   if (group.subscriptions.empty() && scribe::is_filter_group(group.name)) {
     for (GroupObserver* observer : group.observers) observer->received_named(multicast);
     review_flow(multicast.group);

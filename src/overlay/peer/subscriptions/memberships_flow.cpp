@@ -15,8 +15,10 @@ void Memberships::review_flow(const Id& id) {
   bool lagging = false;
   const auto review = [&](Follower& follower, bool may_pace) {
     if (follower.reader) return;
+    follower.burst_until = std::max(follower.burst_until, position->second.burst_until);
     review_lag(follower, follower.subscription().sample(), now);
-    follower.subscription().set_paced(follower.lag.paced() && may_pace);
+    follower.subscription().set_paced((follower.lag.paced() && may_pace) ||
+                                      (now < follower.burst_until && !follower.lag.lagging()));
     full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
     lagging |= follower.lag.lagging();
   };

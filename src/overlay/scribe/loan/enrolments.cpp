@@ -360,6 +360,7 @@ void Enrolments::review(Enrolment& enrolment) {
       // The holder may have failed before it could tell the root of its messages.
       wire::LoanCall call = call_of(id, {core_.self, 0}, step::give_back);
       call.number = enrolment.number;
+      call.children = {enrolment.loan.holder};
       post_.route(id, std::move(call));
     }
     return erase(enrolment);

@@ -130,6 +130,7 @@ void Lender::take_back(Group& group, const wire::LoanCall& call) {
   } else if (is_current) {
     const bool expires = lent_.at(key_of(group.loan)).expires_positions;
     if (continues) group.last_number = call.number;
+    group.lent = false;
     losses_.follow(group, id, {group.last_number}, {});
     if (expires) losses_.expire_positions(group, id);
   }

@@ -433,8 +433,8 @@ void Roots::finish_search(const Id& id) {
       record->offered = true;
       serve(id, *record, Start::takeover);
       if (!search.best && record->root == lost_root) record->replaced_root = lost_root;
-    } else if (wanted && core_.config.creators && !group->list() && !is_internal(*group->name()) &&
-               !core_.events.is_log_subject(*group->name())) {
+    } else if (wanted && core_.config.creators && !group->list() && !group->been_in_tree() &&
+               !is_internal(*group->name()) && !core_.events.is_log_subject(*group->name())) {
       ++core_.counters.changes_denied;
       tree_.fail(id, wire::JoinRefusal::no_such_group);
     } else if (wanted && !search.best) {

@@ -330,6 +330,7 @@ void Roots::report_lost_rivals() {
     const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
     if (search_.peer_returned_at() < failed_at - window) return true;
+    if (core_.now() < failed_at + core_.config.outage_max()) return false;  // it may yet return
     core_.in_slices(groups, [this](const Id& id) { report_gap(id); });
     return true;
   });

@@ -74,6 +74,7 @@ class Group {
 
   bool member = false;
   std::uint8_t refused_for_want_of_room = 0;  // of its JOINs since begin_join
+  std::uint8_t refused_as_unknown = 0;        // since it was last in the tree
   bool watching = false;   // its own members want to know of each other (member_counts.hpp)
   bool announced = false;  // it was named as one who came, and not yet as one who went
   MemberTally told;        // to the parent

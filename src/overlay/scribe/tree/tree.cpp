@@ -29,12 +29,21 @@ constexpr double retry_jitter = 0.2;
 constexpr Duration patience_per_join = std::chrono::microseconds(500);
 constexpr Duration detour_delay = std::chrono::milliseconds(50);
 constexpr std::uint8_t room_refusals_max = 5;
+constexpr std::uint8_t unknown_refusals_max = 30;
 constexpr Duration stray_interval = std::chrono::milliseconds(100);
 // A former parent that has sent nothing for this share of a heartbeat interval
 // has nothing under way any more.
 constexpr int farewell_share = 4;
 // How far down a tree nodes that have to relieve themselves may push others.
 constexpr std::size_t direct_join_depth_max = 32;
+
+// Where a join creates no group, one side of a partition refuses the members of those that it does
+// not know.
+bool may_be_out_of_reach(const Group& group, const wire::JoinRefused& refusal,
+                         const Config& config) {
+  return refusal.reason == wire::JoinRefusal::no_such_group && config.creators &&
+         config.maintenance && group.been_in_tree() && refusal.last == wire::Position{};
+}
 
 boost::system::error_code error_of(wire::JoinRefusal reason, const Config& config) {
   switch (reason) {
@@ -462,6 +471,7 @@ void Tree::settled(const Id& id, bool path_changed) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->in_tree());
   table_.members_changed(id);
+  group->refused_as_unknown = 0;
   table_.recovery().receiver().note_root(*group, id);
   if (path_changed) tell_children_path(*group, id);
   for (const PeerRef peer : group->children.peers()) {
@@ -495,6 +505,9 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
     }
   } else if (group->standing() != Standing::joining || refusal.nonce != group->join_nonce()) {
     return;
+  } else if (may_be_out_of_reach(*group, refusal, core_.config) &&
+             ++group->refused_as_unknown <= unknown_refusals_max) {
+    return look_for_parent(refusal.group, core_.config.outage_max() / unknown_refusals_max);
   }
   switch (refusal.reason) {
     case wire::JoinRefusal::name_conflict:
