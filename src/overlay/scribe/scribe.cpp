@@ -242,6 +242,11 @@ Scribe::Retained Scribe::retained() const {
   return {history.bytes(), history.coverage(parts_->core.now())};
 }
 
+bool Scribe::backdate_join(const Id& id, MonoTime since) {
+  Group* group = parts_->table.find(id);
+  return group && parts_->operation()->make_recovery().receiver().backdate(*group, id, since);
+}
+
 bool Scribe::is_resending() const {
   return parts_->publisher.is_resending() ||
          (parts_->recoveries && parts_->recoveries->source().is_needed());

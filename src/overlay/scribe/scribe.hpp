@@ -157,6 +157,9 @@ class Scribe final : public pastry::Application {
   // Before depart(): the busy groups of this root take no more publishes.
   void drain_roots();
   bool are_roots_drained() const;
+  // Just after a join: also brings the messages since that time, or reports their loss. Returns
+  // false if it cannot.
+  bool backdate_join(const Id& group, MonoTime since);
   // Whether members are fetching messages that this node has published.
   bool is_resending() const;
   // The memory for such messages, and the age up to which all are kept.

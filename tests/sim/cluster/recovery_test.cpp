@@ -159,6 +159,21 @@ TEST_F(Recovering, ServesRestrictedGroupsAndTheirPatterns) {
   expect_only_delayed(pattern);
 }
 
+TEST_F(Recovering, BringsAPatternTheGroupThatBecameActiveMeanwhile) {
+  start_with_root(6);
+  for (const char* name : {"news", "sport"}) ASSERT_FALSE(cluster->create(0, name, {}));
+  const VirtualSubscriber& pattern = join(2, "*");
+  cluster->run_for(2s);
+  cluster->cut({2}, 15s);
+  publish_for(8s, 1, "news");
+  cluster->run_for(20s);
+  expect_only_delayed(pattern);
+  cluster->pause(2, 15s);
+  publish_for(20s, 1, "sport");
+  cluster->run_for(10s);
+  expect_only_delayed(pattern);
+}
+
 TEST_F(Recovering, KeepsSubscribersWhereOnlyCreatedGroupsExist) {
   config.overlay.scribe.creators = std::make_shared<wire::Grant>();
   start_with_root(12);
@@ -240,6 +255,7 @@ TEST_P(RandomOutage, OnlyDelays) {
           cluster->send(node, {names.at(turn / 2)});
     }
   };
+  if (std::getenv("TRACE")) cluster->simulation().trace().write_to(std::cout);
   stream_for(random.jittered(4s, 0.3));
   const Duration span = random.jittered(10s, 0.95);
   std::vector side{random.chance(0.5) ? publishers[1] : all[random.below(8)]->record().node};
@@ -253,6 +269,17 @@ TEST_P(RandomOutage, OnlyDelays) {
   if (kind == 0) cluster->pause(side[0], span);
   if (kind == 1) cluster->cut_all(span);
   if (kind >= 2) kind < 4 ? cluster->cut(side, span) : cluster->stall(side, span);
+  // TCP loses frames only with their connection, which its ends notice.
+  cluster->after(span, [&] {
+    for (NodeIndex from = 0; from < size && kind >= 1 && kind < 4; ++from) {
+      for (NodeIndex to = 0; to < size; ++to) {
+        const bool was_cut =
+            kind == 1 || std::ranges::count(side, from) != std::ranges::count(side, to);
+        const PeerRef peer = cluster->simulation().ref(to);
+        if (was_cut && scribe_of(from).is_tree_neighbor(peer)) scribe_of(from).unreachable(peer);
+      }
+    }
+  });
   const MonoTime back_at = cluster->now() + span;
   stream_for(random.chance(0.5) ? span / 2 : span + 4s);
   cluster->run_for(60s);

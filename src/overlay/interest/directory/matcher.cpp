@@ -88,6 +88,7 @@ void Matcher::activate(Id directory, std::vector<Handle> handles, unsigned attem
       // message that seems to follow the activation closely was in fact sent before it.
       pattern->expects_from =
           env_.now() + (outcome.reach.complete ? timing_.heartbeat : Duration::zero());
+      pattern->activated_at = env_.now();
       pattern->subscriber->activated();
     }
   };
@@ -127,7 +128,8 @@ bool Matcher::on_multicast(const wire::Multicast& message) {
   const auto directory = directories_.find(message.group);
   if (directory == directories_.end()) return false;
   if (message.asking.asker) scribe_.expect_replies(message, 1);
-  const auto answer = std::make_shared<Answer>(Answer{message.id});
+  const auto answer = std::make_shared<Answer>(
+      Answer{message.id, message.chain.delayed || message.asking.within_ms == 0});
   const auto& by_prefix = directory->second;
   std::set<Handle> over_limit;
   for (const Announcement& announcement : decode(message.body.view(), env_.now())) {
@@ -198,8 +200,16 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
   Match& match = pattern.matches.at(group);
   match.state = error ? Match::State::outside : Match::State::joined;
   match.joined_at = env_.now();
+  const bool is_late =
+      match.first_sent != never ||
+      std::ranges::any_of(match.answers, [](const auto& one) { return one->is_late; });
+  const MonoTime owed_since =
+      std::max(pattern.activated_at, env_.now() - scribe_.config().retention);
   if (error == errc::denied || error == errc::no_such_group) {
     match.first_sent = never;
+  } else if (!error && is_late && owed_since <= std::min(match.first_sent, env_.now()) &&
+             scribe_.backdate_join(group, owed_since)) {
+    match.joined_at = owed_since;
   } else if (error || match.first_sent != never) {
     report_loss(pattern, match);
   }

@@ -63,6 +63,7 @@ class Matcher {
   // The answer to an announcement, which is sent when nothing is outstanding.
   struct Answer {
     wire::MessageId request;
+    bool is_late = false;  // its publisher has not waited for it
     std::size_t outstanding = 1;
   };
 
@@ -83,6 +84,7 @@ class Matcher {
     wire::GroupName name;
     Subscriber* subscriber = nullptr;
     Id directory;
+    MonoTime activated_at = never;
     MonoTime expects_from = never;  // messages sent before this time are no loss
     std::map<Id, Match> matches = {};
   };

@@ -77,6 +77,7 @@ void Ledgers::await(const Id& id, PeerRef peer) {
   Ledger& ledger = ledger_of(id);
   if (Witness* known = find_by(ledger.witnesses, peer, &Witness::peer)) {
     if (known->state == Witness::State::heard) *known = {peer, context_.now()};
+    if (known->state == Witness::State::awaited) known->since = context_.now();
     return;
   }
   if (ledger.witnesses.size() >= witnesses_max) {
@@ -101,7 +102,10 @@ void Ledgers::describe(wire::GroupState& state) const {
 
 void Ledgers::handed_over(Group& group, const Id& id, PeerRef successor) {
   group.root_since = never;
-  if (ledgers_.contains(id) && !context_.is_mute(successor)) send_copy(successor, id, true);
+  Ledger* ledger = find_mapped(ledgers_, id);
+  if (ledger == nullptr || context_.is_mute(successor)) return;
+  send_copy(successor, id, true);
+  for (Witness& witness : ledger->witnesses) witness.wanted_at = MonoTime::min();
 }
 
 // Two roots that have served side by side for long may have forgotten their early publishers.
@@ -131,11 +135,13 @@ void Ledgers::ask_witnesses(const Id& id) {
   const Duration patience = context_.core.config.outage_max();
   for (Witness& witness : ledger->witnesses) {
     if (witness.state != Witness::State::awaited) continue;
-    witness.first_asked_at = std::min(witness.first_asked_at, now);
+    // Nobody has waited for it in between.
+    if (now > std::exchange(witness.wanted_at, now) + patience / 2) witness.first_asked_at = now;
     if (const bool is_mute = context_.is_mute(witness.peer);
         is_mute || now >= witness.first_asked_at + patience) {
       witness.state = is_mute ? Witness::State::ended : Witness::State::heard;
-      ledger->gap_at = std::max(ledger->gap_at, std::min(now, witness.since + patience));
+      ledger->gap_at =
+          std::max(ledger->gap_at, is_mute ? std::min(now, witness.since + patience) : now);
     } else if (now >= witness.asked_at + context_.retry_time(0) / 2 && may_ask(witness.peer)) {
       witness.asked_at = now;
       context_.send(witness.peer, {id, encode(LedgerRequest{})});

@@ -50,6 +50,7 @@ class Ledgers {
     PeerRef peer;
     MonoTime since;
     MonoTime first_asked_at = never;
+    MonoTime wanted_at = MonoTime::min();
     MonoTime asked_at = MonoTime::min();
     State state = State::awaited;
   };

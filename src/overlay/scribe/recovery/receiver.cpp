@@ -87,6 +87,13 @@ void Receiver::begin_membership(Group& group, const Id& id) {
   reviews_.cancel(id);
 }
 
+bool Receiver::backdate(Group& group, const Id& id, MonoTime since) {
+  if (group.inbox && !group.inbox->streams().empty()) return false;
+  if (!doubt(group, id, 0, LossCause::not_subscribed)) return false;
+  group.joined_at = std::min(group.joined_at, since);
+  return true;
+}
+
 // --- Messages ---
 
 bool Receiver::is_loose(const Inbox& inbox) const {

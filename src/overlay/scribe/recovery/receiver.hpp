@@ -12,6 +12,9 @@ class Receiver {
 
   // The member is owed what is published from now on.
   void begin_membership(Group& group, const Id& id);
+  // For a member that has only just joined, and is owed earlier messages. Returns whether they will
+  // be fetched or reported.
+  bool backdate(Group& group, const Id& id, MonoTime since);
   // Takes a message for the member that the tree or a loan has brought for the first time.
   void offer(Group& group, wire::Multicast message);
   // The same for one that a pattern's tree has brought behind a later one, perhaps a second time.

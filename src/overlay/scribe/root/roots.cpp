@@ -504,6 +504,7 @@ void Roots::redirect_search(const Id& id, PeerRef root) {
 }
 
 void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
+  if (reply.group == Id{}) note_alive(from);
   const Search* search = search_.on_reply(from, reply);
   if (!search) return;
   const PeerTable& peers = core_.env.peers();

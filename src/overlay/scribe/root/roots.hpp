@@ -123,6 +123,7 @@ class Roots {
   void doubt();
   void leaf_failed(PeerRef peer);
   void peer_returned(PeerRef peer);
+  void collect_peers(std::vector<PeerRef>& in_use) const;
   void peer_failed(PeerRef peer);
   void unreachable(PeerRef peer);
   void depart();
@@ -167,6 +168,7 @@ class Roots {
   void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
   // Somebody may hold a loan that this root does not know of, so changes of the group wait.
   void await_claims(RootRecord& record);
+  void note_alive(PeerRef peer);
   struct Failures;
   Failures& failures();
   ReplicaRepair& repair() { return get_or_make(repair_, core_, states_); }
@@ -224,7 +226,7 @@ class Roots {
   std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
   Replay replay_;
   struct Failures {
-    // Neighbours that have just failed, and the groups whose root they were. Only compared.
+    // Neighbours that have just failed, and the groups whose root they were.
     std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> roots;
     std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared
     std::array<MonoTime, 2> evicted_at = {MonoTime::min(), MonoTime::min()};  // the latest first

@@ -288,9 +288,18 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
 
 // --- A second root that cannot hand over ---
 
-void Roots::peer_returned(PeerRef peer) {
+void Roots::note_alive(PeerRef peer) {
   std::erase_if(failures().roots,
                 [peer](const auto& failed) { return std::get<0>(failed) == peer; });
+}
+
+void Roots::collect_peers(std::vector<PeerRef>& in_use) const {
+  if (!failures_) return;
+  for (const auto& failed : failures_->roots) in_use.push_back(std::get<0>(failed));
+}
+
+void Roots::peer_returned(PeerRef peer) {
+  note_alive(peer);
   search_.peer_returned();
   // After a short cut, this node may have given up children that have no other root.
   const Duration heartbeat = core_.config.heartbeat_interval;
@@ -330,7 +339,11 @@ void Roots::report_lost_rivals() {
     const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
     if (search_.peer_returned_at() < failed_at - window) return true;
-    if (core_.now() < failed_at + core_.config.outage_max()) return false;  // it may yet return
+    if (core_.now() < failed_at + core_.config.outage_max()) {
+      // It may return without becoming a neighbour again. Any answer will do.
+      core_.send(root, wire::RootStateRequest{.nonce = 1});
+      return false;
+    }
     core_.in_slices(groups, [this](const Id& id) { report_gap(id); });
     return true;
   });
