@@ -164,6 +164,16 @@ void Inbox::fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime jo
   release(stream, now, output);
 }
 
+void Inbox::loosen(Stream& stream, MonoTime now, Output& output) {
+  if (stream.hole) {
+    const auto& held = stream.hole->held;
+    stream.hole->known = held.empty() ? stream.index : held.rbegin()->first;
+    advance(stream, stream.hole->known, false, now, output);
+    release(stream, now, output);
+  }
+  stream.loose = true;
+}
+
 void Inbox::give_up(Stream& stream, MonoTime now, Output& output) {
   if (!stream.hole) return;
   if (!stream.started) gap_at = now;

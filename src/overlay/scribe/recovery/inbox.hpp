@@ -91,6 +91,8 @@ class Inbox {
   void fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime joined_at, MonoTime now,
             Output& output);
   void give_up(Stream& stream, MonoTime now, Output& output);
+  // Makes the stream loose, and leaves it to the root's numbers to count what is missing.
+  void loosen(Stream& stream, MonoTime now, Output& output);
 
   // The messages that were fetched or reported as lost, and have not come through the tree.
   std::uint64_t accounted = 0;

@@ -177,9 +177,7 @@ void Receiver::offer_unchained(Group& group, wire::Multicast&& message) {
     if (!same_publisher(stream.id, message.id)) continue;
     if (stream.was_fetched(message.id)) return drop(inbox, message);
     Delivery held(*this, group, message.group);
-    stream.started = false;  // the root's numbers count what is missing
-    inbox.give_up(stream, context_.now(), held);
-    stream.loose = true;
+    inbox.loosen(stream, context_.now(), held);
   }
   deliver(std::move(message));
 }
@@ -196,16 +194,11 @@ void Receiver::drop(Inbox& inbox, const wire::Multicast& message) {
     context_.core.upcalls.call([this, message] { context_.host.decline(message); });
 }
 
-void Receiver::give_up_holes(Group& group, const Id& id) {
-  Delivery held(*this, group, id);
-  for (Inbox::Stream& stream : inbox_of(group).streams())
-    group.inbox->give_up(stream, context_.now(), held);
-}
-
 void Receiver::loosen(Group& group, const Id& id) {
-  give_up_holes(group, id);
-  group.inbox->gap_at = group.inbox->loose_at = context_.now();
-  for (Inbox::Stream& stream : group.inbox->streams()) stream.loose = true;
+  Inbox& inbox = inbox_of(group);
+  inbox.gap_at = inbox.loose_at = context_.now();
+  Delivery held(*this, group, id);
+  for (Inbox::Stream& stream : inbox.streams()) inbox.loosen(stream, context_.now(), held);
 }
 
 // --- Fetching ---
@@ -320,7 +313,9 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
   Delivery held(*this, group, id);
   for (const Mark& mark : marks) {
     Inbox& inbox = inbox_of(group);
-    if (inbox.find(mark.stream) == nullptr && is_loose(inbox)) {
+    // A link that has just dropped messages may be doing so again.
+    if (now < inbox.loose_at + context_.core.config.flow.recovery_time ||
+        (inbox.find(mark.stream) == nullptr && is_loose(inbox))) {
       inbox.gap_at = now;
       continue;
     }
@@ -379,10 +374,12 @@ void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is
 void Receiver::close(Group& group, const Id& id) {
   Incident* incident = find_mapped(incidents_, id);
   if (incident == nullptr) return;
-  if (group.member) {
-    give_up_holes(group, id);
-    end_doubt(group, id, *incident, false);
+  if (group.member && group.inbox) {
+    Delivery held(*this, group, id);
+    for (Inbox::Stream& stream : group.inbox->streams())
+      group.inbox->give_up(stream, context_.now(), held);
   }
+  end_doubt(group, id, *incident, false);
   begin_membership(group, id);
 }
 

@@ -72,7 +72,6 @@ class Receiver {
   void offer_unchained(Group& group, wire::Multicast&& message);
   void deliver(wire::Multicast&& message);
   void drop(Inbox& inbox, const wire::Multicast& message);
-  void give_up_holes(Group& group, const Id& id);
   void set_catching_up(Group& group, const Id& id, bool catching_up);
 
   void review_by(const Id& id, MonoTime time);
