@@ -39,13 +39,13 @@ class OutageCase(NatsCase):
             reader.client.socket.shutdown(0)
         reader.join()
 
-    def publish_during_pause(self, seconds, *subjects):
+    def publish_during_pause(self, seconds, *subjects, size=0):
         """Pauses the last daemon. Returns the numbers that were published to each subject."""
         writer, count = self.client(0), (seconds + 2) * 20
         for number in range(count):
             if number in (20, count - 20):
                 self.daemons[-1].signal(signal.SIGSTOP if number == 20 else signal.SIGCONT)
-            writer.send(*(pub(subject, b"%d" % number) for subject in subjects))
+            writer.send(*(pub(subject, b"%*d" % (size, number)) for subject in subjects))
             time.sleep(0.05)
         return list(range(count))
 
@@ -74,7 +74,8 @@ class LongPause(OutageCase):
         closed, kept = (self.reader(number, "SUB event 1") for number in (1, 2))
         unconcerned = self.reader(1, "SUB other 1")
         lenient.signal(signal.SIGSTOP)
-        sent = self.publish_during_pause(18, "event")
+        # That is more than a publisher keeps.
+        sent = self.publish_during_pause(6, "event", size=500_000)
         lenient.signal(signal.SIGCONT)
         until(lambda: not closed.is_alive(), "the end of the connection")
         until(lambda: sum(value for name, value in lenient.counters().items()

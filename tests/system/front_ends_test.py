@@ -31,7 +31,7 @@ SAMPLE = [("root", "pause", 5), ("root", "stop", 2), ("subscriber", "cut", 5)]
 OTHERS = [("root", "kill", 2), ("root", "cut", 5), ("bystander", "kill", 2),
           ("bystander", "pause", 5), ("bystander", "stop", 2), ("publisher", "pause", 5),
           ("publisher", "cut", 5), ("subscriber", "pause", 2), ("subscriber", "pause", 5),
-          ("subscriber", "cut", 20)]
+          ("subscriber", "cut", 20), ("publisher", "pause", 20), ("publisher", "cut", 20)]
 
 
 class Publisher(threading.Thread):
@@ -80,6 +80,8 @@ def exceptions(kind, role, event):
 
 
 class FrontEnds(PeerCase):
+    maxDiff = None
+
     @classmethod
     def setUpClass(cls):
         try:

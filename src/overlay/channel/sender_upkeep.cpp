@@ -45,8 +45,11 @@ void Sender::unreachable(PeerRef peer) {
   if (found == receivers_.end()) return;
   Remote& receiver = found->second;
   receiver.suspected = true;
-  // Attempts that time out show an outage, and not that the process has ended.
-  if (receiver.silent_ticks <= 2 * ticks_per_heartbeat) ++receiver.link_failures;
+  // Other failures show an outage, and not that the process has ended.
+  const PeerTable& peers = host_.env.peers();
+  const bool has_restarted =
+      peers[peers.find(peers.id(peer))].incarnation > peers[peer].incarnation;
+  if (has_restarted || host_.env.link_status(peer).refused) ++receiver.link_failures;
 }
 
 // Takes the selected copies away from their channels without starting a new attempt, so that the

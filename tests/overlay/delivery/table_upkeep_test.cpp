@@ -78,7 +78,7 @@ TEST_F(TableUpkeep, AnOwnerThatOnlyOnePeerRemembersExpires) {
            frame.has_page();
   };
   ASSERT_TRUE(has(deaf, "b.>"));
-  net.run_for(50s);
+  net.run_for(75s);
   EXPECT_FALSE(has(deaf, "b.>"));
   EXPECT_TRUE(has(deaf, "a.>"));
 }

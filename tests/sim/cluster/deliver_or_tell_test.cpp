@@ -281,7 +281,7 @@ TEST_F(DeliverOrTell, ANewPeerForgetsACrashedQueueMemberInTime) {
   cluster->kill(2);
   cluster->run_for(14s);
   const NodeIndex newcomer = add({});
-  cluster->run_for(26s);
+  cluster->run_for(51s);
   publish_for(100ms, newcomer, "jobs");
   EXPECT_TRUE(all_acknowledged());
 }

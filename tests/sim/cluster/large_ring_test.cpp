@@ -95,7 +95,7 @@ TEST_F(LargeRing, OnlyTheEntriesOfACrashedOwnerExpire) {
   subscribe_everywhere();
   expect_all_to_keep(peers, 70s);
   cluster->kill(ancestors(deepest()).back());
-  expect_all_to_keep(peers, 19s);
+  expect_all_to_keep(peers, config.overlay.scribe.retention);
   cluster->run_for(21s);
   expect_all_to_keep(peers - 1, 70s);
 }
@@ -154,8 +154,8 @@ TEST_F(LargeRing, TheSidesOfAPartitionGetEachOthersEntriesBack) {
   subscribe_everywhere();
   std::vector<NodeIndex> side;
   for (NodeIndex node = 0; node < peers; node += 2) side.push_back(node);
-  cluster->cut(side, 50s);
-  cluster->run_for(49s);
+  cluster->cut(side, 75s);
+  cluster->run_for(74s);
   EXPECT_TRUE(all_have(peers / 2));
   run_until([&] { return all_have(peers); });
   expect_all_to_keep(peers, 60s);
