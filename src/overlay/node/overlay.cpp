@@ -313,7 +313,9 @@ void Overlay::connected(PeerRef peer, const wire::Hello& hello) {
   name_guard_.connected(hello.peer);
   if (state_ < NodeState::active) definitions_.connected(hello);
   bootstrap_.connected(peer, hello);
-  neighbors_.connected(peer);
+  // After a wide outage, Pastry may have forgotten a leaf among all the failed peers. It takes the
+  // leaf back once that answers.
+  if (neighbors_.is_absent(peer)) peer_.pastry().measure(peer);
   doctor_.verify_advertised(hello);
   peer_.interest().on_link(peer, hello.features);
   after_input();

@@ -83,10 +83,8 @@ void NeighborWatch::removed(const PeerDescriptor& peer) {
   absent_.push_back({peer, now, now + pause_min});
 }
 
-// After a wide outage, Pastry may have forgotten this neighbour among all the failed peers.
-void NeighborWatch::connected(PeerRef peer) {
-  const auto is_peer = [&](const Absent& absent) { return absent.peer == peers_[peer]; };
-  if (std::ranges::any_of(absent_, is_peer)) found_(peer);
+bool NeighborWatch::is_absent(PeerRef peer) const {
+  return std::ranges::find(absent_, peers_[peer], &Absent::peer) != absent_.end();
 }
 
 void NeighborWatch::stop() {

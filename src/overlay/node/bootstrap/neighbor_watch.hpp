@@ -25,10 +25,10 @@ class NeighborWatch {
 
   // Call after every input to Pastry.
   void update();
-  // Call when there is a new link to the peer.
-  void connected(PeerRef peer);
   void stop();
 
+  // Whether this process was a neighbour, and has not returned.
+  bool is_absent(PeerRef peer) const;
   GonePeers& gone() noexcept { return gone_; }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
