@@ -106,12 +106,12 @@ class OrderedOutage : public ClusterFixture {
     }
   }
 
-  // The root acknowledges messages that never reach these peers.
+  // The root acknowledges messages that never reach these peers. Then its process ends or hangs.
   void kill_root_ahead_of(const std::vector<NodeIndex>& laggards) {
     for (const NodeIndex node : laggards)
       cluster->simulation().network().clog(root, node, cluster->now() + 1h);
     cluster->run_for(400ms);
-    cluster->kill(root);
+    config.seed % 4 < 2 ? cluster->kill_and_reset(root) : cluster->pause(root, 1h);
     ASSERT_GT(missing(*readers[0]), 0U);
   }
 
@@ -210,7 +210,9 @@ TEST_F(OrderedOutage, PublishersResendWhatADeadRootHasNotPassedOn) {
 }
 
 TEST_F(OrderedOutage, NewRootKeepsThePositionsThatOneMemberHas) {
-  for (const NodeIndex laggard : {successor, NodeIndex{4}}) {
+  for (config.seed = 1; config.seed <= 8; ++config.seed) {
+    SCOPED_TRACE(config.seed);
+    const NodeIndex laggard = config.seed % 2 == 0 ? successor : 4;
     start_ring();
     start_clients({3, 6}, {laggard, 7});
     kill_root_ahead_of({laggard});

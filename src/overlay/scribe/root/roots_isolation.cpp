@@ -115,7 +115,7 @@ bool Roots::postpone_takeover(const Id& id) {
     const Duration wait =
         core_.answer_time((knows_end ? 2 : 5) * core_.config.heartbeat_interval / 4);
     if (is_alone || !record || !record->rootless || core_.pastry.has_left(record->root) ||
-        core_.now() >= failures().evicted_at[0] + wait)
+        core_.now() >= std::max(orphans_until_, failures().evicted_at[0] + wait))
       return false;
   }
   search_.prolong(id);
