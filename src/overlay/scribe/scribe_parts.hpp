@@ -87,6 +87,7 @@ struct Scribe::Parts final : Tree::Listener,
     const RootRecord* record = roots.record(id);
     return record && record->own ? record->successor : PeerRef{};
   }
+  bool may_be_replaced(const Id& id) const override { return roots.may_be_replaced(id); }
   void epoch_overtaken(const Id& id) override { roots.epoch_overtaken(id); }
 
   // --- Roots::Publishes ---

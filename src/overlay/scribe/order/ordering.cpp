@@ -489,6 +489,10 @@ void Ordering::refill(Group& group, const Id& id) {
     order.fetch_at = order.fetch_give_up_at = never;
     return;
   }
+  if (group.root_role() && root_.may_be_replaced(id)) {
+    order.refill_at = core_.now() + core_.config.heartbeat_interval / ask_delay_share;
+    return;
+  }
   std::erase_if(order.refills.all(), [&](Refill& owed) {
     const Child* child = group.children.find(owed.peer);
     if (child && !child->acknowledged) return false;
@@ -516,6 +520,10 @@ bool Ordering::send_batch(GroupOrder& order, Refill& owed) {
     const OrderItem* next = history.next_after(owed.cursor);
     if (!next || !owed.wants(first_position(*next), position_of(*next))) return true;
     owed.cursor = position_of(*next);
+    // These are resent behind the messages of this root's replacement.
+    if (order.latest_shared && order.sequencer &&
+        is_beyond(first_position(*next), root_.recovered(group_of(*next))))
+      continue;
     bytes += bytes_of(*next);
     ++core_.counters.refills_sent;
     table_.neighbors.sent_to(owed.peer, core_.now());

@@ -52,6 +52,8 @@ class Ordering {
     virtual PeerRef predecessor(const Id& id) const = 0;
     virtual PeerRef successor(const Id& id) const = 0;
     virtual void epoch_overtaken(const Id& id) = 0;
+    virtual bool may_be_replaced(const Id& id) const = 0;
+    virtual wire::Position recovered(const Id& id) const = 0;
   };
 
   Ordering(Environment& core, GroupTable& table, Tree& tree, Root& root, Tracking& tracking,

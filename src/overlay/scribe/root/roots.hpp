@@ -96,6 +96,8 @@ class Roots {
   void require_root(const Id& id);
   // As renew_epoch(), but a root in doubt first looks for its replacement.
   void epoch_overtaken(const Id& id);
+  // This root is back from an isolation, and does not know yet whether its latest positions count.
+  bool may_be_replaced(const Id& id) const;
 
   // --- Empty groups that nobody has created (roots_eviction.cpp) ---
   // Unless its subscribers have `left`, they are given time to come back.

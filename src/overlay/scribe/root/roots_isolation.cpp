@@ -98,10 +98,10 @@ bool Roots::postpone_takeover(const Id& id) {
   if (record && record->own) {
     const bool links_may_lag =
         failures_ && core_.now() < failures_->isolated_until + core_.config.heartbeat_interval;
-    const bool may_be_replaced =
+    const bool expects_news =
         is_alone || links_may_lag || !search.unanswered.empty() ||
         (search.best && search.best->epoch > ordering_.last_position(id).epoch);
-    if (!record->doubted || !may_be_replaced || !is_rejoining(true)) return false;
+    if (!record->doubted || !expects_news || !is_rejoining(true)) return false;
   } else if (is_cut_off()) {
     if (needs_root(id, search)) return false;
     wait_for_ring(id);
@@ -139,6 +139,11 @@ void Roots::epoch_overtaken(const Id& id) {
   const RootRecord& record = *registry_.find(id);
   if (!record.doubted || !is_user_ordered(record.state)) return renew_epoch(id);
   if (!search_.start(id, {})) search_.prolong(id);
+}
+
+bool Roots::may_be_replaced(const Id& id) const {
+  const RootRecord* record = is_rejoining(true) ? registry_.find(id) : nullptr;
+  return record && is_user_ordered(record->state) && (record->doubted || !record->own);
 }
 
 // The search of a root in doubt may have ended before the link to its replacement was back.
