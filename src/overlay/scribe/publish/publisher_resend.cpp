@@ -34,6 +34,23 @@ void trim_kept(KeptBatch& batch, const SendHistory::Range& range) {
   batch.count = count;
 }
 
+// A publish that waits for member acknowledgements has a position, but must be queued only once.
+std::vector<SendHistory::Range> without_recalled(const std::vector<SendHistory::Range>& ranges,
+                                                 const std::list<PendingPublish>& recalled) {
+  std::vector<SendHistory::Range> rest;
+  auto next = recalled.begin();
+  for (SendHistory::Range range : ranges) {
+    for (; next != recalled.end() && next->message.chain.index <= range.last; ++next) {
+      const std::uint64_t last = next->message.chain.index;
+      if (last > range.after + next->message.count)
+        rest.push_back({range.after, last - next->message.count});
+      range.after = std::max(range.after, last);
+    }
+    if (range.after < range.last) rest.push_back(range);
+  }
+  return rest;
+}
+
 }  // namespace
 
 void Publisher::note_position(const PendingPublish& pending, const wire::PublishAck& ack) {
@@ -77,9 +94,12 @@ std::uint64_t Publisher::kept_beyond(const Id& group, const wire::Position& end)
 
 std::list<PendingPublish> Publisher::recall_pending(const Id& group, const wire::Position& end) {
   std::list<PendingPublish> recalled;
+  const std::uint64_t stream = resends_->positions.find(group)->stream;
+  const std::uint64_t last_recovered = resends_->positions.beyond(group, end).front().after;
   for (const std::uint64_t sequence : pending_.all_to(group)) {
-    const auto& placed = pending_.find(sequence)->placed;
-    if (placed && !is_beyond({placed->epoch, placed->sequence}, end)) continue;
+    const PendingPublish& pending = *pending_.find(sequence);
+    const wire::Chain& chain = pending.message.chain;
+    if (pending.placed && (chain.stream != stream || chain.index <= last_recovered)) continue;
     PendingPublish& publish = recalled.emplace_back(std::move(*pending_.take(sequence)));
     leave_window(publish);
     lines_.leave(group, sequence);
@@ -111,19 +131,18 @@ void Publisher::resend_beyond(const Id& group, const wire::Position& end,
   };
   blank.time = core_.config.outage_max();
   blank.deadline = core_.now() + blank.time;
+  std::list<PendingPublish> queue = recall_pending(group, end);
   resends_->positions.forget_after(group, ranges.front().after);
 
-  std::list<PendingPublish> queue = recall_pending(group, end);
   auto later = queue.begin();
   PendingPublish* head = nullptr;
-  for (const SendHistory::Range& range : ranges) {
+  for (const SendHistory::Range& range : without_recalled(ranges, queue)) {
     recovery::Page page = SendHistory::read(stream, range.after, range.last, SIZE_MAX, core_.now());
     for (KeptBatch& batch : page.batches) {
       if (batch.index - batch.count >= range.last) break;
       trim_kept(batch, range);
       for (; later != queue.end() && later->message.id.sequence < batch.last_id; ++later)
         head = nullptr;
-      if (later != queue.end() && later->message.id.sequence == batch.last_id) continue;
       core_.counters.messages_resent += batch.count;
       if (head) {
         head->followers->push_back(std::move(batch));
@@ -136,7 +155,9 @@ void Publisher::resend_beyond(const Id& group, const wire::Position& end,
   }
   for (const PendingPublish& publish : queue) queued_bytes_ += memory_of(publish);
   Lane& lane = lanes_[group];
-  lane.queued.splice(lane.queued.begin(), queue);
+  lane.queued.merge(queue, [](const PendingPublish& a, const PendingPublish& b) {
+    return a.message.id.sequence < b.message.id.sequence;
+  });
   lane.progress_at = core_.now();
   roots_known_.forget(group);
   lanes_to_review_.push_back(group);
