@@ -30,6 +30,9 @@ class OutageDetector {
   // Only an acknowledgement ends the silence, as the peer's own packets do not shorten TCP's wait.
   State update(const PathState& path) noexcept {
     using namespace std::chrono_literals;
+    // An acknowledgement of data from before the outage need not make TCP send the rest.
+    if (state_ == State::backed_off && path.waited >= 250ms + 2 * path.shortest_round_trip)
+      return state_;
     const Duration silence = std::min(path.acknowledgement_silence, path.data_silence);
     const bool is_silent =
         state_ >= State::silent || silence >= std::max<Duration>(2s, path.timeout * 5 / 4);

@@ -93,7 +93,8 @@ std::optional<PathState> path_state(int socket, Duration since_read) {
                    std::chrono::microseconds(std::min(shortest, info.tcpi_rtt)),
                    info.tcpi_snd_cwnd < info.tcpi_snd_ssthresh && info.tcpi_ca_state == TCP_CA_Open,
                    std::max({info.tcpi_retransmits, info.tcpi_probes, backoff}),
-                   std::chrono::microseconds(info.tcpi_rto)};
+                   std::chrono::microseconds(info.tcpi_rto),
+                   milliseconds(info.tcpi_unacked != 0 ? info.tcpi_last_data_sent : 0)};
 }
 
 }  // namespace canopy::net

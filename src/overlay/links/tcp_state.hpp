@@ -36,6 +36,7 @@ struct PathState {
   bool slow_start = false;
   unsigned timeouts = 0;  // retransmissions or window probes in a row that had no answer
   Duration timeout{};     // the current wait between retransmissions
+  Duration waited{};      // since data was last sent; zero if all of it is acknowledged
 };
 // gVisor always reports that data has just arrived. Unless data waits to be read, `data_silence` is
 // therefore at least `since_read`, the time since the caller last read any.

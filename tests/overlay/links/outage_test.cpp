@@ -48,13 +48,16 @@ TEST(OutageDetector, KeepsAConnectionWhosePeerIsHeardBetweenAttempts) {
   }
 }
 
-TEST(OutageDetector, OnlyAnAcknowledgementEndsAnOutage) {
+TEST(OutageDetector, AnOutageLastsUntilTcpSendsAgain) {
   OutageDetector detector;
   PathState path = unacknowledged_for(5s, 200ms);
   EXPECT_EQ(detector.update(path), OutageState::backed_off);
   path.acknowledgement_silence = path.data_silence = 0s;
   EXPECT_EQ(detector.update(path), OutageState::backed_off);
   path.timeouts = 0;
+  path.waited = 2s;
+  EXPECT_EQ(detector.update(path), OutageState::backed_off);
+  path.waited = 0s;
   EXPECT_EQ(detector.update(path), OutageState::answering);
 }
 
