@@ -112,10 +112,12 @@ bool Roots::postpone_takeover(const Id& id) {
   } else if (!is_rejoining(needs_root(id, search))) {
     // Only the failed root's children know where its order has ended.
     const bool knows_end = group && Ordering::recoverable(*group, false).end;
+    const MonoTime limit =
+        search.started + core_.answer_time(5 * core_.config.heartbeat_interval / 4);
     const Duration wait =
         core_.answer_time((knows_end ? 2 : 5) * core_.config.heartbeat_interval / 4);
     if (is_alone || !record || !record->rootless || core_.pastry.has_left(record->root) ||
-        core_.now() >= std::max(orphans_until_, failures().evicted_at[0] + wait))
+        core_.now() >= std::min(limit, std::max(orphans_until_, failures().evicted_at[0] + wait)))
       return false;
   }
   search_.prolong(id);
