@@ -293,7 +293,7 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .range(0, std::uint64_t{1} << 40);
   table
       .add("limit.history", scribe.history_bytes_max,
-           "memory per ordered group for retransmitting the last 30 s of messages")
+           "memory per ordered group for retransmitting the last 45 s of messages")
       .bytes()
       .range(std::size_t{64} << 10, std::size_t{1} << 40);
   table

@@ -22,8 +22,8 @@ PARTS = list(dict.fromkeys(layer.split("/")[0] for layer in LAYERS))
 SUBFOLDERS = {
     "base": ["", "text", "codec", "options"],
     "overlay/pastry": ["state"],
-    "overlay/scribe": ["common", "state", "flow", "plan", "members", "tree", "order", "root",
-                       "loan", "publish", "request"],
+    "overlay/scribe": ["common", "state", "recovery", "flow", "plan", "members", "tree", "order",
+                       "root", "loan", "publish", "request"],
     "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],

@@ -346,7 +346,7 @@ void Scribe::receive(PeerRef from, wire::Message message) {
       (multicast->omitted > multicast->sequence || !parts_->table.kept.restore(*multicast)))
     return;
   if (multicast) parts_->flow.on_data(from, multicast->group, multicast->body.size());
-  parts_->reorder_buffer.receive(from, message);
+  if (!parts_->plans.receive(from, message)) parts_->handle(from, message);
   flush();
 }
 

@@ -3,7 +3,6 @@
 
 #include "overlay/scribe/flow/flow_control.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
-#include "overlay/scribe/flow/reorder_buffer.hpp"
 #include "overlay/scribe/members/member_counts.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/order/ordering.hpp"
@@ -262,7 +261,7 @@ struct Scribe::Parts final : Tree::Listener,
   template <class Visit>
   void for_each(Visit visit) {
     const auto each = [&](auto&... part) { (visit(part), ...); };
-    each(core.chores, reorder_buffer, repair, relocations);
+    each(core.chores, repair, relocations);
     if (remover) each(*remover);
     if (loans) each(*loans);
     each(collapse, tree, counts, last, table.kept, catch_up, search, states, keeping, roots,
@@ -277,9 +276,6 @@ struct Scribe::Parts final : Tree::Listener,
   FlowControl flow{core, table};
   LossReports losses{core, table, flow, *this};
   Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
-  ReorderBuffer reorder_buffer{core, table, [this](PeerRef from, wire::Message& m) {
-                                 if (!plans.receive(from, m)) handle(from, m);
-                               }};
   Tracking tracking{core, table,
                     [this](const TrackedRound& round) { dissemination.report(round); }};
   Tree tree{core, table, *this, tracking};

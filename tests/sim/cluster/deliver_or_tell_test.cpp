@@ -8,7 +8,11 @@ namespace {
 
 class DeliverOrTell : public ClusterFixture {
  protected:
-  void SetUp() override { start(4); }
+  // Publishers keep nothing, so that the faults do lose messages.
+  void SetUp() override {
+    config.overlay.scribe.retention_bytes_max = 0;
+    start(4);
+  }
 
   static Id table_id() { return scribe::group_id(interest::table_group(), Id::bits); }
 

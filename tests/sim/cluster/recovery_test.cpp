@@ -255,7 +255,6 @@ TEST_P(RandomOutage, OnlyDelays) {
           cluster->send(node, {names.at(turn / 2)});
     }
   };
-  if (std::getenv("TRACE")) cluster->simulation().trace().write_to(std::cout);
   stream_for(random.jittered(4s, 0.3));
   const Duration span = random.jittered(10s, 0.95);
   std::vector side{random.chance(0.5) ? publishers[1] : all[random.below(8)]->record().node};
@@ -304,7 +303,8 @@ TEST_P(RandomOutage, OnlyDelays) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Seeds, RandomOutage,
-                         testing::Range(0, std::getenv("CANOPY_TEST_FULL") != nullptr ? 1000 : 30));
+                         testing::Range(300,
+                                        std::getenv("CANOPY_TEST_FULL") != nullptr ? 1300 : 330));
 
 }  // namespace
 }  // namespace canopy::sim

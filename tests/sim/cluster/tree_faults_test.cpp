@@ -125,7 +125,15 @@ TEST_F(TreeFaults, NobodyMissesAnythingInAnOrderedGroupWhileForwardersAreKilled)
   for (const VirtualSubscriber* one : subscribers) expect_all_in_one_order(one->record());
 }
 
+TEST_F(TreeFaults, ABestEffortGroupLosesNothing) {
+  config.overlay.scribe.borrows = false;
+  kill_forwarders_under_load(GroupMode::best_effort);
+  for (const VirtualSubscriber* one : subscribers)
+    EXPECT_EQ(expect_exact_account(one->record()), 0U);
+}
+
 TEST_F(TreeFaults, ABestEffortGroupTellsExactlyWhatItLost) {
+  config.overlay.scribe.retention_bytes_max = 0;
   config.overlay.scribe.borrows = false;
   kill_forwarders_under_load(GroupMode::best_effort);
   std::uint64_t lost = 0;

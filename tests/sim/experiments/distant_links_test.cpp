@@ -199,7 +199,8 @@ TEST_P(DistantLinks, ARefillCrossesASlowLinkOnce) {
   publish(0, groups[0]);
   world->run_for(10s);
   const bool refills = GetParam() == wire::GroupMode::ordered;
-  EXPECT_EQ(delivered, (refills ? 62 : 2) * batch.count);
+  EXPECT_EQ(delivered, 62 * batch.count);
+  EXPECT_EQ(sum_of(&scribe::Counters::messages_resent), refills ? 0U : 60 * batch.count);
   EXPECT_EQ(sum_of(&scribe::Counters::refills_sent), refills ? 60U : 0U);
 }
 
@@ -213,7 +214,6 @@ class DistantDeparture : public DistantLinks {
     world->links().set_rates(leaving, {10 * mbit_per_s, publisher_rate, 1});
     if (slow != 0) world->links().set_rates(slow, {5 * mbit_per_s, 6 * mbit_per_s, 1});
     add_group(leaving, {2, 3, 4, 5});
-    may_reorder = GetParam() == wire::GroupMode::best_effort;  // as after any change of root
     midway = [this, leaving] { world->depart(leaving); };
     EXPECT_GT(stream(400), (slow != 0 ? 3 : 6) * mbit_per_s);
   }

@@ -244,7 +244,7 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
 }
 
 void Borrower::on_unknown(PeerRef from, const wire::LoanCall& call) {
-  if (call.step == step::report)
+  if (call.step == step::report || call.step == step::adopt)
     post_.send(from, loan::call_of(call.group, call.loan(), step::withdraw));
   if (call.step == step::settled && is_from_root(call)) unsettled_.erase(call.serial);
 }

@@ -77,6 +77,8 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
     }
     case step::withdraw:
       if (is_current && !group.lent) losses_.set_loan(group, call.group, {});
+      // This root has adopted a delayed claim to a loan that has ended.
+      if (is_current && group.lent) lent_.at(key_of(group.loan)).holder_failed = true;
       return;
     case step::claim: return on_claim(group, call);
     case step::give_back: return take_back(group, call);

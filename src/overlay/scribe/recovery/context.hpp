@@ -1,7 +1,7 @@
 // What the parts of recovery share. Not thread-safe.
 #pragma once
 
-#include "overlay/scribe/recovery/records.hpp"
+#include "overlay/scribe/recovery/inbox.hpp"
 #include "overlay/scribe/state/group_table.hpp"
 
 namespace canopy::scribe::recovery {

@@ -144,6 +144,7 @@ void Inbox::fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime jo
   if (!stream.started && page.dropped > stream.index &&
       time_of(page.dropped_age_ms, made_at) >= joined_at)
     gap_at = now;
+  if (!stream.started) calm_at = MonoTime::min();
   // The page may answer a member that misses more. Later messages are still on their way here.
   const std::uint64_t known = stream.hole->known;
   advance(stream, std::min(page.dropped, known), true, now, output);

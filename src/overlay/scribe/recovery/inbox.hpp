@@ -99,6 +99,7 @@ class Inbox {
   void unaccount(std::uint64_t count) noexcept { accounted -= std::min(accounted, count); }
   MonoTime gap_at = MonoTime::min();     // messages up to then may have been passed over uncounted
   MonoTime loose_at = MonoTime::min();   // when a loss last could not be traced to its stream
+  MonoTime calm_at = MonoTime::min();    // when a message last came while none seemed to be missing
   MonoTime warned_at = MonoTime::min();  // of a loss of unknown size
 
  private:

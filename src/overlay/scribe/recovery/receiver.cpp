@@ -69,7 +69,7 @@ Inbox& Receiver::inbox_of(Group& group) {
   // A stream must be remembered for longer than a root may list it.
   if (!group.inbox) {
     group.inbox =
-        std::make_unique<Inbox>(context_.table.inbox_bytes, 3 * context_.core.config.retention);
+        std::make_shared<Inbox>(context_.table.inbox_bytes, 3 * context_.core.config.retention);
   }
   return *group.inbox;
 }
@@ -144,6 +144,7 @@ void Receiver::offer(Group& group, wire::Multicast message) {
   switch (Inbox::judge(*stream, message)) {
     case Inbox::Verdict::next:
       if (stream->loose && predecessor_of(message) > stream->index) inbox.gap_at = now;
+      if (!group.in_doubt && !has_open_numbers(group)) inbox.calm_at = now;
       inbox.accept(*stream, message);
       deliver(std::move(message));
       return inbox.release(*stream, now, later);
@@ -240,12 +241,15 @@ void Receiver::review_holes(Group& group, const Id& id) {
   const MonoTime now = context_.now();
   const Duration delay = context_.heartbeat() / fetch_delay_share;
   const Duration retry = context_.retry_time(incidents_.size());
+  // A former root's relays may still be sending what is missing.
+  const bool is_draining = group.has_plans && context_.table.plans->is_draining(id);
+  const bool waits = group.subscribers_full || is_draining;
   bool is_shrinking = false;
   Delivery held(*this, group, id);
   for (Inbox::Stream& stream : inbox.streams()) {
     if (!stream.hole) continue;
     Inbox::Hole& hole = *stream.hole;
-    if (group.subscribers_full && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
+    if (waits && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
     if (now >= hole.progress_at + context_.core.config.outage_max()) {
       inbox.give_up(stream, now, held);
       continue;
@@ -333,8 +337,8 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
   review_by(id, now);
 }
 
-// Under one root, the numbers say exactly how many messages have to be accounted for. After a
-// change of root, only a complete list of publishers can show that none is missing.
+// A complete list of publishers shows that nothing is missing. Otherwise, or if a hole may be older
+// than that list, the root's numbers say how many messages have to be accounted for.
 void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
   const Config& config = context_.core.config;
   const MonoTime now = context_.now();
@@ -349,13 +353,14 @@ void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
   const bool is_overdue =
       now >= incident.doubted_at + (is_surveyed ? 2 * config.retention : config.outage_max());
   const bool has_gap = gap_at > needed_from || is_overdue;
+  const bool is_recent = inbox != nullptr && now < inbox->calm_at + config.retention * 3 / 2;
   if (has_gap) incident.root_changed = false;
   if (has_gap && incident.unknown_loss) {
     inbox_of(group).warned_at = now;
     context_.host.report_loss(group, id, 0, *std::exchange(incident.unknown_loss, {}));
   }
   if (is_overdue || (is_surveyed && (inbox == nullptr || !inbox->has_holes())))
-    end_doubt(group, id, incident, incident.root_changed);
+    end_doubt(group, id, incident, incident.root_changed || (is_recent && !has_gap));
 }
 
 void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is_complete) {

@@ -18,7 +18,6 @@
 #include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/duplicate_window.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
-#include "overlay/scribe/recovery/inbox.hpp"
 #include "overlay/scribe/state/children_table.hpp"
 #include "overlay/scribe/state/group_access.hpp"
 #include "overlay/scribe/state/group_order.hpp"
@@ -27,6 +26,10 @@
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::scribe {
+
+namespace recovery {
+class Inbox;
+}
 
 enum class Standing : std::uint8_t {
   joining,       // looks for a parent; its own subtree stays as it is
@@ -107,7 +110,7 @@ class Group {
   bool in_doubt = false;     // the root's numbers show a loss that is neither repaired nor reported
   bool catching_up = false;  // publishers are to wait for the member's fetches
   PeerRef known_root;
-  std::unique_ptr<recovery::Inbox> inbox;
+  std::shared_ptr<recovery::Inbox> inbox;
   MonoTime joined_at{};
   MonoTime root_since = never;  // including the roots that have handed over to this one
   bool wants_pause() const noexcept {

@@ -40,13 +40,6 @@ bool LossMeter::is_retired(std::uint64_t number) const {
   });
 }
 
-bool LossMeter::is_behind(const wire::StreamState& stream) const {
-  const std::uint64_t own = state().latest;
-  if (own == 0 || stream.latest >> count_bits == 0 || is_retired(stream.latest)) return false;
-  if (const Reign* reign = find(stream.latest)) return count_of(stream.latest) > reign->highest;
-  return count_of(stream.latest) != 0 || stream.previous != own;
-}
-
 // The first reign is counted from after `number`, and later ones from their start.
 LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
   const std::uint64_t mark = number >> count_bits;

@@ -46,8 +46,6 @@ class LossMeter {
   bool drop_unused_reign(std::uint64_t number);
 
   bool knows_reign_of(std::uint64_t number) const { return find(number) != nullptr; }
-  // Whether the sender of this state has seen a message or a root that this meter would skip.
-  bool is_behind(const wire::StreamState& stream) const;
   // All three are false for a number that the meter knows nothing about.
   bool has_received(std::uint64_t number) const;
   bool awaits(std::uint64_t number) const;

@@ -81,6 +81,7 @@ TEST_P(FlowTest, AFullSubscriberHoldsPublishersWithoutTimeoutOrRetry) {
 TEST(LossCounters, LeaveOutTheNoticesOfGateways) {
   for (const wire::GroupName& name : {prices, {std::string(placement_group_name), "cluster"}}) {
     MiniNet net{1};
+    net.config.scribe.retention_bytes_max = 0;
     net.build(4);
     const PeerRef root = net.closest_live(group_id(name, Id::bits));
     ASSERT_FALSE(net.create(root, name, wire::GroupMode::best_effort));
@@ -158,6 +159,7 @@ TEST_P(FlowTest, ARetryThatOverlapsSingleMessagesDeliversEachOnce) {
 }
 
 TEST_P(FlowTest, ANewMemberThatMissesItsOnlyMessagesGetsThemOrIsTold) {
+  net.config.scribe.retention_bytes_max = 0;
   net.kill(forwarder);
   publish(root, 1);
   net.run_for(15s);

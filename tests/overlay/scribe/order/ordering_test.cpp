@@ -325,6 +325,7 @@ TEST_P(OrderingTest, AHandoverThatIsToldTwiceIsTakenOnce) {
 }
 
 TEST_P(OrderingTest, BestEffortMembersAreToldHowManyTheyMiss) {
+  net.config.scribe.retention_bytes_max = 0;
   grow(30, wire::GroupMode::best_effort);
   const PeerRef publisher = outsider();
   publish_for(100ms, publisher);

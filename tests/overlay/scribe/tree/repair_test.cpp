@@ -89,6 +89,7 @@ TEST_F(RepairTest, AnEntryThatTheChildDoesNotKnowIsStruck) {
 }
 
 TEST_F(RepairTest, AMessageThatWasReportedAsLostIsNotDeliveredAfterwards) {
+  net.config.scribe.retention_bytes_max = 0;
   build(30);
   everybody_joins(prices);
   const auto [parent, child] = some_edge();
