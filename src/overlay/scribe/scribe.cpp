@@ -238,18 +238,18 @@ bool Scribe::has_unreported_loss(const Id& id) const {
 }
 
 Scribe::Retained Scribe::retained() const {
-  const recovery::SendHistory& history = parts_->make_recovery().source().history();
+  const recovery::SendHistory& history = parts_->recoveries->source().history();
   return {history.bytes(), history.coverage(parts_->core.now())};
 }
 
 bool Scribe::backdate_join(const Id& id, MonoTime since) {
   Group* group = parts_->table.find(id);
-  return group && parts_->operation()->make_recovery().receiver().backdate(*group, id, since);
+  return group && parts_->operation()->recoveries->receiver().backdate(*group, id, since);
 }
 
 bool Scribe::is_resending() const {
   return parts_->publisher.is_resending() ||
-         (parts_->recoveries && parts_->recoveries->source().is_needed());
+         (parts_->recoveries.exists() && parts_->recoveries->source().is_needed());
 }
 
 std::uint64_t Scribe::access_version(const Id& id) const {
@@ -267,7 +267,7 @@ void Scribe::depart() {
   Environment& core = parts_->core;
   if (core.departing) return;
   parts_->publisher.stop_waiting_for_host();
-  if (parts_->recoveries) parts_->recoveries->receiver().close_all();
+  if (parts_->recoveries.exists()) parts_->recoveries->receiver().close_all();
   core.departing = true;
   parts_->departure_deadline = core.now() + departure_time(core, parts_->table.groups.size());
   core.wake_at(parts_->departure_deadline);
@@ -387,7 +387,7 @@ void Scribe::unreachable(PeerRef peer) {
   parts_->taker.peer_failed(peer);
   parts_->plans.unreachable(peer);
   if (parts_->loans) parts_->loans->unreachable(peer);
-  if (parts_->recoveries) parts_->recoveries->source().unreachable(peer);
+  if (parts_->recoveries.exists()) parts_->recoveries->source().unreachable(peer);
   if (is_tree_neighbor(peer)) {
     parts_->losses.link_broken(peer);
     parts_->core.pastry.suspect(peer);

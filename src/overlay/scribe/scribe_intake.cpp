@@ -116,7 +116,7 @@ ForwardAction Scribe::Parts::forward_join(PeerRef from, wire::Routed& message) {
 void Scribe::Parts::deliver(const wire::RoutedBody& body) {
   if (const auto* join = std::get_if<wire::GroupJoin>(&body)) return deliver_join(*join);
   if (const auto* data = std::get_if<wire::RecoveryData>(&body); data && !data->origin)
-    return make_recovery().on({}, *data);
+    return recoveries->on({}, *data);
   if (roots.serve_or_hold(*group_of(body), body)) answer(body, true);
 }
 
@@ -144,7 +144,7 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   } else if (const auto* call = std::get_if<wire::LoanCall>(&body)) {
     make_loans().serve(*call, known);
   } else if (const auto* data = std::get_if<wire::RecoveryData>(&body)) {
-    make_recovery().on({}, *data);
+    recoveries->on({}, *data);
   } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {
     if (!postpone_for_loan(body)) requests.on_create(*create);
   } else if (const auto* request = std::get_if<wire::TreeRequest>(&body)) {

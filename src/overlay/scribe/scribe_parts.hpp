@@ -33,14 +33,13 @@ struct Scribe::Parts final : Tree::Listener,
                              Roots::Publishes,
                              LossReports::Listener,
                              Loans::Owner,
-                             RecoveryOwner,
                              recovery::Host {
   Parts(const Config& config, pastry::Pastry& pastry, wire::Env& env, Events& events)
       : core{config, pastry, env, events, [this] { stalled(); }} {}
 
   void stalled() {
     table.unsettle_all();
-    if (recoveries) recoveries->receiver().stalled();
+    if (recoveries.exists()) recoveries->receiver().stalled();
   }
 
   // --- Tree::Listener ---
@@ -48,7 +47,7 @@ struct Scribe::Parts final : Tree::Listener,
     roots.note_in_use(id);
     Ordering::begin_membership(group);
     losses.begin_membership(group);
-    make_recovery().receiver().begin_membership(group, id);
+    recoveries->receiver().begin_membership(group, id);
   }
   bool admits_join(const Group& group, const Id& id) override {
     return !group.loan || !loan::is_lendable(group) ||
@@ -68,12 +67,15 @@ struct Scribe::Parts final : Tree::Listener,
     losses.follow(group, ack.group, ack.stream, ack.loan);
   }
   void leaves_parent(const Id& id) override { counts.take_leave(id); }
+  void path_known(Group& group, const Id& id) override {
+    recoveries->receiver().note_root(group, id);
+  }
   void reached_root(const Id& id) override { roots.become_root_of(id); }
   void root_is_empty(const Id& id, bool left) override { roots.note_empty(id, left); }
   void table_is_full() override { roots.evict_empty_group(never); }
   void stream_ends(Group& group, const wire::JoinRefused& end) override {
     group.order ? ordering.close(group, end) : losses.close(group, end);
-    make_recovery().receiver().close(group, end.group);
+    recoveries->receiver().close(group, end.group);
   }
   void has_newer_list(const Group& group, const Id& id) override { states.offer_list(group, id); }
 
@@ -117,10 +119,6 @@ struct Scribe::Parts final : Tree::Listener,
   bool postpone_for_loan(const wire::RoutedBody& body);
 
   // --- Recovery ---
-  Recovery& make_recovery() override {
-    if (!recoveries) recoveries = std::make_unique<Recovery>(recovery::Context{core, table, *this});
-    return *recoveries;
-  }
   void loop_back(const wire::RecoveryData& data) override { recoveries->on(core.self, data); }
   const wire::Publish* oldest_pending(const Id& id) override {
     return publisher.oldest_pending(id);
@@ -220,7 +218,7 @@ struct Scribe::Parts final : Tree::Listener,
   void on(PeerRef from, const wire::StreamUpdate& m) { losses.on_update(from, m); }
   void on(PeerRef from, const wire::LoanCall& m) { make_loans().on(from, m); }
   void on(PeerRef from, const wire::LoanData& m) { make_loans().on(from, m); }
-  void on(PeerRef from, const wire::RecoveryData& m) { make_recovery().on(from, m); }
+  void on(PeerRef from, const wire::RecoveryData& m) { recoveries->on(from, m); }
   void on(PeerRef from, wire::InterestData& m) {
     core.upcalls.call([this, from, data = std::move(m)] { core.events.interest_data(from, data); });
   }
@@ -267,20 +265,21 @@ struct Scribe::Parts final : Tree::Listener,
     each(collapse, tree, counts, last, table.kept, catch_up, search, states, keeping, roots,
          changes, ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts,
          taker, visits, asker, replier, requests, administration);
-    if (recoveries) recoveries->for_each(each);
+    if (recoveries.exists()) recoveries->for_each(each);
   }
 
   Environment core;
-  GroupTable table{core, *this};
-  std::unique_ptr<Recovery> recoveries;
+  GroupTable table{core};
+  LazyRecovery recoveries{{core, table, *this}};
   FlowControl flow{core, table};
-  LossReports losses{core, table, flow, *this};
+  LossReports losses{core, table, recoveries, flow, *this};
   Plans plans{core, table, flow, [this](PeerRef from, wire::Message& m) { handle(from, m); }};
-  Tracking tracking{core, table,
+  Tracking tracking{core, table, recoveries,
                     [this](const TrackedRound& round) { dissemination.report(round); }};
   Tree tree{core, table, *this, tracking};
   Ordering ordering{core,
                     table,
+                    recoveries,
                     tree,
                     *this,
                     tracking,
@@ -290,7 +289,7 @@ struct Scribe::Parts final : Tree::Listener,
                     }};
   CatchUp catch_up{core};
   RootSearch search{core, catch_up};
-  RootStates states{core, table, ordering};
+  RootStates states{core, table, recoveries, ordering};
   Keeping keeping{core, states};
   Roots roots{core,
               table,
@@ -304,7 +303,7 @@ struct Scribe::Parts final : Tree::Listener,
               *this,
               [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
   RootAdministration changes{core, table, roots, states, keeping};
-  Publisher publisher{core, table, *this, [this](const wire::Publish& publish) {
+  Publisher publisher{core, table, recoveries, *this, [this](const wire::Publish& publish) {
                         dissemination.serve(publish, Dissemination::Way::direct);
                       }};
   Dissemination dissemination{core,     table,     roots, tree,   ordering,

@@ -350,10 +350,7 @@ TEST_F(ScribeTest, AMemberWhoseLeavingIsNotCountedYetStaysInUse) {
   build(2);
   Box& box = net[refs[0]];
   Environment core{net.config.scribe, box.peer->pastry(), box, box, {}};
-  struct Unused final : RecoveryOwner {
-    Recovery& make_recovery() override { std::abort(); }
-  } owner;
-  GroupTable table(core, owner);
+  GroupTable table(core);
   table.members_changed(group);
   table.members_changed(group, refs[1]);
   std::vector<PeerRef> in_use;

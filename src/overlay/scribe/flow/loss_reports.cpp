@@ -41,7 +41,7 @@ void LossReports::follow(Group& group, const Id& id, const wire::StreamState& st
                          const wire::LoanRef& loan) {
   const wire::LoanRef before = std::exchange(group.loan, loan);
   if (std::exchange(group.lent, false) && group.serves_as_root())
-    table_.recovery().ledgers().note_witness(group, id, before.holder);
+    recovery_->ledgers().note_witness(group, id, before.holder);
   // A new root has found the loan of the one that failed, before it numbered anything itself.
   if (loan && group.losses && group.losses->drop_unused_reign(stream.latest) &&
       !group.losses->knows_reign_of(stream.latest))
@@ -104,7 +104,7 @@ void LossReports::expect(Group& group, const Id& id, const wire::StreamState& st
   meter_of(group).expect(stream, core_.now());
   schedule_report(group, id);
   if (group.losses->oldest() != never && state(group) != before)
-    table_.recovery().receiver().suspect(group, id);
+    recovery_->receiver().suspect(group, id);
   // Other children learn the position from their JoinAck.
   const bool has_attached_child = std::ranges::any_of(
       group.children, [](const Child& child) { return child.answered_for != 0; });
@@ -137,12 +137,11 @@ void LossReports::schedule_report(Group& group, const Id& id) {
   const MonoTime oldest = group.losses->oldest();
   if (oldest == never || reports_.contains(id)) return;
   core_.start_timer(reports_, id, oldest + patience());
-  table_.recovery().receiver().suspect(group, id);
+  recovery_->receiver().suspect(group, id);
 }
 
 void LossReports::tell(Group& group, const Id& id, std::uint64_t count, LossCause cause) {
-  if (!table_.recovery().receiver().doubt(group, id, count, cause))
-    tell_now(group, id, count, cause);
+  if (!recovery_->receiver().doubt(group, id, count, cause)) tell_now(group, id, count, cause);
 }
 
 void LossReports::tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause) {

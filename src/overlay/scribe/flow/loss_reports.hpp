@@ -12,6 +12,8 @@
 
 namespace canopy::scribe {
 
+class LazyRecovery;
+
 class LossReports {
  public:
   class Listener {
@@ -24,8 +26,9 @@ class LossReports {
     ~Listener() = default;
   };
 
-  LossReports(Environment& core, GroupTable& table, const FlowControl& flow, Listener& listener)
-      : core_(core), table_(table), flow_(flow), listener_(listener) {}
+  LossReports(Environment& core, GroupTable& table, LazyRecovery& recovery, const FlowControl& flow,
+              Listener& listener)
+      : core_(core), table_(table), recovery_(recovery), flow_(flow), listener_(listener) {}
 
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
   // over; with 0, members are told that they may have missed messages. It ends any loan.
@@ -41,6 +44,7 @@ class LossReports {
   // Assigns the next numbers to the message.
   void number(Group& group, wire::Multicast& message);
 
+  LazyRecovery& recovery() const noexcept { return recovery_; }
   static wire::StreamState state(const Group& group);
   // Forgets the losses from before this node became a member.
   void begin_membership(Group& group);
@@ -76,6 +80,7 @@ class LossReports {
 
   Environment& core_;
   GroupTable& table_;
+  LazyRecovery& recovery_;
   const FlowControl& flow_;
   Listener& listener_;
   std::uint64_t reigns_ = 0;

@@ -93,7 +93,7 @@ void Enrolments::finish_join(Group& group, Enrolment& enrolment) {
   const Joining joining = std::exchange(enrolment.joining, Joining::no);
   if (joining == Joining::no) return;
   losses_.begin_membership(group);
-  if (joining == Joining::waiting) table_.recovery().receiver().begin_membership(group, id);
+  if (joining == Joining::waiting) losses_.recovery()->receiver().begin_membership(group, id);
   if (joining == Joining::late) losses_.tell(group, id, 0, LossCause::peer_failure);
   tree_.complete_joins(id);
 }
@@ -243,7 +243,7 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
   message.chain.continues = batch.index != 0;
   group.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
   table_.passed(message);
-  table_.recovery().receiver().offer(group, std::move(message));
+  losses_.recovery()->receiver().offer(group, std::move(message));
   if (std::exchange(enrolment.lacks_last, false)) finish_fetches();
 }
 

@@ -136,7 +136,7 @@ void Lender::take_back(Group& group, const wire::LoanCall& call) {
     losses_.follow(group, id, {group.last_number}, {});
     if (expires) losses_.expire_positions(group, id);
   }
-  if (is_new || is_current) table_.recovery().ledgers().note_returned_loan(group, call);
+  if (is_new || is_current) losses_.recovery()->ledgers().note_returned_loan(group, call);
   if (call.serial != 0) answer(group, call, step::settled);
   release_changes();
 }

@@ -38,9 +38,10 @@ wire::Reach only_missing(PeerRef peer) {
 
 }  // namespace
 
-Tracking::Tracking(Environment& core, GroupTable& table, Report report)
+Tracking::Tracking(Environment& core, GroupTable& table, LazyRecovery& recovery, Report report)
     : core_(core),
       table_(table),
+      recovery_(recovery),
       report_(std::move(report)),
       room_(core.config.tracked_rounds_max, core.config.tracked_bytes_max) {}
 
@@ -63,7 +64,7 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
     if (oldest != rounds_.end() && oldest->second.done()) forget(oldest);
   }
   if (const auto before = rounds_.find(message.id); before != rounds_.end()) forget(before);
-  const bool is_withheld = has_it && table_.recovery().receiver().withholds(group, message);
+  const bool is_withheld = has_it && recovery_->receiver().withholds(group, message);
   has_it &= !is_withheld;
   if (!has_room_for(message.body)) {
     ++core_.counters.tracked_refused;

@@ -35,6 +35,8 @@
 
 namespace canopy::scribe {
 
+class LazyRecovery;
+
 // Of the time that whoever asks has, the part that is left for those below, so that their
 // answers come before it is over: twice the step's round trip less, if that is known, for links
 // that are slower just now; of little time an eighth, as trees may be deep. Nobody waits for
@@ -62,7 +64,7 @@ class Tracking {
   // A round of this node's own is over.
   using Report = std::function<void(const TrackedRound& round)>;
 
-  Tracking(Environment& core, GroupTable& table, Report report);
+  Tracking(Environment& core, GroupTable& table, LazyRecovery& recovery, Report report);
 
   // --- Multicasts that are tracked ---
   // It has come from the asker, or starts here, and goes on to all children but
@@ -136,6 +138,7 @@ class Tracking {
 
   Environment& core_;
   GroupTable& table_;
+  LazyRecovery& recovery_;
   Report report_;
   Rounds rounds_;
   DeadlineSet<wire::MessageId> timers_;

@@ -85,7 +85,7 @@ void Ordering::drop(Group& group, const Id& id) {
   }
   core_.counters.publishes_shed += order.waiting.take_all(core_.now()).size();
   group.order.reset();
-  if (last && group.member) table_.recovery().receiver().loosen(group, id);
+  if (last && group.member) recovery_->receiver().loosen(group, id);
   timers_.cancel(id);
 }
 
@@ -270,7 +270,7 @@ void Ordering::miss(const Id& id, const Missed& missed, bool member) {
   }
   if (!member || planted_bug == PlantedBug::gap_not_told) return;
   const std::uint64_t count = missed.last == 0 ? 0 : missed.last - missed.first + 1;
-  if (!table_.recovery().receiver().doubt(*table_.find(id), id, count, cause_of(missed)))
+  if (!recovery_->receiver().doubt(*table_.find(id), id, count, cause_of(missed)))
     core_.upcalls.gap(id, missed);
 }
 
@@ -306,7 +306,7 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
     ++core_.counters.order_overtaken;
     order.stream.withhold(position, Withheld::overtaken);
     if (Group& group = *table_.find(id); member && group.recovers() && multicast->chain)
-      return table_.recovery().receiver().offer_overtaken(group, *multicast);
+      return recovery_->receiver().offer_overtaken(group, *multicast);
     return miss(id, {position.epoch, first_position(step.item).sequence, position.sequence},
                 member);
   }
@@ -317,7 +317,7 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
   }
   order.latest.note(multicast->id, window);
   table_.passed(*multicast);
-  if (member) table_.recovery().receiver().offer(*table_.find(id), *multicast);
+  if (member) recovery_->receiver().offer(*table_.find(id), *multicast);
 }
 
 void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {

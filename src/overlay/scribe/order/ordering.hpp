@@ -28,6 +28,7 @@
 
 namespace canopy::scribe {
 
+class LazyRecovery;
 class Tracking;
 class Tree;
 
@@ -56,10 +57,11 @@ class Ordering {
     virtual wire::Position recovered(const Id& id) const = 0;
   };
 
-  Ordering(Environment& core, GroupTable& table, Tree& tree, Root& root, Tracking& tracking,
-           FlowControl& flow, Placed placed)
+  Ordering(Environment& core, GroupTable& table, LazyRecovery& recovery, Tree& tree, Root& root,
+           Tracking& tracking, FlowControl& flow, Placed placed)
       : core_(core),
         table_(table),
+        recovery_(recovery),
         tree_(tree),
         root_(root),
         tracking_(tracking),
@@ -152,6 +154,7 @@ class Ordering {
 
   Environment& core_;
   GroupTable& table_;
+  LazyRecovery& recovery_;
   Tree& tree_;
   Root& root_;
   Tracking& tracking_;

@@ -182,7 +182,7 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   message.sequence = position.sequence;
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_at_root(core_, publish.within_ms);
-  table_.recovery().ledgers().note(*group, message);
+  recovery_->ledgers().note(*group, message);
   if (group->member && publish.origin == core_.self) group->order->delivered_own_at = core_.now();
   table_.plans->send_chunks(*group, message, publish);
   std::vector<OrderStream::Step> steps;

@@ -253,7 +253,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     message.reign = roots_.record(publish.group)->state.epoch;
     if (group->durable) message.stored = publish.stored;
     losses_.number(*group, message);
-    table_.recovery().ledgers().note(*group, message);
+    losses_.recovery()->ledgers().note(*group, message);
     if (tracked) {
       message.tracking = {time_at_root(core_, publish.within_ms), Tracking::next_round(*group)};
     }
@@ -434,7 +434,7 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
   }
   if (fresh) table_.passed(message, &group);
   if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {
-    table_.recovery().receiver().offer(group, message);
+    losses_.recovery()->receiver().offer(group, message);
   }
 }
 

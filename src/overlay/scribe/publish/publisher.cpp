@@ -68,10 +68,11 @@ bool is_in_doubt(errc error) {
 
 }  // namespace
 
-Publisher::Publisher(Environment& core, const GroupTable& table, Loans::Owner& loans,
-                     LocalRoot local_root)
+Publisher::Publisher(Environment& core, const GroupTable& table, LazyRecovery& recovery,
+                     Loans::Owner& loans, LocalRoot local_root)
     : core_(core),
       table_(table),
+      recovery_(recovery),
       loans_(loans),
       local_root_(std::move(local_root)),
       pending_(core.config.pending_publishes_max, core.config.pending_bytes_max),
@@ -188,7 +189,7 @@ void Publisher::send_queued(const Id& group) {
       // AckMode::none never times out: the message leaves without credit.
       PendingPublish late = dequeue(lane, true);
       tell(late, {});
-      table_.recovery().source().keep(late.message);
+      recovery_->source().keep(late.message);
       send(late.message, {});
     } else if (const auto way = send_on_loan(group, lane); way != loan::Borrower::Way::tree) {
       if (way == loan::Borrower::Way::wait) break;
@@ -305,7 +306,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   CachedRoot* cached = roots_known_.use(message.group);
   const PeerRef root = cached ? cached->root : PeerRef{};
   const PeerRef via = publish.via = holder_of(publish);
-  recovery::Source& source = table_.recovery().source();
+  recovery::Source& source = recovery_->source();
   ask_for_loan(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
   name_position(message);
@@ -353,8 +354,8 @@ const wire::Publish* Publisher::oldest_pending(const Id& group) {
 }
 
 void Publisher::withdraw(wire::Publish& failed) {
-  table_.recovery().source().history().withdraw(failed.group, std::exchange(failed.chain, {}),
-                                                failed.count);
+  recovery_->source().history().withdraw(failed.group, std::exchange(failed.chain, {}),
+                                         failed.count);
 }
 
 void Publisher::leave_window(PendingPublish& pending) {
@@ -606,7 +607,7 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
   if (ack.ordered && ack.error == 0) note_position(*pending, ack);
   pending->via = {};
   if (ack.error == 0 && (!ack.ordered || is_filter_group(pending->message.name)))
-    table_.recovery().source().sent_through(pending->message.group, ack.root);
+    recovery_->source().sent_through(pending->message.group, ack.root);
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
     if (CachedRoot* cached = roots_known_.use(pending->message.group))

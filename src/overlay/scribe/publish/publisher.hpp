@@ -45,12 +45,15 @@
 
 namespace canopy::scribe {
 
+class LazyRecovery;
+
 class Publisher final : public loan::TreePublishes {
  public:
   // Takes a publish for a group whose root is this node.
   using LocalRoot = std::function<void(const wire::Publish&)>;
 
-  Publisher(Environment& core, const GroupTable& table, Loans::Owner& loans, LocalRoot local_root);
+  Publisher(Environment& core, const GroupTable& table, LazyRecovery& recovery, Loans::Owner& loans,
+            LocalRoot local_root);
 
   // Returns the id of the last message; zero if it cannot be sent, which `done` is told.
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
@@ -181,6 +184,7 @@ class Publisher final : public loan::TreePublishes {
 
   Environment& core_;
   const GroupTable& table_;
+  LazyRecovery& recovery_;
   Loans::Owner& loans_;
   LocalRoot local_root_;
   // Hashing a group's name would be a large part of a lone publish's latency.

@@ -73,8 +73,8 @@ void Publisher::send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& mes
                 loan::Batch::in_routes == recovery::KeptBatch::in_routes);
   const auto flags = static_cast<std::uint16_t>(message.flags &
                                                 (loan::Batch::in_filters | loan::Batch::in_routes));
-  message.chain = table_.recovery().source().keep(loan.group, message.last_id, message.count, flags,
-                                                  message.body);
+  message.chain =
+      recovery_->source().keep(loan.group, message.last_id, message.count, flags, message.body);
   loans_.loans->borrower().send(loan, std::move(message));
 }
 

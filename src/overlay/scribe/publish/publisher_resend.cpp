@@ -58,7 +58,7 @@ void Publisher::note_position(const PendingPublish& pending, const wire::Publish
   if (!message.chain || is_request(pending) || !is_user_group(message.name) || ack.epoch == 0 ||
       ack.sequence < message.count)
     return;
-  recovery::Source& source = table_.recovery().source();
+  recovery::Source& source = recovery_->source();
   if (!resends_) resends_ = std::make_unique<Resends>(Resends{AckedPositions(source.history())});
   resends_->positions.note(message, {ack.epoch, ack.sequence});
   source.sent_through(message.group, ack.root);
@@ -85,7 +85,7 @@ void Publisher::on_other_order(const PendingPublish& refused, const wire::Positi
 
 std::uint64_t Publisher::kept_beyond(const Id& group, const wire::Position& end) const {
   if (!resends_) return 0;
-  const SendHistory::Stream* stream = table_.recovery().source().history().find(group);
+  const SendHistory::Stream* stream = recovery_->source().history().find(group);
   std::uint64_t count = 0;
   for (const SendHistory::Range& range : resends_->positions.beyond(group, end))
     count += range.last - std::clamp(stream->dropped, range.after, range.last);
@@ -116,7 +116,7 @@ void Publisher::resend_beyond(const Id& group, const wire::Position& end,
   if (!resends_ || core_.departing) return;
   const std::vector<SendHistory::Range> ranges = resends_->positions.beyond(group, end);
   if (ranges.empty()) return;
-  const SendHistory::Stream& stream = *table_.recovery().source().history().find(group);
+  const SendHistory::Stream& stream = *recovery_->source().history().find(group);
   PendingPublish blank;
   blank.message = {.group = group,
                    .name = resends_->positions.find(group)->name,

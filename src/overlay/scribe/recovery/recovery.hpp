@@ -26,12 +26,25 @@ class Recovery {
   void on_publisher_record(Group& group, const wire::RecoveryData& data,
                            const recovery::Record& record);
 
-  const recovery::Context context_;
+  const recovery::Context& context_;
   recovery::Source source_{context_};
   recovery::Ledgers ledgers_{context_, source_};
   recovery::Receiver receiver_{context_};
   recovery::Fetches fetches_{context_, receiver_};
   recovery::Surveys surveys_{context_, ledgers_, receiver_};
+};
+
+// Makes a node's Recovery at its first use, which keeps idle nodes small.
+class LazyRecovery {
+ public:
+  explicit LazyRecovery(const recovery::Context& context) : context_(context) {}
+
+  Recovery* operator->() { return &get_or_make(made_, context_); }
+  bool exists() const noexcept { return made_ != nullptr; }
+
+ private:
+  const recovery::Context context_;
+  std::unique_ptr<Recovery> made_;
 };
 
 }  // namespace canopy::scribe

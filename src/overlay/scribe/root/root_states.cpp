@@ -133,7 +133,7 @@ void RootStates::send(const StateTransfers::Batch& batch) {
     if (!message.handover) continue;
     record->given = reign_end(id);
     record->given.write_to(message.states.back());
-    table_.recovery().ledgers().describe(message.states.back());
+    recovery_->ledgers().describe(message.states.back());
   }
   ++core_.counters.replica_updates_sent;
   core_.send(batch.peer, std::move(message));

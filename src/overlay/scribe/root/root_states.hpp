@@ -12,14 +12,18 @@
 
 namespace canopy::scribe {
 
+class LazyRecovery;
+
 // Reconstructs a group's state from what this node knows as part of its tree.
 wire::GroupState state_from_tree(const Group& group, const Id& id);
 
 class RootStates {
  public:
-  RootStates(Environment& core, const GroupTable& table, const Ordering& ordering)
+  RootStates(Environment& core, const GroupTable& table, LazyRecovery& recovery,
+             const Ordering& ordering)
       : core_(core),
         table_(table),
+        recovery_(recovery),
         ordering_(ordering),
         registry_(core.config.groups_max, core.config.deletion_memory),
         transfers_(core.config.request_retry_interval) {}
@@ -76,6 +80,7 @@ class RootStates {
 
   Environment& core_;
   const GroupTable& table_;
+  LazyRecovery& recovery_;
   const Ordering& ordering_;
   RootRegistry registry_;
   StateTransfers transfers_;

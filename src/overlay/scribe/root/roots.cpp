@@ -170,7 +170,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   record.unused_number = group->last_number;
   record.replaced_root = replaced_root;
   group->root_since = std::min(group->root_since, core_.now());
-  table_.recovery().ledgers().note_witness(*group, id, replaced_root);
+  losses_.recovery()->ledgers().note_witness(*group, id, replaced_root);
   group->durable = record.state.mode == wire::GroupMode::durable;
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);

@@ -51,7 +51,7 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
     reply.handover = record->successor == from;
     if (reply.handover) record->given = states_.reign_end(request.group);
     states_.reign_end(request.group).write_to(reply.states.back());
-    table_.recovery().ledgers().describe(reply.states.back());
+    losses_.recovery()->ledgers().describe(reply.states.back());
   } else if (record && !own && record->given_to && record->given_to != from &&
              core_.now() < record->given_until) {
     // The successor may have answered the same question before it got the group.
@@ -119,7 +119,7 @@ void Roots::handed_over_to(PeerRef peer, const Id& id) {
   record.given_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   record.touched = core_.now();
   if (auto last = table_.last.find(id)) core_.send(peer, std::move(*last));
-  table_.recovery().ledgers().handed_over(*group, id, peer);
+  losses_.recovery()->ledgers().handed_over(*group, id, peer);
   tree_.step_down_below(*group, id, peer);
   ordering_.handed_over(*group, peer);
   if (search_.contains(id)) redirect_search(id, peer);
@@ -139,7 +139,7 @@ void Roots::resume(const Id& id, RootRecord& record) {
   // A successor that had taken the group would have confirmed that before its goodbye.
   const bool refused =
       states_.is_leaving(record.successor) || core_.pastry.has_left(record.successor);
-  if (!refused) table_.recovery().ledgers().note_witness(group, id, record.successor);
+  if (!refused) losses_.recovery()->ledgers().note_witness(group, id, record.successor);
   record.successor = record.replaced_root = {};
   group.become_root();
   // It may have begun one, and have told it to some.
@@ -272,7 +272,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     record.replaced_root = {};
     record.failed_epoch = 0;  // continuing the other root's loan would hide this side's messages
   }
-  table_.recovery().ledgers().take_over(*group, from, state, root_since);
+  losses_.recovery()->ledgers().take_over(*group, from, state, root_since);
   if (state.awaits_claims || (had_loan && !group->lent)) await_claims(record);
   record.predecessor_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   if (record.state.name == state.name) {
@@ -361,7 +361,7 @@ void Roots::report_gap(const Id& id) {
 void Roots::tell_of_rival(const Id& id, RootRecord& record) {
   record.rival_told_until = core_.now() + 5 * core_.config.heartbeat_interval;
   tracking_.root_lost(*table_.find(id), {});  // whom the other had below it, nobody knows here
-  table_.recovery().ledgers().note_gap(*table_.find(id), id);
+  losses_.recovery()->ledgers().note_gap(*table_.find(id), id);
   renew_epoch(id);
   losses_.begin_reign(*table_.find(id), id);
   await_claims(record);

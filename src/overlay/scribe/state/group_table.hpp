@@ -17,26 +17,14 @@
 
 namespace canopy::scribe {
 
-class Recovery;
-
-// Makes a node's Recovery at its first use, which keeps idle nodes small.
-class RecoveryOwner {
- public:
-  virtual Recovery& make_recovery() = 0;
-
- protected:
-  ~RecoveryOwner() = default;
-};
-
 class GroupTable {
  public:
-  GroupTable(Environment& env, RecoveryOwner& owner)
+  explicit GroupTable(Environment& env)
       : order_room{HistoryRoom(env.config.history_node_bytes_max),
                    Quota(env.config.held_items_max, env.config.held_items_bytes_max)},
         neighbors(env.config),
         kept(env.config.window_budget),
-        env_(env),
-        owner_(owner) {}
+        env_(env) {}
 
   OrderStream::Room order_room;
   std::size_t inbox_bytes = 0;  // that members hold back
@@ -58,7 +46,6 @@ class GroupTable {
   Fifo<MemberNews> member_news;  // since MemberCounts looked last
 
   const PeerTable& peers() const { return env_.env.peers(); }
-  Recovery& recovery() const { return owner_.make_recovery(); }
 
   Group* find(const Id& id) { return find_mapped(groups, id); }
   const Group* find(const Id& id) const { return find_mapped(groups, id); }
@@ -134,7 +121,6 @@ class GroupTable {
 
  private:
   Environment& env_;
-  RecoveryOwner& owner_;
 };
 
 }  // namespace canopy::scribe

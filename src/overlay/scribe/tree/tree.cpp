@@ -13,7 +13,6 @@
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/members/tracking.hpp"
-#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/state/membership.hpp"
 #include "overlay/scribe/tree/load_rule.hpp"
 
@@ -472,7 +471,7 @@ void Tree::settled(const Id& id, bool path_changed) {
   CANOPY_ASSERT(group && group->in_tree());
   table_.members_changed(id);
   group->refused_as_unknown = 0;
-  table_.recovery().receiver().note_root(*group, id);
+  listener_.path_known(*group, id);
   if (path_changed) tell_children_path(*group, id);
   for (const PeerRef peer : group->children.peers()) {
     Child& child = *group->children.find(peer);

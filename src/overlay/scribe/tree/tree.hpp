@@ -38,6 +38,8 @@ class Tree {
     virtual void child_removed(Group& group, PeerRef child) = 0;
     virtual void attached(Group& group, const wire::JoinAck& ack) = 0;
     virtual void leaves_parent(const Id& id) = 0;
+    // This node has its place in the tree, or the way to the root has changed.
+    virtual void path_known(Group& group, const Id& id) = 0;
     // This node looked for a parent, but is itself the closest to the group's id.
     virtual void reached_root(const Id& id) = 0;
     // This root has neither a member nor a child. Unless they have `left`, they may come back.

@@ -5,7 +5,6 @@
 #include <canopy/error.hpp>
 
 #include "base/rare.hpp"
-#include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/state/membership.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 
@@ -64,7 +63,7 @@ void Tree::tell_path_if_changed(Group& group, const Id& id) {
 void Tree::path_changed(Group& group, const Id& id, const wire::Peers& before) {
   table_.neighbors.change(group.parent(), Side::child_of,
                           scribe::edge_above(table_, group, id, before), edge_above(group, id));
-  table_.recovery().receiver().note_root(group, id);
+  listener_.path_known(group, id);
   tell_children_path(group, id);
 }
 
