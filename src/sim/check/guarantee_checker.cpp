@@ -15,6 +15,8 @@ namespace {
 // Without a failure, a quick subscriber has a message this long after its acknowledgement.
 constexpr Duration transit_max = std::chrono::seconds(3);
 
+constexpr Duration dead_entry_time_max = std::chrono::seconds(70);
+
 double in_seconds(MonoTime time) {
   return std::chrono::duration<double>(time.time_since_epoch()).count();
 }
@@ -461,6 +463,13 @@ class GuaranteeChecker {
     };
     if (sent.error == errc::timed_out &&
         std::ranges::any_of(history_.subscribers, stopped_meanwhile))
+      return;
+    // A dead queue member stays in the interest table for longer than other repairs take.
+    const auto died_lately = [&](const SubscriberRecord& one) {
+      return !one.queue_group.empty() && matches(one, sent) &&
+             has(FaultKind::kill, sent.sent_at - dead_entry_time_max, sent.sent_at, one.node);
+    };
+    if (sent.error == errc::timed_out && std::ranges::any_of(history_.subscribers, died_lately))
       return;
     const bool is_wanted = std::ranges::any_of(history_.subscribers, [&](const auto& one) {
       return wants(one, sent) && one.ended_at > sent.completed_at && !one.has_resumed &&

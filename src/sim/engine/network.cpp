@@ -90,7 +90,7 @@ std::size_t Network::backlog(NodeIndex from, NodeIndex to, MonoTime now) const {
 
 Network::Fate Network::fate(NodeIndex from, NodeIndex to, MonoTime now, std::size_t bytes) {
   Fate fate;
-  if (!partitions_.empty() && cut(from, to, now)) {
+  if ((!partitions_.empty() || !severed_.empty()) && cut(from, to, now)) {
     fate.copies = 0;
     return fate;
   }

@@ -15,9 +15,14 @@
 
 namespace canopy::scribe {
 
+// Unlike std::equal_to, it is inlined, so the cache misses of consecutive lookups overlap.
+struct SameId {
+  [[gnu::always_inline]] bool operator()(const Id& a, const Id& b) const noexcept { return a == b; }
+};
+
 // For entries that are only looked up. Insertions invalidate references.
 template <class T>
-using IdHashMap = boost::unordered_flat_map<Id, T, std::hash<Id>>;
+using IdHashMap = boost::unordered_flat_map<Id, T, std::hash<Id>, SameId>;
 
 template <class T>
 class IdMap {

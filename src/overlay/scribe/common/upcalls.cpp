@@ -29,7 +29,8 @@ void Upcalls::run(Events& events) {
   }
   // A small buffer is kept for the next message.
   told.clear();
-  if (waiting_.empty() && told.capacity() <= 2 + 2 * multicasts) waiting_.swap(told);
+  multicasts_max_ = std::max(multicasts_max_, static_cast<std::uint8_t>(multicasts));
+  if (waiting_.empty() && told.capacity() <= 2U + 2U * multicasts_max_) waiting_.swap(told);
   running_ = false;
 }
 

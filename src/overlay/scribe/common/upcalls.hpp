@@ -39,6 +39,7 @@ class Upcalls {
 
   std::vector<std::variant<Call, wire::Multicast, Gap>> waiting_;
   bool running_ = false;
+  std::uint8_t multicasts_max_ = 0;  // that one run has prefetched
 };
 
 }  // namespace canopy::scribe

@@ -75,6 +75,18 @@ class Inbox {
   bool has_holes() const noexcept { return holes_ != 0; }
   std::size_t held_bytes() const noexcept { return held_bytes_; }
 
+  // A shortcut for the usual case: accepts the batch if it directly continues the only stream.
+  bool accept_next(const wire::Multicast& message, MonoTime now) noexcept {
+    if (streams_.size() != 1) return false;
+    Stream& stream = streams_.front();
+    if (stream.index + message.count != message.chain.index || stream.hole || stream.loose ||
+        !stream.started || stream.id.sequence != message.chain.stream ||
+        !same_publisher(stream.id, message.id))
+      return false;
+    stream.index = message.chain.index;
+    stream.heard_at = now;
+    return true;
+  }
   static Verdict judge(const Stream& stream, const wire::Multicast& message);
   // The member is not owed the messages up to this index.
   static void start_after(Stream& stream, std::uint64_t index);
@@ -105,11 +117,11 @@ class Inbox {
  private:
   void advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now, Output& output);
 
+  std::size_t holes_ = 0;
+  boost::container::small_vector<Stream, 1> streams_;  // sorted
   std::size_t& node_bytes_;
   Duration memory_;
   std::size_t held_bytes_ = 0;
-  std::size_t holes_ = 0;
-  boost::container::small_vector<Stream, 1> streams_;  // sorted
 };
 
 // The index of the latest message that must come before the batch.

@@ -32,6 +32,10 @@ class Receiver::Delivery final : public Inbox::Output {
 
   void deliver(wire::Multicast&& message, bool was_held) override {
     flush(false);
+    // The member has had it, or a gap in its place, while the group was ordered.
+    if (!was_held && group_.former_order &&
+        group_.former_order->latest.latest_of(message.id) >= message.id.sequence)
+      return;
     if (!was_held) receiver_.context_.core.counters.messages_recovered += message.count;
     latest_ = std::make_unique<wire::Multicast>(std::move(message));
   }
@@ -81,6 +85,11 @@ Receiver::Incident& Receiver::incident_of(const Id& id) {
 void Receiver::begin_membership(Group& group, const Id& id) {
   group.inbox.reset();
   group.joined_at = context_.now();
+  end_incident(group, id);
+}
+
+void Receiver::end_incident(Group& group, const Id& id) {
+  if (group.inbox) group.inbox->accounted = 0;
   group.in_doubt = false;
   set_catching_up(group, id, false);
   incidents_.erase(id);
@@ -123,14 +132,26 @@ bool Receiver::withholds(Group& group, const wire::Multicast& message) {
   return verdict == Inbox::Verdict::early || verdict == Inbox::Verdict::lost;
 }
 
-void Receiver::offer(Group& group, wire::Multicast message) {
-  if (!applies_to(group)) return deliver(std::move(message));
-  const Id id = message.group;
+void Receiver::offer(Group& group, wire::Multicast&& message) {
+  const bool applies = applies_to(group);
+  // While a group changes its mode, best-effort messages must still be noted.
+  if (!applies && (!message.chain || message.epoch != 0)) return deliver(std::move(message));
   Inbox& inbox = inbox_of(group);
   // Fetching would add to the congestion.
-  if (message.after_congestion && !follows_outage(id)) loosen(group, id);
+  if (!applies || (message.after_congestion && !follows_outage(message.group)))
+    loosen(group, message.group);
   if (!message.chain) return offer_unchained(group, std::move(message));
   const MonoTime now = context_.now();
+  if (now > inbox.calm_at + context_.heartbeat() && !group.in_doubt && !has_open_numbers(group))
+    inbox.calm_at = now;
+  if (inbox.accept_next(message, now)) return deliver(std::move(message));
+  offer_chained(group, std::move(message));
+}
+
+void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
+  const Id id = message.group;
+  const MonoTime now = context_.now();
+  Inbox& inbox = *group.inbox;
   Inbox::Stream* stream = inbox.find(stream_of(message));
   if (stream == nullptr) {
     Delivery earlier(*this, group, id);
@@ -144,7 +165,6 @@ void Receiver::offer(Group& group, wire::Multicast message) {
   switch (Inbox::judge(*stream, message)) {
     case Inbox::Verdict::next:
       if (stream->loose && predecessor_of(message) > stream->index) inbox.gap_at = now;
-      if (!group.in_doubt && !has_open_numbers(group)) inbox.calm_at = now;
       inbox.accept(*stream, message);
       deliver(std::move(message));
       return inbox.release(*stream, now, later);
@@ -385,7 +405,8 @@ void Receiver::close(Group& group, const Id& id) {
       group.inbox->give_up(stream, context_.now(), held);
   }
   end_doubt(group, id, *incident, false);
-  begin_membership(group, id);
+  if (!group.member) group.inbox.reset();
+  end_incident(group, id);
 }
 
 void Receiver::close_all() {
@@ -430,8 +451,7 @@ void Receiver::review(const Id& id) {
     return review_by(id, std::min(incident.survey_at,
                                   std::max(incident.lasts_until, now + context_.heartbeat())));
   }
-  if (group->inbox) group->inbox->accounted = 0;
-  incidents_.erase(id);
+  end_incident(*group, id);
 }
 
 void Receiver::tick() {

@@ -16,7 +16,10 @@ class Receiver {
   // be fetched or reported.
   bool backdate(Group& group, const Id& id, MonoTime since);
   // Takes a message for the member that the tree or a loan has brought for the first time.
-  void offer(Group& group, wire::Multicast message);
+  void offer(Group& group, wire::Multicast&& message);
+  void offer(Group& group, const wire::Multicast& message) {
+    offer(group, wire::Multicast(message));
+  }
   // The same for one that a pattern's tree has brought behind a later one, perhaps a second time.
   void offer_overtaken(Group& group, const wire::Multicast& message);
   // Whether the member will still lack this message after offer().
@@ -65,10 +68,12 @@ class Receiver {
   bool applies_to(const Group& group) const;
   Inbox& inbox_of(Group& group);
   Incident& incident_of(const Id& id);
+  void end_incident(Group& group, const Id& id);
   bool is_loose(const Inbox& inbox) const;
   bool follows_outage(const Id& id) const;
   bool may_start(const Group& group, const wire::Multicast& message) const;
   bool may_still_arrive(const Group& group, const Id& id) const;
+  void offer_chained(Group& group, wire::Multicast&& message);
   void offer_unchained(Group& group, wire::Multicast&& message);
   void deliver(wire::Multicast&& message);
   void drop(Inbox& inbox, const wire::Multicast& message);

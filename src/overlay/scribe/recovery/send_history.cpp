@@ -67,8 +67,12 @@ wire::Chain SendHistory::add(const Id& group, std::uint64_t last_id, std::uint32
 // Blocks grow with their stream, so that neither their unused ends nor their number matter.
 void SendHistory::start_block(Stream& stream, std::size_t size) {
   Block& block = stream.newest;
-  if (block.bytes) stream.older.push_back(block);
-  const std::size_t batches = std::min(stream.bytes / 4, block_bytes_max) / size;
+  if (block.bytes)
+    stream.older.push_back(
+        {std::move(block.bytes), block.capacity, block.used, block.index, block.sent_at});
+  const bool has_room = bytes() < config_.retention_bytes_max / 2;
+  const std::size_t batches =
+      std::min(has_room ? stream.bytes : stream.bytes / 4, block_bytes_max) / size;
   block.capacity = static_cast<std::uint32_t>(std::max<std::size_t>(batches, 1) * size);
   block.bytes = std::make_shared_for_overwrite<char[]>(block.capacity);
   block.used = 0;

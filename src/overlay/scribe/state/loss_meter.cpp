@@ -121,6 +121,8 @@ bool LossMeter::awaits(std::uint64_t number) const {
 }
 
 bool LossMeter::has_accounted_for(std::uint64_t number) const {
+  const Reign& latest = reigns_.front();
+  if (latest.mark == number >> count_bits && count_of(number) > latest.highest) return false;
   const Reign* reign = find(number);
   return reign && count_of(number) > reign->start && !awaits(number);
 }
