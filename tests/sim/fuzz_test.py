@@ -192,7 +192,7 @@ PLANTED = {bug: () for bug in (
 PLANTED["gap-not-told"] = ("--hard",)  # there are few gaps where all keeps within its bounds
 PLANTED |= {bug: ("--whole",) for bug in (
     "drop-not-told", "refusal-ignored", "share-not-queued", "loan-returned-early",
-    "route-not-drained", "frame-overtakes")}
+    "route-not-drained", "frame-overtakes", "hole-ignored", "tail-not-fetched")}
 PLANTED |= {bug: ("--turnover",) for bug in ("copies-not-passed-on", "transients-counted")}
 for bug, options in PLANTED.items():
     setattr(Fuzz, "test_the_planted_bug_is_found_" + bug.replace("-", "_"),

@@ -15,6 +15,10 @@ constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
 constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 constexpr int asked_members_max = 1024;  // in one probe
 
+bool has_restarted(const PeerTable& peers, PeerRef peer) {
+  return peers[peers.find(peers.id(peer))].incarnation > peers[peer].incarnation;
+}
+
 }  // namespace
 
 void Sender::start_ticks() {
@@ -46,10 +50,8 @@ void Sender::unreachable(PeerRef peer) {
   Remote& receiver = found->second;
   receiver.suspected = true;
   // Other failures show an outage, and not that the process has ended.
-  const PeerTable& peers = host_.env.peers();
-  const bool has_restarted =
-      peers[peers.find(peers.id(peer))].incarnation > peers[peer].incarnation;
-  if (has_restarted || host_.env.link_status(peer).refused) ++receiver.link_failures;
+  if (has_restarted(host_.env.peers(), peer) || host_.env.link_status(peer).refused)
+    ++receiver.link_failures;
 }
 
 // Takes the selected copies away from their channels without starting a new attempt, so that the
@@ -199,16 +201,22 @@ void Sender::note_silence(Remote& receiver) {
       receiver.silent_ticks > (is_heard ? slow_link_ticks_max : silent_ticks_max);
   // A peer that refuses connections need not be waited for, unless its work might run twice.
   const auto repeats = [](const auto& one) { return one.second.repeats; };
-  const bool has_ended = receiver.link_failures > 2 &&
-                         (is_silent || std::ranges::none_of(receiver.destinations, repeats));
+  const bool refuses = receiver.link_failures > 2 &&
+                       (is_silent || std::ranges::none_of(receiver.destinations, repeats));
+  // A firewall can refuse connections too, so the messages of subscribers are still kept.
+  const auto subscribes = [](const auto& one) { return one.second.route; };
+  const bool has_ended = refuses && (has_restarted(host_.env.peers(), peer) || !owner_.may_keep() ||
+                                     std::ranges::none_of(receiver.destinations, subscribes));
   const bool has_expired =
       receiver.silent_ticks * host_.heartbeat() / ticks_per_heartbeat > host_.config.retention;
   const bool falls_silent = is_silent && !std::exchange(receiver.silent, true);
   if (receiver.down) return;
   if (!has_ended && !(is_silent && (has_expired || !owner_.may_keep()))) {
+    if (refuses) give_up(receiver, [](const Copy& copy, bool) { return !copy.destination->route; });
     if (falls_silent)
       give_up(receiver, [](const Copy& copy, bool) { return copy.destination->repeats; });
-    if (falls_silent || (!receiver.overdue && receiver.suspected && !is_heard)) pass_over(receiver);
+    if (falls_silent || (!receiver.overdue && (refuses || (receiver.suspected && !is_heard))))
+      pass_over(receiver);
     return;
   }
   receiver.down = true;

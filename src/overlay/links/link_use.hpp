@@ -50,6 +50,7 @@ struct LinkUse {
   Fifo<wire::Message> split_batch;  // the unsent part of a batch, for a peer without flow control
   Fragmenter large_frame;
   std::uint64_t bytes_sent = 0;
+  std::optional<std::uint64_t> bytes_before;  // on earlier links; see Links::progress()
   wire::SendDictionary send_groups;
   wire::ReceiveDictionary receive_groups;
   MonoTime established_at{};

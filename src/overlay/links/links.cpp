@@ -392,9 +392,17 @@ wire::LinkStatus Links::status(PeerRef peer) {
           use.supports(wire::feature::recovery)};
 }
 
+// The counts go on across links. Otherwise a frame that was lost with one link would seem to be
+// waiting on the next.
 wire::LinkProgress Links::progress(PeerRef peer) {
-  const PeerEntry* entry = book_.find(peer);
-  return entry && entry->link ? entry->link->progress() : wire::LinkProgress{};
+  PeerEntry* entry = book_.find(peer);
+  if (!entry || !entry->link) return {};
+  std::optional<std::uint64_t>& base = entry->link->use.bytes_before;
+  if (!base) base = entry->bytes_committed;
+  wire::LinkProgress progress = entry->link->progress();
+  progress.delivered += *base;
+  entry->bytes_committed = progress.committed += *base;
+  return progress;
 }
 
 void Links::collect_refs(std::vector<PeerRef>& refs) const {

@@ -42,14 +42,15 @@ struct PeerEntry {
   std::uint64_t incarnation = 0;
   std::vector<PeerRef> refs;  // descriptors that name this process
   Outbox outbox;
-  std::shared_ptr<Link> link;      // established; the one to send by
-  std::shared_ptr<Dial> dial;      // connecting; beside a link, to replace it
-  std::shared_ptr<Link> greeting;  // connected by us, the handshake is under way
-  bool announced = false;          // told connected(), and not disconnected() since
-  bool refused = false;            // the latest dial, and there has been no link since
-  unsigned failures = 0;           // in a row
-  MonoTime silent_since = never;   // its host has answered no dial since
-  MonoTime retry_at{};             // no dial before
+  std::shared_ptr<Link> link;         // established; the one to send by
+  std::shared_ptr<Dial> dial;         // connecting; beside a link, to replace it
+  std::shared_ptr<Link> greeting;     // connected by us, the handshake is under way
+  bool announced = false;             // told connected(), and not disconnected() since
+  std::uint64_t bytes_committed = 0;  // as Links::progress() has last reported
+  bool refused = false;               // the latest dial, and there has been no link since
+  unsigned failures = 0;              // in a row
+  MonoTime silent_since = never;      // its host has answered no dial since
+  MonoTime retry_at{};                // no dial before
   std::shared_ptr<boost::asio::steady_timer> timer;  // for retry_at, then for forgetting
   std::shared_ptr<Challenge> challenge;
 };

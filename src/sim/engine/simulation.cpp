@@ -209,6 +209,7 @@ void Simulation::pass_to_network(Flight&& flight, Duration waited) {
   const NodeIndex to = node_of(flight.to);
   const std::size_t bytes = wire::size_estimate(flight.message);
   const Network::Fate fate = network_.fate(from, to, now_, bytes);
+  if (config_.cuts_refuse && network_.cut(from, to, now_)) refuse(flight);
   if (fate.copies == 0)
     return lose(type_of(kind_of(flight.message), flight.message), from, to, bytes);
   if (fate.copies == 2) launch(Flight(flight), waited + fate.delay[1]);

@@ -43,6 +43,7 @@ struct SimulationConfig {
   // refused connection does; otherwise it vanishes, as if the machine were off. One that
   // has started anew says so in any case.
   bool refusals = true;
+  bool cuts_refuse = false;  // like a firewall that resets connections
   // Makes the process of a node that starts. By default it is a PlainProcess.
   std::function<std::unique_ptr<Process>(VirtualNode&)> make_process = {};
 };

@@ -29,8 +29,10 @@ std::size_t VirtualNode::group_backlog(PeerRef to, const Id& group) {
 
 wire::LinkStatus VirtualNode::link_status(PeerRef to) {
   const NodeIndex target = simulation_.node_of(to);
-  if (simulation_.stopped(target) && simulation_.config_.refusals &&
-      !simulation_.network().cut(index_, target, simulation_.now()))
+  const SimulationConfig& config = simulation_.config_;
+  if (simulation_.network().cut(index_, target, simulation_.now())
+          ? config.cuts_refuse
+          : config.refusals && simulation_.stopped(target))
     return {.refused = true};
   if (!simulation_.links().limits(index_, target)) return {};
   return {.bytes_sent = simulation_.links().progress(index_, target).delivered,

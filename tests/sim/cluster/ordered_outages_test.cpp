@@ -173,6 +173,21 @@ TEST_F(OrderedOutage, TwoSidesKeepTheOrder) {
   for_each_cut({root, 3, 4}, {3, 6}, {4, 7}, keeps_order);
 }
 
+// The root meets two other orders, and must not refuse the positions that it hands out itself.
+TEST_F(OrderedOutage, ResendingEndsWhenTheRootAndAPublisherWereCutOffSeparately) {
+  for (int round = 0; round < 12; ++round) {
+    SCOPED_TRACE(++config.seed);
+    start_ring();
+    start_clients({root, 6}, {4, 7});
+    cluster->stall({root}, 7s);
+    cluster->stall({6}, 6500ms + round * 100ms);
+    outlast(8s);
+    expect_one_order();
+    EXPECT_TRUE(sent().back().acknowledged());
+    TearDown();
+  }
+}
+
 TEST_F(OrderedOutage, RestartOfTheSwitchKeepsTheOrder) {
   for (const Duration length : {2s, 3s, 5s, 8s, 20s}) {
     ++config.seed;

@@ -79,6 +79,19 @@ TEST_F(Recovering, DoesNotOverflowASubscriberThatNeverSlowsPublishers) {
   expect_only_delayed(member);
 }
 
+TEST_F(Recovering, OutlastsAFirewallThatRefusesConnections) {
+  config.cuts_refuse = true;
+  for (const bool positions : {false, true}) {
+    for (const Duration span : {1s, 15s}) {
+      start_with_root(5);
+      const VirtualSubscriber& member = join(2, "news", {.positions = positions});
+      publish_through_cut(1, 2, span);
+      expect_all_in_order(member);
+      TearDown();
+    }
+  }
+}
+
 TEST_F(Recovering, CountsWhatTheBudgetDoesNotCover) {
   config.overlay.scribe.retention_bytes_max = 300'000;
   start_with_root(5);

@@ -261,17 +261,19 @@ void Ordering::advance(Group& group, const std::vector<OrderStream::Step>& steps
 
 void Ordering::miss(const Id& id, const Missed& missed, bool member) {
   if (missed.last == 0) rare<"ordering: a gap without a known end">();
-  if (const Group* group = table_.find(id); !group || !is_housekeeping(*group->name())) {
+  Group* group = table_.find(id);
+  const std::uint64_t count = missed.last == 0 ? 0 : missed.last - missed.first + 1;
+  if (group && group->recovers() &&
+      (!member || recovery_->receiver().doubt(*group, id, count, cause_of(missed))))
+    return;
+  if (!group || !is_housekeeping(*group->name())) {
     ++core_.counters.order_gaps;
     if (missed.last != 0)
       core_.counters.order_lost += missed.last - missed.first + 1;
     else
       ++core_.counters.order_gaps_open;
   }
-  if (!member || planted_bug == PlantedBug::gap_not_told) return;
-  const std::uint64_t count = missed.last == 0 ? 0 : missed.last - missed.first + 1;
-  if (!recovery_->receiver().doubt(*table_.find(id), id, count, cause_of(missed)))
-    core_.upcalls.gap(id, missed);
+  if (member && planted_bug != PlantedBug::gap_not_told) core_.upcalls.gap(id, missed);
 }
 
 void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step& step,
@@ -518,7 +520,15 @@ bool Ordering::send_batch(GroupOrder& order, Refill& owed) {
   std::size_t bytes = 0;
   for (std::size_t items = 0; items < batch_items && bytes < batch_bytes; ++items) {
     const OrderItem* next = history.next_after(owed.cursor);
-    if (!next || !owed.wants(first_position(*next), position_of(*next))) return true;
+    if (!next) return true;
+    if (!owed.wants(first_position(*next), position_of(*next))) {
+      // The range ends in another root's epoch, which this order has passed over.
+      const wire::Position end{owed.before.epoch,
+                               std::max<std::uint64_t>(owed.before.sequence, 1) - 1};
+      if (owed.cursor < end && end.epoch < position_of(*next).epoch)
+        give(owed, wire::LostUpTo{group_of(*next), end});
+      return true;
+    }
     owed.cursor = position_of(*next);
     // These are resent behind the messages of this root's replacement.
     if (order.latest_shared && order.sequencer &&

@@ -151,7 +151,10 @@ void Ordering::serve(Group& group, const Id& id, const wire::Publish& publish) {
     if (!order.waiting.add(publish, core_.now())) ++core_.counters.publishes_shed;
   } else if (order.knows(publish.id)) {
     core_.counters.duplicates_dropped += publish.count;
-    placed_(publish, order.stream.history().find(publish.id));
+    // This root refuses whoever names a position beyond the recovered order. Acknowledging with one
+    // would make the publisher resend the message for ever.
+    const wire::Position position = order.stream.history().find(publish.id);
+    placed_(publish, is_beyond(position, root_.recovered(id)) ? wire::Position{} : position);
   } else if (publish.after != 0 && !order.knows(earlier)) {
     const MonoTime now = core_.now();
     rare<"ordering: a message overtakes one before it">();

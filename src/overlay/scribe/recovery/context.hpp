@@ -43,14 +43,19 @@ struct Context {
   }
 
   // Whether this process of the peer will never answer. That includes versions up to 0.4.0.
-  bool is_mute(PeerRef peer) const {
+  bool has_ended(PeerRef peer) const {
     if (peer == core.self) return false;
     const PeerTable& peers = table.peers();
     if (peers[peers.find(peers.id(peer))].incarnation != peers[peer].incarnation ||
         core.pastry.has_left(peer))
       return true;
-    const wire::LinkStatus link = core.env.link_status(peer);
-    return !link.recovery || (link.refused && !core.pastry.relayed(peer));
+    return !core.env.link_status(peer).recovery;
+  }
+  // The same, or its host refuses connections. A firewall can do that too, so this may justify a
+  // warning, but not giving up messages.
+  bool is_mute(PeerRef peer) const {
+    return has_ended(peer) ||
+           (peer != core.self && core.env.link_status(peer).refused && !core.pastry.relayed(peer));
   }
   bool is_below(const Group& group, PeerRef peer) const {
     const Child* child = group.children.find(peer);

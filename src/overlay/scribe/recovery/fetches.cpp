@@ -58,7 +58,7 @@ bool Fetches::ask_publisher(Fetch fetch) {
   const PeerTable& peers = context_.table.peers();
   const PeerRef publisher = peers.find(fetch.stream.publisher);
   const bool is_known = publisher && peers[publisher].incarnation == fetch.stream.incarnation;
-  if (is_known && context_.is_mute(publisher)) return false;
+  if (is_known && context_.has_ended(publisher)) return false;
   fetch.from_root = true;
   if (is_known) {
     context_.send(publisher, {.group = fetch.group, .body = encode(fetch), .urgent = true});

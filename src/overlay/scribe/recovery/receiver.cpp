@@ -83,9 +83,15 @@ Receiver::Incident& Receiver::incident_of(const Id& id) {
 }
 
 void Receiver::begin_membership(Group& group, const Id& id) {
-  group.inbox.reset();
   group.joined_at = context_.now();
   end_incident(group, id);
+  if (!group.member) group.inbox.reset();
+  if (!group.inbox) return;
+  // The join completes only now, but messages may have come already.
+  for (Inbox::Stream& stream : group.inbox->streams()) stream.started = false;
+  if (!group.inbox->has_holes()) return;
+  incident_of(id);
+  review_by(id, context_.now());
 }
 
 void Receiver::end_incident(Group& group, const Id& id) {

@@ -53,12 +53,13 @@ bool RootSearch::may_trace() const { return traces_ < traces_max; }
 
 void RootSearch::trace(const Id& id, std::function<void(PeerRef)> done) {
   ++traces_;
-  core_.pastry.trace(id, core_.operation_time(core_.config.request_retry_interval),
-                     [this, done = std::move(done)](const auto& hops) {
-                       --traces_;
-                       const bool found = hops && !hops->empty() && hops->back() != core_.self;
-                       done(found ? hops->back() : PeerRef{});
-                     });
+  // A trace that fails is repeated. The time for an operation would be far too long after an
+  // outage, when late answers make the ring look distant.
+  core_.pastry.trace(id, core_.retry_interval(), [this, done = std::move(done)](const auto& hops) {
+    --traces_;
+    const bool found = hops && !hops->empty() && hops->back() != core_.self;
+    done(found ? hops->back() : PeerRef{});
+  });
 }
 
 // Whether the other side of a partition seems to have a root that this node has not met yet.

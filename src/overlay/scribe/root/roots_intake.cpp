@@ -75,7 +75,8 @@ void Roots::report_lost(const wire::GroupState& state, std::string what) {
 // Members of the one have not had what the other gave places, and are told a gap.
 void Roots::report_other_order(const wire::GroupState& theirs) {
   const wire::Position own = ordering_.last_position(theirs.group);
-  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch) return;
+  if (!own || !theirs.closed || own.epoch == theirs.closed.epoch || is_filter_group(theirs.name))
+    return;
   report_lost(
       theirs,
       "one side's message order. Subscribers may have missed messages published on the other side");
