@@ -15,6 +15,8 @@ constexpr unsigned slow_link_ticks_max = 30 * ticks_per_heartbeat;
 constexpr unsigned idle_ticks_max = 10 * ticks_per_heartbeat;
 constexpr int asked_members_max = 1024;  // in one probe
 
+constexpr unsigned loss_ticks_max = 3600 * ticks_per_heartbeat;
+
 bool has_restarted(const PeerTable& peers, PeerRef peer) {
   return peers[peers.find(peers.id(peer))].incarnation > peers[peer].incarnation;
 }
@@ -140,6 +142,11 @@ bool Sender::review_destinations(Remote& receiver) {
     if (destination.unconfirmed == 0 && !destination.has_turn &&
         (is_ready ? destination.idle_ticks >= idle_ticks_max
                   : !table_.contains(receiver.peer, destination.member))) {
+      // A NATS client is disconnected only for a counted loss, so the count outlasts a long outage.
+      if (destination.dropped != 0 && !destination.gone && receiver.down &&
+          destination.idle_ticks < loss_ticks_max &&
+          !has_restarted(host_.env.peers(), receiver.peer))
+        continue;
       destinations_.erase({receiver.peer.index(), destination.member});
       receiver.destinations.erase(std::uint64_t{destination.member});
       continue;

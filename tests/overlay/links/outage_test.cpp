@@ -119,6 +119,15 @@ TEST_F(LinkOutage, AShortOneLosesNothing) {
   EXPECT_TRUE(a.disconnections.empty());
 }
 
+TEST_F(LinkOutage, ALostFrameDoesNotSeemToWaitOnTheNextLink) {
+  for (std::uint32_t nonce = 3; nonce < 200; ++nonce) send(nonce);
+  ASSERT_TRUE(wait_for([&] { return path_state(socket_of_a).value_or(PathState{}).timeouts > 0; }));
+  const wire::LinkProgress before = a.links->progress(a.ref_of(b));
+  ASSERT_LT(before.delivered, before.committed);
+  ASSERT_TRUE(wait_for([&] { return a.connections.size() == 2; }));
+  EXPECT_GE(a.links->progress(a.ref_of(b)).delivered, before.committed);
+}
+
 TEST_F(LinkOutage, ALongOneIsReportedAtBothEndsEvenIfTheResetIsLost) {
   ASSERT_TRUE(wait_for([&] { return a.connections.size() == 2; }));
   EXPECT_EQ(a.disconnections.at(0).second, Disconnect::broken);

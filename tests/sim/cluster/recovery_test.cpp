@@ -92,6 +92,16 @@ TEST_F(Recovering, OutlastsAFirewallThatRefusesConnections) {
   }
 }
 
+TEST_F(Recovering, CountsTheLossOfARouteAfterALongOutage) {
+  for (const Duration span : {60s, 150s}) {
+    start_with_root(5);
+    const VirtualSubscriber& member = join(2, "news", {.positions = false});
+    publish_through_cut(1, 2, span);
+    EXPECT_TRUE(std::ranges::any_of(member.record().losses, &LossRecord::count));
+    TearDown();
+  }
+}
+
 TEST_F(Recovering, CountsWhatTheBudgetDoesNotCover) {
   config.overlay.scribe.retention_bytes_max = 300'000;
   start_with_root(5);
