@@ -75,7 +75,7 @@ class LongPause(OutageCase):
         unconcerned = self.reader(1, "SUB other 1")
         lenient.signal(signal.SIGSTOP)
         # That is more than a publisher keeps.
-        sent = self.publish_during_pause(6, "event", size=500_000)
+        sent = self.publish_during_pause(6, "event", size=900_000)
         lenient.signal(signal.SIGCONT)
         until(lambda: not closed.is_alive(), "the end of the connection")
         until(lambda: sum(value for name, value in lenient.counters().items()

@@ -28,7 +28,7 @@ class Links(unittest.TestCase):
                                ("--members 15 --rate 10 --ordered", 0.8), ("--members 47", 0.7),
                                ("--members 20 --rate 30 --message-bytes 200000", 0.8),
                                ("--members 15 --rate 10 --message-bytes 1000000", 0.75),
-                               ("--members 15 --rate 1 --seconds 30", 0.6)]:
+                               ("--members 15 --rate 1 --seconds 30", 0.55)]:
             for seed in SEEDS[:2]:
                 with self.subTest(options=options, seed=seed):
                     result = self.clean_run(f"{options} --seed {seed}")

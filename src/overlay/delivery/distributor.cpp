@@ -35,6 +35,11 @@ wire::LabelsRef labels_of(const channel::PendingBatch& pending,
   return part;
 }
 
+// Up to this size of the queue, copies for silent peers stay in it.
+std::size_t kept_bytes_max(const scribe::Config& config) {
+  return std::max(config.retention_bytes_max, config.pending_bytes_max / 2);
+}
+
 }  // namespace
 
 void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack,
@@ -52,7 +57,8 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
     }
   }
 
-  errc refusal = bytes_ < host_.config.pending_bytes_max ? errc{} : errc::queue_full;
+  const std::size_t bytes_max = kept_bytes_max(host_.config) + host_.config.pending_bytes_max / 2;
+  errc refusal = bytes_ < bytes_max ? errc{} : errc::queue_full;
   if (host_.scribe.is_broken(terms.chain)) refusal = errc::chain_broken;
   if (refusal != errc{}) {
     host_.scribe.break_chain(terms.chain);
@@ -412,7 +418,7 @@ void Distributor::watch_progress(const channel::PendingBatch& pending) {
 // --- Outcomes ---
 
 void Distributor::flush() {
-  dispatcher_.set_may_keep(!has_older_peers_ && bytes_ < host_.config.pending_bytes_max / 2);
+  dispatcher_.set_may_keep(!has_older_peers_ && bytes_ < kept_bytes_max(host_.config));
   dispatcher_.flush();
   routes_.release();
   logs_.flush();

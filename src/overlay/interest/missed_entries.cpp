@@ -51,8 +51,10 @@ void MissedEntries::remember(const Table::News& news) {
 void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
   const MonoTime now = host_.env.now();
   if (skipped_at(name_hash) < now - skipped_lifetime) return;
-  // An older entry has kept publishes on the group's path, unless it came late too.
+  // An older entry has kept publishes on the group's path, unless it came late too, or is
+  // that of a member without positions.
   if (since != MonoTime::min() && !may_have_skipped(name_hash) &&
+      table_.members_of(name_hash, never, name_flag::uncounted).empty() &&
       !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
     return;
   skipped_until_[static_cast<std::uint16_t>(name_hash)] = now + skipped_lifetime;

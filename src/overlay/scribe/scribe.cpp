@@ -233,7 +233,7 @@ wire::StreamState Scribe::stream(const Id& id) const {
 
 bool Scribe::has_unreported_loss(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && ((group->losses && group->losses->oldest() != never) || group->in_doubt ||
+  return group && ((group->losses && !group->losses->is_settled()) || group->in_doubt ||
                    (group->inbox && group->inbox->has_holes()));
 }
 

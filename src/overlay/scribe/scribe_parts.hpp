@@ -239,7 +239,7 @@ struct Scribe::Parts final : Tree::Listener,
     if (!remover && table.neighbors.children_entries() != 0)
       remover = std::make_unique<BottleneckRemover>(core, table);
     if (remover) remover->watch();
-    collapse.watch();
+    if (!table.changed_places.empty()) get_or_make(collapse, core, table).watch();
     counts.look();
   }
 
@@ -262,9 +262,10 @@ struct Scribe::Parts final : Tree::Listener,
     each(core.chores, repair, relocations);
     if (remover) each(*remover);
     if (loans) each(*loans);
-    each(collapse, tree, counts, last, table.kept, catch_up, search, states, keeping, roots,
-         changes, ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts,
-         taker, visits, asker, replier, requests, administration);
+    if (collapse) each(*collapse);
+    each(tree, counts, last, table.kept, catch_up, search, states, keeping, roots, changes,
+         ordering, tracking, flow, losses, plans, dissemination, publisher, anycasts, taker, visits,
+         asker, replier, requests, administration);
     if (recoveries.exists()) recoveries->for_each(each);
   }
 
@@ -322,7 +323,7 @@ struct Scribe::Parts final : Tree::Listener,
   LastMessages last{core, table};
   Relocations relocations{core, table, tree};
   std::unique_ptr<BottleneckRemover> remover;  // from the first child on, to keep idle nodes small
-  PathCollapse collapse{core, table};
+  std::unique_ptr<PathCollapse> collapse;      // from the first group on
   MonoTime departure_deadline = never;
   std::size_t left_behind = 0;  // at that deadline
 };

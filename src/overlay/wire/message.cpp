@@ -98,7 +98,7 @@ std::size_t content_size(const GroupChange& m) noexcept {
 }
 std::size_t content_size(const Publish& m) noexcept {
   return number_bytes + size_of(m.name) + message_id_bytes + peer_bytes + m.body.size() +
-         size_of(m.proof);
+         size_of(m.proof) + (m.acked ? 4 * number_bytes : 0);
 }
 std::size_t content_size(const Anycast& m) noexcept {
   return number_bytes + message_id_bytes + peer_bytes + size_of(m.visited) + size_of(m.to_visit) +

@@ -185,7 +185,7 @@ TEST_P(PatternRing, FailureOfAnyRootLosesNothingSilently) {
   EXPECT_EQ(other->received, reader->received);
 }
 
-TEST_P(PatternRing, MissedAnnouncementOrPatternIsRepairedAndReported) {
+TEST_P(PatternRing, MissedAnnouncementOrPatternIsRepaired) {
   build();
   ASSERT_FALSE(net.create(writer->box.ref, eu));
   publish("orders.eu", "early");
@@ -195,8 +195,8 @@ TEST_P(PatternRing, MissedAnnouncementOrPatternIsRepairedAndReported) {
   net.lost = nullptr;
   net.run_for(12s);
   publish("orders.eu", "after");
-  EXPECT_EQ(reader->received, Texts{"after"});
-  EXPECT_EQ(std::ranges::count(reader->losses, LossCause::not_subscribed), 1);
+  EXPECT_EQ(reader->received, (Texts{"missed", "after"}));
+  EXPECT_TRUE(reader->losses.empty());
 }
 
 TEST_P(PatternRing, ASlowAnnouncementDoesNotHideAMessageJustBeforeTheJoin) {
@@ -213,8 +213,8 @@ TEST_P(PatternRing, ASlowAnnouncementDoesNotHideAMessageJustBeforeTheJoin) {
     return is_slow ? Duration(900ms) : Duration::zero();
   };
   net.run_for(12s);
-  EXPECT_EQ(reader->received, Texts{"joins"});
-  EXPECT_EQ(std::ranges::count(reader->losses, LossCause::not_subscribed), 1);
+  EXPECT_EQ(reader->received, (Texts{"joins", "missed"}));
+  EXPECT_TRUE(reader->losses.empty());
 }
 
 TEST_P(PatternRing, HungSubscriberDelaysAPublishByOneTimeoutAtMost) {

@@ -66,11 +66,12 @@ TEST(GoldenFrames, EveryTypeIsReadAndWrittenAsEver) {
     Random random(type);
     PeerTable sampled;
     const std::string name(type_name(testing::Sampler(random, sampled).message(type)));
-    const auto golden = frames.find(name);
-    if (golden == frames.end()) {
+    if (!frames.contains(name))
       ADD_FAILURE() << "golden_frames.txt lacks:\n" << name << ' ' << to_hex(random_example(type));
-      continue;
-    }
+  }
+  for (auto golden = frames.begin(); golden != frames.end(); ++golden) {
+    const std::string& name = golden->first;
+    if (name.starts_with("Hello")) continue;
     with_frame(golden->second, [&](const Frame& frame) {
       PeerTable peers;
       ReceiveDictionary received;

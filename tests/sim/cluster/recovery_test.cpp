@@ -102,6 +102,29 @@ TEST_F(Recovering, CountsTheLossOfARouteAfterALongOutage) {
   }
 }
 
+TEST_F(Recovering, TheBudgetAlsoCoversRoutesWithoutPositions) {
+  config.overlay.scribe.retention_bytes_max = std::size_t{128} << 20;
+  start_with_root(5);
+  const VirtualSubscriber& member = join(2, "news", {.positions = false});
+  publish_through_cut(1, 2, 20s, 1, {.bytes = 400'000});
+  expect_only_delayed(member);
+}
+
+TEST_F(Recovering, APublisherMayFirstUseAGroupWhileItIsCutOff) {
+  for (const NodeIndex peers : {6U, 12U, 40U}) {
+    start(peers);
+    std::vector<const VirtualSubscriber*> members(12);
+    for (std::size_t index = 0; index < members.size(); ++index)
+      members[index] = &join(2, "news" + std::to_string(index));
+    cluster->cut({1}, 18s);
+    cluster->run_for(7s);
+    for (const VirtualSubscriber* one : members) cluster->send(1, {one->record().name});
+    cluster->run_for(20s);
+    for (const VirtualSubscriber* one : members) EXPECT_EQ(numbers(*one).size(), 1U) << peers;
+    TearDown();
+  }
+}
+
 TEST_F(Recovering, CountsWhatTheBudgetDoesNotCover) {
   config.overlay.scribe.retention_bytes_max = 300'000;
   start_with_root(5);

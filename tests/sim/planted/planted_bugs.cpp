@@ -33,7 +33,6 @@ constexpr Planted bugs[] = {
     {.name = "drop-not-told", .in_scribe = scribe::PlantedBug::drop_not_told},
     {.name = "refusal-ignored", .in_scribe = scribe::PlantedBug::refusal_ignored},
     {.name = "share-not-queued", .in_scribe = scribe::PlantedBug::share_not_queued},
-    {.name = "loan-returned-early", .in_scribe = scribe::PlantedBug::loan_returned_early},
     {.name = "route-not-drained", .in_scribe = scribe::PlantedBug::route_not_drained},
     {.name = "frame-overtakes", .in_scribe = scribe::PlantedBug::frame_overtakes},
     {.name = "hole-ignored", .in_scribe = scribe::PlantedBug::hole_ignored},

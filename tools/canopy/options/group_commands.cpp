@@ -56,7 +56,7 @@ class GroupCommands final : public CommandSet {
     add_token_option(command, token_file_);
     command.footer(
         std::string(
-            "best-effort  Messages may be lost while the tree is being repaired.\n"
+            "best-effort  Each publisher's order is kept. A long outage may lose messages.\n"
             "ordered      All subscribers get the same messages in the same order. Missing "
             "messages\n"
             "             are retransmitted, or reported as a gap.\n"

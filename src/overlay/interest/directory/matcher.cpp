@@ -207,7 +207,9 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
       std::max(pattern.activated_at, env_.now() - scribe_.config().retention);
   if (error == errc::denied || error == errc::no_such_group) {
     match.first_sent = never;
-  } else if (!error && is_late && owed_since <= std::min(match.first_sent, env_.now()) &&
+    match.was_denied |= error == errc::denied;
+  } else if (!error && !match.was_denied && is_late &&
+             owed_since <= std::min(match.first_sent, env_.now()) &&
              scribe_.backdate_join(group, owed_since)) {
     match.joined_at = owed_since;
   } else if (error || match.first_sent != never) {

@@ -74,6 +74,7 @@ class Matcher {
     MonoTime active_at{};
     MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
     bool loss_reported = false;
+    bool was_denied = false;     // so it has no right to the messages from before its join
     std::vector<Id> publishers;  // sorted; those that announced it before or soon after the join
     std::vector<std::shared_ptr<Answer>> answers;
     std::size_t asked_for = 0;  // how many of those were there when the join began

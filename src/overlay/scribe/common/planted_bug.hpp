@@ -21,7 +21,6 @@ enum class PlantedBug {
   refusal_ignored = 10,  // a log reader moves past what a full queue has refused
   share_not_queued =
       11,  // a queue member confirms messages that another has handed back, and drops them
-  loan_returned_early = 12,   // a loan is given back before its receipts have come
   route_not_drained = 13,     // messages leave for the tree while earlier ones are on a route
   frame_overtakes = 14,       // a carried frame goes ahead of the one that waits before it
   copies_not_passed_on = 15,  // only roots send states to other peers

@@ -1,7 +1,6 @@
 #include "overlay/scribe/loan/borrower.hpp"
 
 #include "base/prefetch.hpp"
-#include "overlay/scribe/common/planted_bug.hpp"
 
 namespace canopy::scribe::loan {
 namespace {
@@ -341,9 +340,7 @@ void Borrower::end(Loan& loan) {
 }
 
 void Borrower::proceed(Loan& loan) {
-  if (loan.phase == Phase::draining &&
-      (Sender::is_drained(loan) || planted_bug == PlantedBug::loan_returned_early))
-    return give_back(loan, {});
+  if (loan.phase == Phase::draining && Sender::is_drained(loan)) return give_back(loan, {});
   if (loan.phase == Phase::numbering && std::exchange(loan.waited_for, false))
     tree_.resume(loan.group);
 }

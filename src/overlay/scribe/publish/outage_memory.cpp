@@ -54,6 +54,14 @@ void OutageMemory::note_returned(MissingPeer& missing) const {
   missing.evicted_incarnation = 0;
 }
 
+bool OutageMemory::may_hide(const Id& group, PeerRef root) const {
+  const Id& answered_by = core_.env.peers().id(root ? root : core_.self);
+  const auto closer = std::ranges::count_if(missing_, [&](const MissingPeer& missing) {
+    return core_.now() < missing.until && closer_to(group, missing.id, answered_by);
+  });
+  return static_cast<std::size_t>(closer) >= core_.config.root_replicas;
+}
+
 bool OutageMemory::is_peer_missing() {
   bool any = false;
   for (MissingPeer& missing : missing_) {

@@ -24,6 +24,8 @@ class OutageMemory {
   void note_evicted(PeerRef peer);
   void note_returned(PeerRef peer);
   bool is_peer_missing();
+  // Whether every copy of such a group may be on missing peers, so that `root` cannot know it.
+  bool may_hide(const Id& group, PeerRef root) const;
 
  private:
   struct MissingPeer {

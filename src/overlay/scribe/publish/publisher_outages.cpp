@@ -1,7 +1,7 @@
 // The part of Publisher that lets applications' publishes outlast an outage.
 //
 // Their timeout is extended up to the retention time. If the root on this side of a partition does
-// not know a group that was in use, the publishes in flight are parked instead of failing. Only the
+// not know a group that may exist, the publishes in flight are parked instead of failing. Only the
 // oldest of them is retried, and the group's queue waits until all have been answered.
 #include "overlay/scribe/publish/publisher.hpp"
 
@@ -36,7 +36,8 @@ bool Publisher::park_if_group_is_missing(PendingPublish& pending, const wire::Pu
   if (ack.root && pending.retries != 0) outages().note_returned(ack.root);
   if (ack.error == 0) outages().note_used(group);
   if (ack.error == static_cast<std::uint16_t>(errc::no_such_group)) {
-    if (!ack.deleted && outages().was_used(group) && outages().is_peer_missing()) {
+    if (!ack.deleted && outages().is_peer_missing() &&
+        (outages().was_used(group) || outages().may_hide(group, ack.root))) {
       Lane& lane = lanes_.at(group);
       lane.group_is_missing = true;
       if (!std::exchange(pending.parked, true)) ++lane.parked;

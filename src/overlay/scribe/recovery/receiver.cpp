@@ -15,7 +15,7 @@ constexpr int former_root_heartbeats = 4;
 
 bool has_open_numbers(const Group& group) {
   if (group.order) return group.order->stream.hole().has_value();
-  return group.losses && group.losses->oldest() != never;
+  return group.losses && !group.losses->is_settled();
 }
 
 }  // namespace
@@ -28,7 +28,7 @@ class Receiver::Delivery final : public Inbox::Output {
       : receiver_(receiver), group_(group), id_(id) {}
   Delivery(const Delivery&) = delete;
   Delivery& operator=(const Delivery&) = delete;
-  ~Delivery() { flush(true); }
+  ~Delivery() { flush(!has_open_numbers(group_)); }
 
   void deliver(wire::Multicast&& message, bool was_held) override {
     flush(false);
@@ -44,21 +44,21 @@ class Receiver::Delivery final : public Inbox::Output {
     receiver_.context_.host.report_loss(group_, id_, count, LossCause::peer_failure);
   }
 
- private:
-  void flush(bool is_last) {
+  void flush(bool is_exact) {
     if (!latest_) return;
     const auto message = std::move(latest_);
     message->group = id_;
     message->chain.delayed = true;
     message->epoch = 0;
     message->sequence = group_.losses && !group_.order ? group_.losses->state().latest : 0;
-    if (!is_last) message->sequence &= ~accounted_bit;
+    if (!is_exact) message->sequence &= ~accounted_bit;
     const Context& context = receiver_.context_;
     if (message->tracking.within_ms != 0)
       context.core.upcalls.call([&context, id = message->id] { context.host.acknowledge(id); });
     receiver_.deliver(std::move(*message));
   }
 
+ private:
   Receiver& receiver_;
   const Group& group_;
   const Id& id_;
@@ -409,6 +409,7 @@ void Receiver::close(Group& group, const Id& id) {
     Delivery held(*this, group, id);
     for (Inbox::Stream& stream : group.inbox->streams())
       group.inbox->give_up(stream, context_.now(), held);
+    held.flush(false);  // a subscriber that resumes from here must be told of what was given up
   }
   end_doubt(group, id, *incident, false);
   if (!group.member) group.inbox.reset();

@@ -61,6 +61,10 @@ class LossMeter {
 
   // The time of the oldest event that the two functions above would take; never if there is none.
   MonoTime oldest() const noexcept;
+  // Whether they have nothing to take, now or later.
+  bool is_settled() const noexcept {
+    return lost_early_ == 0 && !root_changed_early_ && oldest() == never;
+  }
 
  private:
   struct Stretch {

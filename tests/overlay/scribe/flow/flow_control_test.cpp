@@ -158,14 +158,12 @@ TEST_P(FlowTest, ARetryThatOverlapsSingleMessagesDeliversEachOnce) {
     EXPECT_EQ(net[leaf].delivered[i].text, numbered_batch(i, 1).body.view());
 }
 
-TEST_P(FlowTest, ANewMemberThatMissesItsOnlyMessagesGetsThemOrIsTold) {
-  net.config.scribe.retention_bytes_max = 0;
+TEST_P(FlowTest, ANewMemberThatMissesItsOnlyMessagesGetsThem) {
   net.kill(forwarder);
   publish(root, 1);
   net.run_for(15s);
-  EXPECT_EQ(net[leaf].delivered.size(), ordered() ? 50U : 0U);
-  EXPECT_EQ(net[leaf].told_lost, ordered() ? 0U : 50U);
-  EXPECT_EQ(net[leaf].loss_causes, std::vector(ordered() ? 0 : 1, LossCause::peer_failure));
+  EXPECT_EQ(net[leaf].delivered.size(), 50U);
+  EXPECT_TRUE(net[leaf].loss_causes.empty());
 }
 
 INSTANTIATE_TEST_SUITE_P(Modes, FlowTest,
