@@ -80,7 +80,11 @@ class Fuzz(unittest.TestCase):
                             (800642, "a long partition hid an ordered group from a publisher"),
                             (820299, "a witness never repeated a notice to a quiet peer"),
                             (820353, "a loan ended where no root could account for it"),
-                            (910020, "one unconfirmed change cast doubt on confirmed ones")]:
+                            (910020, "one unconfirmed change cast doubt on confirmed ones"),
+                            (94100364, "three quick reigns hid a change of root from a member"),
+                            (94100369, "a publisher bypassed the root after a late join"),
+                            (94100464, "a stopping peer gave a held message an exact position"),
+                            (94100566, "a pattern fetched a message from when it was refused")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 

@@ -182,7 +182,7 @@ class Sampler {
   }
 
   void fill(OpaqueBody& to) {
-    to.kind = static_cast<std::uint8_t>(0x76 + random_.below(10));
+    to.kind = static_cast<std::uint8_t>(0x77 + random_.below(9));
     fill(to.header);
     fill(to.body);
   }

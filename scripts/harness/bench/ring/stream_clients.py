@@ -66,10 +66,10 @@ class CommandClients:
 
     def read(self) -> None:
         for host, output in self.outputs:
-            for line in output.readlines():
-                if not line.endswith(b"\n"):
-                    output.seek(-len(line), 1)
-                elif line.startswith(b'{"event"'):
+            *lines, unfinished = output.read().split(b"\n")
+            output.seek(-len(unfinished), 1)
+            for line in lines:
+                if line.startswith(b'{"event"'):
                     self.record(host, line.decode().strip())
 
     def record(self, host: int, line: str) -> None:

@@ -378,7 +378,7 @@ TEST_P(TrackingTest, ARootThatIsLostWithAllThatStandInForItIsMissedByItsSuccesso
     track(*publisher, 5s);
     net.run_for(250ms);
   }
-  net.run_for(70s);
+  net.run_for(net.config.scribe.outage_max() + 60s);  // the root may only be cut off
   expect_complete();
 }
 

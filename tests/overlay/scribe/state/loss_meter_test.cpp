@@ -25,6 +25,17 @@ TEST(LossMeter, CountsWhatStaysMissing) {
   EXPECT_EQ(meter.oldest(), never);
 }
 
+TEST(LossMeter, LaterHandoversDoNotSettleAChangeOfRoot) {
+  LossMeter meter;
+  meter.note(of_root("a", 7), meter_begun);
+  meter.note(of_root("b", 1), meter_begun);
+  meter.expect({of_root("c", 0), of_root("b", 1)}, meter_begun);
+  meter.expect({of_root("d", 0), of_root("c", 0)}, meter_begun);
+  EXPECT_FALSE(meter.is_settled());
+  EXPECT_TRUE(meter.take_root_change(meter_begun));
+  EXPECT_TRUE(meter.is_settled());
+}
+
 TEST(LossMeter, WhatComesLateIsNotLost) {
   LossMeter meter;
   for (const std::uint64_t n : {1, 9, 5, 5, 2, 8}) meter.note(of_root("a", n), meter_begun);
