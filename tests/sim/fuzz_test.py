@@ -84,7 +84,10 @@ class Fuzz(unittest.TestCase):
                             (94100364, "three quick reigns hid a change of root from a member"),
                             (94100369, "a publisher bypassed the root after a late join"),
                             (94100464, "a stopping peer gave a held message an exact position"),
-                            (94100566, "a pattern fetched a message from when it was refused")]:
+                            (94100566, "a pattern fetched a message from when it was refused"),
+                            (94200678, "a root without a tree crashed when a peer returned"),
+                            (94200760, "a notice of kept messages died with its publisher"),
+                            (94201070, "a member looked as young as its entry")]:
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 

@@ -9,6 +9,7 @@ constexpr Duration witness_time = std::chrono::minutes(10);
 constexpr Duration sweep_interval = std::chrono::minutes(1);
 constexpr std::size_t notices_max = 16'384;  // in each table
 constexpr unsigned witness_repeats_max = 3;
+constexpr std::size_t early_witnesses = 4;
 
 void merge_notice(interest::pb::Overdue& into, const interest::pb::Overdue& notice) {
   const std::uint64_t number = std::max(into.number(), notice.number());
@@ -46,10 +47,31 @@ void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
   if (!is_new) return;
   const bool is_small = host_.is_small_ring();
   unsent.due = host_.env.now() + (is_small || is_dropped ? Duration() : host_.heartbeat());
-  if (const auto sent = sent_at_.find(mark); sent != sent_at_.end())
+  const auto sent = sent_at_.find(mark);
+  if (sent != sent_at_.end())
     unsent.due = std::max(unsent.due, sent->second + (is_small ? 1 : 3) * host_.heartbeat());
   flush_at_ = std::min(flush_at_, unsent.due);
   host_.env.wake_at(flush_at_);
+  if (!is_small && is_near_root() &&
+      (sent == sent_at_.end() || host_.env.now() > sent->second + host_.heartbeat()))
+    tell_witnesses(mark, unsent.notice);
+}
+
+void OverdueNotices::stamp(Mark peer, interest::pb::Overdue& notice) {
+  notice.set_publisher(host_.own_mark());
+  notice.set_peer(peer);
+  notice.set_number(++last_number_);
+  sent_at_[peer] = host_.env.now();
+  sweep_later();
+}
+
+// This peer may die before the notice is due.
+void OverdueNotices::tell_witnesses(Mark peer, interest::pb::Overdue& notice) {
+  stamp(peer, notice);
+  interest::pb::Frame frame;
+  *frame.mutable_missed()->add_overdue() = notice;
+  for (const PeerRef leaf : host_.pastry.closest(interest::table_group_id(), early_witnesses))
+    if (leaf != host_.self()) send_(leaf, frame, {});
 }
 
 std::uint64_t OverdueNotices::settle(PeerRef peer) {
@@ -71,17 +93,12 @@ void OverdueNotices::flush(bool all) {
       ++next;
       continue;
     }
-    unsent.notice.set_publisher(host_.own_mark());
-    unsent.notice.set_peer(peer);
-    unsent.notice.set_number(++last_number_);
+    stamp(peer, unsent.notice);
     notices.push_back(unsent.notice);
     if (unsent.skips_routes) skipped.insert(peer);
-    sent_at_[peer] = now;
     next = unsent_.erase(next);
   }
-  if (notices.empty()) return;
-  sweep_later();
-  changes_.report_overdue(notices, skipped);
+  if (!notices.empty()) changes_.report_overdue(notices, skipped);
 }
 
 // --- At every peer ---

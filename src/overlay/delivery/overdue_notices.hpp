@@ -63,6 +63,8 @@ class OverdueNotices {
   Duration patience() const;
   bool is_near_root() const;
   void extend_wait(PeerRef publisher);
+  void stamp(Mark peer, interest::pb::Overdue& notice);
+  void tell_witnesses(Mark peer, interest::pb::Overdue& notice);
   void sweep_later();
 
   const interest::Host& host_;

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::size_t unannounced_growth_min = 10'000;
 constexpr int definition_lifetime = 30;  // in heartbeats
+constexpr std::ptrdiff_t covered_max = 1024;
 
 }  // namespace
 
@@ -252,11 +253,33 @@ void Advertiser::find_unannounced(const wire::GroupName& pattern, std::vector<Id
   }
 }
 
+// Publishers beyond a partition take such a member to be as young as its entry, so they do not
+// report what they had sent only to this filter before.
+void Advertiser::report_covered_after(const Filter& filter) {
+  const MonoTime now = host_.env.now();
+  if (covered_.empty() || filter.since >= covered_.back().first) return;
+  std::vector<Id> missed;
+  std::erase_if(covered_, [&](const auto& covered) {
+    const auto& [at, id] = covered;
+    if (at <= filter.since || now < at + host_.heartbeat()) return false;
+    const auto group = groups_.find(id);
+    if (group == groups_.end() || !group->second.member || group->second.member_since > at)
+      return true;
+    const wire::GroupName& name = group->second.name;
+    if (name.creator != filter.name.creator || !pattern_matches(filter.name.name, name.name))
+      return false;
+    missed.push_back(id);
+    return true;
+  });
+  for (const Id& id : missed) on_missed_(id);
+}
+
 void Advertiser::cover(const std::vector<Filter>& texts) {
   const MonoTime seen_at = host_.env.now();
   std::vector<Id> matched;
   for (const Filter& filter : texts) {
     if (is_inbox(filter.name.name)) continue;
+    report_covered_after(filter);
     if (filter.literal) {
       matched.push_back(scribe::group_id(filter.name, Id::bits));
     } else {
@@ -271,8 +294,11 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
     // A peer that is starting has its groups from roots that had announced them.
     const bool member = groups_.at(id).member;
     if (member || index_.state() == Index::State::current) added.emplace_back(id, member);
+    if (member) covered_.emplace_back(seen_at, id);
   }
   if (added.empty()) return;
+  if (std::ssize(covered_) > covered_max)
+    covered_.erase(covered_.begin(), covered_.end() - covered_max);
   // A filter that is active by then has not waited for this peer.
   changes_.when_confirmed([this, seen_at, added = std::move(added)] {
     for (const auto& [id, member] : added) {

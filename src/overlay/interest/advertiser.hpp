@@ -100,6 +100,7 @@ class Advertiser final : public Changes::Owner {
   bool review(const Id& id, bool repeat = false, bool needed = false);
   // Announces the groups that these filters match.
   void cover(const std::vector<Filter>& texts);
+  void report_covered_after(const Filter& filter);
   std::uint32_t root_flags(const Id& id, const Group& group);
   void await_listing();
   void mark(const Id& id, std::uint32_t flag);
@@ -136,6 +137,8 @@ class Advertiser final : public Changes::Owner {
   std::set<Id> listed_;
   bool awaits_listing_ = false;
   MonoTime waivers_at_ = never;
+  // The latest members that got their entries only after their joins, and when.
+  std::vector<std::pair<MonoTime, Id>> covered_;
 };
 
 }  // namespace canopy::interest

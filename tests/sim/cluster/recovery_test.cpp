@@ -48,6 +48,7 @@ TEST_F(Recovering, CostsThePublisherOneCopyForAnyNumberOfMembers) {
   publish_for(8s, members, "news", 1, {.bytes = 20'000});
   const std::size_t missed = sent().size() - before;
   publish_for(8s, members, "news");
+  cluster->run_for(1s);
   for (const VirtualSubscriber* one : all) {
     expect_only_delayed(*one);
     EXPECT_GE(scribe_of(one->record().node).counters().messages_recovered, missed / 2);

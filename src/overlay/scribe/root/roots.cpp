@@ -511,7 +511,8 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
     RootRecord* record = registry_.find(reply.group);
     if (!record || !record->own || record->doubted) return redirect_search(reply.group, from);
-    const GroupOrder* order = table_.find(reply.group)->order.get();
+    const Group* group = table_.find(reply.group);
+    const GroupOrder* order = group ? group->order.get() : nullptr;
     if (order && order->scope == EpochScope::provisional && !record->replaced_root)
       record->replaced_root = from;
     // The held messages must not reach that root before this node's tree is below it.

@@ -306,7 +306,9 @@ void Roots::peer_returned(PeerRef peer) {
   const bool was_cut_off = failures().evicted_at[1] > core_.now() - 2 * heartbeat;
   if (was_cut_off) failures().evicted_at.fill(MonoTime::min());
   for (auto& [id, record] : registry_.records()) {
-    if (was_cut_off && record.own && may_lose_orphans(record) && table_.find(id)->lost) {
+    // A root that is stopping may have left the tree already.
+    const Group* group = was_cut_off && record.own ? table_.find(id) : nullptr;
+    if (group && may_lose_orphans(record) && group->lost) {
       record.orphans_until = core_.now() + core_.answer_time(5 * heartbeat / 4);
       orphans_until_ = std::max(orphans_until_, record.orphans_until);
       core_.wake_at(record.orphans_until);
