@@ -12,8 +12,9 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <vector>
+
+#include <boost/container/map.hpp>
 
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/state/group_table.hpp"
@@ -65,7 +66,7 @@ class Relocations {
   Environment& core_;
   GroupTable& table_;
   Tree& tree_;
-  std::map<Id, Move> moves_;
+  boost::container::map<Id, Move> moves_;  // smaller than std::map while empty
   DeadlineSet<Id> timers_;
 };
 
