@@ -9,15 +9,15 @@ class PublishersCarryOn : public ClusterFixture {
   static constexpr NodeIndex publisher = 1;
   static constexpr NodeIndex home = 2;
 
-  // A name of whose state the publisher has no copy.
-  std::string distant_name(const std::string& prefix) {
+  // A name of whose state the publisher has no copy, or else one of which it would have a copy.
+  std::string distant_name(const std::string& prefix, bool is_distant = true) {
     for (int number = 0;; ++number) {
       std::string name = prefix + std::to_string(number);
       const Simulation& ring = cluster->simulation();
       unsigned closer = 0;
       for (NodeIndex node = 0; node < cluster->size(); ++node)
         closer += closer_to(PeerCluster::id_of(name), ring.id(node), ring.id(publisher)) ? 1 : 0;
-      if (closer > config.overlay.scribe.root_replicas) return name;
+      if (is_distant ? closer > config.overlay.scribe.root_replicas : closer < 2) return name;
     }
   }
 
@@ -113,8 +113,9 @@ TEST_F(PublishersCarryOn, OtherNamesDoNotWait) {
   publish_for(10s, publisher, name);
   EXPECT_EQ(sent().back().completions, 0U);
   EXPECT_FALSE(outcome_within(100ms, publisher, "local"));
-  EXPECT_EQ(outcome_within(100ms, publisher, "unused"), errc::no_such_group);
-  cluster->run_for(15s);
+  EXPECT_EQ(outcome_within(100ms, publisher, distant_name("near", false)), errc::no_such_group);
+  // Only the other side can tell that this one has no group.
+  EXPECT_EQ(outcome_within(15s, publisher, distant_name("unused")), errc::no_such_group);
 }
 
 TEST_F(PublishersCarryOn, ADeletedGroupFailsPromptlyWhileAPeerIsMissing) {
