@@ -126,5 +126,13 @@ TEST_F(PresenceTest, TheLastMessageOutlivesTheRoot) {
   expect_new(alive());
 }
 
+TEST_F(PresenceTest, TheTreeIsShownWhileANewRootTakesOver) {
+  cluster_.start(peers);
+  ASSERT_TRUE(cluster_.becomes_one_ring(seconds(20) * slowness)) << cluster_.logs();
+  alive().client().ask<control::Done>(control::create_request(news, wire::GroupMode::ordered));
+  kill(root());
+  EXPECT_FALSE(is_dead(root()));
+}
+
 }  // namespace
 }  // namespace canopy::system_test

@@ -57,10 +57,23 @@ void TreeWalk::ask_more() {
   done_->complete({}, std::move(tree_));
 }
 
+// The closest peer may still be taking the group over. It holds a routed request until it has.
+void TreeWalk::await_root() {
+  scribe_.tree(
+      group_, {}, key_,
+      [self = shared_from_this()](boost::system::error_code error, const wire::TreeReply&) {
+        if (error) return self->done_->fail(error);
+        self->next_ = 0;
+        self->ask_more();
+      });
+}
+
 void TreeWalk::answered(std::size_t index, boost::system::error_code error,
                         const wire::TreeReply& reply) {
   --asked_;
   const bool is_root = index == 0;
+  if (is_root && !error && !reply.root && !std::exchange(has_awaited_root_, true))
+    return await_root();
   if (is_root && (error || !reply.in_tree))
     return done_->fail(error ? error : make_error_code(errc::no_such_group));
   if (error) {

@@ -35,6 +35,7 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
   static constexpr std::size_t asked_max = 16;  // at a time
 
   void ask_more();
+  void await_root();
   void answered(std::size_t index, boost::system::error_code error, const wire::TreeReply& reply);
   void note_sources(std::size_t index, const wire::TreeReply& reply);
   bool add(PeerRef peer, std::size_t parent);
@@ -53,6 +54,7 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
   ReportedSources sources_;
   std::size_t next_ = 0;   // to be asked
   std::size_t asked_ = 0;  // whose answers are awaited
+  bool has_awaited_root_ = false;
 };
 
 }  // namespace canopy::node
