@@ -101,6 +101,8 @@ void Distributor::route(channel::PendingBatch& pending) {
   stretches_.clear();
   direct_.clear();
   taken_.clear();
+  // Missing peers cannot announce their groups to a new filter, so the table may lack one in use.
+  const bool is_peer_missing = host_.scribe.is_peer_missing();
 
   for (std::uint32_t first = 0, end = 0; first < pending.items.size(); first = end) {
     const std::string_view name = pending.items[end++].entry.name;
@@ -111,6 +113,9 @@ void Distributor::route(channel::PendingBatch& pending) {
     index_.match(pending.creator, name, matches_);
     Way way = choose_path(index_, pending.creator, name, matches_, !pending.tallies.empty(),
                           pending.started);
+    if (way.path == Path::filters && is_peer_missing &&
+        host_.scribe.was_used_unlisted({std::string(name), pending.creator}))
+      way = {Path::both, way.reason, way.literal, way.routed, true};
     if (way.routed && !routes_.takes_routes(*way.literal, way.needs_tree, pending))
       way = {Path::both, way.reason, way.literal};
     if (way.bypassed_root && pending.terms.sender != 0) way.bypassed_root = host_.self();

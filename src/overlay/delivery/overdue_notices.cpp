@@ -52,8 +52,7 @@ void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
     unsent.due = std::max(unsent.due, sent->second + (is_small ? 1 : 3) * host_.heartbeat());
   flush_at_ = std::min(flush_at_, unsent.due);
   host_.env.wake_at(flush_at_);
-  if (!is_small && is_near_root() &&
-      (sent == sent_at_.end() || host_.env.now() > sent->second + host_.heartbeat()))
+  if (!is_small && (sent == sent_at_.end() || host_.env.now() > sent->second + host_.heartbeat()))
     tell_witnesses(mark, unsent.notice);
 }
 
@@ -103,11 +102,11 @@ void OverdueNotices::flush(bool all) {
 
 // --- At every peer ---
 
-void OverdueNotices::on_notice(const interest::pb::Overdue& notice) {
+void OverdueNotices::on_notice(const interest::pb::Overdue& notice, bool is_direct) {
   const MonoTime now = host_.env.now();
   sweep_later();
   if (notice.peer() != host_.own_mark()) {
-    if (witnessed_.size() == notices_max || !is_near_root()) return;
+    if (witnessed_.size() == notices_max || (!is_direct && !is_near_root())) return;
     Timed& kept = witnessed_[{notice.peer(), notice.publisher()}];
     merge_notice(kept.notice, notice);
     kept.at = now;

@@ -4,7 +4,8 @@
 // The publisher tells the table's group that the peer is overdue, and later tells the peer itself
 // when it has *settled*: everything is confirmed, or reported as dropped. The peer reports a
 // possible loss if it hears of the first but not of the second. The root of the table's group and
-// its neighbours are *witnesses*, which repeat the notice when they next hear from the peer.
+// its neighbours are *witnesses*, which repeat the notice when they next hear from the peer. In a
+// large ring, so are a few of the publisher's neighbours.
 #pragma once
 
 #include <map>
@@ -33,7 +34,8 @@ class OverdueNotices {
 
   // --- At every peer ---
 
-  void on_notice(const interest::pb::Overdue& notice);
+  // `is_direct` says that it was sent to this peer, and not to the table's group.
+  void on_notice(const interest::pb::Overdue& notice, bool is_direct);
   // The publisher may be unable to dial this peer, as behind a firewall.
   void open_link(PeerRef publisher) const;
   bool is_witness() const noexcept { return !witnessed_.empty(); }

@@ -48,7 +48,7 @@ interest::Replicator::Hooks Parts::replicator_hooks() {
             if (news.skipped_routes && news.overdue.empty())
               receiver_.report_missed_to_all(true, false);
             for (const interest::pb::Overdue& notice : news.overdue) {
-              notices_.on_notice(notice);
+              notices_.on_notice(notice, false);
               if (notice.peer() == host_.own_mark()) notices_.open_link(news.owner);
             }
             if (heard) notices_.on_heard(news.owner);
@@ -322,7 +322,7 @@ void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
   for (const interest::pb::Dropped& dropped : missed.dropped())
     receiver_.report_missed(dropped.filter(), dropped.count());
   for (const std::uint64_t route : missed.diverted()) receiver_.report_diverted(route);
-  for (const interest::pb::Overdue& notice : missed.overdue()) notices_.on_notice(notice);
+  for (const interest::pb::Overdue& notice : missed.overdue()) notices_.on_notice(notice, true);
   if (missed.settled() != 0) notices_.on_settled(from, missed.settled());
   for (const Id& group : advertiser_.groups_named(names, true)) report_missed(group);
   names = {missed.bypassed_roots().begin(), missed.bypassed_roots().end()};

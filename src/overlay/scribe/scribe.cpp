@@ -97,6 +97,12 @@ wire::MessageId Scribe::reserve_ids(std::uint32_t count) {
 
 bool Scribe::is_broken(std::uint64_t chain) const { return parts_->publisher.is_broken(chain); }
 
+bool Scribe::is_peer_missing() { return parts_->publisher.is_peer_missing(); }
+
+bool Scribe::was_used_unlisted(const wire::GroupName& name) const {
+  return parts_->publisher.was_used_unlisted(group_id(name, parts_->core.pastry.config().id_bits));
+}
+
 void Scribe::break_chain(std::uint64_t chain) { parts_->publisher.break_chain(chain); }
 
 void Scribe::acknowledge(const wire::MessageId& message) {

@@ -71,6 +71,9 @@ class Scribe final : public pastry::Application {
   // Returns the last of `count` consecutive ids, for messages that have no group.
   wire::MessageId reserve_ids(std::uint32_t count);
   bool is_broken(std::uint64_t chain) const;
+  // See OutageMemory.
+  bool is_peer_missing();
+  bool was_used_unlisted(const wire::GroupName& name) const;
   // A publish of this chain has failed before it came here.
   void break_chain(std::uint64_t chain);
   // See Events::defers_ack().

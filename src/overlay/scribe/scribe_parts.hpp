@@ -92,6 +92,7 @@ struct Scribe::Parts final : Tree::Listener,
   void epoch_overtaken(const Id& id) override { roots.epoch_overtaken(id); }
 
   // --- Roots::Publishes ---
+  bool is_resending() const override { return publisher.is_resending(); }
   std::uint64_t kept_beyond(const Id& id, const wire::Position& end) const override {
     return publisher.kept_beyond(id, end);
   }

@@ -211,6 +211,22 @@ TEST_F(OrderedOutage, StreamEndsWhileItsPublisherIsCutOff) {
   }
 }
 
+TEST_F(OrderedOutage, ALossIsReportedIfThePublisherDiesWhileItResends) {
+  config.overlay.scribe.pending_publishes_max = 4;
+  start_ring();
+  start_clients({3}, {4, 7});
+  cluster->cut({3}, 20s);
+  for (int count = 0; count < 2000; ++count, cluster->run_for(10ms)) cluster->send(3, {name});
+  const std::size_t before = numbers(*readers[0]).size();
+  run_until([&] { return numbers(*readers[0]).size() > before; });
+  cluster->kill(3);
+  outlast(40s);
+  for (const VirtualSubscriber* reader : readers) {
+    EXPECT_GT(missing(*reader), 0U);
+    EXPECT_FALSE(reader->record().losses.empty());
+  }
+}
+
 TEST_F(OrderedOutage, PublishersResendWhatADeadRootHasNotPassedOn) {
   for (config.seed = 1; config.seed <= 8; ++config.seed) {
     SCOPED_TRACE(config.seed);

@@ -75,5 +75,40 @@ TEST_F(OverlappingFaults, APublisherThatStopsWhileItHandsItsGroupBackCausesNoRep
   }
 }
 
+TEST_F(OverlappingFaults, ARouteIsToldIfItsPublisherDiesEarlyInAnOutageOfALargeRing) {
+  for (NodeIndex publisher = 2; publisher < 8; ++publisher) {
+    SCOPED_TRACE(publisher);
+    start(40);
+    const VirtualSubscriber& subscriber = join(1, "news", {.positions = false});
+    join(9, "news", {.positions = false});
+    publish_for(9s, publisher, "news");
+    cluster->cut({1}, 10s);
+    cluster->send(publisher, {"news"});
+    run_until([&] { return all_acknowledged(); });
+    cluster->run_for(50ms);
+    cluster->kill(publisher);
+    cluster->run_for(60s);
+    EXPECT_FALSE(subscriber.record().losses.empty());
+  }
+}
+
+TEST_F(OverlappingFaults, ANewSubscriptionOnThePublishersSideCostsTheOtherSideNothing) {
+  for (const auto& [text, positions] : {std::pair{"a.*", true}, {"a.*", false}, {"a.x", false}}) {
+    for (const Duration delay : {0s, 2s, 8s}) {
+      SCOPED_TRACE(testing::Message() << text << " " << positions << " " << delay / 1s);
+      start(8);
+      add_root(PeerCluster::id_of("a.x"));
+      const VirtualSubscriber& beyond = join(3, "a.x");
+      publish_for(2s, 1, "a.x");
+      cluster->cut({1, 2}, 20s);
+      publish_for(delay, 1, "a.x");
+      cluster->subscribe(2, text, {.positions = positions});
+      publish_for(40s, 1, "a.x");
+      expect_all_in_order(beyond);
+      TearDown();
+    }
+  }
+}
+
 }  // namespace
 }  // namespace canopy::sim

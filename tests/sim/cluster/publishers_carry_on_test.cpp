@@ -209,6 +209,23 @@ TEST_F(PublishersCarryOn, ThePublishesOfATransientNodeFailIfItStopsOffline) {
   for (const SentRecord& one : sent()) EXPECT_EQ(one.error, errc::shutting_down);
 }
 
+TEST_F(PublishersCarryOn, WhatATransientNodeConfirmedJustAfterACutIsReportedIfItStopsOffline) {
+  for (const bool is_root : {false, true}) {
+    start(3);
+    PeerSetup setup{.transient = true};
+    if (is_root) setup.id = PeerCluster::id_of("news");
+    const NodeIndex laptop = add(setup);
+    const VirtualSubscriber& remote = join(home, "news");
+    publish_for(3s, laptop, "news");
+    cluster->cut({laptop}, 1h);
+    publish_for(3s, laptop, "news");
+    cluster->stop(laptop);
+    cluster->run_for(50s);
+    const auto confirmed = std::ranges::count_if(sent(), &SentRecord::acknowledged);
+    EXPECT_TRUE(std::ssize(numbers(remote)) >= confirmed || !remote.record().losses.empty());
+  }
+}
+
 TEST_F(PublishersCarryOn, ATransientNodeThatFoundedItsRingWorksAlone) {
   cluster.emplace(config);
   add({.transient = true});

@@ -10,9 +10,9 @@ constexpr int ring_merge_heartbeats = 8;
 
 }  // namespace
 
-void OutageMemory::note_used(const Id& group) {
+void OutageMemory::note_used(const Id& group, bool unlisted) {
   if (used_[0].size() >= core_.config.groups_max / 2) used_[1] = std::exchange(used_[0], {});
-  used_[0].insert(std::hash<Id>{}(group));
+  used_[0][std::hash<Id>{}(group)] |= unlisted;
 }
 
 void OutageMemory::forget(const Id& group) {
@@ -22,6 +22,13 @@ void OutageMemory::forget(const Id& group) {
 bool OutageMemory::was_used(const Id& group) const {
   const std::size_t hash = std::hash<Id>{}(group);
   return used_[0].contains(hash) || used_[1].contains(hash);
+}
+
+bool OutageMemory::was_used_unlisted(const Id& group) const {
+  return std::ranges::any_of(used_, [hash = std::hash<Id>{}(group)](const auto& groups) {
+    const auto found = groups.find(hash);
+    return found != groups.end() && found->second;
+  });
 }
 
 OutageMemory::MissingPeer& OutageMemory::entry_of(PeerRef peer) {

@@ -5,7 +5,7 @@
 #include <array>
 #include <vector>
 
-#include <boost/unordered/unordered_flat_set.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "overlay/scribe/common/environment.hpp"
 
@@ -15,9 +15,11 @@ class OutageMemory {
  public:
   explicit OutageMemory(const Environment& core) : core_(core) {}
 
-  void note_used(const Id& group);
+  // `unlisted`: it had members while nothing required it to be in the interest table.
+  void note_used(const Id& group, bool unlisted = false);
   void forget(const Id& group);
   bool was_used(const Id& group) const;
+  bool was_used_unlisted(const Id& group) const;
 
   // A peer is missing for the retention time, or until the rings have merged after its return.
   void note_silent(PeerRef peer);
@@ -38,7 +40,8 @@ class OutageMemory {
   void note_returned(MissingPeer& missing) const;
 
   const Environment& core_;
-  std::array<boost::unordered_flat_set<std::size_t>, 2> used_;  // hashes: recent and earlier
+  // Recent and earlier groups by their hashes, and whether each was unlisted.
+  std::array<boost::unordered_flat_map<std::size_t, bool>, 2> used_;
   std::vector<MissingPeer> missing_;
 };
 

@@ -60,6 +60,10 @@ class Publisher final : public loan::TreePublishes {
                           PublishCompletion done, const PublishTerms& terms);
   void break_chain(std::uint64_t chain) { chains_.break_at(chain); }
   bool is_broken(std::uint64_t chain) const { return chains_.is_broken(chain); }
+  bool is_peer_missing() { return outages_ && outages_->is_peer_missing(); }
+  bool was_used_unlisted(const Id& group) const {
+    return outages_ && outages_->was_used_unlisted(group);
+  }
   // Why this cannot be published now; errc{} if it can.
   errc refusal(const wire::GroupName& name, const Buffer& body) const;
 

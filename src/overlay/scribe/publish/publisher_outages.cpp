@@ -34,7 +34,7 @@ bool Publisher::park_if_group_is_missing(PendingPublish& pending, const wire::Pu
   if (!pending.outlasts_outage || !pending.in_window || pending.message.stored) return false;
   const Id& group = pending.message.group;
   if (ack.root && pending.retries != 0) outages().note_returned(ack.root);
-  if (ack.error == 0) outages().note_used(group);
+  if (ack.error == 0) outages().note_used(group, !pending.message.in_filters && !ack.no_members);
   if (ack.error == static_cast<std::uint16_t>(errc::no_such_group)) {
     if (!ack.deleted && outages().is_peer_missing() &&
         (outages().was_used(group) || outages().may_hide(group, ack.root))) {

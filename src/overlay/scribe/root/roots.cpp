@@ -505,6 +505,8 @@ void Roots::redirect_search(const Id& id, PeerRef root) {
 
 void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   if (reply.group == Id{}) note_alive(from);
+  if (reply.group == Id{} && reply.nonce == resend_probe_nonce)
+    on_resender_reply(from, reply.catching_up);
   const Search* search = search_.on_reply(from, reply);
   if (!search) return;
   const PeerTable& peers = core_.env.peers();
@@ -595,6 +597,7 @@ void Roots::tick() {
     review_from_ = Id{};
     repair().begin_review();
     report_lost_rivals();
+    probe_resenders();
   }
   if (review_from_ && review_resumes_at_ <= now) review();
   if (refresh_at_ <= now) {

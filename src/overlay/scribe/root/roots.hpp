@@ -40,6 +40,7 @@ class Roots {
     // The number of kept messages whose positions are beyond `end`.
     virtual std::uint64_t kept_beyond(const Id& id, const wire::Position& end) const = 0;
     virtual void resend_beyond(const Id& id, const wire::Position& end) = 0;
+    virtual bool is_resending() const = 0;
   };
 
   Roots(Environment& core, GroupTable& table, Tree& tree, Ordering& ordering, Tracking& tracking,
@@ -163,6 +164,9 @@ class Roots {
   bool was_replaced(const RootRecord& record, const ReignEnd& end) const;
   void succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs);
   void withdraw_epoch(const Id& id, const RootRecord& record);
+  void watch_resender(PeerRef peer, const Id& id);
+  void probe_resenders();
+  void on_resender_reply(PeerRef peer, bool is_resending);
 
   void recover_order(const Id& id, RootRecord& record);
   // With `merge`, this node may have numbered messages beside the root that hands over.
@@ -233,8 +237,11 @@ class Roots {
     std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared
     std::array<MonoTime, 2> evicted_at = {MonoTime::min(), MonoTime::min()};  // the latest first
     MonoTime isolated_until = MonoTime::min();
+    // Peers that have withdrawn an epoch of these groups, and when they were last heard.
+    std::map<PeerRef, std::pair<MonoTime, std::vector<Id>>> resenders;
   };
-  std::unique_ptr<Failures> failures_;  // made by failures()
+  static constexpr std::uint32_t resend_probe_nonce = 2;  // of a state request without a group
+  std::unique_ptr<Failures> failures_;                    // made by failures()
   MonoTime orphans_until_ = {};
   MonoTime review_at_ = never;
   std::optional<Id> review_from_;  // where a review that is under way continues

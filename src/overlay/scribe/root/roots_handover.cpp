@@ -33,7 +33,8 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
   RootRecord* record = registry_.find(request.group);
   wire::RootStateReply reply{.nonce = request.nonce, .group = request.group};
   reply.root = record && group && group->serves_as_root() && !core_.departing;
-  reply.catching_up = !search_.has_caught_up();
+  const bool is_resend_probe = request.group == Id{} && request.nonce == resend_probe_nonce;
+  reply.catching_up = is_resend_probe ? publishes_.is_resending() : !search_.has_caught_up();
   if (record) reply.states.push_back(RootRegistry::told(*record, core_.now()));
   const Duration bereft = std::max(search_.bereft_until() - core_.now(), Duration::zero());
   reply.bereft_for_ms =
@@ -224,6 +225,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   }
   record.predecessor = record.given_by = from;
   record.taken = ReignEnd::of(state);
+  if (record.taken.is_withdrawn()) watch_resender(from, state.group);
   search_.handover_received();
   record.offered = true;
   const MonoTime root_since = group ? group->root_since : never;
@@ -296,6 +298,7 @@ void Roots::note_alive(PeerRef peer) {
 void Roots::collect_peers(std::vector<PeerRef>& in_use) const {
   if (!failures_) return;
   for (const auto& failed : failures_->roots) in_use.push_back(std::get<0>(failed));
+  for (const auto& resender : failures_->resenders) in_use.push_back(resender.first);
 }
 
 void Roots::peer_returned(PeerRef peer) {

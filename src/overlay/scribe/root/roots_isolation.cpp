@@ -184,4 +184,29 @@ void Roots::withdraw_epoch(const Id& id, const RootRecord& record) {
   publishes_.resend_beyond(id, {epoch, 0});
 }
 
+// At the ring's root. If that peer dies before it has resent its messages, nothing else shows them.
+void Roots::watch_resender(PeerRef peer, const Id& id) {
+  auto& [heard_at, groups] = failures().resenders[peer];
+  heard_at = core_.now();
+  groups.push_back(id);
+}
+
+void Roots::probe_resenders() {
+  std::erase_if(failures().resenders, [this](const auto& resender) {
+    const auto& [heard_at, groups] = resender.second;
+    if (core_.now() < heard_at + core_.config.outage_max()) {
+      core_.send(resender.first, wire::RootStateRequest{.nonce = resend_probe_nonce});
+      return false;
+    }
+    core_.in_slices(groups, [this](const Id& id) { report_gap(id); });
+    return true;
+  });
+}
+
+void Roots::on_resender_reply(PeerRef peer, bool is_resending) {
+  auto& resenders = failures().resenders;
+  if (!is_resending) resenders.erase(peer);
+  if (resenders.contains(peer)) resenders[peer].first = core_.now();
+}
+
 }  // namespace canopy::scribe
