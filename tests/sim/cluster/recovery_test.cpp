@@ -4,6 +4,7 @@
 
 #include <canopy/pattern.hpp>
 
+#include "overlay/scribe/recovery/context.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -240,6 +241,20 @@ TEST_F(Recovering, KeepsSubscribersWhereOnlyCreatedGroupsExist) {
   for (const VirtualSubscriber* one : others)
     EXPECT_EQ(numbers(*one).size(), sent().size() - earlier);
   expect_only_delayed(member);
+}
+
+TEST_F(Recovering, ARootTellsAnAskerThatItIsNoChild) {
+  const NodeIndex root = start_with_root(3);
+  join(1, "news");
+  Simulation& ring = cluster->simulation();
+  const wire::RecoveryData survey{PeerCluster::id_of("news"),
+                                  scribe::recovery::encode(scribe::recovery::Survey{1})};
+  const std::uint64_t before = ring.messages_sent();
+  ring.peer(root).receive(ring.ref(2), survey);
+  EXPECT_EQ(ring.messages_sent(), before + 1);
+  EXPECT_TRUE(std::ranges::any_of(ring.traffic(), [](const TrafficByType& sent) {
+    return sent.type == wire::type_name(wire::Orphaned{});
+  }));
 }
 
 TEST_F(Recovering, OutlastsOneOutageAfterAnother) {

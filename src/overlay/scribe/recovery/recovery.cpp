@@ -1,6 +1,14 @@
 #include "overlay/scribe/recovery/recovery.hpp"
 
 namespace canopy::scribe {
+namespace {
+
+bool is_question(const recovery::Record& record) {
+  return std::holds_alternative<recovery::Fetch>(record) ||
+         std::holds_alternative<recovery::Survey>(record);
+}
+
+}  // namespace
 
 void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
   const auto decoded = recovery::decode(data.body, context_.core.config.body_max);
@@ -27,6 +35,10 @@ void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
   } else if (const auto* copy = std::get_if<recovery::LedgerCopy>(&record)) {
     ledgers_.on_copy(from, data, *copy);
     if (is_root) surveys_.ledger_changed(*group, data.group);
+  } else if (is_question(record) && from != context_.core.self &&
+             (group == nullptr || !group->children.contains(from))) {
+    // A child that a loan feeds would take seconds to notice that it has been dropped.
+    context_.core.send(from, wire::Orphaned{data.group});
   } else if (group != nullptr && !data.origin) {
     on_tree_record(*group, from, data, record);
   }
