@@ -193,6 +193,7 @@ FilterCondition excluded_by(const json::value& operand) {
   if (!operand.is_object()) return one_of_literals({&operand, 1});
   const auto& pattern = only_member(operand.get_object());
   if (pattern.key() == "prefix") return prefix_condition(pattern.value());
+  if (pattern.key() == "suffix") return suffix_condition(pattern.value());
   if (pattern.key() == "wildcard") return wildcard_condition(pattern.value());
   throw invalid_filter("Unsupported anything-but pattern: " + std::string(pattern.key()));
 }

@@ -50,6 +50,8 @@ TEST(FilterPolicy, EachOperatorAcceptsAndRejects) {
       {R"({"anything-but":"a"})", R"("b", 1, ["a","b"])", R"("a")"},
       {R"({"anything-but":[1,2]})", R"(3, "1")", "1, 2.0"},
       {R"({"anything-but":{"prefix":"a"}})", R"("ba")", R"("ab")"},
+      {R"({"anything-but":{"suffix":"ball"}})", R"("rugby", ["baseball","rugby"])",
+       R"("baseball")"},
       {R"({"anything-but":{"wildcard":"*a"}})", R"("ab")", R"("ba")"},
   };
   for (const auto& [entry, matching, others] : cases) {
@@ -106,7 +108,7 @@ TEST(FilterPolicy, InvalidEntriesGetAmazonsMessages) {
       {R"({"suffix":1})", "suffix match pattern must be a string"},
       {R"({"cidr":1})", "prefix match pattern must be a string"},
       {R"({"exists":"true"})", "exists match pattern must be either true or false."},
-      {R"({"anything-but":{"suffix":"a"}})", "Unsupported anything-but pattern: suffix"},
+      {R"({"anything-but":{"cidr":"a"}})", "Unsupported anything-but pattern: cidr"},
       {R"({"wildcard":"*a*b*c*"})", "A wildcard pattern can not have more than 3 wildcards"},
       {R"({"cidr":"10.0.0.0"})", "Malformed CIDR, one '/' required"},
       {R"({"cidr":"x/y"})", "Malformed CIDR, mask bits must be an integer"},
