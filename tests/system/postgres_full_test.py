@@ -87,6 +87,18 @@ class FullDatabase(PostgresCase):
         a.call("DeleteQueue", "doomed")
         self.assert_sends_resume(a, "other")
 
+    def test_vacuum_full_causes_no_warning(self):
+        a = self.start("a", "--queue", "q")
+
+        def has_reserve():
+            a.send("q", "x")
+            return self.sql("select pg_relation_size('canopy.file_reserve') > 0") == "t"
+
+        self.wait(has_reserve)
+        self.sql("vacuum full canopy.file_reserve, canopy.log_reserve, canopy.log")
+        self.wait(has_reserve)
+        self.assertNotIn("the database's disk", a.output())
+
     def start_on_a_tiny_full_disk(self):
         """The log holds more than the store has room to flush."""
         a = self.start("a", "--queue", "q", "--topic", "t")

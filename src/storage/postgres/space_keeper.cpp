@@ -50,7 +50,8 @@ void SpaceKeeper::run() {
   for (std::string problem; !stopping_;) {
     const Room::News news = room.wait(keeper_interval);
     if (news.shortage) refuse_until_ = net::mono_now() + pause_after_shortage;
-    if (news.shortage && !std::exchange(is_short_, true))
+    is_short_ |= news.shortage;
+    if (news.shortage && !std::exchange(has_warned_, true))
       log::warn("pool {}: the database's disk is full, so its reserve is being used", pool_);
     if (!news.commits && !is_short_) continue;
     try {
@@ -67,23 +68,25 @@ void SpaceKeeper::run() {
 
 std::int64_t SpaceKeeper::find_allowance(Connection& connection) {
   if (!has_reserves(connection)) {
-    is_short_ = net::mono_now() < refuse_until_;
+    has_warned_ = is_short_ = net::mono_now() < refuse_until_;
     return is_short_ ? 0 : Room::unlimited;
   }
   const Sizes sizes = read_sizes(connection);
   if (sizes.log_reserve < sizes.log_reserve_wanted)
     top_up_log_reserve(connection, sizes.log_reserve_wanted);
   if (!is_short_ && keep_file_reserve(connection, sizes)) return Room::unlimited;
-  if (!std::exchange(is_short_, true))
-    log::warn("pool {}: the database's disk is almost full", pool_);
+  is_short_ = true;
   if (sizes.file_reserve > 0) release_reserve(connection, Reserve::files);
   vacuum_tables(connection);
   if (net::mono_now() >= next_measurement_ && regain_file_reserve(connection)) {
-    log::info("pool {}: the database's disk has room again", pool_);
+    if (std::exchange(has_warned_, false))
+      log::info("pool {}: the database's disk has room again", pool_);
     is_short_ = is_refusing_ = false;
     next_measurement_ = {};
     return Room::unlimited;
   }
+  if (!std::exchange(has_warned_, true))
+    log::warn("pool {}: the database's disk is almost full", pool_);
   const std::int64_t allowance = net::mono_now() < refuse_until_ ? 0 : spare_bytes(connection);
   is_refusing_ = allowance == 0;
   return allowance;
@@ -104,7 +107,7 @@ SpaceKeeper::Sizes SpaceKeeper::read_sizes(Connection& connection) {
 }
 
 bool SpaceKeeper::keep_file_reserve(Connection& connection, const Sizes& sizes) {
-  // Another gateway has met a full disk and released it.
+  // Another gateway has met a full disk and released it, or VACUUM FULL has emptied it.
   if (std::exchange(had_file_reserve_, true) && sizes.file_reserve == 0) return false;
   if (sizes.file_reserve >= sizes.file_reserve_wanted) return true;
   had_file_reserve_ = false;

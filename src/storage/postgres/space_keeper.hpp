@@ -40,6 +40,7 @@ class SpaceKeeper {
   // Of the thread.
   bool had_file_reserve_ = false;
   bool is_short_ = false;
+  bool has_warned_ = false;
   bool is_refusing_ = false;
   std::uint64_t capacity_ = 0;  // of the log and the chunks together, when last measured
   MonoTime next_measurement_;
