@@ -314,13 +314,20 @@ void GatewayCore::reload_credentials() {
 }
 
 void GatewayCore::reload_certificate() {
+  std::string problems;
   try {
     server_->reload_certificate();
+    if (!options_.certificate_file.empty())
+      log::info("reloaded the certificate in {}", options_.certificate_file);
   } catch (const std::exception& error) {
-    throw StartError(error.what());
+    problems = error.what();
   }
-  if (!options_.certificate_file.empty())
-    log::info("reloaded the certificate in {}", options_.certificate_file);
+  try {
+    if (topics_) topics_->reload_certificates();
+  } catch (const std::exception& error) {
+    problems.append(problems.empty() ? "" : "; ").append(error.what());
+  }
+  if (!problems.empty()) throw StartError(problems);
 }
 
 CertificateTerm GatewayCore::certificate_term() const {

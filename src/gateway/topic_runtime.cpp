@@ -2,6 +2,7 @@
 
 #include "gateway/gateway_options.hpp"
 #include "gateway/topics/topic_host.hpp"
+#include "io/log.hpp"
 #include "storage/queue/api/activity.hpp"
 #include "storage/topic/api/call.hpp"
 
@@ -78,9 +79,9 @@ topic::Config topic_config(const GatewayOptions& options) {
 }
 
 topics::ClientOptions webhook_options(const TopicOptions& options) {
-  topics::check_ca_file(options.http_ca_file);
+  const std::string& ca_file = options.http_ca_file;
   return {{options.http_allow, options.http_deny},
-          options.http_ca_file,
+          ca_file.empty() ? nullptr : std::make_shared<topics::TrustedCas>(ca_file),
           options.limits.http_timeout,
           options.limits.http_requests_max};
 }
@@ -117,6 +118,13 @@ MakeExtensions TopicRuntime::extensions() const {
     extensions.emplace(topic::extension_name, std::make_unique<TopicExtension>(resources, local));
     return extensions;
   };
+}
+
+void TopicRuntime::reload_certificates() {
+  if (const auto& cas = resources_->http_options.cas) {
+    cas->reload();
+    log::info("reloaded the certificates in {}", cas->path());
+  }
 }
 
 void TopicRuntime::start_deliveries(std::string base_url) {

@@ -30,6 +30,8 @@ class TopicRuntime {
 
   // Fan-out begins once the URL for the links in messages is known.
   void start_deliveries(std::string base_url);
+  // Those that verify HTTPS subscribers. Throws std::runtime_error.
+  void reload_certificates();
 
   void add_counters(std::vector<Counter>& counters) const;
   // Completes on the thread of the topics.

@@ -3,6 +3,7 @@
 import hashlib
 import json
 import pathlib
+import signal
 import ssl
 import time
 import unittest
@@ -230,6 +231,33 @@ class Http(TopicCase):
         self.assertEqual(secure.take("/a").headers["authorization"], "Basic dXNlcjpzZWNyZXQ=")
         self.assertIn("//user:****@", self.attributes(arn)["Endpoint"])
         self.assert_refused_at_start("--sns-http-ca", "--sns-http-ca", self.keys)
+
+    def test_sighup_reloads_the_trusted_certificates_unless_they_are_broken(self):
+        def endpoint():
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(self.certificate, self.tls_key)
+            return self.enterContext(Endpoint(context))
+
+        def assert_reached(secure):
+            self.request_subscription(secure.url + "/a")
+            secure.take("/a")
+
+        self.make_certificate()
+        self.start("--sns-http-ca", self.certificate)
+        assert_reached(endpoint())
+        distrusted = endpoint()
+        self.make_certificate("second")
+        self.daemon.signal(signal.SIGHUP)
+        self.assert_logged("reloaded the certificates in")
+        assert_reached(endpoint())
+        self.request_subscription(distrusted.url + "/a")
+        self.wait_for_count("retried", 1)
+        self.assertFalse(distrusted.posts)
+        later = endpoint()
+        pathlib.Path(self.certificate).write_text("broken")
+        self.daemon.signal(signal.SIGHUP)
+        self.assert_logged("cannot read PEM certificates")
+        assert_reached(later)
 
     def test_the_trusted_certificates_are_read_once_for_all_connections(self):
         self.make_certificate()

@@ -71,7 +71,7 @@ class GatewayModule final : public Module {
   std::vector<std::string> reloaded_files() const override {
     const auto& values = settings_.values;
     std::vector<std::string> paths{values.credentials_file, values.certificate_file,
-                                   values.key_file};
+                                   values.key_file, values.sns.http_ca_file};
     for (const std::string& text : settings_.bridge_token_files)
       paths.push_back(parse_bridge_token_file(text).value().file);
     return paths;

@@ -4,16 +4,10 @@
 #include <deque>
 #include <map>
 #include <mutex>
-#include <stdexcept>
 #include <thread>
-
-#include <openssl/err.h>
-#include <openssl/x509_vfy.h>
 
 #include "base/assert.hpp"
 #include "gateway/topics/transfer.hpp"
-#include "io/log.hpp"
-#include "io/pem_file.hpp"
 
 namespace canopy::topics {
 
@@ -101,32 +95,6 @@ Client::~Client() = default;
 
 void Client::post(topic::HttpPost request, topic::OnAttempt done) {
   loop_->post(std::move(request), std::move(done));
-}
-
-void check_ca_file(const std::string& path) {
-  if (path.empty()) return;
-  std::string damage;
-  try {
-    const std::string text = net::read_pem_text(path);
-    try {
-      net::normalize_pem(text);
-      if (text.find(" -----BEGIN") != std::string::npos ||
-          text.find("\t-----BEGIN") != std::string::npos)
-        damage = "a BEGIN line is indented";
-    } catch (const std::runtime_error& error) {
-      damage = error.what();
-    }
-    // libcurl reads the file itself, in this way.
-    const std::shared_ptr<X509_STORE> store(X509_STORE_new(), X509_STORE_free);
-    const bool loaded = X509_STORE_load_file(store.get(), path.c_str()) == 1;
-    ERR_clear_error();
-    if (!loaded)
-      throw std::runtime_error(damage.empty() ? "it has no intact CERTIFICATE block" : damage);
-  } catch (const std::runtime_error& error) {
-    throw std::runtime_error("--sns-http-ca: cannot read PEM certificates from " + path + ": " +
-                             error.what());
-  }
-  if (!damage.empty()) log::warn("--sns-http-ca: a part of {} is ignored: {}", path, damage);
 }
 
 }  // namespace canopy::topics

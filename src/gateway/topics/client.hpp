@@ -6,13 +6,14 @@
 #include <string>
 
 #include "gateway/topics/address_rules.hpp"
+#include "gateway/topics/trusted_cas.hpp"
 #include "storage/topic/state/host.hpp"
 
 namespace canopy::topics {
 
 struct ClientOptions {
   AddressRules addresses;
-  std::string ca_file;  // if empty, the system's certificates are trusted
+  std::shared_ptr<TrustedCas> cas;  // if null, the system's certificates are trusted
   std::chrono::seconds timeout;
   std::size_t requests_max;  // further requests wait; the caller limits their number
 };
@@ -31,8 +32,5 @@ class Client {
   class Loop;
   std::unique_ptr<Loop> loop_;
 };
-
-// Throws std::runtime_error unless the path is empty or names a file with certificates.
-void check_ca_file(const std::string& path);
 
 }  // namespace canopy::topics

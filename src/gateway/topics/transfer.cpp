@@ -20,6 +20,12 @@ bool has_credentials(std::string_view url) {
   return url.substr(0, url.find_first_of("/?#", 2)).find('@') != std::string_view::npos;
 }
 
+CURLcode apply_cas(CURL*, void* context, void* cas) {
+  return static_cast<TrustedCas*>(cas)->apply_to(static_cast<ssl_ctx_st*>(context))
+             ? CURLE_OK
+             : CURLE_SSL_CACERT_BADFILE;
+}
+
 }  // namespace
 
 Transfer::Transfer(const ClientOptions& options, const topic::HttpPost& request,
@@ -54,12 +60,17 @@ Transfer::Transfer(const ClientOptions& options, const topic::HttpPost& request,
   for (const CURLoption data : {CURLOPT_OPENSOCKETDATA, CURLOPT_WRITEDATA, CURLOPT_HEADERDATA})
     set(data, this);
   set(CURLOPT_SSLVERSION, long{CURL_SSLVERSION_TLSv1_2});
-  if (!options.ca_file.empty()) set(CURLOPT_CAINFO, options.ca_file.c_str());
+  if (options.cas) {
+    // A libcurl without OpenSSL has to read the file itself.
+    const bool has_hook =
+        curl_easy_setopt(handle(), CURLOPT_SSL_CTX_FUNCTION, apply_cas) == CURLE_OK;
+    set(CURLOPT_SSL_CTX_DATA, options.cas.get());
+    set(CURLOPT_CAINFO, has_hook ? nullptr : options.cas->path().c_str());
+  }
   // With a directory of certificates, libcurl would parse the bundle again for each connection.
   const char* bundle = nullptr;
   curl_easy_getinfo(handle(), CURLINFO_CAINFO, &bundle);
-  if (!options.ca_file.empty() || bundle != nullptr)
-    set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  if (options.cas || bundle != nullptr) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
 }
 
 bool Transfer::accept_digest_challenge() {
