@@ -1,6 +1,7 @@
 """Runs a scenario in namespaces of its own, with a folder that is removed from outside them."""
 
 import argparse
+import os
 import shutil
 import signal
 import sys
@@ -11,9 +12,11 @@ from typing import Any, NoReturn
 
 from harness.cluster import network
 from harness.command import make_parser, run_command, stop_on
+from harness.process import LIBC
 from harness.waiting import poll
 
 REMOVE_S = 5
+CLONE_NEWIPC = 0x08000000
 
 
 def scenario_parser(name: str, description: str, **more: Any) -> argparse.ArgumentParser:
@@ -31,12 +34,27 @@ def remove(folder: Path) -> bool:
     return not folder.exists()
 
 
+def fork_below_init() -> None:
+    """Returns in a child. The parent reaps orphans, because Patroni takes zombies for servers."""
+    if child := os.fork():
+        while (exited := os.wait())[0] != child:
+            pass
+        sys.exit(os.waitstatus_to_exitcode(exited[1]))
+
+
+def prepare_for_databases(folder: Path) -> None:
+    LIBC.unshare(CLONE_NEWIPC)  # frees the shared memory of killed servers on exit
+    fork_below_init()
+    folder.chmod(0o711)
+
+
 def outside(keep: bool) -> NoReturn:
     folder = Path(tempfile.mkdtemp(prefix="canopy-chaos-"))
     stop_on(signal.SIGINT, signal.SIGHUP)
     try:
         sys.exit(network.enter([*sys.orig_argv[1:], "--folder", str(folder)]))
     finally:
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)  # a second one must not leave the folder
         if keep:
             print(f"chaos: logs and events are in {folder}", file=sys.stderr)
         else:

@@ -12,13 +12,12 @@ The exit status is 0 if all checks pass, 1 if not, and 77 without root or networ
 import argparse
 import itertools
 import json
-import os
 import sys
 import time
 from collections import Counter
 from collections.abc import Callable
 
-from harness.chaos.frame import run_scenario, scenario_parser
+from harness.chaos.frame import prepare_for_databases, run_scenario, scenario_parser
 from harness.chaos.queues.faults import FAILOVERS, GATEWAY_FAULTS
 from harness.chaos.queues.group_load import DurableGroup
 from harness.chaos.queues.history import Violation, check
@@ -29,7 +28,6 @@ from harness.clients.sns import SnsClient
 from harness.clients.sqs import Json, SqsClient, Unavailable
 from harness.command import COUNT, between, parse_options, say, show
 from harness.errors import Failure
-from harness.process import LIBC
 from harness.tables import format_figures
 from harness.waiting import poll, wait_until
 
@@ -37,7 +35,6 @@ from harness.waiting import poll, wait_until
 FAULTS: dict[str, Callable[[StorageFaults, int], None]] = {**GATEWAY_FAULTS, **STORAGE_FAULTS}
 CALM_S = 3
 EXAMPLES_PER_KIND = 5
-CLONE_NEWIPC = 0x08000000
 
 
 class Experiment:
@@ -158,18 +155,8 @@ def parse_arguments() -> argparse.Namespace:
     return parse_options(parser, "canopyd", "canopy")
 
 
-def fork_below_init() -> None:
-    """Returns in a child. The parent reaps orphans, because Patroni takes zombies for servers."""
-    if child := os.fork():
-        while (exited := os.wait())[0] != child:
-            pass
-        sys.exit(os.waitstatus_to_exitcode(exited[1]))
-
-
 def run_in_namespaces(options: argparse.Namespace) -> bool:
-    LIBC.unshare(CLONE_NEWIPC)  # frees the shared memory of killed servers on exit
-    fork_below_init()
-    options.folder.chmod(0o711)
+    prepare_for_databases(options.folder)
     say("starting etcd, Patroni and the gateways")
     testbed = Testbed(options.bin, options.folder, options.canopyd)
     testbed.start(options.remove_fencing)

@@ -1,0 +1,1 @@
+"""`scripts/chaos everyday`: accounts for every message while an operator works."""

@@ -1,0 +1,67 @@
+"""Every exception to "each message once and in order", with the page of docs/ that makes it."""
+
+from harness.chaos.everyday.ledger import Excuse, Period, Subscription
+from harness.chaos.everyday.readers import Reader
+from harness.chaos.everyday.stages import Stage
+from harness.chaos.everyday.testbed import Host, Testbed
+
+ALWAYS = Period(0)
+# groups.md: these readers resume an ordered or durable group, and end when it is deleted.
+MEMBERS = ("join", "dropping", "exec", "no-positions", "events", "python", "consumer",
+           "consumer-exec")
+
+
+def link_between(parent: Stage, stage: Stage) -> Subscription:
+    link = Subscription(f"{parent} {'bridge' if stage.is_bridged else 'copy'}@{stage.host.name}")
+    if parent.kind == "topic" and not parent.is_fifo:
+        # topic-delivery.md: at least once, but a durable group stores each message once.
+        link.keeps_order = False
+        link.repeats = [] if stage.mode == "durable" else [ALWAYS]
+    return link
+
+
+def set_for_reader(subscription: Subscription, kind: str, stage: Stage) -> None:
+    # queues.md and patterns.md: standard queues, and queue groups without keys, keep no order.
+    subscription.keeps_order = stage.is_fifo or (stage.kind == "group"
+                                                 and kind not in ("worker", "nats-queue"))
+    if kind == "endpoint":  # topic-delivery.md
+        subscription.repeats.append(ALWAYS)
+    # durable-groups.md: the subscribers of a subject do not wait for the log.
+    subscription.sequenced = not stage.subjects or kind in MEMBERS
+
+
+def can_replay(group: Stage, all_stop: bool) -> bool:
+    """groups.md: an ordered group's history is in the memory of the peers."""
+    return group.mode == "durable" or (group.mode == "ordered" and not all_stop)
+
+
+def reader_is_away(reader: Reader, period: Period, all_stop: bool, has_colleague: bool) -> None:
+    """failures.md, "The subscriber's daemon ends"."""
+    if reader.kind == "worker":  # workers.md: a job that is handed back may run twice
+        reader.subscription.repeats.append(period)
+    if not has_colleague and not (reader.kind in MEMBERS and can_replay(reader.stage, all_stop)):
+        # nats.md: the protocol cannot report a loss.
+        reader.subscription.excuses.append(Excuse(period, not reader.kind.startswith("nats")))
+
+
+def hosts_stop_under_bridge(stage: Stage, period: Period, stopped: list[Host],
+                            testbed: Testbed) -> None:
+    """queues.md: a bridge misses what other peers publish while no gateway can run it."""
+    assert stage.parent
+    able = testbed.gateways if testbed.database else [stage.host]
+    if set(able) <= set(stopped) and not can_replay(stage.parent, stopped == testbed.hosts):
+        stage.bridge_may_warn = True
+        if len(testbed.hosts) > 1:
+            stage.path[-1].excuses.append(Excuse(period))
+
+
+def reader_is_flooded(reader: Reader, period: Period) -> None:
+    """groups.md, "Flow control": publishers never wait for `--flow drop`."""
+    if reader.kind == "dropping" and reader.stage.mode != "durable":
+        reader.subscription.excuses.append(Excuse(period))
+
+
+def group_is_deleted_under_bridge(stage: Stage, period: Period) -> None:
+    """groups.md: a deletion ends the group's subscriptions, and removes its log."""
+    stage.bridge_may_warn = True
+    stage.path[-1].excuses.append(Excuse(period, needs_report=False))
