@@ -67,6 +67,35 @@ class WorkTest(DaemonCase):
         times = [float(line.split()[0]) for line in worker.output().splitlines()[:8:2]]
         self.assertGreater(times[3] - times[0], 0.7)
 
+    def script(self, name, text):
+        path = self.ring.folder / name
+        path.write_text(text)
+        path.chmod(0o700)
+        return str(path)
+
+    def test_a_job_that_needs_a_missing_program_fails_like_any_other(self):
+        branch = 'if [ "$(cat)" = pdf ]; then no-such-tool; fi'
+        for command in (branch, "grep -q true || /dev/null", "$(cat)", 'read job; "$job"',
+                        f"run() {{ {branch}; }}; run", self.script("job", f"#!/bin/sh\n{branch}"),
+                        f"cd {self.ring.folder} && A='b c' ./job"):
+            with self.subTest(command):
+                for job in "pdf", "true":
+                    self.output("send", self.name, job)
+                self.output("work", self.name, "--count=1", "--visibility=600", "--exec", command)
+                self.assertRegex(self.complaint, "exited with status 12[67]")
+
+    def test_a_mistyped_command_ends_the_worker(self):
+        self.output("send", self.name, "job")
+        for command in ('no-such-tool "$(cat)"', "cat | no-such-tool", "A=1 exec no-such-tool",
+                        "cd / && ./missing", "/dev/null", "sh missing.sh", "if true; then",
+                        "no-such-tool>/dev/null", "cat >/dev/null 2>&1; no-such-tool",
+                        'job=$(cat); no-such-tool "$job"', 'echo "$CANOPY_MESSAGE_ID" | ./missing',
+                        self.script("broken", "#!/no/shell\n")):
+            with self.subTest(command):
+                self.output("work", self.name, "--exec", command, status=1)
+                self.assertIn("cannot be run", self.complaint)
+                self.assertEqual(self.stored(), (1, 0))
+
     def test_a_job_that_only_an_sdk_can_send_names_the_right_limit(self):
         self.output("create", "big", "--attribute", f"MaximumMessageSize={8 << 20}")
         self.output("send", "big", "-", data=b"x" * (5 << 20), status=1)

@@ -11,6 +11,7 @@
 #include "canopy/output.hpp"
 #include "canopy/queues/queue_commands.hpp"
 #include "canopy/queues/queue_job.hpp"
+#include "canopy/shell_check.hpp"
 #include "canopy/stop_signals.hpp"
 
 namespace canopy::tools {
@@ -59,8 +60,6 @@ class QueueWorker {
   // This leaves time to report a silent daemon before the program is ended.
   static constexpr auto answer_stop_grace = stop_time_max - std::chrono::milliseconds(500);
   static constexpr int undecodable = 1;  // the status of a job that --decode refuses
-  static constexpr int shell_cannot_execute = 126;
-  static constexpr int shell_not_found = 127;
 
   // What --grace adds to the limits of stop_signals.hpp.
   std::chrono::milliseconds extra_stop_time() const {
@@ -229,7 +228,7 @@ class QueueWorker {
       pause_ = {};
     } else if (stop_requested()) {
       return settle(message, Seconds());
-    } else if (done_ == 0 && (*status == shell_cannot_execute || *status == shell_not_found)) {
+    } else if (done_ == 0 && is_mistyped(command_.exec, *status)) {
       settle(message, Seconds());
       throw Failure(fmt::format("--exec cannot be run (status {})", *status));
     } else {
