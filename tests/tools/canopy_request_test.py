@@ -206,14 +206,10 @@ class RequestTest(CanopyCase):
                                   check=True)
             self.assertEqual(told.stdout, payload)
 
-    def test_a_terminal_is_told_printable_text(self):
-        ours, theirs = os.openpty()
-        with self.running(self.second, "reply", "--exec", r"printf 'a\n\033b\n'"):
-            subprocess.run(self.first.client("request", self.group, "x"),
-                           stdout=theirs, timeout=DEADLINE_S, check=True)
-        os.close(theirs)
-        with open(ours, "rb", buffering=0) as terminal:
-            self.assertEqual(terminal.read(100), b"a\\n\\x1bb\r\n")
+    def test_a_request_that_needs_a_missing_program_fails_alone(self):
+        with self.running(self.second, "reply", "--exec", "if grep -q pdf; then no-such-tool; fi"):
+            self.request("pdf", status=1)
+            self.request("text")
 
     def test_all_members_reply(self):
         with contextlib.ExitStack() as stack:

@@ -41,7 +41,7 @@ class ScriptingTest(FlowCase):
         self.assertEqual(single.communicate(timeout=DEADLINE_S)[0], payloads[0])
         self.assertEqual(escaping.wait(DEADLINE_S), 0)
         self.assertIn(b"\na\\tb\\r\\n\n", escaping.out.read_bytes())
-        self.assertEqual(escaping.err.read_text().count("--raw"), 1)
+        self.assertEqual(escaping.err.read_text().count("use --raw"), 1)
 
     def test_empty_work_items_without_a_delimiter_count_as_read(self):
         worker = self.subscribe(self.last, "--delimiter", "", "--prefetch", 1, "--count", 3)

@@ -43,12 +43,15 @@ std::string rounded_size(std::uint64_t bytes);
 // "1 peer" or "2 peers".
 std::string counted(std::size_t count, std::string_view what);
 
-// The columns that the text takes on a terminal, assuming one for each character.
+// The columns that the text takes on a terminal. East Asian characters and emoji take two.
 std::size_t width_of(std::string_view text);
+// Replaces the middle of a wider text with an ellipsis, because names often differ at their ends.
+std::string abbreviated(std::string_view text, std::size_t width);
 
 // Rows of cells as text, each column as wide as its widest cell. The first row
-// is the heading.
-std::string table(const std::vector<std::vector<std::string>>& rows);
+// is the heading. The widest cells are abbreviated to fit `width_max`, but not below their heading.
+std::string table(const std::vector<std::vector<std::string>>& rows,
+                  std::size_t width_max = SIZE_MAX);
 
 // object[key] = the text, or object[key + "_base64"] where it is no UTF-8.
 void put_bytes(boost::json::object& object, std::string_view key, std::string_view bytes);

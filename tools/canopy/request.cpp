@@ -24,6 +24,22 @@ namespace {
 // The daemon keeps the deadline; this is how long its answer may take then.
 constexpr Duration grace = 5s;
 
+// A terminal gets the reply's own lines and tabs. Anything else gets one escaped line.
+std::vector<std::string> reply_lines(std::string_view payload, int descriptor) {
+  if (::isatty(descriptor) == 0) return {escaped(payload)};
+  std::vector<std::string> lines(1);
+  while (true) {
+    const std::size_t end = payload.find_first_of("\t\n");
+    const bool is_tab = end != std::string_view::npos && payload[end] == '\t';
+    std::string_view piece = payload.substr(0, end);
+    if (!is_tab && piece.ends_with('\r')) piece.remove_suffix(1);
+    lines.back() += escaped(piece) + (is_tab ? "\t" : "");
+    if (end == std::string_view::npos) return lines;
+    if (!is_tab) lines.emplace_back();
+    payload.remove_prefix(end + 1);
+  }
+}
+
 class Requesting {
  public:
   Requesting(Context& context, const RequestCommand& command)
@@ -76,11 +92,16 @@ class Requesting {
     if (as_it_is && replied.status() == 0) return print(payload);
     // Commands end what they print with the end of a line.
     if (payload.ends_with('\n')) payload.remove_suffix(1);
-    const std::string text = escaped(payload);
-    const std::string line = command_.all ? replied.peer().name() + "\t" + text : text;
-    if (replied.status() == 0) return print_line(line);
-    complain(fmt::format("{}: {} has failed with status {}{}{}", command_.group,
-                         replied.peer().name(), replied.status(), text.empty() ? "" : ": ", text));
+    const std::string& peer = replied.peer().name();
+    if (replied.status() == 0) {
+      for (const std::string& line : reply_lines(payload, STDOUT_FILENO))
+        print_line(command_.all ? fmt::format("{}\t{}", peer, line) : line);
+      return;
+    }
+    std::string lead = fmt::format("{}: {} has failed with status {}{}", command_.group, peer,
+                                   replied.status(), payload.empty() ? "" : ": ");
+    for (const std::string& line : reply_lines(payload, STDERR_FILENO))
+      complain(std::exchange(lead, "  ") + line);
   }
 
   void print_reply(const control::Replied& replied, const wire::Content& content) const {

@@ -1,4 +1,5 @@
 // top: the cluster's busiest names and its slow subscribers.
+#include <sstream>
 #include <sys/ioctl.h>
 
 #include <unistd.h>
@@ -40,7 +41,7 @@ std::string peers_cell(const json::value& row, const std::string& role) {
   return count == 0 ? "-" : text;
 }
 
-std::string traffic_text(const json::object& traffic) {
+std::string traffic_text(const json::object& traffic, std::size_t width) {
   std::string text = counted(traffic.at("peers").to_number<std::size_t>(), "peer");
   if (traffic.contains("messages_per_s"))
     text += fmt::format(", {} messages/s, {}/s", message_rate(traffic), byte_rate(traffic));
@@ -49,7 +50,7 @@ std::string traffic_text(const json::object& traffic) {
   for (const json::value& name : traffic.at("names").as_array())
     rows.push_back({top_text(name, "group"), message_rate(name), byte_rate(name),
                     peers_cell(name, "publisher"), peers_cell(name, "subscriber")});
-  text += "\n\n" + (rows.size() > 1 ? table(rows) : "No traffic to show.\n");
+  text += "\n\n" + (rows.size() > 1 ? table(rows, width) : "No traffic to show.\n");
   rows = {{"SLOW SUBSCRIBER", "PEER", "NAME", "STATE", "LOST"}};
   for (const json::value& slow : traffic.at("slow").as_array()) {
     const auto lost = slow.at("lost").to_number<std::uint64_t>();
@@ -57,16 +58,20 @@ std::string traffic_text(const json::object& traffic) {
     rows.push_back({top_text(slow, "subscriber"), top_text(slow, "peer"), top_text(slow, "group"),
                     state, lost == 0 && state == "losing" ? "unknown" : std::to_string(lost)});
   }
-  return rows.size() > 1 ? text + "\n" + table(rows) : text;
+  return rows.size() > 1 ? text + "\n" + table(rows, width) : text;
 }
 
-// Otherwise the busiest names would scroll away.
-std::string fit_to_screen(std::string text) {
+// Fits the text to a terminal's width, and with `one_screen` to its height, so that the busiest
+// names do not scroll away.
+std::string fitted_text(const json::object& traffic, bool one_screen) {
   winsize size{};
-  if (::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) != 0 || size.ws_row < 2) return text;
-  std::size_t end = 0;
-  for (int row = 1; row < size.ws_row && end < text.size(); ++row) end = text.find('\n', end) + 1;
-  text.resize(end);
+  ::ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+  const std::size_t width = size.ws_col == 0 ? SIZE_MAX : size.ws_col;
+  std::size_t rows = one_screen && size.ws_row >= 2 ? size.ws_row - 1U : SIZE_MAX;
+  std::istringstream lines(traffic_text(traffic, width));
+  std::string text;
+  for (std::string line; rows > 0 && std::getline(lines, line); --rows)
+    text += abbreviated(line, width) + '\n';
   return text;
 }
 
@@ -88,8 +93,7 @@ int run(Context& context, const TopCommand& command) {
   };
   const auto show = [&](const json::object& traffic, std::string_view before) {
     context.json ? print_json(traffic)
-                 : print(std::string(before) + (on_screen ? fit_to_screen(traffic_text(traffic))
-                                                          : traffic_text(traffic)));
+                 : print(std::string(before) + fitted_text(traffic, on_screen));
     const std::string missing = missing_peers_text(traffic);
     if (!missing.empty()) complain(missing);
     return missing.empty() ? 0 : 1;
