@@ -47,6 +47,8 @@ struct GroupHistory {
   Retention retention;
   std::map<std::string, std::uint64_t> consumers;  // the last position that each has committed
   std::vector<std::string> subjects = {};          // as in CreateOptions
+  // JoinOptions::filter of the consumers that have one stored. It is empty if they read everything.
+  std::map<std::string, std::string> consumer_filters = {};
 };
 
 struct PurgeResult {

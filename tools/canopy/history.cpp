@@ -1,6 +1,7 @@
 // history: shows what a durable group has stored, and removes consumers.
 #include "base/text.hpp"
 #include "canopy/commands.hpp"
+#include "canopy/durable/filter_check.hpp"
 #include "canopy/durable/retention.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
@@ -24,9 +25,11 @@ void print_history(const control::History& history) {
   for (const std::string& pattern : history.subjects()) print_line("subject    " + pattern);
   for (const control::Counter& consumer : history.consumers()) {
     const auto lag = node::consumer_lag(consumer.value(), history.first(), history.last());
-    print_line(fmt::format(
-        "consumer   {}: at #{}, {} behind{}", consumer.name(), consumer.value(), lag.behind,
-        lag.expired == 0 ? "" : fmt::format(", {} expired unread", lag.expired)));
+    const std::string filter = stored_filter(history, consumer.name()).value_or("");
+    print_line(fmt::format("consumer   {}: at #{}, {} behind{}{}", consumer.name(),
+                           consumer.value(), lag.behind,
+                           lag.expired == 0 ? "" : fmt::format(", {} expired unread", lag.expired),
+                           filter.empty() ? "" : ", filter " + filter));
   }
 }
 
@@ -47,6 +50,9 @@ void print_history_json(const wire::GroupName& group, const control::History& hi
     consumers[consumer.name()] = consumer.value();
     lags[consumer.name()] = {{"behind", lag.behind}, {"expired", lag.expired}};
   }
+  boost::json::object& filters = object["filters"].emplace_object();
+  for (const auto& stored : history.consumer_filters())
+    filters[stored.consumer()] = stored.filter();
   object["lag"] = std::move(lags);
   print_json(object);
 }

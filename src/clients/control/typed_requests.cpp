@@ -61,6 +61,11 @@ control::AnswerEnvelope history_answer(const GroupHistory& history) {
     consumer.set_name(name);
     consumer.set_value(position);
   }
+  for (const auto& [name, filter] : history.consumer_filters) {
+    control::ConsumerFilter& stored = *answer.add_consumer_filters();
+    stored.set_consumer(name);
+    stored.set_filter(filter);
+  }
   return envelope;
 }
 

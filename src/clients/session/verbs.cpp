@@ -222,6 +222,8 @@ json::object describe_history(const GroupHistory& history) {
     consumers[name] = position;
     lags[name] = {{"behind", lag.behind}, {"expired", lag.expired}};
   }
+  json::object filters;
+  for (const auto& [name, filter] : history.consumer_filters) filters[name] = filter;
   return {{"epoch", history.epoch},
           {"first", history.first},
           {"last", history.last},
@@ -230,6 +232,7 @@ json::object describe_history(const GroupHistory& history) {
           {"max_size", history.retention.bytes},
           {"subjects", json::array(history.subjects.begin(), history.subjects.end())},
           {"consumers", std::move(consumers)},
+          {"filters", std::move(filters)},
           {"lag", std::move(lags)}};
 }
 

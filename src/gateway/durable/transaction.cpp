@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "overlay/durable/calls.hpp"
+#include "overlay/durable/consumer_filter.hpp"
 #include "overlay/durable/epochs.hpp"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/state_codec.hpp"
@@ -80,7 +81,8 @@ bool is_meant_by(const Call& call, const std::string& definition) {
 
 queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
   const bool needs_consumers = std::ranges::any_of(calls, [](const Call& call) {
-    return call.kind() == Call::DESCRIBE || !call.consumer().empty();
+    return call.kind() == Call::DESCRIBE || !call.consumer().empty() ||
+           !call.resumed_consumer().empty();
   });
   queue::ReadRecords read;
   if (needs_consumers) read = read_table(consumer_key(""), SIZE_MAX);
@@ -427,7 +429,7 @@ void Transaction::expire_receipts() {
 errc Transaction::open(const Call& call, Answer& answer) {
   if (durable::Consumer consumer; get(consumer_key(call.consumer()), consumer)) {
     answer.set_position(consumer.position() + 1);
-    return {};
+    return check_filter(call.consumer(), call, answer);
   }
   switch (call.start()) {
     case Call::EARLIEST: answer.set_position(head_.first()); break;
@@ -436,8 +438,23 @@ errc Transaction::open(const Call& call, Answer& answer) {
     default: answer.set_position(head_.last() + 1);
   }
   if (answer.position() == 0 || answer.position() > head_.last() + 1) return errc::bad_position;
-  answer.set_new_consumer(!call.consumer().empty());
-  return call.consumer().empty() ? errc{} : commit(call.consumer(), answer.position() - 1);
+  if (call.consumer().empty()) return check_filter(call.resumed_consumer(), call, answer);
+  answer.set_new_consumer(true);
+  const errc error = commit(call.consumer(), answer.position() - 1);
+  return error == errc{} ? check_filter(call.consumer(), call, answer) : error;
+}
+
+// A consumer that has no stored filter yet gets that of the call.
+errc Transaction::check_filter(const std::string& name, const Call& call, Answer& answer) {
+  durable::Consumer consumer;
+  if (!call.has_filter() || !get(consumer_key(name), consumer)) return {};
+  if (!consumer.has_filter()) {
+    consumer.set_filter(call.filter());
+    put(consumer_key(name), consumer.SerializeAsString());
+  }
+  if (filter_covers(call.filter(), consumer.filter())) return {};
+  *answer.add_consumers() = std::move(consumer);
+  return errc::conflict;
 }
 
 errc Transaction::commit(const std::string& name, std::uint64_t position) {
@@ -445,6 +462,7 @@ errc Transaction::commit(const std::string& name, std::uint64_t position) {
       static_cast<std::size_t>(std::ranges::count_if(records_, is_consumer)) >= consumers_max)
     return errc::limit;
   durable::Consumer consumer;
+  get(consumer_key(name), consumer);
   consumer.set_name(name);
   consumer.set_position(position);
   put(consumer_key(name), consumer.SerializeAsString());

@@ -65,6 +65,7 @@ class Transaction {
   void renew_ids(durable::Answer& answer);
   void expire_receipts();
   errc open(const durable::Call& call, durable::Answer& answer);
+  errc check_filter(const std::string& name, const durable::Call& call, durable::Answer& answer);
   errc commit(const std::string& name, std::uint64_t position);
   errc execute(durable::Call& call, durable::Answer& answer);
   bool get(const std::string& key, google::protobuf::MessageLite& value) const;

@@ -32,6 +32,7 @@ errc check_call(const Call& call) {
       call.kind() == Call::COMMIT || call.kind() == Call::FORGET || !call.consumer().empty();
   if (!scribe::valid_name(name_of(call)) || (has_consumer && !is_valid_name(call.consumer())))
     return errc::bad_name;
+  if (!call.filter().empty() && !is_valid_name(call.filter())) return errc::bad_name;
   if (call.chunks().empty() == is_append(call)) return errc::protocol;
   if (call.kind() == Call::APPEND_IF && (call.chunks_size() != 1 || call.chunks(0).count() != 1))
     return errc::protocol;

@@ -53,8 +53,10 @@ void perform(Overlay& overlay, const detail::HistoryQuery& query,
     const Retention retention = retention_of(head);
     const std::uint64_t epoch = durable::position_in(head, head.last()).epoch;
     GroupHistory found{epoch, head.first(), head.last(), head.bytes(), retention, {}};
-    for (const auto& consumer : answer.consumers())
+    for (const auto& consumer : answer.consumers()) {
       found.consumers[consumer.name()] = consumer.position();
+      if (consumer.has_filter()) found.consumer_filters[consumer.name()] = consumer.filter();
+    }
     found.subjects.assign(answer.subjects().patterns().begin(), answer.subjects().patterns().end());
     done->complete({}, std::move(found));
   };

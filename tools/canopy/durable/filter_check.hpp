@@ -10,4 +10,11 @@ namespace canopy::tools {
 void warn_of_idle_filter(Context& context, const std::string& group, const std::string& token,
                          const std::string& filter);
 
+// Says if the command's consumer has another filter, or none stored yet. The daemon refuses a
+// filter that would skip the consumer's messages.
+void warn_of_changed_filter(Context& context, const std::string& group, const JoinCommand& command);
+
+std::optional<std::string> stored_filter(const control::History& history,
+                                         const std::string& consumer);
+
 }  // namespace canopy::tools

@@ -18,6 +18,14 @@ constexpr std::size_t busy_run_bytes = std::size_t{4} << 10;
 constexpr Duration tick_interval = std::chrono::seconds(1);
 constexpr int patient_ticks_max = 2;
 constexpr std::size_t early_run_overhead = 1024;
+
+boost::system::error_code filter_conflict(const std::string& stored) {
+  return explained(errc::bad_name, ErrorCause::option_conflict,
+                   "the consumer has " +
+                       (stored.empty() ? "no filter" : "the filter '" + stored + "'") +
+                       ", and this filter would skip its messages. Use another consumer, or remove "
+                       "this one with `canopy history GROUP --forget NAME`");
+}
 }  // namespace
 
 bool LogReader::is_needed(durable::Client& client, const Id& group, peer::GroupJoin kind) {
@@ -53,6 +61,8 @@ void LogReader::ask(durable::Call call, Step then) {
     if (error == errc{}) return (*self.*then)(answer);
     if (error == errc::bad_position && self->from_future_)
       return self->fail(explained(error, ErrorCause::future_time));
+    if (error == errc::conflict && !answer.consumers().empty())
+      return self->fail(filter_conflict(answer.consumers(0).filter()));
     if (fatal) return self->fail(durable::error_code_of(answer));
     if (!self->progress_) self->later(tick_interval, &LogReader::open);
   });
@@ -100,7 +110,11 @@ void LogReader::on_time_found(const durable::Answer& answer) {
 void LogReader::open() {
   if (options_.from && options_.from->kind == ReplayStart::Kind::time) return seek();
   durable::Call call = durable::make_call(durable::Call::OPEN, name_, proof_);
-  if (!options_.resume_after) call.set_consumer(options_.consumer);
+  if (options_.resume_after)
+    call.set_resumed_consumer(options_.consumer);
+  else
+    call.set_consumer(options_.consumer);
+  call.set_filter(options_.filter);
   if (options_.last) call.set_start(durable::Call::LAST);
   if (options_.from) {
     const bool earliest = options_.from->kind == ReplayStart::Kind::earliest;
