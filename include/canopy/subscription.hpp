@@ -65,7 +65,8 @@ struct JoinOptions {
   // that may come in its stead.
   bool last = false;
   // Unset: FlowPolicy::drop if the queue's bounds were lowered or `shared_room` is set, otherwise
-  // the node's default.
+  // the node's default. That always applies to a member of a queue group, which never lags: unless
+  // its policy is FlowPolicy::drop, publishers wait for it.
   std::optional<FlowPolicy> flow = {};
   std::string name = {};  // identifies a slow subscriber in logs and in Node::async_tree
   // Continues after an earlier Subscription::position(). An ordered group replays what its peers
@@ -96,7 +97,9 @@ struct JoinOptions {
   bool direct = false;
   std::uint64_t origin = 0;  // see PublishOptions::origin
   // Only for durable groups, like `from`: a pattern that the names of the messages must match
-  // (CreateOptions::subjects). The positions of the others are skipped without a Gap.
+  // (CreateOptions::subjects). The positions of the others are skipped without a Gap. A consumer
+  // keeps its first filter. A join that would skip what that matches fails with bad_name and
+  // ErrorCause::option_conflict.
   std::string filter = {};
   // Only for durable groups: the subscription ends after the last message that was stored when it
   // began. Its last event is then Detached without an error.

@@ -107,7 +107,7 @@ class WorkerStopTest(WorkerCase):
                        "the log line")
 
     def test_a_stopped_worker_reports_the_jobs_that_were_dropped_behind_its_backlog(self):
-        leaver = self.subscribe(self.last, "--queue-group", self.group, *SLOW, "--flow", "drop",
+        leaver = self.subscribe(self.last, "--queue-group", self.group, *HUNG, "--flow", "drop",
                                 "--fail-on-loss")
         jobs = self.send(400, width=30_000)
         other = self.subscribe(self.first, "--queue-group", self.group)

@@ -56,6 +56,7 @@ struct JoinCommand {
   bool presence = false;
   bool last = false;
   bool no_anycast = false;
+  bool standby = false;  // it takes --to-one messages only if no other subscriber does
   std::optional<FlowPolicy> flow;
   bool fail_on_loss = false;
   bool pattern = false;

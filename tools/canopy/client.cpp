@@ -90,13 +90,17 @@ std::optional<Failure> Client::open_tunnel() {
   return std::nullopt;
 }
 
-std::optional<Failure> Client::connect() {
+void Client::disconnect() {
   if (channel_) channel_->close();
   handlers_.clear();
   outbox_.clear();
   version_.reset();
   refusal_.reset();
   hung_up_ = true;
+}
+
+std::optional<Failure> Client::connect() {
+  disconnect();
   io_.restart();
   if (auto problem = address_.server ? open_tunnel() : open_socket()) return problem;
   hung_up_ = false;
@@ -154,6 +158,11 @@ void Client::cancel(std::uint64_t id) {
 
 bool Client::notify(control::RequestEnvelope request) {
   return channel_->send(control::encode(next_id_++, std::move(request)).value());
+}
+
+void Client::send(control::RequestEnvelope request) {
+  outbox_.push_back(control::encode(next_id_++, std::move(request)).value());
+  flush();
 }
 
 void Client::flush() {

@@ -48,6 +48,8 @@ class Client {
   // Closes the connection and forgets its requests, then tries to open a new one. Returns the
   // problem if that fails. Not from within a handler.
   std::optional<Failure> connect();
+  // Only closes it, as if the daemon had hung up.
+  void disconnect();
 
   // Asks the daemon once per connection.
   const control::Version& version(Deadline deadline);
@@ -63,6 +65,8 @@ class Client {
 
   // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.
   bool notify(control::RequestEnvelope request);
+  // The same, but the request is queued if the daemon is behind.
+  void send(control::RequestEnvelope request);
 
   // While it does not read, the daemon holds back its answers.
   void set_reading(bool reading) {
@@ -81,11 +85,12 @@ class Client {
   // Whether the daemon has hung up; run() does not throw for it any more.
   void expect_hangup() noexcept { hangup_expected_ = true; }
   bool hung_up() const noexcept { return hung_up_; }
+  // What run() throws then.
+  Failure hangup() const;
 
  private:
   std::optional<Failure> open_socket();
   std::optional<Failure> open_tunnel();
-  Failure hangup() const;
   void on_frame(const wire::Frame& frame);
   void flush();
 

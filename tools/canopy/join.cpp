@@ -1,5 +1,7 @@
 // join: prints what is published to groups, or runs a command for each message.
 
+#include <set>
+
 #include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
@@ -9,7 +11,10 @@
 #include "canopy/durable/filter_check.hpp"
 #include "canopy/durable/replay_end.hpp"
 #include "canopy/output.hpp"
+#include "canopy/shell_check.hpp"
 #include "canopy/stop_signals.hpp"
+#include "canopy/subscriber/backlog.hpp"
+#include "canopy/subscriber/busy_reports.hpp"
 #include "canopy/subscriber/consumer_position.hpp"
 #include "canopy/subscriber/join_printer.hpp"
 #include "canopy/subscriber/loss_text.hpp"
@@ -33,9 +38,7 @@ constexpr std::chrono::milliseconds reader_exit_time{250};
 // Bytes of unconfirmed work for each group. A remote daemon needs more to fill a long link.
 constexpr std::uint32_t local_work_window = 2U << 20;
 constexpr std::uint32_t remote_work_window = 4U << 20;
-// Of deferred answers other than work, which the window limits.
-constexpr std::size_t deferred_bytes_max = std::size_t{256} << 10;
-constexpr std::size_t settling_bytes_max = std::size_t{32} << 20;  // while a hand-back is awaited
+constexpr std::size_t urgent_notices_max = 1024;  // further ones wait in the backlog
 
 class Joining {
  public:
@@ -61,10 +64,12 @@ class Joining {
     if (command_.until_end || !command_.filter.empty())
       context_.client.require_log_labels(command_.until_end ? "--until-end" : "--filter",
                                          context_.deadline());
-    for (const std::string& text : command_.groups)
+    for (const std::string& text : command_.groups) {
       warn_of_idle_filter(context_, text, command_.token, command_.filter);
-    for (const std::string& text : command_.groups) add(parse_group(text));
-    if (ReplayEnd::is_by_time(command_)) watch_clock();
+      warn_of_changed_filter(context_, text, command_);
+      add(parse_group(text));
+    }
+    if (ReplayEnd::is_by_time(command_) || shares()) watch_clock();
     bool in_time = true;
     try {
       in_time = follow(deadline_) && !out_of_time_;
@@ -104,11 +109,14 @@ class Joining {
   struct Membership : JoinedGroup {
     explicit Membership(const JoinCommand& command) : end(command) {}
 
+    std::size_t index = 0;
     ReplayEnd end;
+    std::optional<bool> durable;  // known once the daemon has answered
     bool joined = false;
     bool ended = false;
     bool has_last = false;                            // --last has been answered
-    std::optional<control::StreamPosition> position;  // to resume after
+    std::optional<control::StreamPosition> position;  // of the last answer that was handled
+    std::optional<control::StreamPosition> arrived;   // of the last one that was read
     std::optional<control::Failure> suspended;        // by the daemon's shutdown
     std::optional<ConsumerPosition> consumer;
     std::uint64_t request = 0;
@@ -118,11 +126,13 @@ class Joining {
     WorkLedger::Account* work = nullptr;
   };
 
-  // An answer that was read ahead, and waits for the command or the output.
-  struct Deferred {
-    Membership* member;
-    control::AnswerEnvelope answer;
-    std::size_t bytes;  // 0 for work
+  // The entry of the backlog that is being handled.
+  struct Current {
+    const Membership* member = nullptr;
+    std::uint32_t messages = 0;  // that are not done
+    bool returnable = false;     // these two are as in Backlog::Entry
+    bool earlier = false;
+    bool returned = false;
   };
 
   // Writes the rest of the output, and commits what the reader takes.
@@ -168,13 +178,15 @@ class Joining {
 
   // Jobs were dropped behind those that this worker has not got to.
   void report_deferred_losses(bool may_print) {
-    for (const Deferred& next : std::exchange(deferred_, {})) {
+    while (!backlog_.empty()) urgent_.push_back(backlog_.pop());
+    for (const Backlog::Entry& next : std::exchange(urgent_, {})) {
+      Membership& member = *memberships_[next.member];
       const control::Lost& lost = next.answer.header.lost();
       if (lost.count() == 0) continue;
       if (may_print) {
-        on(*next.member, lost);
+        on(member, lost);
       } else {
-        complain(fmt::format("{}: {}", next.member->label, loss_text(lost)));
+        complain(fmt::format("{}: {}", member.label, loss_text(lost)));
         failed_on_loss_ = command_.fail_on_loss;
       }
     }
@@ -198,9 +210,9 @@ class Joining {
 
   void settle_recall() {
     if (!work_.is_recalled()) return;
-    settling_ = true;
+    backlog_.set_awaits_answer(true);
     work_.settle();
-    settling_ = false;
+    backlog_.set_awaits_answer(false);
     for (const auto& member : memberships_) report_work(*member, true);
   }
 
@@ -246,15 +258,11 @@ class Joining {
         outage_ = failure;
         if (command_.until) drop_deferred();
       }
-      for (const auto& member : memberships_) member->retrying = false;
-      work_.disconnected();
+      disconnected();
       if (!context_.reconnector.reconnect(
               *outage_, DaemonService::groups, [this] { return finished(); }, deadline))
         break;
-      outage_.reset();
-      lines_.reconnected();
-      for (const auto& member : memberships_)
-        if (member->consumer && !exec_) member->consumer->reconnected();
+      reconnected();
     }
     for (const auto& member : memberships_) {
       if (!member->suspended) continue;
@@ -265,24 +273,74 @@ class Joining {
     return true;
   }
 
-  // Handles the answers of one connection. Returns false if the deadline comes first.
+  void disconnected() {
+    for (const auto& member : memberships_) member->retrying = false;
+    work_.disconnected();
+  }
+
+  void reconnected() {
+    outage_.reset();
+    lines_.reconnected();
+    backlog_.reconnected();
+    current_.earlier = current_.member != nullptr;
+    current_.returnable = false;
+    for (const auto& member : memberships_)
+      if (member->consumer && !exec_) member->consumer->reconnected();
+  }
+
+  // Subscribes again without waiting for the end of the backlog. Only a log's readers have time.
+  void rejoin_early() {
+    const auto is_live = [](const auto& member) { return member->durable == false; };
+    if (!context_.client.hung_up() || over() || failed_on_loss_ ||
+        std::ranges::none_of(memberships_, is_live) ||
+        (command_.count != 0 && messages_wanted() == 0))
+      return;
+    disconnected();
+    if (!context_.reconnector.try_reconnect([this] { return finished(); })) return;
+    reconnected();
+    backlog_.erase_if([](const Backlog::Entry& entry) {
+      return entry.answer.header.failure().error() == static_cast<unsigned>(errc::shutting_down);
+    });
+    std::set<std::size_t> ending;
+    for (const Backlog::Entry& entry : backlog_.entries())
+      if (entry.answer.header.has_failure()) ending.insert(entry.member);
+    for (const auto& member : memberships_) {
+      if (member->ended || member->complete || ending.contains(member->index)) continue;
+      if (!member->suspended) --active_;  // subscribe() counts it again
+      subscribe(*member);
+    }
+  }
+
+  // What --count still needs from the daemon.
+  std::uint64_t messages_wanted() const {
+    if (command_.count == 0) return 0;
+    std::uint64_t have = received_ + (current_.returned ? 1 : current_.messages);
+    for (const Backlog::Entry& entry : backlog_.entries())
+      have += message_count(entry.answer.header);
+    return command_.count - std::min(command_.count, have);
+  }
+
+  // Handles answers until the daemon has gone and the backlog is done. Returns false if the
+  // deadline comes first.
   bool serve(Client::Deadline deadline) {
     Client& client = context_.client;
     const auto has_task = [&] {
       return over() || work_.is_recalled() || member_to_end() != nullptr ||
-             (!deferred_.empty() && (can_proceed() || client.hung_up()));
+             (has_backlog() && (!lines_.full() || client.hung_up())) || can_report();
     };
     while (client.run(has_task, deadline)) {
+      report_urgent();
       if (over()) return true;
       if (work_.is_recalled()) {
         settle_recall();
       } else if (Membership* member = member_to_end()) {
         find_until(*member);
-      } else if (can_proceed()) {
-        receive_deferred();
+      } else if (!lines_.full()) {
+        if (!backlog_.empty()) receive_deferred();
       } else if (deadline && Clock::now() >= *deadline) {
         break;
-      } else {  // the daemon has gone, but its last answers still wait for the output
+      } else {  // the answers wait for the output
+        rejoin_early();
         client.io().restart();
         client.io().run_one_for(std::chrono::milliseconds(50));
       }
@@ -290,11 +348,14 @@ class Joining {
     return false;
   }
 
-  // Wakes serve(), so that the time of --until also ends a group without messages.
+  // Wakes serve(), so that the time of --until also ends a group without messages. A worker
+  // whose output is full learns of its losses.
   void watch_clock() {
     clock_timer_.expires_after(std::chrono::milliseconds(250));
     clock_timer_.async_wait([this](boost::system::error_code error) {
-      if (!error) watch_clock();
+      if (error) return;
+      if (shares() && lines_.full() && urgent_.empty()) busy_.ask_for_losses();
+      watch_clock();
     });
   }
 
@@ -331,44 +392,93 @@ class Joining {
 
   // find_until() may fail while answers are waiting. The next subscription brings them again.
   void drop_deferred() {
-    deferred_.clear();
-    deferred_bytes_ = 0;
+    backlog_.erase_if([](const Backlog::Entry&) { return true; });
+    for (const auto& member : memberships_) member->arrived = member->position;
   }
 
+  // Notes what a new subscription depends on, which cannot wait for the answer's turn.
   void arrive(Membership& member, const control::AnswerEnvelope& answer) {
-    const bool is_work = work_.note(*member.work, answer.header) != 0;
-    if (over() && shares() && answer.header.has_lost()) deferred_.push_back({&member, answer, 0});
-    if (over() || member.complete) return;
-    if (!work_.is_active() || !(exec_ || settling_ || lines_.full() || !deferred_.empty()))
+    using State = WorkLedger::Account::State;
+    const control::Answer& header = answer.header;
+    const bool is_work = work_.note(*member.work, header) != 0;
+    if (header.has_handed_back() && member.work->state == State::returned) drop_returned(member);
+    if (over() && shares() && header.has_lost()) backlog_.push({member.index, answer});
+    if (over() || member.complete || (header.has_failure() && retries(member, header.failure())))
+      return;
+    const bool may_have_missed = header.has_joined() && member.durable.has_value() &&
+                                 (shares() || !(member.arrived && header.has_position()));
+    if (header.has_joined()) {
+      member.durable = control::mode_of(header.joined().mode()) == wire::GroupMode::durable;
+      member.arrived.reset();
+      backlog_.set_daemon_can_hold(header.joined().can_hold());
+    }
+    if (header.has_position()) member.arrived = header.position();
+    member.has_last |= message_count(header) != 0 || header.has_no_last();
+    admit(member, answer, is_work && member.work->state != State::own);
+    if (!may_have_missed) return;
+    control::AnswerEnvelope unknown;
+    unknown.header.mutable_lost()->set_on_the_way(true);
+    unknown.header.mutable_lost()->set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
+    admit(member, unknown, false);
+  }
+
+  void admit(Membership& member, const control::AnswerEnvelope& answer, bool returnable) {
+    if (!exec_ && !lines_.full() && !has_backlog() && !WorkLedger::is_handing_back(*member.work))
       return receive(member, answer);
-    deferred_.push_back({&member, answer, is_work ? 0 : sizeof(Deferred) + answer.body.size()});
-    deferred_bytes_ += deferred_.back().bytes;
-    if (deferred_bytes_ > (settling_ ? settling_bytes_max : deferred_bytes_max))
-      context_.client.set_reading(false);
+    // In a log, and among the lines of a plain subscriber, a notice has to keep its place.
+    const control::Answer& header = answer.header;
+    if ((header.has_joined() || header.has_lost() || header.has_gap()) && (exec_ || shares()) &&
+        member.durable == false && urgent_.size() < urgent_notices_max)
+      return urgent_.push_back({member.index, answer});
+    backlog_.push({member.index, answer, returnable});
   }
 
-  static bool has_returned_work(const Membership& member) {
-    return member.work->state == WorkLedger::Account::State::returned;
+  // Other workers have the jobs now.
+  void drop_returned(const Membership& member) {
+    current_.returned |= current_.member == &member && current_.returnable;
+    backlog_.erase_if([&](const Backlog::Entry& entry) {
+      return entry.member == member.index && entry.returnable;
+    });
   }
 
-  bool can_proceed() const {
-    const Deferred& next = deferred_.front();
-    return !lines_.full() || (next.bytes == 0 && has_returned_work(*next.member));
+  bool has_backlog() const { return !backlog_.empty() || !urgent_.empty(); }
+  bool can_report() const { return !urgent_.empty() && !(context_.json && lines_.full()); }
+
+  void report_urgent() {
+    while (can_report() && !over()) {
+      const Backlog::Entry next = std::move(urgent_.front());
+      urgent_.pop_front();
+      receive(*memberships_[next.member], next.answer);
+    }
+  }
+
+  // Keeps in touch with the daemon while a command runs.
+  void attend() {
+    work_.poll();
+    if (!context_.json) report_urgent();  // an event would cut into the command's output
+    rejoin_early();
+    if (urgent_.empty()) busy_.ask_for_losses();
+    busy_.report_working();
   }
 
   void receive_deferred() {
-    const Deferred next = std::move(deferred_.front());
-    deferred_.pop_front();
-    if (std::exchange(deferred_bytes_, deferred_bytes_ - next.bytes) > deferred_bytes_max &&
-        deferred_bytes_ <= deferred_bytes_max)
-      context_.client.set_reading(true);
-    if (next.member->complete || (next.bytes == 0 && has_returned_work(*next.member))) return;
-    receive(*next.member, next.answer);
+    const Backlog::Entry next = backlog_.pop();
+    Membership& member = *memberships_[next.member];
+    current_ = {&member, message_count(next.answer.header), next.returnable, next.earlier};
+    if (!member.complete) receive(member, next.answer);
+    current_ = {};
+  }
+
+  // Nobody can take over the jobs of an earlier connection, so --fail-on-loss lets them finish.
+  bool has_earlier_jobs() const {
+    return (exec_ || shares()) &&
+           (current_.earlier || (!backlog_.empty() && backlog_.entries().front().earlier));
   }
 
   bool enough() const { return command_.count > 0 && received_ >= command_.count; }
   bool finished() const {
-    return stop_requested() || out_of_time_ || failed_on_loss_ || output_closed_ || enough();
+    return stop_requested() || out_of_time_ || (failed_on_loss_ && !has_earlier_jobs()) ||
+           output_closed_ || enough();
   }
   bool over() const { return closing_ || finished() || active_ == 0; }
 
@@ -392,6 +502,7 @@ class Joining {
 
   void add(const wire::GroupName& group) {
     auto& membership = memberships_.emplace_back(std::make_unique<Membership>(command_));
+    membership->index = memberships_.size() - 1;
     membership->group = group;
     membership->work = &work_.add_account(shares());
     membership->given_creator = group.creator;
@@ -419,7 +530,7 @@ class Joining {
           // A token may watch without seeing the history. The daemon's end then applies.
           if (answer.header.failure().error() == static_cast<unsigned>(errc::denied))
             return start_join(member);
-          if (answer.header.has_failure()) return on(member, answer.header.failure());
+          if (answer.header.has_failure()) return arrive(member, answer);
           member.end.set_log_end(answer.header.history().last());
           start_join(member);
         });
@@ -434,10 +545,11 @@ class Joining {
     join.set_no_positions(command_.no_positions);
     join.set_presence(command_.presence);
     join.set_last(command_.last);
-    if (command_.last && !member.has_last) member.position.reset();
+    if (command_.last && !member.has_last) member.arrived.reset();
     join.set_until_end(command_.until_end);
-    if (member.position && !shares()) *join.mutable_resume_after() = *member.position;
+    if (member.arrived && !shares()) *join.mutable_resume_after() = *member.arrived;
     join.set_no_anycast(command_.no_anycast);
+    join.set_standby(command_.standby);
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
     join.set_batches(true);
     join.set_consumer(command_.consumer);
@@ -451,7 +563,7 @@ class Joining {
                                               : command_.name);
     join.set_identity(command_.name);
     join.set_work_window(context_.client.address().server ? remote_work_window : local_work_window);
-    join.set_messages_max(command_.count == 0 ? 0 : command_.count - received_);
+    join.set_messages_max(messages_wanted());
     join.set_prefetch(
         static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
     member.request = context_.client.start(
@@ -465,29 +577,21 @@ class Joining {
       find_until(member);
       if (member.complete || finished()) return;
     }
-    const bool rejoined = header.has_joined() && member.joined;
-    if (header.has_joined() && !rejoined) member.end.set_start(header.position().sequence());
+    const bool has_messages = message_count(header) != 0;
+    if (header.has_joined() && !member.joined) member.end.set_start(header.position().sequence());
     if (header.has_joined()) member.named = header.joined().pattern();
-    if (member.named)
+    if (member.named && has_messages)
       printer_.set_matched_name(
           member, header.matched_name().empty() ? member.group.name : header.matched_name());
     dispatch(member, answer);
     // A gap that makes the command fail is not committed, so the next run reports it again.
-    const bool has_messages = header.has_message() || header.has_message_batch();
     if (header.has_position() && !has_messages && !failed_on_loss_ &&
         !member.end.is_after_until(header.position().sequence()))
       pass(member, header.position().epoch(), header.position().sequence());
-    if (rejoined && (shares() || !(member.position && header.has_position()))) {
-      control::Lost unknown;
-      unknown.set_on_the_way(true);
-      unknown.set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
-      on(member, unknown);
-    }
     if (header.has_position())
       member.position = header.position();
     else if (header.has_joined())
       member.position.reset();
-    member.has_last |= has_messages || header.has_no_last();
     check_until(member);
   }
 
@@ -541,8 +645,12 @@ class Joining {
 
   void on(Membership& member, const control::Message& message, const wire::Content& content) {
     take(member, message, content.headers, content.payload.view());
-    lines_.commit(
-        {wire::flow_bytes(content.payload.size(), 1), message.anycast() || shares() ? 1U : 0U});
+    if (!exec_) count_progress(content.payload.size(), 1, message.anycast() || shares());
+  }
+
+  // A daemon counts only the work that it has sent itself.
+  void count_progress(std::size_t bytes, std::uint32_t count, bool is_work) {
+    lines_.commit({wire::flow_bytes(bytes, count), is_work && !current_.earlier ? count : 0});
   }
 
   void on(Membership& member, const control::MessageBatch& run, const Buffer& batch) {
@@ -565,7 +673,7 @@ class Joining {
       message.mutable_id()->set_sequence(message.id().sequence() + 1);
       message.set_position(message.position() + 1);
     }
-    lines_.commit({wire::flow_bytes(batch.size(), run.count()), shares() ? run.count() : 0});
+    if (!exec_) count_progress(batch.size(), run.count(), shares());
   }
 
   // Returns false if this message and all later ones are left for the next run.
@@ -592,14 +700,19 @@ class Joining {
     const bool is_work = shares() || message.anycast();
     work_.poll();
     if (!finished()) settle_recall();
+    report_urgent();
     lines_.drain();  // events keep their place before the command's output
     out_of_time_ = deadline_ && Clock::now() >= *deadline_;
-    if (finished() || (is_work && has_returned_work(member))) return false;
+    if (finished() || current_.returned) return false;
     if (is_work) ++member.work->started;
     const std::string& group = printer_.message_label(member);
-    const int status = exec_->run(group, message, headers, payload, [this] { work_.poll(); });
+    const int status = exec_->run(group, message, headers, payload, [this] { attend(); });
+    --current_.messages;
+    if (status == 0) count_progress(payload.size(), 1, is_work);
     // A message that makes its command fail would end one worker after another.
-    if (is_work && (status == 0 || !stop_requested())) work_.command_ended(*member.work);
+    if (is_work && (status == 0 ||
+                    !(stop_requested() || (received_ == 0 && is_mistyped(*command_.exec, status)))))
+      work_.command_ended(*member.work);
     if (status == 0 || stop_requested()) return status == 0;
     const bool stored = message.epoch() != 0;
     throw Failure(fmt::format(
@@ -621,15 +734,21 @@ class Joining {
 
   void on(Membership& member, const control::Failure& failure) {
     const Failure cause(failure.text(), failure.error());
-    // A subscription to a durable group outlasts an outage of the storage, and so must a
-    // resumption.
-    const bool resumes_log = member.position && durable::is_log_epoch(member.position->epoch());
-    if ((resumes_log && is_temporary(cause)) || context_.reconnector.may_retry(cause))
-      return retry_later(member, failure.text());
     --active_;
     if (!is_outage(cause) || !context_.reconnector.enabled()) return end(member, failure);
     member.suspended = failure;
     outage_ = cause;
+  }
+
+  // Returns true if it will subscribe again. A subscription to a durable group outlasts an outage
+  // of the storage, and so must a resumption.
+  bool retries(Membership& member, const control::Failure& failure) {
+    const Failure cause(failure.text(), failure.error());
+    const bool resumes_log = member.arrived && durable::is_log_epoch(member.arrived->epoch());
+    if (!(resumes_log && is_temporary(cause)) && !context_.reconnector.may_retry(cause))
+      return false;
+    retry_later(member, failure.text());
+    return true;
   }
 
   void retry_later(Membership& member, const std::string& reason) {
@@ -662,8 +781,10 @@ class Joining {
   SubscriberOutput lines_;
   JoinPrinter printer_{command_, context_.json, format_, lines_};
   WorkLedger work_{context_.client, lines_, !command_.consumer.empty()};
-  std::deque<Deferred> deferred_;
-  std::size_t deferred_bytes_ = 0;
+  Backlog backlog_{context_.client};
+  std::deque<Backlog::Entry> urgent_;  // notices that overtake the backlog
+  Current current_;
+  BusyReports busy_{context_.client};
   asio::steady_timer retry_timer_{context_.client.io()};
   asio::steady_timer clock_timer_{context_.client.io()};
   std::optional<MessageCommand> exec_;
@@ -679,7 +800,6 @@ class Joining {
   bool retry_timer_set_ = false;
   bool out_of_time_ = false;  // --timeout has expired between two commands
   bool closing_ = false;
-  bool settling_ = false;
   bool failed_on_loss_ = false;
   bool output_closed_ = false;
 };

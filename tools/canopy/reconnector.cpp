@@ -16,6 +16,7 @@ constexpr std::chrono::milliseconds reconnect_interval{100};
 constexpr std::chrono::seconds rejoin_time_max{30};
 // A daemon that drops a new connection this soon would do so again: only its successor is accepted.
 constexpr std::chrono::seconds connection_life_min{1};
+constexpr std::chrono::seconds single_probe_time_max{2};
 
 }  // namespace
 
@@ -69,8 +70,7 @@ bool Reconnector::reconnect(const Failure& cause, DaemonService service, const S
 bool Reconnector::await_daemon(const Failure& cause, DaemonService service, const Stop& stop,
                                Client::Deadline limit, std::string& expiry) {
   if (!enabled() || !is_outage(cause)) return false;
-  complain(cause.disconnected() ? "the connection to the daemon was closed; reconnecting"
-                                : "the daemon is shutting down; reconnecting");
+  announce(cause);
   const bool has_new_token = cause.code() == static_cast<unsigned>(errc::denied);
   const bool flapping = !has_new_token && Clock::now() - reconnected_at_ < connection_life_min;
   const Stop stopped = [&] { return (stop && stop()) || (limit && Clock::now() >= *limit); };
@@ -81,9 +81,7 @@ bool Reconnector::await_daemon(const Failure& cause, DaemonService service, cons
     const bool joining = status.state() == "joining";
     const bool ready = status.state() == "active" || (joining && service == DaemonService::queues);
     if (ready && !(flapping && status.self().incarnation() == incarnation_)) {
-      reconnected_at_ = Clock::now();
-      incarnation_ = status.self().incarnation();
-      complain("reconnected");
+      note_reconnected(status);
       return true;
     }
     if (joining && !std::exchange(seen_joining, true))
@@ -94,6 +92,34 @@ bool Reconnector::await_daemon(const Failure& cause, DaemonService service, cons
                         : fmt::format("the daemon did not come back within {} (--reconnect)",
                                       format_duration(window_));
   return false;
+}
+
+bool Reconnector::try_reconnect(const Stop& stop) {
+  const auto start = Clock::now();
+  if (!enabled() || start < next_try_ || !is_outage(client_.hangup())) return false;
+  announce(client_.hangup());
+  const control::Status status = probe(stop, start + single_probe_time_max);
+  // Attempts that take long leave most of the time to the command.
+  next_try_ = Clock::now() + reconnect_interval + 4 * (Clock::now() - start);
+  if (status.state() != "active") {
+    client_.disconnect();
+    return false;
+  }
+  note_reconnected(status);
+  return true;
+}
+
+void Reconnector::announce(const Failure& cause) {
+  if (std::exchange(announced_, true)) return;
+  complain(cause.disconnected() ? "the connection to the daemon was closed; reconnecting"
+                                : "the daemon is shutting down; reconnecting");
+}
+
+void Reconnector::note_reconnected(const control::Status& status) {
+  reconnected_at_ = Clock::now();
+  incarnation_ = status.self().incarnation();
+  announced_ = false;
+  complain("reconnected");
 }
 
 // Returns an empty status if no daemon answers.

@@ -35,6 +35,9 @@ class Reconnector {
   // expires, or if `stop` returns true. A daemon that is back gets 30 s to join the ring.
   bool reconnect(const Failure& cause, DaemonService service, const Stop& stop = {},
                  Client::Deadline limit = {});
+  // For a command that has other things to do after the daemon has hung up: makes one attempt, if
+  // that is due. The window does not run meanwhile. Returns true if the daemon is ready for groups.
+  bool try_reconnect(const Stop& stop);
 
   // Whether the failure is temporary, and the window has not expired since the last reconnection.
   bool may_retry(const Failure& failure) const;
@@ -61,11 +64,15 @@ class Reconnector {
   // Like reconnect(), but leaves it to the caller to report that the window has expired.
   bool await_daemon(const Failure& cause, DaemonService service, const Stop& stop,
                     Client::Deadline limit, std::string& expiry);
+  void announce(const Failure& cause);
+  void note_reconnected(const control::Status& status);
   control::Status probe(const Stop& stop, Clock::time_point until);
   void wait_until(Clock::time_point until);
 
   Client& client_;
   Duration window_;
+  bool announced_ = false;  // the present outage
+  Clock::time_point next_try_;
   // Of the previous reconnection.
   Clock::time_point reconnected_at_;
   std::uint64_t incarnation_ = 0;

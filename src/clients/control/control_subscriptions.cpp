@@ -49,6 +49,7 @@ class ControlSink final : public clients::Sink {
     answer.set_new_consumer_at(detail::SubscriptionState::of(subscription).new_consumer_at());
     answer.set_queue_group(queue_group_);
     answer.set_takes_work_back(work_window_ != 0);
+    answer.set_can_hold(true);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));
     send(control::make_answer(std::move(answer)), subscription.position());
   }
@@ -138,6 +139,7 @@ void ControlSubscriptions::join(std::uint64_t id, const control::Join& request) 
     progress_ = std::make_shared<clients::ReportedProgress>();
     progress_->messages_max = request.messages_max();
     progress_->prefetch = request.prefetch();
+    progress_->standby = request.standby();
     session_.track_progress(progress_);
   }
   if (session_.subscribe(std::to_string(id), {request.name(), request.creator()},
@@ -191,6 +193,8 @@ void ControlSubscriptions::on_progress(const control::Progress& report) {
     session_.confirm(id, work.count());
     if (work.hand_back()) session_.hand_back(id, work.may_keep());
   }
+  if (report.has_hold()) session_.hold(report.hold());
+  if (report.wants_losses()) session_.report_losses();
   if (!progress_) return;
   progress_->consumed += report.bytes();
   progress_->processed_anycasts(report.anycasts());

@@ -659,6 +659,9 @@ void ClientConnection::on_tick(MonoTime now) {
   if (unacknowledged_bytes_ == 0 && subscribers_.awaits_echoes() && !connection_->congested() &&
       ++ticks_without_echo_ > echo_ticks_max)
     subscribers_.forget_echoes();
+  // A slow worker would lose its jobs with its connection, and a PING would wait behind them.
+  if (connection_->unsent() != 0 && session_.keeps_jobs())
+    return connection_->extend_write_deadline();
   if (now < next_ping_) return;
   next_ping_ = now + context_.settings.ping_interval;
   if (waiting_) return;  // its answer would not be read

@@ -119,12 +119,27 @@ void Feed::pump() {
   for (int turn = 0; subscription_ && sink_->is_open(); ++turn) {
     if (turn == 2) return pump_poster()();
     if (sink_->congested()) return sink_->when_writable(while_open([this] { pump(); }));
-    awaits_confirmation_ = unconfirmed_.bytes() > sink_->work_window();
-    if (awaits_confirmation_) return;
+    awaits_client_ = unconfirmed_.bytes() > sink_->work_window() || is_held();
+    if (awaits_client_) return;
     State& state = State::of(subscription_);
     if (taken_.empty()) taken_ = state.take_runs(session_.limits_.turn_bytes, pump_poster());
+    flushing_ &= !taken_.empty();
     if (!pass_taken(state)) return;
   }
+}
+
+// What is queued when the daemon stops would be lost, unless a log has it.
+bool Feed::is_held() const {
+  return session_.held_ && (!recalled_ || subscription_.mode() == GroupMode::durable);
+}
+
+void Feed::resume() {
+  if (std::exchange(awaits_client_, false)) pump_poster()();
+}
+
+void Feed::report_losses() {
+  if (!subscription_ || !awaits_client_ || !taken_.empty()) return;
+  for (const State::Delivery& loss : State::of(subscription_).take_losses()) deliver(loss);
 }
 
 void Feed::pass_until(std::uint64_t number) {
@@ -168,7 +183,7 @@ void Feed::track_work(State& state, State::Delivery&& run) {
 void Feed::confirm(std::uint64_t count) {
   unconfirmed_.confirm(count);
   if (outlives_group_ && unconfirmed_.messages() == 0) return close();
-  if (std::exchange(awaits_confirmation_, false)) pump_poster()();
+  resume();
 }
 
 void Feed::withdraw_work() {
@@ -187,9 +202,19 @@ std::vector<Feed::State::Delivery> Feed::take_work() {
 
 void Feed::hand_back(bool may_keep) {
   if (!subscription_ || outlives_group_ || std::exchange(handing_back_, true)) return;
-  const std::uint64_t keepable = may_keep ? unconfirmed_.messages() : 0;
-  const auto tell = while_open([this](const State::HandedBack& outcome) {
+  withdraw_work();
+  // If no other member takes the work, a local client has time to fetch what was still queued.
+  std::vector<State::Delivery> unsent;
+  if (may_keep && session_.client().is_local) unsent = withdrawn_;
+  std::uint64_t keepable = may_keep ? unconfirmed_.messages() : 0;
+  for (const State::Delivery& run : unsent) keepable += run.count;
+  const auto tell = while_open([this, unsent](const State::HandedBack& outcome) {
     handing_back_ = false;
+    if (outcome.kept && !unsent.empty()) {
+      for (const State::Delivery& run : unsent) deliver({run.event, run.count, position_});
+      flushing_ = true;
+      pump_poster()();
+    }
     sink_->on_handed_back(outcome.passed_on, outcome.discarded, outcome.kept);
   });
   const auto done = [executor = session_.hub().node.get_executor(),
@@ -197,7 +222,8 @@ void Feed::hand_back(bool may_keep) {
     boost::asio::post(executor, [tell, outcome] { tell(outcome); });
   };
   // Reports of earlier losses go ahead of the outcome, after which the client may exit.
-  if (std::exchange(awaits_confirmation_, false)) pump_poster()();
+  report_losses();
+  resume();
   State::of(subscription_).hand_back({take_work(), keepable, done});
 }
 
@@ -206,8 +232,13 @@ bool Feed::recall_work(bool overdue) {
   if (outlives_group_) unconfirmed_.take();
   if (outlives_group_ || !subscription_ || sink_->work_window() == 0) return false;
   const bool is_first = !std::exchange(recalled_, true);
-  if (is_first) withdraw_work();
-  if (unconfirmed_.messages() == 0 && withdrawn_.empty()) return handing_back_ || !requests.empty();
+  if (is_first) {
+    withdraw_work();
+    flushing_ = awaits_client_ && !is_held();
+    resume();
+  }
+  if (unconfirmed_.messages() == 0 && withdrawn_.empty())
+    return handing_back_ || !requests.empty() || (flushing_ && !overdue);
   if (is_first) sink_->on_recall();
   if (overdue) hand_back(false);
   return true;

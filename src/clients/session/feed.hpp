@@ -24,6 +24,10 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void confirm(std::uint64_t count);
   void hand_back(bool may_keep);
   bool recall_work(bool overdue);
+  void report_losses();
+  bool keeps_jobs() const { return subscription_ && State::of(subscription_).keeps_jobs(); }
+  // Continues if it was waiting for the client.
+  void resume();
   // Ends the feed if the client has lost the right to it.
   void review_rights();
   // Both remove the feed from its session. See Session::unsubscribe().
@@ -43,6 +47,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   bool checks_after_join() const;
   void joined(error_code error, Subscription subscription);
   void pump();
+  bool is_held() const;
   bool pass_taken(State& state);
   std::function<void()> pump_poster();
   void check_again(std::uint64_t version);
@@ -74,8 +79,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::vector<State::Delivery> taken_;
   UnconfirmedWork unconfirmed_;
   std::vector<State::Delivery> withdrawn_;  // work that the client will not get
-  bool awaits_confirmation_ = false;        // before it sends more
-  bool outlives_group_ = false;             // it has ended, but the client still confirms its work
+  bool awaits_client_ = false;              // for a confirmation, or the end of a hold
+  bool flushing_ = false;        // the daemon is stopping, and waits until the held events are sent
+  bool outlives_group_ = false;  // it has ended, but the client still confirms its work
   bool recalled_ = false;
   bool handing_back_ = false;
   StreamPosition position_;  // after the last event that the sink has

@@ -215,6 +215,20 @@ bool Session::recall_work(bool overdue) const {
   return waits;
 }
 
+void Session::hold(bool held) {
+  if (!std::exchange(held_, held) || held) return;
+  for (const auto& [id, feed] : feeds_) feed->resume();
+}
+
+void Session::report_losses() {
+  for (auto next = feeds_.begin(); next != feeds_.end();)
+    std::shared_ptr((next++)->second)->report_losses();
+}
+
+bool Session::keeps_jobs() const {
+  return std::ranges::any_of(feeds_, [](const auto& feed) { return feed.second->keeps_jobs(); });
+}
+
 void Session::set_client(const Client& client) {
   permissions_.set_client(client);
   for (auto next = feeds_.begin(); next != feeds_.end();)

@@ -162,6 +162,12 @@ class Session {
   // The daemon is stopping. Returns true while it should wait for this client's work. With
   // `overdue`, all unconfirmed work is handed back without the client.
   bool recall_work(bool overdue) const;
+  // While the client is held, events stay in their subscriptions' queues.
+  void hold(bool held);
+  // Sends the loss reports that wait behind messages.
+  void report_losses();
+  // Whether a subscription is in a queue group, and must not lose jobs by being slow.
+  bool keeps_jobs() const;
   // Later subscriptions are judged by the client's reports, instead of by their queues.
   void track_progress(std::shared_ptr<detail::ClientProgress> progress);
 
@@ -204,6 +210,7 @@ class Session {
   std::optional<Listing> listing_;
   std::uint64_t published_ = 0;  // messages and requests, whether or not they were accepted
   std::uint64_t delivered_ = 0;
+  bool held_ = false;
 };
 
 }  // namespace canopy::clients

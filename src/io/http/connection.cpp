@@ -195,8 +195,13 @@ void Connection::write_failed() {
   std::shared_ptr(protocol_)->on_output_failed();
 }
 
+// A host that leaves several retransmissions or window probes unanswered gets no more time.
 void Connection::extend_write_deadline() {
-  if (is_open() && deadline_ != never) deadline_ = mono_now() + write_timeout;
+  if (!is_open() || deadline_ == never) return;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  ::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size);
+  if (info.tcpi_retransmits < 2 && info.tcpi_probes < 2) deadline_ = mono_now() + write_timeout;
 }
 
 void Connection::finish() {

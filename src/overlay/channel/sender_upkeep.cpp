@@ -171,6 +171,16 @@ bool Sender::review_destinations(Remote& receiver) {
 
 // Returns false if the receiver can be forgotten.
 bool Sender::review(Remote& receiver) {
+  // A full worker may stay so for long, so the jobs that have not left may go to another member.
+  const auto is_stuck = [](const Destination& to) {
+    return to.worker && to.room == 0 && to.unconfirmed != 0;
+  };
+  if (std::ranges::any_of(receiver.destinations, [&](auto& one) { return is_stuck(one.second); })) {
+    give_up(receiver, [&](const Copy& copy, bool is_sent) {
+      return !is_sent && is_stuck(*copy.destination) && copy.entry().number == 0;
+    });
+    unblock(receiver);
+  }
   bool awaits_answer = review_destinations(receiver);
   bool congested = false;
   for (auto next = receiver.channels.begin(); next != receiver.channels.end();) {

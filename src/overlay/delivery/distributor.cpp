@@ -57,7 +57,11 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
     }
   }
 
-  const std::size_t bytes_max = kept_bytes_max(host_.config) + host_.config.pending_bytes_max / 2;
+  // Jobs may wait for their workers without a limit, so they leave some room to other messages.
+  const bool is_new_job =
+      !named && terms.only_queue.empty() && std::ranges::any_of(matches_, has_queues);
+  const std::size_t bytes_max =
+      kept_bytes_max(host_.config) + host_.config.pending_bytes_max / (is_new_job ? 4 : 2);
   errc refusal = bytes_ < bytes_max ? errc{} : errc::queue_full;
   if (host_.scribe.is_broken(terms.chain)) refusal = errc::chain_broken;
   if (refusal != errc{}) {

@@ -1,4 +1,6 @@
 // The options of the commands that send and receive messages and files.
+#include <unistd.h>
+
 #include <canopy/pattern.hpp>
 
 #include "base/list_text.hpp"
@@ -104,7 +106,7 @@ class MessageCommands final : public CommandSet {
         .value_name("TEXT");
     command.footer(
         "Each message is printed as one line, with control characters and binary data escaped.\n"
-        "--raw and --json keep the exact bytes.\n\n"
+        "--raw and --json keep the exact bytes. To pipe JSON: canopy join GROUP --raw | jq .\n\n"
         "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
         "Each line starts with the group's name and a tab.\n\n"
         "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
@@ -113,8 +115,11 @@ class MessageCommands final : public CommandSet {
         "unless --reconnect DURATION|forever is given.\n\n"
         "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
         "             that it is lagging, and loses messages. This is the daemon's default.\n"
-        "--flow wait  Publishers wait unless it takes nothing for 30 s.\n"
-        "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n\n"
+        "--flow wait  Publishers wait unless it takes nothing for 30 s while no --exec runs.\n"
+        "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n"
+        "A --queue-group member never lags: publishers wait for it, unless it has --flow drop.\n\n"
+        "Printing to a terminal, the default is --flow drop, and --to-one messages come only if\n"
+        "no other subscriber takes them.\n\n"
         "\"joined\" on standard error means that the subscription is active. Missed messages are\n"
         "reported as a gap in an ordered group, and as a count in a best-effort group. With\n"
         "--json these are events; a gap whose \"last\" is null has no known end.\n\n"
@@ -226,6 +231,9 @@ class MessageCommands final : public CommandSet {
       throw UsageError("join: --exec always passes the exact bytes: omit --raw and --delimiter");
     join_.token = presented_token(token_file_);
     join_.flow = parse_flow(flow_);
+    // Somebody who only looks at a name must not change what the others get.
+    join_.standby = ::isatty(STDOUT_FILENO) != 0 && !join_.exec && !shares && join_.prefetch == 0;
+    if (join_.standby && !join_.flow && !join_.fail_on_loss) join_.flow = FlowPolicy::drop;
     arguments_.command = join_;
   }
 

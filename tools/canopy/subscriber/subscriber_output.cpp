@@ -51,12 +51,10 @@ void SubscriberOutput::reconnected() {
   // The new daemon has not counted these anycasts.
   for (Stretch& stretch : unread_) stretch.progress.anycasts = 0;
   anycasts_unread_ = unreported_.anycasts = 0;
-  if (!delegate_) client_.set_reading(!paused_);
 }
 
 void SubscriberOutput::delegate(std::function<bool(control::Progress)> send) {
   delegate_ = std::move(send);
-  if (paused_) client_.set_reading(true);
 }
 
 void SubscriberOutput::commit(const Progress& progress) {
@@ -66,8 +64,7 @@ void SubscriberOutput::commit(const Progress& progress) {
   unread_.back().progress.bytes += progress.bytes;
   unread_.back().progress.anycasts += progress.anycasts;
   anycasts_unread_ += progress.anycasts;
-  if (buffer_.size() >= output_buffer_max && !std::exchange(paused_, true) && !delegate_)
-    client_.set_reading(false);
+  full_ |= buffer_.size() >= output_buffer_max;
   if (!std::exchange(writing_, true)) boost::asio::post(client_.io(), [this] { write(); });
 }
 
@@ -106,8 +103,7 @@ void SubscriberOutput::write() {
   buffer_.erase(0, buffer_.size() - rest.size());
 
   if (buffer_.empty()) {
-    writing_ = false;
-    if (std::exchange(paused_, false) && !delegate_) client_.set_reading(true);
+    writing_ = full_ = false;
   } else if (size == 0 && socket_) {
     socket_->wait([this] { write(); });
   } else if (size == 0) {

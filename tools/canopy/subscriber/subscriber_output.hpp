@@ -2,8 +2,8 @@
 // reports to the daemon how much of that has been read.
 //
 // The reports let the daemon tell a slow reader from a stopped one, and share anycasts by backlog.
-// Bytes still in a pipe or socket count as unread. While the buffer is full, nothing is read from
-// the daemon.
+// Bytes still in a pipe or socket count as unread. While the buffer is full, the caller should
+// append no messages.
 #pragma once
 
 #include <chrono>
@@ -31,9 +31,9 @@ class SubscriberOutput {
   // Call when the client has a new connection.
   void reconnected();
 
-  // From now on the caller decides when to read from the daemon, and `send` sends the reports.
+  // From now on, `send` sends the reports.
   void delegate(std::function<bool(control::Progress)> send);
-  bool full() const noexcept { return paused_; }
+  bool full() const noexcept { return full_; }
 
   // Append whole lines to text(), then commit them with the progress that they stand for.
   std::string& text() noexcept { return buffer_; }
@@ -83,7 +83,7 @@ class SubscriberOutput {
   Clock::time_point read_at_;
   bool writing_ = false;
   bool write_failed_ = false;
-  bool paused_ = false;
+  bool full_ = false;
   bool timer_set_ = false;
 };
 

@@ -30,7 +30,7 @@ std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) 
     recalled_at_ = recalled_at_.value_or(Clock::now());
   } else if (answer.has_handed_back() && account.state != State::own) {
     // The daemon has not waited for this command.
-    if (account.state != State::asked) account.claimed = account.started;
+    if (account.state != State::asked) account.claimed = std::max(account.started, account.earlier);
     account.passed_on += answer.handed_back().passed_on();
     account.discarded += answer.handed_back().discarded();
     if (answer.handed_back().kept()) {
@@ -114,7 +114,6 @@ bool WorkLedger::send(control::Progress progress) {
 // --- Handing back ---
 
 void WorkLedger::poll() {
-  if (!active_) return;
   client_.io().restart();
   client_.io().poll();
   if (recalled_at_ && Clock::now() >= *recalled_at_ + recall_patience) answer_recall();

@@ -47,9 +47,6 @@ class WorkLedger {
   // Call it for each answer to a join as soon as that arrives. Returns its messages of work.
   std::uint32_t note(Account& account, const control::Answer& answer);
   void disconnected();
-  // Whether a daemon has sent work that it can take back. The caller must then keep reading, so
-  // that a recall is not stuck behind the backlog.
-  bool is_active() const noexcept { return active_; }
 
   // The output from `begin` on is the line of the next message.
   void printed(Account& account, std::uint64_t begin) {
@@ -58,6 +55,7 @@ class WorkLedger {
   void command_ended(Account& account);
   bool has_unread_lines();
 
+  static bool is_handing_back(const Account& account) { return account.state == State::asked; }
   bool is_recalled() const noexcept { return recalled_at_.has_value(); }
   // Reads from the daemon while a command runs, and answers a recall that cannot wait any longer.
   void poll();
@@ -96,7 +94,7 @@ class WorkLedger {
   std::vector<Account*> changed_;
   std::deque<Line> lines_;  // that have not been read
   std::optional<Clock::time_point> recalled_at_;
-  bool active_ = false;
+  bool active_ = false;  // a daemon has sent work that it can take back
 };
 
 }  // namespace canopy::tools

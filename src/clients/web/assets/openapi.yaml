@@ -118,7 +118,10 @@ paths:
           in: query
           description: End after the last message that a durable group has stored now.
           schema: {type: boolean}
-        - {name: flow, in: query, schema: {type: string, enum: [drop, auto, wait], default: drop}}
+        - name: flow
+          in: query
+          description: The default is `drop`, or `wait` with `queue_group`.
+          schema: {type: string, enum: [drop, auto, wait]}
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: no_positions, in: query, description: Use routes., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
@@ -240,6 +243,10 @@ paths:
                   max_age_ms: {type: integer}
                   max_size: {type: integer}
                   consumers: {type: object, additionalProperties: {type: integer}}
+                  filters:
+                    type: object
+                    description: The stored filter of each consumer; empty if it reads everything.
+                    additionalProperties: {type: string}
                   lag:
                     type: object
                     description: For each consumer, the unread messages that remain and are gone.

@@ -180,6 +180,7 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endp
   }
   options.queue_group = read_name(fields, "queue_group");
   if (!options.queue_group.empty()) {
+    if (!fields.text("flow")) options.flow = FlowPolicy::wait;
     if (options.last || options.presence || options.accept_anycast || options.from ||
         !options.consumer.empty())
       fields.refuse("queue_group",

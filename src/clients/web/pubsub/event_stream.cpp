@@ -88,6 +88,7 @@ class EventStream final : public ConnectionSink,
       return finish();
     }
     session_.tick();
+    if (connection_->unsent() != 0 && session_.keeps_jobs()) connection_->extend_write_deadline();
     if (now < next_heartbeat_) return;
     next_heartbeat_ = now + heartbeat_interval;
     write_event(":");

@@ -55,6 +55,7 @@ class SocketSession final : public net::Protocol,
     if (!context_.tokens.still_grants(session_.client()))
       return close_websocket(*connection_, CloseCode::policy, "the token has been revoked");
     session_.tick();
+    if (connection_->unsent() != 0 && session_.keeps_jobs()) connection_->extend_write_deadline();
     if (now < next_ping_) return;
     next_ping_ = now + heartbeat_interval;
     connection_->write(frame_header(Opcode::ping, 0));

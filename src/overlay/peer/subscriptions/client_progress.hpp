@@ -19,6 +19,7 @@ struct ClientProgress {
   // Set before it is shared. 0 means no limit.
   std::uint64_t messages_max = 0;
   std::uint32_t prefetch = 0;
+  bool standby = false;  // it takes anycasts only if no other subscriber does
 
   std::uint64_t anycast_room() const noexcept {
     const auto left = [](std::uint64_t max, std::uint64_t used) {

@@ -17,7 +17,7 @@ void LagDetector::update(const QueueSample& sample, const FlowOptions& options,
     deadline_ = now + (waits ? options.wait_timeout : options.period);
     consumed_ = sample.consumed;
   }
-  if (now < deadline_) return;
+  if (now < deadline_ || !may_lag_) return;
   lagging_ = !lagging_;
   deadline_ = never;
 }

@@ -21,7 +21,9 @@ struct QueueSample {
 
 class LagDetector {
  public:
-  explicit LagDetector(FlowPolicy policy) noexcept : policy_(policy) {}
+  // Without `may_lag`, publishers wait however slow the subscriber is.
+  explicit LagDetector(FlowPolicy policy, bool may_lag = true) noexcept
+      : policy_(policy), may_lag_(may_lag) {}
 
   void update(const QueueSample& sample, const FlowOptions& options, MonoTime now) noexcept;
 
@@ -32,6 +34,7 @@ class LagDetector {
 
  private:
   FlowPolicy policy_;
+  bool may_lag_;
   bool lagging_ = false;
   MonoTime deadline_ = never;   // when `lagging_` flips
   std::uint64_t consumed_ = 0;  // when the deadline was set

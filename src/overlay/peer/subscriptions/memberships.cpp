@@ -17,12 +17,13 @@ namespace canopy::node {
 
 namespace {
 
-// A program that lowers the bounds and names no policy expects the oldest messages to be dropped.
+// A program that lowers the bounds and names no policy expects the oldest messages to be dropped,
+// unless they are jobs.
 FlowPolicy policy_of(const JoinOptions& options, FlowPolicy usual) {
   const JoinOptions defaults;
   const bool lowered = options.queue_messages_max < defaults.queue_messages_max ||
                        options.queue_bytes_max < defaults.queue_bytes_max || options.shared_room;
-  return options.flow.value_or(lowered ? FlowPolicy::drop : usual);
+  return options.flow.value_or(lowered && options.queue_group.empty() ? FlowPolicy::drop : usual);
 }
 
 // The best-effort messages after loss number `last`; nothing if that cannot be known.
@@ -240,15 +241,14 @@ Follower Memberships::make_follower(const wire::GroupName& name, JoinOptions opt
   ++subscriptions_made_;
   if (!is_valid_name(options.name))
     options.name = fmt::format("subscription {}", subscriptions_made_);
+  const FlowPolicy policy = policy_of(options, limits_.flow.policy);
+  options.flow = policy;
   const auto state = host_.make_queue(to_group_name(name), options);
-  FlowPolicy policy = policy_of(options, limits_.flow.policy);
-  // A worker that holds few messages at a time cannot keep a minimum rate.
-  if (!options.queue_group.empty() && state->has_prefetch() && policy == FlowPolicy::automatic)
-    policy = FlowPolicy::wait;
   state->allow_overshoot(limits_.flow.budget_bytes);
   state->count_losses_in(lost_);
   work_.watch(state);
-  Follower follower(state, policy);
+  Follower follower(state);
+  follower.lag = LagDetector(policy, !state->keeps_jobs());
   follower.subscription().set_paced(follower.lag.paced());
   return follower;
 }

@@ -2,14 +2,26 @@
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/memberships.hpp"
+#include "overlay/scribe/request/standby.hpp"
 
 namespace canopy::node {
+namespace {
+
+// Whether a subscription takes anycasts, and is not merely on standby.
+bool is_regular_taker(const Follower& follower) {
+  return follower.subscription().accepts_anycast() && !follower.subscription().is_standby();
+}
+
+}  // namespace
 
 scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {
   scribe::AnycastRoom all{.messages = 0, .has_responders = false};
   const auto position = groups_.find(id);
   if (position == groups_.end()) return all;
+  const bool uses_standby =
+      !wants_reply && std::ranges::none_of(position->second.subscriptions, is_regular_taker);
   for (const Follower& follower : position->second.subscriptions) {
+    if (follower.subscription().is_standby() && !uses_standby) continue;
     const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
     all.has_responders =
         all.has_responders || (wants_reply ? follower.subscription().replies()
@@ -20,6 +32,7 @@ scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bo
     all.messages +=
         static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, UINT32_MAX - all.messages));
   }
+  if (uses_standby && all.has_responders) all.backlog = scribe::standby_backlog;
   return all;
 }
 
@@ -55,11 +68,13 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
   if (all.empty() || !to_message(group, anycast.id, anycast.body, message)) return false;
   message.anycast = true;
   update_access_version(anycast.group, group);
+  const bool uses_standby = std::ranges::none_of(all, is_regular_taker);
   // The first pass leaves out subscriptions that have much more to do than another.
   const std::uint32_t backlog_max =
       anycast.wants_reply ? 0 : 2 * anycast_room(anycast.group, false, false).backlog + 3;
   for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {
     Follower& follower = all[(group.next_anycast + n) % all.size()];
+    if (follower.subscription().is_standby() && !uses_standby) continue;
     if (n < all.size() && follower.subscription().anycast_backlog() > backlog_max) continue;
     if (!give(follower, anycast, message)) continue;
     group.next_anycast += n + 1;

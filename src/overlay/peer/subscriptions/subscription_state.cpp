@@ -427,6 +427,7 @@ void SubscriptionState::push_notice(Fifo<Queued>& queue, Event event,
                                     const StreamPosition& rewound_to) {
   std::unique_lock lock(*this);
   if (over_) return;
+  may_hold_losses_ |= std::holds_alternative<Lost>(event);
   enqueue(queue, std::move(event), sizeof(Event), 1, rewound_to);
   if (&queue == &queue_) shed();
   hand_over(lock);
@@ -581,7 +582,7 @@ bool SubscriptionState::detach(boost::system::error_code reason, const StreamPos
 }
 
 void SubscriptionState::shed() {
-  if (mode_ == GroupMode::durable) return;  // its reader waits for room
+  if (mode_ == GroupMode::durable || keeps_jobs()) return;  // its source waits for room
   while (!queue_.empty() && !accepts(0, 0)) {
     const Queued& oldest = queue_.front();
     std::uint64_t lost = messages_in(oldest.event);
@@ -660,6 +661,22 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_
   if (taken.empty()) ready_ = std::move(ready);
   notify_if_drained();
   return taken;
+}
+
+std::vector<SubscriptionState::Delivery> SubscriptionState::take_losses() {
+  const std::lock_guard lock(*this);
+  std::vector<Delivery> losses;
+  if (mode_ == GroupMode::durable || durable::is_log_epoch(position_.epoch)) return losses;
+  while (lost_here_ != 0) losses.emplace_back(take_next(true).value()).position = position_;
+  if (!std::exchange(may_hold_losses_, false)) return losses;
+  for (std::size_t left = queue_.size(); left > 0; --left) {
+    if (std::holds_alternative<Lost>(queue_.front().event))
+      losses.push_back({dequeue(queue_).event, 1, position_});
+    else
+      queue_.push(queue_.pop());
+  }
+  notify_if_drained();
+  return losses;
 }
 
 void SubscriptionState::notify_if_drained() {

@@ -143,12 +143,20 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // `until` is the number of an ArrivalOrder::Arrival.
   std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
                                   std::uint64_t until = UINT64_MAX);
+  // Takes the Lost events ahead of the messages before them. A durable group's keep their place.
+  std::vector<Delivery> take_losses();
 
   // --- Work ---
   bool is_work(const Event& event) const noexcept {
     const auto* message = std::get_if<Message>(&event);
     return message && (message->anycast ? !message->request : !options_.queue_group.empty());
   }
+  // Whether it is a queue member that publishers wait for without a limit, and that drops nothing.
+  bool keeps_jobs() const noexcept {
+    return !options_.queue_group.empty() && options_.flow != FlowPolicy::drop;
+  }
+  // Whether it takes anycasts only if no other subscriber does.
+  bool is_standby() const noexcept { return client_ && client_->standby; }
   // Takes no more work or requests to one member, and removes the work that is queued.
   std::vector<Delivery> withdraw_work();
   bool is_sealed() const noexcept { return sealed_; }
@@ -306,6 +314,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   bool refused_ = false;            // has had no room since drained_ was called
   bool queue_limits_room_ = false;  // so taking from it raises room_signal_
   bool paced_ = false;
+  bool may_hold_losses_ = false;  // in queue_
   std::size_t overshoot_bytes_ = 0;
   bool reported_full_ = false;
   bool overflowed_ = false;  // since the last sample

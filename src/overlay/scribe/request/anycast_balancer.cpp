@@ -2,6 +2,7 @@
 
 #include "base/boot_mark.hpp"
 #include "overlay/scribe/request/known_members.hpp"
+#include "overlay/scribe/request/standby.hpp"
 
 namespace canopy::scribe {
 namespace {
@@ -116,8 +117,10 @@ AnycastBalancer::Decisions& AnycastBalancer::decisions_for(const wire::Anycast& 
 }
 
 PeerRef AnycastBalancer::conclude(wire::Anycast& message, bool exhausted) {
-  if (!message.balance.fallback || (!exhausted && message.visited.size() < compared_nodes_max))
-    return {};
+  const bool is_over = message.balance.fallback_backlog == standby_backlog
+                           ? exhausted && !message.met_busy
+                           : exhausted || message.visited.size() >= compared_nodes_max;
+  if (!message.balance.fallback || !is_over) return {};
   message.balance.phase = wire::AnycastPhase::search;
   message.visited.clear();
   message.to_visit.clear();

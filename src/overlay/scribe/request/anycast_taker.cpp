@@ -6,6 +6,7 @@
 #include "base/lazy.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
+#include "overlay/scribe/request/standby.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::scribe {
@@ -56,16 +57,17 @@ bool AnycastTaker::invite(const wire::Anycast& search) {
   const std::uint32_t free =
       search.sender.patient ? room_for(service, waiter_for(search), room.messages) : room.messages;
   if (free == 0) return false;
-  tell(search.origin, wire::AnycastInvitation{.group = search.group,
-                                              .line = search.sender.line,
-                                              .wants_reply = search.wants_reply,
-                                              .search = search.id,
-                                              .room = free,
-                                              .backlog = room.backlog,
-                                              .in_turn = !search.met_busy,
-                                              .sharers = search.balance.sharers,
-                                              .alone = search.balance.alone,
-                                              .metered = search.sender.metered});
+  tell(search.origin,
+       wire::AnycastInvitation{.group = search.group,
+                               .line = search.sender.line,
+                               .wants_reply = search.wants_reply,
+                               .search = search.id,
+                               .room = free,
+                               .backlog = room.backlog,
+                               .in_turn = !search.met_busy,
+                               .sharers = search.balance.sharers,
+                               .alone = search.balance.alone && room.backlog != standby_backlog,
+                               .metered = search.sender.metered});
   return true;
 }
 

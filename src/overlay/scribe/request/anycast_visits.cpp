@@ -5,6 +5,7 @@
 
 #include "base/lazy.hpp"
 #include "overlay/scribe/request/anycast_search.hpp"
+#include "overlay/scribe/request/standby.hpp"
 
 namespace canopy::scribe {
 
@@ -41,14 +42,15 @@ void AnycastVisits::visit(wire::Anycast message) {
     return core_.send(next, std::move(message));
   if (group && group->member && group->been_in_tree() && !passed_over &&
       !is_among(message.visited, core_.self)) {
-    if (balancer().should_offer(message)) {
+    const AnycastRoom room = core_.events.anycast_room(message.group, message.wants_reply, false);
+    const bool is_standby = room.backlog == standby_backlog;
+    if (!(is_standby && message.met_busy) && balancer().should_offer(message)) {
       if (message.sender.line != 0 ? taker_.invite(message) : deliver(message)) return;
       balancer().declined(message);
     }
-    taker_.note_waiting(message);
+    if (!is_standby) taker_.note_waiting(message);
     // A member without a worker or responder is not worth waiting for.
-    if (core_.events.anycast_room(message.group, message.wants_reply, false).has_responders)
-      message.met_busy = true;
+    if (room.has_responders && !is_standby) message.met_busy = true;
   }
   // The message was steered here, but this node has left the tree: the search starts again.
   if (!group && message.balance.hops > 0 && message.visited.empty()) {

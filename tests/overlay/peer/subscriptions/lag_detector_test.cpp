@@ -25,6 +25,14 @@ TEST(LagDetector, AFullQueueLagsExactlyBelowTheMinimumRate) {
   }
 }
 
+TEST(LagDetector, AWorkerKeepsLimitingHoweverLongItIsFull) {
+  LagDetector detector(FlowPolicy::automatic, false);
+  for (int hour = 0; hour < 48; ++hour) {
+    detector.update({true, false}, {}, MonoTime(hour * 1h));
+    EXPECT_TRUE(detector.limiting());
+  }
+}
+
 TEST(LagDetector, RecoversOnlyAfterKeepingUp) {
   LagDetector detector(FlowPolicy::wait);
   const auto lags_at = [&](Duration time, const QueueSample& sample) {
