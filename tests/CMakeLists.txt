@@ -94,7 +94,7 @@ endif()
 foreach(test IN ITEMS compat.stored_data system.consumer system.durable system.durable_restore
     system.gateway system.pools system.postgres system.postgres_choice system.postgres_full
     system.postgres_history tools.bench_transfers web.console web.console_actions web.diagnosis
-    web.diagnosis_postgres)
+    web.diagnosis_postgres system.bridge_lifetime system.bridge_pipeline)
   if(TEST ${test}_test)
     set_tests_properties(${test}_test PROPERTIES COST 40)
   endif()

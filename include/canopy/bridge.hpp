@@ -11,17 +11,24 @@
 // text. Message attributes: canopy.group, canopy.publisher (40 hexadecimal
 // digits), canopy.incarnation and canopy.sequence (numbers; the three name the
 // message for ever), canopy.encoding ("base64") if it is, and as many headers of
-// the publisher as fit Amazon's rules. On a FIFO queue the message group is the
-// publisher, whose order is kept, and the deduplication id is
+// the publisher as fit Amazon's rules. On a FIFO queue, MessageGroups chooses the
+// message group, and the deduplication id is
 // PUBLISHER-INCARNATION-SEQUENCE.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include <canopy/bridge_counts.hpp>
 #include <canopy/message.hpp>
 
 namespace canopy {
+
+// What a bridge takes as the message group in a FIFO queue or topic.
+enum class MessageGroups : std::uint8_t {
+  by_publisher,  // the publishing node
+  by_key,        // PublishOptions::key, or the publishing node if there is none
+};
 
 struct BridgeInfo {
   GroupName group;  // with its creator
@@ -32,6 +39,9 @@ struct BridgeInfo {
   std::string problem;
   BridgeCounts counts;
   std::string filter = {};  // as in JoinOptions
+  bool by_key = false;      // see MessageGroups
+  // Messages that still wait for the queue or topic. With a filter, it is an upper bound.
+  std::uint64_t backlog = 0;
 };
 
 }  // namespace canopy

@@ -109,6 +109,7 @@ class Gateway {
   // else's, the port is in use, an option or a queue's attribute is wrong.
   Gateway(Node& node, GatewayOptions options);
   // Ends every connection. What was acknowledged is on the disk.
+  // It spends up to 5 s storing what the bridges have received.
   ~Gateway();
   Gateway(const Gateway&) = delete;
   Gateway& operator=(const Gateway&) = delete;
@@ -152,11 +153,20 @@ class Gateway {
   // filter makes a bridge of its own.
   template <class Token>
   auto async_add_bridge(GroupName group, std::string queue, std::string filter, Token&& token) {
+    return async_add_bridge(std::move(group), std::move(queue), std::move(filter),
+                            MessageGroups::by_publisher, std::forward<Token>(token));
+  }
+  // An existing bridge keeps its message groups, which BridgeInfo::by_key shows.
+  template <class Token>
+  auto async_add_bridge(GroupName group, std::string queue, std::string filter,
+                        MessageGroups groups, Token&& token) {
     return detail::initiate<BridgeInfo>(std::forward<Token>(token), &start_add, bridges(),
-                                        std::move(group), std::move(queue), std::move(filter));
+                                        std::move(group), std::move(queue), std::move(filter),
+                                        groups);
   }
 
-  // Messages stay in the queue; what the bridge counted and remembered goes.
+  // The bridge first stores its backlog. The messages stay in the queue, and the counts are
+  // deleted.
   //
   // Completion: void(error_code). no_such_queue, no_such_bridge.
   template <class Token>
@@ -188,8 +198,9 @@ class Gateway {
   // Ends the bridges until the next start, accepts no more connections, lets requests under way
   // end, and answers waiting receives with no messages; blocks until all connections are closed, or
   // until the time is up: then false. Can be called again.
-  // It first waits until the bridges have stored the messages that they have received. That work
-  // runs on the executor, so call this from another thread.
+  // It first waits until the bridges have stored or handed over their messages. That work
+  // runs on the executor, so call this from another thread. Until the gateway is destroyed, the
+  // node's publishes to their groups fail with shutting_down, unless a group is durable.
   bool drain(std::chrono::milliseconds time_max);
 
   // For the library's own parts.
@@ -198,7 +209,7 @@ class Gateway {
  private:
   std::shared_ptr<detail::BridgeSet> bridges() const;
   static void start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, const std::string& filter,
+                        const std::string& queue, const std::string& filter, MessageGroups groups,
                         detail::Completion<BridgeInfo> done);
   static void start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                            const std::string& queue, const std::string& filter,

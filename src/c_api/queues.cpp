@@ -87,13 +87,15 @@ int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
     const std::string target = required(queue, "queue");
     Options given(options);
     const std::string filter = given.text("filter").value_or("");
+    const auto groups =
+        given.flag("by-key") ? canopy::MessageGroups::by_key : canopy::MessageGroups::by_publisher;
     given.finish();
     const auto [error, values] =
         state.await<canopy::BridgeInfo>(Deadline(timeout_ms), [&](canopy::Node&, auto done) {
           const std::lock_guard lock(state.gateway_mutex);
           const auto opened = std::static_pointer_cast<OpenGateway>(state.gateway.lock());
           if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
-          opened->gateway->async_add_bridge(name, target, filter, std::move(done));
+          opened->gateway->async_add_bridge(name, target, filter, groups, std::move(done));
         });
     if (error) throw CallError(error, printable(target));
     if (const canopy::BridgeInfo& bridge = std::get<0>(values); !bridge.joined)

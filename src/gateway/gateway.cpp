@@ -111,10 +111,10 @@ std::shared_ptr<detail::BridgeSet> Gateway::bridges() const {
 }
 
 void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
-                        const std::string& queue, const std::string& filter,
+                        const std::string& queue, const std::string& filter, MessageGroups groups,
                         detail::Completion<BridgeInfo> done) {
   if (!bridges) return refuse_bridge_call(std::move(done));
-  bridges->add(detail::bridge_source(std::move(group), filter), queue, std::move(done));
+  bridges->add(detail::bridge_source(std::move(group), filter, groups), queue, std::move(done));
 }
 
 void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,

@@ -9,6 +9,7 @@
 #include "gateway/aws/http_server.hpp"
 #include "gateway/aws/queue_url.hpp"
 #include "gateway/cluster/attached_storage.hpp"
+#include "gateway/cluster/daemon_process.hpp"
 #include "gateway/cluster/storage_calls.hpp"
 #include "gateway/declared_queues.hpp"
 #include "gateway/declared_topics.hpp"
@@ -76,6 +77,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
     queues_ = std::make_unique<node::QueueBackend>(node_, executor_, options_);
+    const auto pause = std::make_shared<PublishPause>(node_);
     topics_ = std::make_unique<node::TopicRuntime>(options_, *queues_, NodeRef(node_, executor_),
                                                    node_->identity().cluster);
     make_topics_ = topics_->extensions();
@@ -88,9 +90,9 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     topics_->start_deliveries(default_place().origin);
     const std::lock_guard before_a_late_database(attach_mutex_);
     if (queues_->is_clustered())
-      start_cluster();
+      start_cluster(pause);
     else
-      start_local_bridges();
+      start_local_bridges(pause);
     if (durable()) durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
     start_health();
     announce_url(default_place().origin);
@@ -113,6 +115,8 @@ GatewayCore::~GatewayCore() {
   durable_groups_.reset();
   topics_.reset();
   queues_->stop();
+  // An application's node may go on without its gateway.
+  if (!routing::is_daemon_process) admit_publishes(*node_);
   const auto counted = queues_->queue_counters();
   log::info("queues: {} commands were applied in {} batches; {} requests were refused",
             counted.host.commands, counted.host.batches,
@@ -123,7 +127,8 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local,
                                               const node::QueueBackend::Site& site) {
   node::Extensions extensions = make_topics_(local);
   if (queues_->is_clustered())
-    extensions[ClusterBridges::extension] = cluster_bridges_->make_extension(local);
+    extensions[ClusterBridges::extension] =
+        cluster_bridges_->make_extension(local, !site.pool.empty());
   else
     extensions[routing::storage_extension] = node::make_local_storage(
         local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
@@ -177,7 +182,7 @@ void GatewayCore::start_local_queues() {
   queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
 }
 
-void GatewayCore::start_local_bridges() {
+void GatewayCore::start_local_bridges(const std::shared_ptr<PublishPause>& pause) {
   const std::string& cluster = node_->identity().cluster;
   local_bridges_ =
       std::make_shared<Bridges>(NodeRef(node_, executor_), executor_, *queues_->embedded(),
@@ -185,15 +190,16 @@ void GatewayCore::start_local_bridges() {
   local_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
   const auto known = node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
-  local_bridges_->resume(std::get<queue::ListBridgesResult>(*known).bridges);
+  local_bridges_->start(pause, std::get<queue::ListBridgesResult>(*known).bridges);
 }
 
 // Declaring may need other gateways, so it goes on in the background.
-void GatewayCore::start_cluster() {
+void GatewayCore::start_cluster(const std::shared_ptr<PublishPause>& pause) {
   for (const std::string& problem : {node::problem_with_declared_queues(options_, true),
                                      node::problem_with_declared_topics(options_, true)})
     if (!problem.empty()) throw StartError(problem);
   cluster_bridges_ = make_cluster_bridges();
+  cluster_bridges_->share(pause);
   routing::ClusterHooks hooks = cluster_hooks();
   hooks.found_database = [this] {
     const std::lock_guard attaching(attach_mutex_);
@@ -201,6 +207,11 @@ void GatewayCore::start_cluster() {
   };
   hooks.declare = std::bind_front(&GatewayCore::declare, this);
   queues_->start(std::bind_front(&GatewayCore::make_extensions, this), std::move(hooks));
+  if (!options_.storage.is_postgres() || queues_->awaits_database()) return;
+  // A listing returns once all partitions are open, or after the usual wait for them.
+  queues_->call(
+      queue::Caller::local_root(options_.default_account), queue::ListBridges{},
+      routing::make_call([held = pause](const queue::Outcome&) mutable { held.reset(); }));
 }
 
 std::shared_ptr<ClusterBridges> GatewayCore::make_cluster_bridges() {
@@ -250,9 +261,9 @@ void GatewayCore::attach_storage(const node::AttachRequest& request) {
   node::Partition& embedded = *queues_->embedded();
   {
     const std::lock_guard lock(bridges_mutex_);
-    if (stopping_) bridges->stop();
+    if (stopping_) bridges->stop({});
     embedded.add_extension(ClusterBridges::extension,
-                           bridges->make_extension(embedded, local_bridges_));
+                           bridges->make_extension(embedded, false, local_bridges_));
     cluster_bridges_ = bridges;
   }
   queues_->attach(std::move(cluster), cluster_hooks());
@@ -266,12 +277,6 @@ std::shared_ptr<BridgeSet> GatewayCore::bridges() const {
   const std::lock_guard lock(bridges_mutex_);
   if (cluster_bridges_) return cluster_bridges_;
   return local_bridges_;
-}
-
-void GatewayCore::stop_bridges() {
-  stopping_ = true;
-  bridges()->stop();
-  if (backlog_mark_) backlog_mark_->finish();
 }
 
 std::string GatewayCore::url() const {
@@ -332,17 +337,6 @@ void GatewayCore::reload_certificate() {
 
 CertificateTerm GatewayCore::certificate_term() const {
   return tls() ? tls()->term() : CertificateTerm();
-}
-
-bool GatewayCore::drain(std::chrono::milliseconds time_max) {
-  using std::chrono::milliseconds;
-  const auto start = std::chrono::steady_clock::now();
-  server_->drain({});
-  if (!bridges()->drain(start + std::min<milliseconds>(time_max, std::chrono::hours(1))))
-    return false;
-  stop_bridges();
-  const auto used = std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - start);
-  return server_->drain(time_max - std::min(used, time_max));
 }
 
 }  // namespace canopy::detail

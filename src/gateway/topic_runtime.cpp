@@ -97,7 +97,8 @@ TopicRuntime::TopicRuntime(const GatewayOptions& options, gateway::Service& queu
 }
 
 // This thread takes over from the loop's. Finishing the current work avoids duplicates.
-TopicRuntime::~TopicRuntime() {
+void TopicRuntime::stop() {
+  if (std::exchange(is_stopped_, true)) return;
   loop_.stop();
   boost::asio::io_context& loop = loop_.context();
   loop.restart();

@@ -22,8 +22,10 @@ class TopicRuntime {
   // `queues` reaches every partition, and must outlive the runtime. Throws std::runtime_error.
   TopicRuntime(const GatewayOptions& options, gateway::Service& queues,
                std::optional<detail::NodeRef> node, std::string cluster);
-  // Gives deliveries that are under way two seconds to finish.
-  ~TopicRuntime();
+  ~TopicRuntime() { stop(); }
+
+  // Gives deliveries that are under way two seconds to finish. For one thread at a time.
+  void stop();
 
   // The factory and its extensions may outlive the runtime. They then refuse all calls.
   MakeExtensions extensions() const;
@@ -40,6 +42,7 @@ class TopicRuntime {
  private:
   EventLoop loop_{"canopy-topics"};
   std::shared_ptr<TopicResources> resources_;
+  bool is_stopped_ = false;
 };
 
 }  // namespace canopy::node

@@ -277,6 +277,41 @@ class GatewayBridgeTest : public GatewayTest {
   std::thread thread_{[this] { io_.run(); }};
 };
 
+TEST_F(GatewayBridgeTest, ABridgeListensFromConstructionAndStoresItsBacklogAtDestruction) {
+  constexpr std::uint64_t messages = 3'000;
+  for (std::uint64_t run = 0; run < 2; ++run) {
+    const auto node = started(true);
+    Gateway gateway(*node, with_jobs());
+    if (run == 0) gateway.async_add_bridge({"prices", ""}, "jobs", asio::use_future).get();
+    std::vector<std::future<PublishResult>> results(messages);
+    for (auto& result : results)
+      result = node->async_publish({"prices", ""}, Payload("x"), {}, asio::use_future);
+    for (auto& result : results) result.get();
+  }
+  const auto node = started(true);
+  Gateway gateway(*node, with_jobs());
+  const BridgeCounts counts = gateway.async_bridges(asio::use_future).get().at(0).counts;
+  EXPECT_EQ(counts.sent, 2 * messages);
+  EXPECT_EQ(counts.lost, 0U);
+}
+
+TEST_F(GatewayBridgeTest, ADrainedGatewayRefusesOnlyPublishesThatItsBridgesWouldMiss) {
+  const auto node = started(false);
+  const auto publish = [&](const char* group) {
+    return error_of(node->async_publish({group, ""}, Payload("x"), {}, asio::use_future));
+  };
+  for (const char* group : {"prices", "other"})
+    node->async_create({group, ""}, GroupMode::best_effort, asio::use_future).get();
+  {
+    Gateway gateway(*node, with_jobs());
+    gateway.async_add_bridge({"prices", ""}, "jobs", asio::use_future).get();
+    EXPECT_TRUE(gateway.drain(std::chrono::seconds(10)));
+    EXPECT_EQ(publish("prices"), errc::shutting_down);
+    EXPECT_FALSE(publish("other"));
+  }
+  EXPECT_FALSE(publish("prices"));
+}
+
 TEST_F(GatewayBridgeTest, AQueueSubscribesToAGroupAndDoesSoAfterARestart) {
   {
     const auto node = started(true);

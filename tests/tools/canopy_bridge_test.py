@@ -13,7 +13,7 @@ from lib.daemon_case import (BIN, DEADLINE_S, DaemonCase, add_daemon, eventually
 
 ACCOUNT = "000000000000"
 NOTHING = {"duplicates": 0, "late": 0, "unseen": 0, "lost": 0, "refused": 0, "encoded": 0,
-           "headers_left_out": 0}
+           "headers_left_out": 0, "backlog": 0}
 
 
 class BridgeTest(DaemonCase):
@@ -74,8 +74,8 @@ class BridgeTest(DaemonCase):
         eventually(lambda: self.bridge()["sent"] == 3, "three messages")
         lines = [line.split() for line in self.output("bridge", "list").splitlines()]
         self.assertEqual(lines[0], ["GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN",
-                                    "LOST", "REFUSED", "STATE"])
-        self.assertIn([self.name, self.name, "3", "0", "0", "0", "0", "0", "joined"], lines)
+                                    "LOST", "REFUSED", "BACKLOG", "STATE"])
+        self.assertIn([self.name, self.name, "3", "0", "0", "0", "0", "0", "0", "joined"], lines)
         self.assertEqual(self.output("bridge", "remove", self.name, self.name),
                          f"removed the bridge from {self.name} to {self.name}\n")
         self.output("bridge", "remove", self.name, self.name, status=1)

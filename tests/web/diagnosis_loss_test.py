@@ -59,11 +59,12 @@ class Losses(DiagnosisCase):
         self.assertIn("expired", reader.stderr.readline())
 
     def test_rises_are_logged_although_nobody_asks(self):
-        a = self.daemon("rises", *GATEWAY, "--queue", "q", "--limit-http-streams", "1")
+        a = self.daemon("rises", *GATEWAY, "--limit-http-streams", "1")
+        a.canopy("queue", "create", "q", "--attribute", "MaximumMessageSize=1024")
         a.canopy("bridge", "add", "g", "q")
         self.events(a, "other")
         self.assertNotEqual(a.call(group_path("other", "events"))[0], 200)
-        a.publish("g", "")
+        a.publish("g", "x" * 1025)
         for counter in ("bridge.refused", "http.connections_refused"):
             until(lambda: f"({counter} rose by 1)" in a.output(), a.log_tail)
         self.assert_diagnosis(a, ["loss warning", "limit warning"],

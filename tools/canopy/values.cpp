@@ -90,6 +90,8 @@ json::object to_json(const control::Bridge& bridge) {
   object["url"] = bridge.queue_url();
   object["joined"] = bridge.joined();
   if (!bridge.problem().empty()) object["problem"] = bridge.problem();
+  if (bridge.by_key()) object["by_key"] = true;
+  object["backlog"] = bridge.backlog();
   object["sent"] = bridge.counts().sent();
   object["duplicates"] = bridge.counts().duplicates();
   object["late"] = bridge.counts().late();

@@ -43,8 +43,9 @@ constexpr WatchedCounter watched_counter_rows[] = {
     {"bridge.late", "loss", "bridges skipped messages that were too old to check for duplicates",
      "Bridge from a durable group. See `canopy bridge list`."},
     {"bridge.refused", "loss",
-     "bridges refused messages that were empty or too large for their queues",
-     "Correct the publisher, or raise the queue's MaximumMessageSize. See `canopy bridge list`."},
+     "bridges refused messages that were too large for their queues or topics",
+     "The daemon's log identifies them. Publish smaller payloads, or raise MaximumMessageSize if "
+     "it is below its maximum. See `canopy bridge list`."},
     {"topic.dropped", "loss", "topics dropped messages that they could not deliver",
      "Repair the endpoint, and give the subscription a RedrivePolicy."},
     {"topic.unsupported", "loss", "topics skipped deliveries by a protocol that Canopy lacks",

@@ -64,6 +64,7 @@ control::Version version_answer(const clients::Hub& hub) {
   version.set_anycast_batches(true);
   version.set_anycast_streams(true);
   version.set_log_labels(true);
+  version.set_bridge_keys(true);
   version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
   return version;
 }

@@ -96,7 +96,7 @@ control::BridgeCounts to_answer(const BridgeCounts& counts) {
 control::Bridge to_answer(const BridgeInfo& bridge) {
   control::Bridge out;
   *out.mutable_group() = to_answer(bridge.group);
-  COPY(bridge, queue, queue_url, joined, problem, filter);
+  COPY(bridge, queue, queue_url, joined, problem, filter, by_key, backlog);
   *out.mutable_counts() = to_answer(bridge.counts);
   return out;
 }

@@ -159,6 +159,7 @@ bool ControlSession::dispatch_typed(RequestId id, const control::Request& reques
       host_->hub.queues->add_bridge(
           group_named_by(request.add_bridge().group()), request.add_bridge().queue(),
           request.add_bridge().filter(),
+          request.add_bridge().by_key() ? MessageGroups::by_key : MessageGroups::by_publisher,
           answers(id, [](const BridgeInfo& bridge) { return to_answers(std::vector{bridge}); }));
       break;
     case Request::kRemoveBridge:

@@ -196,8 +196,9 @@ void GatewayQueues::fail_all() {
 }
 
 void GatewayQueues::add_bridge(GroupName group, std::string queue, std::string filter,
-                               detail::Completion<BridgeInfo> done) {
-  gateway_.async_add_bridge(std::move(group), std::move(queue), std::move(filter), std::move(done));
+                               MessageGroups groups, detail::Completion<BridgeInfo> done) {
+  gateway_.async_add_bridge(std::move(group), std::move(queue), std::move(filter), groups,
+                            std::move(done));
 }
 
 void GatewayQueues::remove_bridge(GroupName group, std::string queue, std::string filter,

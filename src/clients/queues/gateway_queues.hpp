@@ -46,7 +46,7 @@ class GatewayQueues final : public Queues {
   // Fails the calls in progress.
   void fail_all();
 
-  void add_bridge(GroupName group, std::string queue, std::string filter,
+  void add_bridge(GroupName group, std::string queue, std::string filter, MessageGroups groups,
                   detail::Completion<BridgeInfo> done) override;
   void remove_bridge(GroupName group, std::string queue, std::string filter,
                      detail::Completion<> done) override;

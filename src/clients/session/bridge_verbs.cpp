@@ -14,6 +14,8 @@ json::object describe_bridge(const BridgeInfo& bridge, const std::string& cluste
                     {"queue", bridge.queue},
                     {"url", bridge.queue_url},
                     {"filter", bridge.filter},
+                    {"by_key", bridge.by_key},
+                    {"backlog", bridge.backlog},
                     {"joined", bridge.joined},
                     {"problem", printable_excerpt(bridge.problem, bridge_text_bytes_max)}};
   for_each_count([&](const char* name, auto count) { body[name] = bridge.counts.*count; });
@@ -55,12 +57,14 @@ VerbAction bridges_verb(Fields& /*parameters*/) {
 }
 
 VerbAction add_bridge_verb(Fields& parameters) {
-  return [target = BridgeTarget(parameters)](const VerbCall& call) {
+  const auto groups =
+      parameters.flag("by_key") ? MessageGroups::by_key : MessageGroups::by_publisher;
+  return [target = BridgeTarget(parameters), groups](const VerbCall& call) {
     const auto describe = [&hub = call.hub](const BridgeInfo& bridge) {
       return describe_bridge(bridge, hub.cluster);
     };
     if (Queues* queues = gateway_for(call))
-      queues->add_bridge(call.group, target.queue, target.filter, call.answer(describe));
+      queues->add_bridge(call.group, target.queue, target.filter, groups, call.answer(describe));
   };
 }
 

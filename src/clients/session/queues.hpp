@@ -42,7 +42,7 @@ class Queues {
   virtual void cancel(CallId id) = 0;
 
   virtual void add_bridge(GroupName group, std::string queue, std::string filter,
-                          detail::Completion<BridgeInfo> done) = 0;
+                          MessageGroups groups, detail::Completion<BridgeInfo> done) = 0;
   virtual void remove_bridge(GroupName group, std::string queue, std::string filter,
                              detail::Completion<> done) = 0;
   virtual void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) = 0;

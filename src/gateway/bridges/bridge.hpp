@@ -1,47 +1,172 @@
 // The state of one bridge, for the files that implement Bridges.
 #pragma once
 
+#include <deque>
+
+#include <boost/asio/post.hpp>
+#include <boost/asio/prefer.hpp>
 #include <boost/asio/steady_timer.hpp>
 
 #include "gateway/bridges/bridges.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::detail {
 
+// A name with an '@' would be taken for one with its creator.
+inline std::string shown_name(const GroupName& group, const std::string& cluster) {
+  return group.to_string(group.name.find('@') != std::string::npos ? "" : cluster);
+}
+
+inline errc bridge_error(queue::ErrorCode code) {
+  switch (code) {
+    case queue::ErrorCode::queue_does_not_exist: return errc::no_such_queue;
+    case queue::ErrorCode::resource_not_found: return errc::no_such_bridge;
+    case queue::ErrorCode::over_limit: return errc::limit;
+    case queue::ErrorCode::access_denied: return errc::denied;
+    case queue::ErrorCode::invalid_message_contents:
+    case queue::ErrorCode::invalid_parameter_value: return errc::bad_name;
+    default: return errc::unavailable;
+  }
+}
+
 struct Bridges::Bridge {
+  enum class Stage : std::uint8_t {
+    listening,  // or trying to join
+    lingering,  // it is ending, and waits for the messages that are on their way to it
+    flushing,   // it has left the group, and passes its backlog on
+    removing,   // its record is being erased
+    over,
+  };
+  // Where its next subscription begins.
+  enum class Start : std::uint8_t {
+    resume,     // after `position`
+    now,        // the group has been created again, and the stand-in has the earlier messages
+    log_start,  // the group has been created again as a durable one
+  };
+
   Bridge(queue::BridgeName named, std::string source, const boost::asio::any_io_executor& executor)
-      : name(std::move(named)), group{std::move(source), name.group.creator}, timer(executor) {}
+      : name(std::move(named)),
+        group{std::move(source), name.group.creator},
+        join_timer(executor),
+        send_timer(executor),
+        review_timer(executor),
+        feed_timer(executor) {}
+
+  // Such a bridge can read its backlog again.
+  bool reads_log() const {
+    if (joined) return subscription.mode() == GroupMode::durable;
+    return !stand_in && start == Start::resume && durable::is_log_epoch(position.epoch);
+  }
+  std::size_t queued() const {
+    return (joined ? SubscriptionState::of(subscription).queued_events() : 0) +
+           (stand_in ? SubscriptionState::of(stand_in).queued_events() : 0);
+  }
+  std::uint64_t backlog() const {
+    const std::uint64_t unread = reads_log() ? log_end - std::min(log_end, position.sequence) : 0;
+    return received.size() + postponed.size() + std::max<std::uint64_t>(queued(), unread);
+  }
+  void complete_part() {
+    received.erase(received.begin(), received.begin() + static_cast<std::ptrdiff_t>(sending));
+    lost -= sending_lost;
+    is_sending = false;
+    if (sending != 0) progress_at = net::mono_now();
+  }
+  void fail_requests(errc error) {
+    for (const auto& operation : std::exchange(additions, {})) operation->fail(error);
+    for (const auto& operation : std::exchange(removals, {})) operation->fail(error);
+  }
 
   const queue::BridgeName name;
   const GroupName group;
+  std::string filter;
   std::string shown_group;
+  Stage stage = Stage::listening;
   BridgeCounts counts;      // as the queue has them
   std::uint64_t lost = 0;   // in addition
   StreamPosition position;  // after the last event received; stored with that event
-  boost::asio::steady_timer timer;
+  std::string problem;
+  std::string log_problem;          // a subscription waits for a missing log without an event
+  std::uint64_t log_check = 0;      // the number of its last one
+  std::uint64_t log_end = 0;        // at that check
+  std::uint64_t topic_backlog = 0;  // stored, but not yet published by its topic
 
+  // Joining:
+  boost::asio::steady_timer join_timer;
   Subscription subscription;
+  Subscription stand_in;              // listens to the name while the group is deleted
+  std::set<MessageId> from_stand_in;  // which the subscription may repeat
+  Start start = Start::resume;
   bool joined = false;
   bool retries_join = false;
-  bool over = false;
   bool verbatim_token = false;  // the form to present next (see TokenText)
-  std::string problem;
-  std::string log_problem;      // a subscription waits for a missing log without an event
-  std::uint64_t log_check = 0;  // the number of its last one
-  std::vector<std::shared_ptr<Add>> waiting;  // until it has been tried to join
+  bool joined_first = false;    // before this node's first publish
+  std::shared_ptr<PublishPause> pause;
+  std::vector<std::shared_ptr<Add>> additions;  // until it has tried to join
 
-  std::vector<Message> received;
+  // Copying:
+  boost::asio::steady_timer send_timer;
+  std::deque<Message> received;
   std::size_t sending = 0;         // the first of them
   std::uint64_t sending_lost = 0;  // are counted with them
+  std::uint64_t attempt = 0;       // the outcomes of earlier ones are ignored
   bool is_sending = false;
-  std::shared_ptr<BacklogMark::Hold> backlog;  // active while anything is not stored
-  bool may_have_lost_backlog = false;          // in the previous run; until its first events
+  bool has_news = false;                    // a part is due even without messages
+  bool may_have_lost_backlog = false;       // in the previous run; until its first events
+  std::shared_ptr<BacklogMark::Hold> mark;  // active while anything is not stored
 
-  // While the previous owner of the queue's partition may still send what this bridge has missed:
+  // Ending:
+  boost::asio::steady_timer review_timer;
+  std::vector<std::shared_ptr<node::Operation<>>> removals;
+  MonoTime linger_end;
+  MonoTime progress_at;  // when it last took or passed on a message
+  bool awaits_root = false;
+  bool is_handed_over = false;
+  bool successor_listens = false;
+
+  // While the queue's previous owner may still send what this bridge has missed:
   bool is_resuming = false;
+  bool is_feed_complete = false;  // the previous owner has listened until this bridge did
+  bool needs_feed = true;
+  std::size_t feeds_pending = 0;
+  boost::asio::steady_timer feed_timer;
   std::vector<Event> postponed;  // the first events, if they begin with that loss
   StreamPosition stored;         // at the start
   StreamPosition fed;            // how far the previous owner has got
 };
+
+// A call that completes on the executor.
+inline std::shared_ptr<gateway::Call> call_on(const boost::asio::any_io_executor& executor,
+                                              std::function<void(queue::Outcome)> done) {
+  return gateway::make_call(
+      [tracked = boost::asio::prefer(executor, boost::asio::execution::outstanding_work.tracked),
+       done = std::move(done)](queue::Outcome outcome) mutable {
+        boost::asio::post(tracked, std::bind_front(std::move(done), std::move(outcome)));
+      });
+}
+
+// As the owner of the queue; then(self, outcome) comes with the lock.
+template <class Then>
+void Bridges::ask(queue::Action action, Then then) {
+  const std::string account = std::visit(
+      [this](const auto& asked) {
+        if constexpr (requires { asked.bridge; })
+          return asked.bridge.queue.account;
+        else if constexpr (requires { asked.queue.account; })
+          return asked.queue.account;
+        else
+          return place_.account;
+      },
+      action);
+  auto done = [weak = weak_from_this(), then = std::move(then)](queue::Outcome outcome) mutable {
+    const auto self = weak.lock();
+    if (!self) return;
+    const std::lock_guard lock(self->mutex_);
+    if (self->service_ != nullptr) then(*self, std::move(outcome));
+  };
+  service_->call(queue::Caller::local_root(account), std::move(action),
+                 call_on(in_order_, std::move(done)));
+}
 
 // A handler that does nothing once the bridge has ended.
 template <class Use>
@@ -52,7 +177,7 @@ auto Bridges::bound(const BridgePtr& bridge, Use use) {
     const auto one = weak_bridge.lock();
     if (!self || !one) return;
     const std::lock_guard lock(self->mutex_);
-    if (!one->over) use(*self, one, std::move(results)...);
+    if (one->stage != Bridge::Stage::over) use(*self, one, std::move(results)...);
   };
 }
 

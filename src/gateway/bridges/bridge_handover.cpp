@@ -1,14 +1,15 @@
-// The part of Bridges that moves a best-effort bridge with its queue's partition, without a gap.
+// The part of Bridges that moves a bridge with its queue or partition, without a gap.
 //
-// Such a group has no history. So the previous owner stays subscribed, and feeds its messages to
-// the new one. That holds its own messages back until the feed has reached them.
+// Only a durable group can replay everything. So the previous owner stays subscribed until the new
+// one listens, and feeds its messages to it. The new owner holds its own messages back until the
+// feed has reached them. A feed that comes too late for that is still stored.
 #include "gateway/bridges/bridge.hpp"
+#include "io/log.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 
 namespace canopy::detail {
 namespace {
 
-constexpr std::chrono::seconds retirement_time{15};
 constexpr std::chrono::milliseconds feed_patience{1500};
 constexpr std::chrono::milliseconds feed_pause{50};
 
@@ -22,74 +23,145 @@ std::optional<std::uint64_t> messages_between(const StreamPosition& from,
          std::min(scribe::count_of(to.sequence), scribe::count_of(from.sequence));
 }
 
+bool has_reached(const StreamPosition& fed, const StreamPosition& target) {
+  if (target.epoch == 0) return fed.epoch == 0 && messages_between(fed, target) == 0U;
+  return fed.epoch == target.epoch && fed.sequence >= target.sequence;
+}
+
 bool is_resume_loss(const Event& event) {
+  if (const auto* gap = std::get_if<Gap>(&event)) return gap->cause == LossCause::not_subscribed;
   const auto* lost = std::get_if<Lost>(&event);
   return lost && lost->cause == LossCause::not_subscribed;
 }
 
 }  // namespace
 
+void Bridges::join_cluster(Forward forward, bool is_movable) {
+  const std::lock_guard lock(mutex_);
+  forward_ = std::move(forward);
+  is_movable_ = is_movable;
+}
+
 // --- The previous owner ---
 
-void Bridges::retire(Forward forward) {
+void Bridges::retire() {
   const std::lock_guard lock(mutex_);
-  if (std::exchange(service_, nullptr) == nullptr) return;
-  forward_ = std::move(forward);
-  for (const auto& [name, bridge] : std::map(bridges_)) {
-    for (const auto& operation : std::exchange(bridge->waiting, {}))
-      operation->fail(errc::shutting_down);
-    if (!bridge->joined || !bridge->postponed.empty() ||
-        bridge->subscription.mode() != GroupMode::best_effort) {
-      end(name);
-    } else if (bridge->is_sending) {
-      send(bridge);  // the outcome of the first attempt is ignored
-    }
-  }
-  if (bridges_.empty()) return;
-  retirement_.expires_after(retirement_time);
-  retirement_.async_wait([self = shared_from_this()](boost::system::error_code) { self->stop(); });
+  service_ = nullptr;
+  pause_.reset();
+  for (const auto& [name, bridge] : std::map(bridges_)) hand_over(bridge);
+}
+
+bool Bridges::is_over() const {
+  const std::lock_guard lock(mutex_);
+  return service_ == nullptr && handed_over_.empty();
+}
+
+// The queue is no longer here. If it has been deleted, the router says so.
+void Bridges::hand_over(const BridgePtr& bridge) {
+  if (service_ != nullptr)
+    log::info("the bridge from {} ends here: the queue {} was deleted or has moved",
+              bridge->shown_group, bridge->name.queue.name);
+  if (forward_) bridge->fail_requests(errc::shutting_down);  // so the router repeats them
+  if (!forward_ || bridge->reads_log() || bridge->stage == Bridge::Stage::over) return end(bridge);
+  handed_over_.insert(bridge);
+  bridges_.erase(bridge->name);
+  bridge->is_handed_over = true;
+  if (bridge->stage == Bridge::Stage::removing) bridge->stage = Bridge::Stage::listening;
+  bridge->progress_at = net::mono_now();
+  bridge->feeds_pending = 0;
+  review_feed(bridge);
+  if (bridge->is_sending) send(bridge);
+  if (!bridge->joined) finish(bridge);
+  review(bridge);
 }
 
 void Bridges::forward(const BridgePtr& bridge, queue::SendMulticasts action) {
-  forward_(std::move(action), bound(bridge, [](Bridges& self, const BridgePtr& one, Fed result) {
-             if (result == Fed::enough) return self.end(one->name);
-             if (result == Fed::later) return self.later(one, feed_pause, &Bridges::send);
-             one->lost -= one->sending_lost;
-             self.send_rest(one);
-           }));
+  const bool is_last = bridge->successor_listens && bridge->stage == Bridge::Stage::flushing &&
+                       !bridge->joined && bridge->sending == bridge->received.size();
+  forward_(
+      std::move(action), is_last,
+      bound(bridge, [attempt = bridge->attempt](Bridges& self, const BridgePtr& one, Fed result) {
+        if (one->attempt != attempt) return;
+        if (result == Fed::enough) return self.end(one);
+        if (result == Fed::later)
+          return self.later(one, one->send_timer, feed_pause, &Bridges::send);
+        one->complete_part();
+        if (result == Fed::listening && one->stage == Bridge::Stage::listening) {
+          one->successor_listens = true;
+          self.finish(one);
+        }
+        self.advance(one);
+      }));
 }
 
 // --- The new owner ---
 
+void Bridges::feed(queue::SendMulticasts action, bool is_last,
+                   const std::function<void(Fed)>& done) {
+  const std::lock_guard lock(mutex_);
+  if (service_ == nullptr) return done(Fed::later);
+  if (!bridges_.contains(action.bridge))
+    return ask(queue::ListBridges{},
+               [name = action.bridge, done](Bridges& self, const queue::Outcome& outcome) {
+                 if (outcome) self.reconcile(std::get<queue::ListBridgesResult>(*outcome).bridges);
+                 done(outcome && !self.bridges_.contains(name) ? Fed::enough : Fed::later);
+               });
+  const BridgePtr bridge = bridges_.at(action.bridge);
+  if (!bridge->needs_feed) return done(Fed::enough);
+  if (!bridge->is_resuming) action.position = {};  // its own is further
+  const StreamPosition position = action.position;
+  ++bridge->feeds_pending;
+  ask(std::move(action),
+      [bridge, position, is_last, done](Bridges& self, const queue::Outcome& outcome) {
+        if (bridge->stage == Bridge::Stage::over || bridge->is_handed_over) return done(Fed::later);
+        --bridge->feeds_pending;
+        if (outcome) {
+          self.update_counts(*bridge, std::get<queue::Bridge>(*outcome).counts);
+          if (position != StreamPosition{}) bridge->fed = position;
+          bridge->is_feed_complete |= is_last;
+          bridge->progress_at = net::mono_now();
+        }
+        self.review_feed(bridge);
+        if (!outcome) return done(Fed::later);
+        done(bridge->joined || bridge->stand_in ? Fed::listening : Fed::taken);
+      });
+}
+
 bool Bridges::awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events) {
-  if (events.empty() || !is_resume_loss(events.front())) return bridge->is_resuming = false;
+  if (events.empty() || !is_resume_loss(events.front())) {
+    bridge->needs_feed = events.empty() || !std::holds_alternative<Message>(events.front());
+    return bridge->is_resuming = false;
+  }
   bridge->postponed = std::move(events);
-  fed(bridge, {});
+  review_feed(bridge);
   return true;
 }
 
-void Bridges::fed(const BridgePtr& bridge, const StreamPosition& position) {
-  if (position != StreamPosition{}) bridge->fed = position;
+void Bridges::review_feed(const BridgePtr& bridge) {
   if (bridge->postponed.empty()) return;
-  if (messages_between(bridge->fed, bridge->position) == 0U) return end_resuming(bridge);
-  later(bridge, feed_patience, &Bridges::end_resuming);
+  // A loss of unknown size may not have moved the position.
+  if (bridge->position != bridge->stored && has_reached(bridge->fed, bridge->position))
+    bridge->needs_feed = false;
+  const bool waits = bridge->needs_feed && !bridge->is_feed_complete;
+  later(bridge, bridge->feed_timer, waits ? feed_patience : std::chrono::milliseconds(0),
+        &Bridges::end_resuming);
 }
 
-// What the feed has covered is not lost.
+// What the feed has covered is not lost. take() shortens the gaps of an ordered group.
 void Bridges::end_resuming(const BridgePtr& bridge) {
-  if (!std::exchange(bridge->is_resuming, false)) return;
-  bridge->timer.cancel();
+  if (bridge->postponed.empty() || bridge->feeds_pending != 0) return;
+  bridge->is_resuming = false;
   std::vector<Event> events = std::exchange(bridge->postponed, {});
-  const auto losses_end = std::ranges::find_if_not(events, is_resume_loss);
-  Lost& first = std::get<Lost>(events.front());
-  const std::uint64_t covered = messages_between(bridge->stored, bridge->fed).value_or(0);
-  if (messages_between(bridge->fed, bridge->position) == 0U ||
-      (first.count != 0 && covered >= first.count)) {
-    events.erase(events.begin(), losses_end);
-  } else if (first.count != 0) {
-    first.count -= covered;
+  bool is_covered = !bridge->needs_feed || bridge->is_feed_complete;
+  auto* first = std::get_if<Lost>(&events.front());
+  if (const auto covered = messages_between(bridge->stored, bridge->fed);
+      bridge->needs_feed && first != nullptr && first->count != 0 && covered) {
+    first->count -= std::min(first->count, *covered);
+    is_covered = first->count == 0;
   }
-  received(bridge, {}, std::move(events));
+  if (is_covered) events.erase(events.begin(), std::ranges::find_if_not(events, is_resume_loss));
+  received(bridge, std::move(events));
+  advance(bridge);
 }
 
 }  // namespace canopy::detail

@@ -1,21 +1,34 @@
-// What a Gateway needs of its bridges, wherever they run. Thread-safe; only drain() blocks.
+// What a Gateway needs of its bridges, wherever they run. Thread-safe; drain() and stop() block.
 #pragma once
 
 #include <chrono>
+#include <set>
 
 #include <canopy/bridge.hpp>
 #include <canopy/detail/initiate.hpp>
 
 #include "gateway/bridges/bridge_tokens.hpp"
+#include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::detail {
 
 // A bridge's filter is stored as the second line of its group's name. To a gateway of an earlier
 // version that is an invalid name, so it leaves the bridge idle instead of ignoring the filter.
-inline GroupName bridge_source(GroupName group, const std::string& filter) {
-  if (!filter.empty() || group.name.find('\n') != std::string::npos) group.name += '\n' + filter;
+// The choice of message groups follows it.
+inline GroupName bridge_source(GroupName group, const std::string& filter,
+                               MessageGroups groups = MessageGroups::by_publisher) {
+  if ((group.name + filter).find('\n') != std::string::npos)
+    return {"\n", group.creator};  // invalid
+  if (!filter.empty()) group.name += '\n' + filter;
+  if (groups == MessageGroups::by_key) group.name += queue::by_key_suffix;
   return group;
 }
+
+// What a stopping gateway waits for. Bridges that read a log need nothing, and do not count.
+struct BridgeWork {
+  std::size_t backlog = 0;  // messages
+  std::size_t movable = 0;  // bridges that another gateway could continue, or is taking over
+};
 
 class BridgeSet {
  public:
@@ -28,9 +41,13 @@ class BridgeSet {
   // These concern the bridges that run in this process.
   virtual void set_tokens(node::BridgeTokens tokens) = 0;
   virtual BridgeCounts counted() const = 0;
+  virtual BridgeWork work() const = 0;
+  // No bridge joins from now on. Returns the groups whose messages could not be read again later.
+  virtual std::set<GroupName> close() = 0;
   // Takes no further messages. Blocks until those that were taken are stored, or returns false.
   virtual bool drain(std::chrono::steady_clock::time_point deadline) = 0;
-  virtual void stop() = 0;
+  // Stores what is left until the deadline, without the executor, and then ends all bridges.
+  virtual void stop(std::chrono::steady_clock::time_point deadline) = 0;
 };
 
 }  // namespace canopy::detail

@@ -10,7 +10,7 @@
 // queue unavailable is sent again until it is taken: what a command has sent
 // already is left out. A group that cannot be joined is tried again, too.
 //
-// Thread-safe. Only drain() blocks. Handlers run on the node's executor, which has to
+// Thread-safe. Only drain() and stop() block. Handlers run on the node's executor, which has to
 // outlive this, and count as its work.
 #pragma once
 
@@ -21,6 +21,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,7 @@
 #include "gateway/bridges/backlog_mark.hpp"
 #include "gateway/bridges/bridge_set.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
+#include "gateway/bridges/local_publishes.hpp"
 #include "io/log_limit.hpp"
 #include "io/operation.hpp"
 #include "storage/partition/service.hpp"
@@ -55,8 +57,9 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
 
   // What they show from the next join on.
   void set_tokens(node::BridgeTokens tokens) override;
-  // Those that there were before this process.
-  void resume(const std::vector<queue::Bridge>& known);
+  // Starts the stored bridges. Each keeps `pause` until it listens, or has failed to join.
+  void start(std::shared_ptr<PublishPause> pause);
+  void start(std::shared_ptr<PublishPause> pause, const std::vector<queue::Bridge>& known);
 
   void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
   void remove(GroupName group, const std::string& queue, Completion<> done) override;
@@ -65,21 +68,32 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   // By all, since construction.
   BridgeCounts counted() const override;
 
+  BridgeWork work() const override;
+  std::set<GroupName> close() override;
   bool drain(std::chrono::steady_clock::time_point deadline) override;
-  // The queues are not called from now on, and what waits for them is given up.
-  void stop() override;
+  void stop(std::chrono::steady_clock::time_point deadline) override;
 
-  // --- When the queues' partition moves (bridge_handover.cpp) ---
+  // --- When a queue or its partition moves (bridge_handover.cpp) ---
 
-  enum class Fed : std::uint8_t { taken, enough, later };
+  // The successor's answer to a part.
+  enum class Fed : std::uint8_t {
+    taken,      // it is stored
+    listening,  // it is stored, and the successor has joined the group
+    enough,     // the successor needs neither this part nor any other
+    later,      // send it again
+  };
   // It must not call the handler within the call.
-  using Forward = std::function<void(queue::SendMulticasts, std::function<void(Fed)>)>;
+  using Forward =
+      std::function<void(queue::SendMulticasts, bool is_last, std::function<void(Fed)>)>;
 
-  // Call it first if another gateway may have had these queues until now.
-  void follow_others() { follows_others_ = true; }
-  // Instead of stop(): for a while, messages go to the queues' new owner, which calls feed().
-  void retire(Forward forward);
-  void feed(queue::SendMulticasts action, const std::function<void(Fed)>& done);
+  // From now on, queues may come and go with their bridges. With `is_movable`, so may the
+  // partition.
+  void join_cluster(Forward forward, bool is_movable);
+  // The partition is closing, so all bridges are handed over.
+  void retire();
+  // Whether it has retired or stopped, and no bridge is left.
+  bool is_over() const;
+  void feed(queue::SendMulticasts action, bool is_last, const std::function<void(Fed)>& done);
 
  private:
   struct Bridge;
@@ -93,32 +107,61 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void ask(queue::Action action, Then then);
   std::optional<queue::BridgeName> name_of(const GroupName& group, const std::string& queue) const;
 
+  using Step = void (Bridges::*)(const BridgePtr&);
+  void later(const BridgePtr& bridge, boost::asio::steady_timer& timer,
+             std::chrono::milliseconds pause, Step step);
+
+  // bridges.cpp
   void store(queue::BridgeName name, const std::shared_ptr<Add>& operation);
+  BridgePtr find(queue::BridgeName name) const;
+  std::vector<BridgePtr> all() const;
   BridgePtr ensure(const queue::Bridge& known);
   void reconcile(const std::vector<queue::Bridge>& known);
-  void end(const queue::BridgeName& name);
   BridgeInfo info(const Bridge& bridge) const;
+  void check_logs(const std::shared_ptr<void>& listing);
+  void check_topic(const BridgePtr& bridge, const std::shared_ptr<void>& listing);
 
-  static bool has_backlog(const Bridge& bridge);
-  void check_logs();
+  // bridge_joining.cpp
+  std::string token_of(const Bridge& bridge) const;
+  JoinOptions join_options(const Bridge& bridge) const;
   void join(const BridgePtr& bridge);
-  void joined(const BridgePtr& bridge, boost::system::error_code error, Subscription subscription);
-  void mark_next_backlog(Bridge& bridge);
+  void join_failed(const BridgePtr& bridge, boost::system::error_code error);
+  void joined(const BridgePtr& bridge, Subscription subscription);
+  void answer_additions(Bridge& bridge) const;
+  void join_stand_in(const BridgePtr& bridge);
+  void take_stand_in(Bridge& bridge);
+  void end_stand_in(const BridgePtr& bridge);
+
+  // bridge_copying.cpp
+  void advance(const BridgePtr& bridge);
+  bool watch(const BridgePtr& bridge);
   void receive(const BridgePtr& bridge);
-  void received(const BridgePtr& bridge, boost::system::error_code error,
-                std::vector<Event> events);
-  void send(const BridgePtr& bridge);
-  void sent(const BridgePtr& bridge, const queue::Outcome& outcome);
-  void send_rest(const BridgePtr& bridge);
-  void go_on(const BridgePtr& bridge);
-  void forward(const BridgePtr& bridge, queue::SendMulticasts action);
-  bool awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events);
-  void fed(const BridgePtr& bridge, const StreamPosition& position);
-  void end_resuming(const BridgePtr& bridge);
-  void later(const BridgePtr& bridge, std::chrono::milliseconds pause,
-             void (Bridges::*step)(const BridgePtr&));
+  boost::system::error_code take(Bridge& bridge, std::vector<Event> events);
+  void received(const BridgePtr& bridge, std::vector<Event> events);
   void lose(Bridge& bridge, std::uint64_t count);
   void missed(Bridge& bridge, std::uint64_t count, LossCause cause);
+  queue::SendMulticasts next_part(Bridge& bridge) const;
+  void send(const BridgePtr& bridge);
+  void sent(const BridgePtr& bridge, const queue::Outcome& outcome);
+  void update_counts(Bridge& bridge, const BridgeCounts& counts);
+  void log_refused(const Bridge& bridge, std::size_t count);
+
+  // bridge_ending.cpp
+  void finish(const BridgePtr& bridge);
+  void review(const BridgePtr& bridge);
+  void stop_listening(Bridge& bridge);
+  void flushed(const BridgePtr& bridge);
+  void give_up(Bridge& bridge);
+  void store_rest(const BridgePtr& bridge, std::unique_lock<std::mutex>& lock,
+                  std::chrono::steady_clock::time_point deadline);
+  void end(const BridgePtr& bridge);
+
+  // bridge_handover.cpp
+  void hand_over(const BridgePtr& bridge);
+  void forward(const BridgePtr& bridge, queue::SendMulticasts action);
+  bool awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events);
+  void review_feed(const BridgePtr& bridge);
+  void end_resuming(const BridgePtr& bridge);
 
   const NodeRef node_;
   const boost::asio::any_io_executor executor_;
@@ -129,13 +172,14 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
 
   mutable std::mutex mutex_;
   gateway::Service* service_;  // none: stopped
-  boost::asio::steady_timer retirement_;
-  Forward forward_;  // once retired
-  bool follows_others_ = false;
-  bool is_draining_ = false;
-  std::condition_variable progress_;  // for drain()
+  Forward forward_;            // in a cluster
+  bool is_movable_ = false;
+  bool is_closed_ = false;
+  std::shared_ptr<PublishPause> pause_;  // until the stored bridges are known
+  std::condition_variable progress_;     // for drain()
   node::BridgeTokens tokens_;
   std::map<queue::BridgeName, BridgePtr> bridges_;
+  std::set<BridgePtr> handed_over_;
   std::weak_ptr<const std::uint64_t> log_checks_;  // alive while a round runs
   std::uint64_t log_check_rounds_ = 0;
   BridgeCounts counted_;

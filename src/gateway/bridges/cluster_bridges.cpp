@@ -29,7 +29,8 @@ struct ClusterBridges::Order {
   enum class Verb : std::uint8_t { list, add, remove, feed };
   Verb verb = Verb::list;
   GroupName group;
-  std::string queue;  // with `feed`, the packed SendMulticasts instead
+  std::string queue;     // with `feed`, the packed SendMulticasts instead
+  bool is_last = false;  // of a feed; releases up to 0.4.0 ignore it
 };
 
 class ClusterBridges::OfPartition final : public node::Extension {
@@ -38,24 +39,13 @@ class ClusterBridges::OfPartition final : public node::Extension {
       : all_(all), local_(local), bridges_(std::move(bridges)) {
     const std::lock_guard lock(all_.mutex_);
     all_.running_.insert(bridges_);
-    if (all_.router_ == nullptr) bridges_->stop();
+    if (all_.router_ == nullptr) bridges_->stop({});
+    if (all_.is_closed_) bridges_->close();
     bridges_->set_tokens(all_.tokens_);
-    bridges_->list(&ignore_list);
+    bridges_->start(all_.pause_.lock());
   }
 
-  ~OfPartition() override {
-    const std::lock_guard lock(all_.mutex_);
-    bridges_->retire([all = all_.weak_from_this(), executor = all_.executor_](
-                         queue::SendMulticasts action, std::function<void(Bridges::Fed)> done) {
-      boost::asio::post(executor, [all, action = std::move(action), done = std::move(done)] {
-        if (const auto alive = all.lock()) alive->forward(action, done);
-      });
-    });
-    std::erase_if(all_.retired_, [](const auto& one) { return one.expired(); });
-    all_.retired_.push_back(bridges_);
-    all_.running_.erase(bridges_);
-    add_counts(all_.counted_before_, bridges_->counted());
-  }
+  ~OfPartition() override { bridges_->retire(); }
 
   void call(queue::Caller caller, queue::ExtensionCall request,
             std::shared_ptr<gateway::Call> call) override {
@@ -80,7 +70,8 @@ class ClusterBridges::OfPartition final : public node::Extension {
     if (order.verb == Order::Verb::feed) {
       auto action = queue::unpack<queue::SendMulticasts>(queue::buffer_from(order.queue));
       if (!action) return report(errc::protocol, {});
-      bridges.feed(std::move(*action), [report](Bridges::Fed result) {
+      bridges.feed(std::move(*action), order.is_last, [report](Bridges::Fed result) {
+        if (result == Bridges::Fed::listening) return report({}, {BridgeInfo()});
         if (result == Bridges::Fed::taken) return report({}, {});
         report(result == Bridges::Fed::later ? errc::unavailable : errc::conflict, {});
       });
@@ -99,11 +90,18 @@ class ClusterBridges::OfPartition final : public node::Extension {
 };
 
 std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
+                                                                bool is_movable,
                                                                 std::shared_ptr<Bridges> running) {
-  if (!running) {
+  if (!running)
     running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
-    running->follow_others();
-  }
+  const auto to_successor = [all = weak_from_this(), executor = executor_](
+                                queue::SendMulticasts action, bool is_last,
+                                std::function<void(Bridges::Fed)> done) {
+    boost::asio::post(executor, [all, action = std::move(action), is_last, done = std::move(done)] {
+      if (const auto alive = all.lock()) alive->forward(action, is_last, done);
+    });
+  };
+  running->join_cluster(to_successor, is_movable);
   return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
 
@@ -134,13 +132,15 @@ void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Or
 }
 
 // The answer is posted, because it may come while a lock of either class is held.
-void ClusterBridges::forward(const queue::SendMulticasts& action,
+void ClusterBridges::forward(const queue::SendMulticasts& action, bool is_last,
                              const std::function<void(Bridges::Fed)>& done) {
-  send(action.bridge.queue, {Order::Verb::feed, {}, queue::pack(action)},
-       [done, executor = executor_](error_code error, const auto&) {
-         const Bridges::Fed result = !error                       ? Bridges::Fed::taken
-                                     : error == errc::unavailable ? Bridges::Fed::later
-                                                                  : Bridges::Fed::enough;
+  send(action.bridge.queue, {Order::Verb::feed, {}, queue::pack(action), is_last},
+       [done, executor = executor_](error_code error, const auto& listening) {
+         const auto stored = listening.empty() ? Bridges::Fed::taken : Bridges::Fed::listening;
+         const Bridges::Fed result = !error ? stored
+                                     : error == errc::unavailable || error == errc::shutting_down
+                                         ? Bridges::Fed::later
+                                         : Bridges::Fed::enough;
          boost::asio::post(executor, [done, result] { done(result); });
        });
 }
@@ -170,6 +170,11 @@ void ClusterBridges::reconcile_at(const queue::QueueName& queue) { send(queue, {
 void ClusterBridges::reconcile() {
   const std::lock_guard lock(mutex_);
   if (router_ == nullptr) return;
+  std::erase_if(running_, [this](const auto& bridges) {
+    if (!bridges->is_over()) return false;
+    add_counts(counted_before_, bridges->counted());
+    return true;
+  });
   for (const auto& bridges : running_) bridges->list(&ignore_list);
 }
 
@@ -186,21 +191,41 @@ BridgeCounts ClusterBridges::counted() const {
   return sum;
 }
 
+BridgeWork ClusterBridges::work() const {
+  const std::lock_guard lock(mutex_);
+  BridgeWork sum;
+  for (const auto& bridges : running_) {
+    const BridgeWork one = bridges->work();
+    sum.backlog += one.backlog;
+    sum.movable += one.movable;
+  }
+  return sum;
+}
+
+std::set<GroupName> ClusterBridges::close() {
+  const std::lock_guard lock(mutex_);
+  is_closed_ = true;
+  std::set<GroupName> groups;
+  for (const auto& bridges : running_) groups.merge(bridges->close());
+  return groups;
+}
+
 bool ClusterBridges::drain(std::chrono::steady_clock::time_point deadline) {
   std::unique_lock lock(mutex_);
   const auto all = running_;
   lock.unlock();
+  for (const auto& bridges : all) bridges->drain({});  // so that all end at the same time
   bool is_done = true;
   for (const auto& bridges : all) is_done &= bridges->drain(deadline);
   return is_done;
 }
 
-void ClusterBridges::stop() {
-  const std::lock_guard lock(mutex_);
+void ClusterBridges::stop(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
   router_ = nullptr;
-  for (const auto& bridges : running_) bridges->stop();
-  for (const auto& retired : retired_)
-    if (const auto bridges = retired.lock()) bridges->stop();
+  const auto all = running_;
+  lock.unlock();
+  for (const auto& bridges : all) bridges->stop(deadline);
 }
 
 }  // namespace canopy::detail

@@ -4,60 +4,116 @@
 
 #include <canopy/error.hpp>
 
+#include "base/error_cause.hpp"
 #include "io/entropy.hpp"
-#include "storage/topic/message/trail.hpp"
+#include "overlay/node/diagnostics/missing_groups_query.hpp"
+#include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::node {
 
 namespace {
 
-topic::Attempt group_attempt(const boost::system::error_code& error) {
-  // A group without subscribers may not exist, and then nobody misses the message.
-  if (!error || error == errc::no_such_group) return {};
-  const bool is_final =
-      error == errc::denied || error == errc::bad_name || error == errc::too_large;
-  return {is_final ? topic::Attempt::failed : topic::Attempt::retry, error.message()};
+using boost::system::error_code;
+
+bool is_unknown_group(const error_code& error) {
+  return error == errc::no_such_group && error_cause(error) != ErrorCause::deleted;
 }
 
-void publish_chain(const detail::NodeRef& node, const topic::GroupBatch& batch,
-                   const topic::OnAttempts& done) {
-  struct Progress {
-    std::vector<topic::Attempt> attempts;
-    std::atomic<std::size_t> completed = 0;
-  };
-  const auto progress = std::make_shared<Progress>();
-  progress->attempts.resize(batch.deliveries.size());
-  PublishOptions options;
-  options.chain = system_entropy() | 1U;
-  for (std::size_t i = 0; i < batch.deliveries.size(); ++i) {
-    const topic::Delivery& delivery = batch.deliveries[i];
-    // A durable group recognizes a repeat after a crash. Several subscriptions may feed one log.
-    options.id = batch.subscription_arn + '/' + delivery.message_id;
-    // The trail comes first, because a bridge keeps only the first few headers.
-    options.headers = {{std::string(topic::trail_header), delivery.trail}};
-    for (const auto& [name, attribute] : delivery.content.attributes)
-      options.headers.emplace_back(name, attribute.value);
-    node.publish(GroupName::parse(batch.group), Payload(delivery.content.body.view()),
-                 PublishOptions(options),
-                 [progress, i, done](boost::system::error_code error, const PublishResult&) {
-                   progress->attempts[i] = group_attempt(error);
-                   if (++progress->completed == progress->attempts.size()) done(progress->attempts);
-                 });
+// A raw copy of a bridged message gets its original payload back.
+Payload group_content(const topic::Delivery& delivery, Headers& headers) {
+  std::optional<std::string> decoded;
+  headers = {{std::string(trail_header), delivery.trail}};
+  for (const auto& [name, attribute] : delivery.content.attributes) {
+    if (name == queue::encoding_attribute && attribute.value == "base64") {
+      decoded = queue::decode_payload(delivery.content.body.view());
+      if (decoded) continue;
+    }
+    headers.emplace_back(name, attribute.value);
   }
+  return Payload(decoded ? std::string_view(*decoded) : delivery.content.body.view());
 }
+
+class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
+ public:
+  GroupDelivery(detail::NodeRef node, topic::GroupBatch batch, topic::OnAttempts done)
+      : node_(std::move(node)),
+        batch_(std::move(batch)),
+        done_(std::move(done)),
+        errors_(std::max<std::size_t>(batch_.deliveries.size(), 1)) {}
+
+  void start() {
+    if (batch_.trusted && !batch_.was_durable && !batch_.deliveries.empty()) return publish();
+    node_.access(GroupName::parse(batch_.group),
+                 std::bind_front(&GroupDelivery::on_definition, shared_from_this()));
+  }
+
+ private:
+  bool needs_storage() const { return is_durable_.value_or(batch_.was_durable); }
+
+  void on_definition(error_code error, const GroupDefinition& definition) {
+    if (!error && definition.created) is_durable_ = definition.mode == GroupMode::durable;
+    // While a durable group is unknown, a subscriber makes a best-effort group of its name.
+    if (!error && !definition.created && needs_storage()) error = errc::no_storage;
+    if (!error && !batch_.trusted && definition.access && !definition.access->publish.everybody)
+      error = errc::denied;
+    if (error == errc::no_such_group && !needs_storage()) error = {};  // patterns may want it
+    if (!error && !batch_.deliveries.empty()) return publish();
+    std::ranges::fill(errors_, error);
+    report(false);
+  }
+
+  void publish() {
+    PublishOptions options;
+    options.chain = system_entropy() | 1U;
+    options.require_storage = needs_storage();
+    for (std::size_t i = 0; i < batch_.deliveries.size(); ++i) {
+      // A durable group recognizes a repeat after a crash. Several subscriptions may feed one log.
+      options.id = batch_.subscription_arn + '/' + batch_.deliveries[i].message_id;
+      const Payload payload = group_content(batch_.deliveries[i], options.headers);
+      node_.publish(GroupName::parse(batch_.group), payload, PublishOptions(options),
+                    std::bind_front(&GroupDelivery::on_published, shared_from_this(), i));
+    }
+  }
+
+  void on_published(std::size_t index, error_code error, const PublishResult& result) {
+    errors_[index] = error;
+    if (index == 0 && !error && result.persisted && result.stored_in.empty()) is_durable_ = true;
+    if (++completed_ != errors_.size()) return;
+    if (needs_storage() || std::ranges::none_of(errors_, is_unknown_group)) return report(false);
+    detail::Completion<bool> answered = [self = shared_from_this()](error_code failure,
+                                                                    bool may_lack_groups) {
+      self->report(!failure && !may_lack_groups);
+    };
+    node_.run(MissingGroupsQuery{}, std::move(answered));
+  }
+
+  // `is_unused`: an unknown group has neither a log nor subscribers, so nobody misses the message.
+  void report(bool is_unused) const {
+    std::vector<topic::Attempt> attempts(errors_.size());
+    for (std::size_t i = 0; i < errors_.size(); ++i) {
+      const error_code& error = errors_[i];
+      if (!error || (is_unused && is_unknown_group(error))) continue;
+      const bool is_final =
+          error == errc::denied || error == errc::bad_name || error == errc::too_large;
+      attempts[i] = {is_final ? topic::Attempt::failed : topic::Attempt::retry, error.message()};
+    }
+    attempts.back().is_durable = is_durable_;
+    done_(attempts);
+  }
+
+  const detail::NodeRef node_;
+  const topic::GroupBatch batch_;
+  const topic::OnAttempts done_;
+  std::vector<error_code> errors_;
+  std::atomic<std::size_t> completed_ = 0;
+  std::optional<bool> is_durable_;
+};
 
 }  // namespace
 
 void publish_to_group(const detail::NodeRef& node, topic::GroupBatch batch,
                       topic::OnAttempts done) {
-  if (batch.trusted) return publish_chain(node, batch, done);
-  const GroupName group = GroupName::parse(batch.group);
-  node.access(group, [node, batch = std::move(batch), done = std::move(done)](
-                         boost::system::error_code error, const GroupDefinition& definition) {
-    if (!error && definition.access && !definition.access->publish.everybody) error = errc::denied;
-    if (!error || error == errc::no_such_group) return publish_chain(node, batch, done);
-    done(std::vector<topic::Attempt>(batch.deliveries.size(), group_attempt(error)));
-  });
+  std::make_shared<GroupDelivery>(node, std::move(batch), std::move(done))->start();
 }
 
 }  // namespace canopy::node

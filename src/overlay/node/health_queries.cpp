@@ -1,5 +1,6 @@
 #include "overlay/node/health_queries.hpp"
 
+#include "overlay/node/diagnostics/missing_groups_query.hpp"
 #include "overlay/node/start_operation.hpp"
 
 namespace canopy::node {
@@ -37,4 +38,11 @@ void HealthQueries::forget(Node& node, std::string name, detail::Completion<bool
                    });
 }
 
+void perform(Overlay& overlay, MissingGroupsQuery /*query*/,
+             const std::shared_ptr<Operation<bool>>& done) {
+  done->complete({}, overlay.may_lack_groups());
+}
+
 }  // namespace canopy::node
+
+template void canopy::detail::NodeRef::run(node::MissingGroupsQuery, Completion<bool>) const;

@@ -241,6 +241,13 @@ Health Overlay::current_health(NodeFacts facts) {
   return health;
 }
 
+// While a ring restarts, the peers that are back may not have passed on their copies yet.
+bool Overlay::may_lack_groups() {
+  const bool is_starting = net::mono_now() - started_at_ < std::chrono::minutes(1);
+  return awaits_copies() ||
+         bootstrap_.missing_neighbors() >= (is_starting ? 1 : config_.scribe.root_replicas);
+}
+
 bool Overlay::forget_peer(const std::string& name) {
   const MonoTime at = net::mono_now();
   for (const GonePeer& gone : neighbors_.gone().list(at))

@@ -122,6 +122,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void assess(Effort effort, const NodeFacts& facts, const Assessed& done);
   void observe(const std::vector<Counter>& counters) { monitor_.observe(counters); }
   bool forget_peer(const std::string& name);
+  // Whether a group that the ring does not know may be defined on peers that are away.
+  bool may_lack_groups();
   const OperationContext& context() const noexcept { return peer_.context(); }
   GroupAdmin& admin() noexcept { return peer_.admin(); }
   Messaging& messaging() noexcept { return peer_.messaging(); }

@@ -3,6 +3,7 @@
 #include "base/prefetch.hpp"
 #include "overlay/node/node_core.hpp"
 #include "overlay/node/overlay.hpp"
+#include "overlay/wire/key_header.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::node {
@@ -76,6 +77,7 @@ PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
                             detail::Completion<PublishResult> done, Recipients recipients,
                             std::string_view condition) {
+  wire::add_key_header(options.headers, options.key);
   auto size = wire::encoded_size(options.headers, payload.view(), payload_bytes_max_);
   if (options.id.size() > wire::publish_id_bytes_max) size = errc::too_large;
   const bool has_id = !options.id.empty();

@@ -106,14 +106,20 @@ void Messaging::confirm_when_online(BatchOutcome outcome, Duration timeout,
 void Messaging::send(const wire::GroupName& name, wire::Batch batch, std::uint32_t offset,
                      const PublishOptions& options, const BatchObserverRef& done,
                      wire::LabelsRef labels) {
+  if (gate_.refuses(name.name, name.creator, batch) && options.only_queue_group.empty()) {
+    break_chain(options.chain);
+    return done->report({offset, batch.count, errc::shutting_down});
+  }
   const std::optional<Duration> timeout = explicit_timeout(options);
   auto outage = timeout ? scribe::OutagePolicy::wait : scribe::OutagePolicy::extend_timeout;
   if (!is_application_group(name)) outage = scribe::OutagePolicy::fail;
   // Scribe calls `on_wait` only while it still has `finish`.
   const auto on_wait = [observer = done.get()] { observer->report({}); };
   const Ack ack = options.require_storage ? std::max(options.ack, Ack::root) : options.ack;
-  auto finish = [this, done, offset, ack, outage, chain = options.chain,
+  const bool is_counted = outage != scribe::OutagePolicy::fail && gate_.enter(batch.count);
+  auto finish = [this, done, offset, ack, outage, is_counted, chain = options.chain,
                  required = options.require_storage](const scribe::PublishOutcome& outcome) {
+    if (is_counted) gate_.leave(outcome.count);
     boost::system::error_code error = outcome.error;
     if (required && !error && !outcome.persisted) {
       error = explained(errc::no_storage, ErrorCause::not_stored);

@@ -7,6 +7,7 @@
 
 #include "overlay/peer/common/batch_outcome.hpp"
 #include "overlay/peer/offline_hold.hpp"
+#include "overlay/peer/publish_gate.hpp"
 #include "overlay/peer/subscriptions/pattern_subscriptions.hpp"
 #include "overlay/peer/subscriptions/queue_members.hpp"
 #include "overlay/wire/batch.hpp"
@@ -31,6 +32,8 @@ class Messaging {
   void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
                const PublishOptions& options, const BatchObserverRef& done, bool named,
                wire::LabelsRef labels);
+  PublishGate& gate() noexcept { return gate_; }
+  OfflineHold& hold() noexcept { return offline_; }
   HeadStarts& head_starts() noexcept { return memberships_.head_starts(); }
   // As interest::EarlyStart::when_not_created().
   void when_not_created(const GroupName& group, std::function<void()> done);
@@ -62,6 +65,7 @@ class Messaging {
   QueueMembers& queue_members_;
   delivery::Parts& interest_;
   OfflineHold& offline_;
+  PublishGate gate_;
 };
 
 }  // namespace canopy::node

@@ -33,6 +33,7 @@ void OfflineHold::hold(std::size_t bytes, Duration timeout, Task task) {
   // Outcomes have no bytes, and are limited by the publishes that were in flight.
   if (bytes != 0 && bytes_ >= node_.scribe().config().pending_bytes_max / 2)
     return task(errc::queue_full);
+  if (pause_max_ != Duration()) pause_end_ = std::min(pause_end_, node_.host.now() + pause_max_);
   bytes_ += bytes + task_bytes;
   held_[++last_number_] = {bytes + task_bytes, std::move(task)};
   deadlines_.emplace(node_.host.now() + timeout, last_number_);
@@ -48,9 +49,19 @@ void OfflineHold::review() {
   is_review_due_ = false;
   while (!deadlines_.empty() && deadlines_.begin()->first <= node_.host.now())
     finish(deadlines_.extract(deadlines_.begin()).mapped(), errc::timed_out);
-  while (!held_.empty() && !is_unsettled()) finish(held_.begin()->first, {});
-  if (held_.empty()) deadlines_.clear();
+  node_.host.now() >= pause_end_ ? resume() : release();
   review_later();
+}
+
+void OfflineHold::resume() {
+  pause_max_ = {};
+  pause_end_ = never;
+  release();
+}
+
+void OfflineHold::release() {
+  while (!held_.empty() && !must_wait()) finish(held_.begin()->first, {});
+  if (held_.empty()) deadlines_.clear();
 }
 
 void OfflineHold::finish(std::uint64_t number, errc error) {

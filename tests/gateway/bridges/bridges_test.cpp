@@ -84,7 +84,7 @@ class BridgesTest : public testing::Test {
     node_.start([&active](error_code error) { active = !error; });
     EXPECT_TRUE(eventually([&active] { return active; }));
   }
-  ~BridgesTest() override { bridges_->stop(); }
+  ~BridgesTest() override { bridges_->stop({}); }
 
   static NodeOptions options() {
     NodeOptions options;
@@ -169,8 +169,17 @@ TEST_F(BridgesTest, KeepTheMarkIfTheyStopWithALossThatIsNotStored) {
   queues_.error = queue::Error{queue::ErrorCode::invalid_parameter_value, "no"};
   publish("a");
   EXPECT_TRUE(eventually([this] { return list().at(0).counts.lost == 1; }));
-  bridges_->stop();
+  bridges_->stop({});
   EXPECT_TRUE(is_marked());
+}
+
+TEST_F(BridgesTest, ListTheirBacklog) {
+  add(prices, "jobs");
+  queues_.holds = true;
+  for (const char* body : {"a", "b", "c"}) publish(body);
+  EXPECT_TRUE(eventually([this] { return list().at(0).backlog == 3; }));
+  queues_.release();
+  EXPECT_TRUE(eventually([this] { return list().at(0).backlog == 0; }));
 }
 
 TEST_F(BridgesTest, AskAsTheQueuesOwner) {
@@ -278,7 +287,7 @@ TEST_F(BridgesTest, AnswersOfQueuesThatComeAfterTheEndAreIgnored) {
   queues_.holds = true;
   publish("a");
   EXPECT_TRUE(eventually([this] { return queues_.asked == 1; }));
-  bridges_->stop();
+  bridges_->stop({});
   queues_.release();
   EXPECT_TRUE(eventually([this] { return subscriptions() == 0; }));
   error_code refused;

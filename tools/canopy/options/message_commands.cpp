@@ -12,6 +12,7 @@
 #include "canopy/output.hpp"
 #include "common/whole_number.hpp"
 #include "overlay/node/convert/replay_text.hpp"
+#include "overlay/wire/key_header.hpp"
 #include "overlay/wire/log_labels.hpp"
 
 namespace canopy::tools {
@@ -274,6 +275,7 @@ class MessageCommands final : public CommandSet {
           "none");
     if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
     publish_.headers = parse_headers("publish", headers_);
+    wire::add_key_header(publish_.headers, publish_.key);
     publish_.token = presented_token(token_file_);
     arguments_.command = publish_;
   }

@@ -20,15 +20,16 @@ constexpr const char* bridge_footer =
     "  canopy bridge remove prices jobs\n\n"
     "A message has the attributes canopy.group, canopy.publisher, canopy.incarnation and\n"
     "canopy.sequence, and the publisher's headers as far as Amazon's rules allow. A body that\n"
-    "is not text is base64-encoded, with canopy.encoding=base64.\n";
+    "is empty or not text is base64-encoded, with canopy.encoding=base64.\n";
 
 constexpr const char* add_footer =
     "Prints \"bridged\" once the bridge is stored and subscribed. Adding an existing bridge\n"
-    "changes nothing. On a FIFO queue each publisher gets its own message group, which\n"
-    "preserves its order.";
+    "changes nothing. On a FIFO queue each publishing daemon gets its own message group.\n"
+    "With --by-key each key does, whichever daemons its messages come from.";
 
 constexpr const char* remove_footer =
-    "The queue and its messages stay. Deleting the queue removes its bridges, too.";
+    "The bridge first stores its backlog. The queue and its messages stay. Deleting the queue\n"
+    "removes its bridges, too.";
 
 constexpr const char* list_footer =
     "SENT        messages written to the queue\n"
@@ -38,7 +39,8 @@ constexpr const char* list_footer =
     "            so it is not a count of losses.\n"
     "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
     "            A root failure counts as 1. Alert on this counter.\n"
-    "REFUSED     larger than the queue's MaximumMessageSize, or empty\n"
+    "REFUSED     payloads above the queue's MaximumMessageSize; the daemon's log names them\n"
+    "BACKLOG     messages that still wait for the queue or topic\n"
     "Counters survive restarts. --json also counts base64-encoded bodies (encoded) and\n"
     "headers that could not become attributes (headers_left_out).";
 
@@ -51,6 +53,8 @@ class BridgeParser::Words {
     bridge.footer(bridge_footer);
     cli::Command subscribe = add("add", "Subscribe a queue to a group", add_footer, add_);
     add_names(subscribe, add_);
+    subscribe.flag("--by-key", add_.by_key,
+                   "In a FIFO queue or topic, a message's --key is its message group");
     subscribe
         .option("--token-file", add_.token_file,
                 "With --server, a token that may join the group (default: that in CANOPY_TOKEN)")

@@ -16,6 +16,7 @@ struct BridgeAdd {
   std::string queue;
   std::string filter = {};
   std::string token_file = {};
+  bool by_key = false;
 };
 struct BridgeRemove {
   std::string group;

@@ -56,6 +56,7 @@ Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*
   if (!filter.empty()) context.client.require_log_labels("--filter", context.deadline());
   control::BridgeName name;
   name.set_filter(filter);
+  if constexpr (requires { command.by_key; }) name.set_by_key(command.by_key);
   *name.mutable_group() = control::to_proto(parse_group(group));
   name.set_queue(queue);
   auto request = control::request(verb, std::move(name));
@@ -73,8 +74,8 @@ std::string state_of(const control::Bridge& bridge) {
 }
 
 void print_bridges(const control::Bridges& all, const std::string& cluster) {
-  std::vector<std::vector<std::string>> rows{
-      {"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN", "LOST", "REFUSED", "STATE"}};
+  std::vector<std::vector<std::string>> rows{{"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE",
+                                              "UNSEEN", "LOST", "REFUSED", "BACKLOG", "STATE"}};
   for (const control::Bridge& bridge : all.bridges()) {
     const control::BridgeCounts& counts = bridge.counts();
     // A name alone means the daemon's region, also to `bridge remove`.
@@ -84,13 +85,15 @@ void print_bridges(const control::Bridges& all, const std::string& cluster) {
                     queue, std::to_string(counts.sent()), std::to_string(counts.duplicates()),
                     std::to_string(counts.late()), std::to_string(counts.unseen()),
                     std::to_string(counts.lost()), std::to_string(counts.refused()),
-                    state_of(bridge)});
+                    std::to_string(bridge.backlog()), state_of(bridge)});
   }
   print(table(rows));
 }
 
 int run(Context& context, const BridgeAdd& command) {
   require_utf8("the queue", command.queue);
+  if (command.by_key && !context.client.version(context.deadline()).bridge_keys())
+    throw Failure("this daemon does not support --by-key: upgrade canopyd");
   const std::string token(
       context.client.address().server ? trim_blanks(presented_token(command.token_file)) : "");
   const auto added = ask_of_bridge<control::Bridges>(context, &control::Request::mutable_add_bridge,
@@ -99,6 +102,9 @@ int run(Context& context, const BridgeAdd& command) {
     throw Failure(
         "unexpected response from the daemon: check that canopy and canopyd have the same version");
   const control::Bridge& bridge = added.bridges(0);
+  if (command.by_key && !bridge.by_key())
+    throw Failure(
+        "this bridge exists without --by-key: remove it with `canopy bridge remove` first");
   if (context.json)
     print_json(to_json(bridge));
   else

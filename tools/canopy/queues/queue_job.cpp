@@ -3,15 +3,14 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "base/base64.hpp"
 #include "canopy/output.hpp"
 #include "canopy/stop_signals.hpp"
+#include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::tools {
 namespace {
 
 constexpr std::string_view attribute_variable_prefix = "CANOPY_ATTRIBUTE_";
-constexpr std::string_view encoding_attribute = "canopy.encoding";
 // Linux refuses to start a program with a larger environment than 128 KiB under some limits.
 constexpr std::size_t attribute_variables_bytes_max = std::size_t{64} << 10;
 
@@ -22,7 +21,8 @@ const boost::json::object& object_in(const boost::json::object& object, std::str
 }
 
 bool needs_decoding(const QueueWork& command, const boost::json::object& message) {
-  const auto& encoding = object_in(object_in(message, "MessageAttributes"), encoding_attribute);
+  const auto& encoding =
+      object_in(object_in(message, "MessageAttributes"), queue::encoding_attribute);
   return command.decode && text_of(encoding, "StringValue") == "base64";
 }
 
@@ -36,7 +36,7 @@ ShellCommand::Variables attribute_variables(const QueueWork& command,
     for (const auto& attribute : attributes) {
       const std::string_view key = attribute.key();
       if (key.starts_with("canopy.") != own) continue;
-      if (key == encoding_attribute && needs_decoding(command, message)) continue;
+      if (key == queue::encoding_attribute && needs_decoding(command, message)) continue;
       const boost::json::object& given = object_in(attributes, key);
       const bool is_binary = given.contains("BinaryValue");
       const std::string name =
@@ -72,7 +72,7 @@ ShellCommand::Variables job_variables(const QueueWork& command,
 std::optional<std::string> QueueJob::input_of(const QueueWork& command,
                                               const boost::json::object& message) {
   std::string body = text_of(message, "Body");
-  if (needs_decoding(command, message)) return from_base64(body);
+  if (needs_decoding(command, message)) return queue::decode_payload(body);
   return body;
 }
 

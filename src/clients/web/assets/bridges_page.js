@@ -71,6 +71,7 @@ function columns(status) {
     numberColumn('Late', (bridge) => bridge.late, undefined, 'warn'),
     numberColumn('Duplicates', (bridge) => bridge.duplicates),
     numberColumn('Sent', (bridge) => bridge.sent),
+    numberColumn('Backlog', (bridge) => bridge.backlog),
     numberColumn('Rate', (bridge) => bridge.rate, rate),
     isAdmin(status) && actionColumn((bridge) => rowButton('Remove…',
       `${bridge.group} to ${bridge.queue}`, () => removeBridge(bridge), 'bad')),

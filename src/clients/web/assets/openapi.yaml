@@ -113,7 +113,12 @@ paths:
           description: Replay a durable group from `earliest`, a position, a time or an age.
           schema: {type: string}
         - {name: consumer, in: query, description: Resume this consumer., schema: {type: string}}
-        - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
+        - &bridgeFilter
+          {name: filter, in: query, description: Stored names to take., schema: {type: string}}
+        - name: by_key
+          in: query
+          description: A message's key is its message group in a FIFO queue or topic.
+          schema: {type: boolean}
         - name: until_end
           in: query
           description: End after the last message that a durable group has stored now.
@@ -337,10 +342,11 @@ paths:
       operationId: addBridge
       summary: Feed a queue or topic from a group that the caller may join
       x-right: admin
-      parameters: &bridgeParameters
+      parameters:
         - *group
         - *groupToken
-        - name: queue
+        - &bridgeQueue
+          name: queue
           in: query
           required: true
           description: A queue's name or URL, `topic:NAME`, or a topic's ARN.
@@ -354,7 +360,7 @@ paths:
       operationId: removeBridge
       summary: Remove a bridge, and keep the messages in its queue
       x-right: admin
-      parameters: *bridgeParameters
+      parameters: [*group, *groupToken, *bridgeQueue, *bridgeFilter]
       responses: *stored
   /v1/ws:
     get:
@@ -886,6 +892,8 @@ components:
         filter: {type: string}
         joined: {type: boolean}
         problem: {type: string, description: Empty if it works.}
+        by_key: {type: boolean}
+        backlog: *long
         sent: *long
         duplicates: *long
         late: *long

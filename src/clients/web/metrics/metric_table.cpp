@@ -332,7 +332,7 @@ constexpr MetricRow metric_rows[] = {
     {"bridge.late", "Messages skipped as too old to check for duplicates."},
     {"bridge.unseen", "Gaps in publishers' sequence numbers, which need not be losses."},
     {"bridge.lost", "Group messages that bridges missed."},
-    {"bridge.refused", "Messages that were empty or too large for the queue."},
+    {"bridge.refused", "Messages that were too large for the queue."},
     {"bridge.encoded", "Messages that bridges stored as Base64."},
     {"bridge.headers_left_out", "Headers that could not become message attributes."},
 

@@ -202,6 +202,11 @@ StreamPosition SubscriptionState::position() {
   return position_;
 }
 
+std::size_t SubscriptionState::queued_events() {
+  const std::lock_guard lock(*this);
+  return size();
+}
+
 void SubscriptionState::set_position(const StreamPosition& position) {
   std::lock_guard lock(*this);
   position_ = position;

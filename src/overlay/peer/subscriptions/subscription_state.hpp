@@ -128,6 +128,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void leave();
   void drain();
   StreamPosition position();
+  // The number of queued events, with every message of a run.
+  std::size_t queued_events();
 
   // Takes events without waiting. If it leaves none, `ready` is called once there are some again,
   // as in take_runs().

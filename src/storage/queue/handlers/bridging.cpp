@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/codec/archive.hpp"
+#include "storage/queue/api/bridged_message.hpp"
 #include "storage/queue/format/multicast_entry.hpp"
 #include "storage/queue/validation/message_checks.hpp"
 
@@ -65,7 +66,7 @@ Prepared Bridging::prepare(AddBridge action, const Caller& caller) {
   if (const auto found = bridges_.find(key); found != bridges_.end())
     return shown(key, found->second);
   const MessageAttributes attributes = attributes_of({}, key.group.name + '@' + key.group.creator);
-  if (auto error = check_message_attributes(attributes, state_.config.limits))
+  if (auto error = check_message_attributes(attributes, state_.config.limits, Sender::bridge))
     return Outcome(std::move(*error));
   return state_.command(command::AddBridge{key.queue, key.group});
 }
@@ -128,11 +129,13 @@ Prepared Bridging::prepare(SendMulticasts action, const Caller& caller) {
   if (!bridges_.contains({send.queue, send.group})) return Outcome(no_such_bridge());
   send.counted.lost = action.lost;
   send.position = action.position;
+  const bool by_key = send.group.name.ends_with(by_key_suffix);
   for (Multicast& multicast : action.multicasts) {
     const MulticastId id = multicast.id;
-    MulticastEntry made =
-        entry_of(std::move(multicast), action.shown_group, (*queue)->fifo(), state_.config.limits);
-    if (sending_.check(**queue, made.entry)) {
+    const bool fits = multicast.body.size() <= (*queue)->settings.message_bytes_max;
+    MulticastEntry made = entry_of(std::move(multicast), action.shown_group, (*queue)->fifo(),
+                                   by_key, state_.config.limits);
+    if (!fits || sending_.check(**queue, made.entry, Sender::bridge)) {
       ++send.counted.refused;
       continue;
     }

@@ -34,13 +34,14 @@ Error too_long(std::string_view what_is_wrong, std::size_t bytes_max) {
 
 // A topic has acknowledged its messages already, and an envelope can exceed the largest limit that
 // a queue can set. So only a queue that has chosen a lower one refuses them, and never a dead
-// letter.
+// letter. A bridge checks its payloads before it encodes them.
 bool exceeds_size(const Queue& queue, const SendEntry& entry, Sender sender) {
   constexpr std::size_t default_bytes_max = QueueLimits().message_bytes_max;
   const std::size_t bytes_max = queue.settings.message_bytes_max;
-  if (sender == Sender::dead_letters) return false;
+  if (sender == Sender::dead_letters || sender == Sender::bridge) return false;
   if (sender == Sender::topic && bytes_max >= default_bytes_max) return false;
-  return size_of(entry) > bytes_max;
+  return size_of(entry) > bytes_max &&
+         (sender == Sender::client || published_size_of(entry) > bytes_max);
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 #include "base/text.hpp"
 #include "base/text/decimal.hpp"
 #include "base/text/wildcard.hpp"
+#include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::queue {
 
@@ -188,6 +189,16 @@ std::size_t size_of(const SendEntry& entry) noexcept {
   return size;
 }
 
+std::size_t published_size_of(const SendEntry& entry) {
+  std::size_t size = entry.body.size();
+  if (entry.attributes.contains(encoding_attribute))
+    if (const auto payload = decode_payload(entry.body.view())) size = payload->size();
+  for (const auto& [name, attribute] : entry.attributes)
+    if (!is_bridge_attribute(name))
+      size += name.size() + attribute.type.size() + attribute.value.size();
+  return size;
+}
+
 bool is_message_text(std::string_view text) { return !first_forbidden(text); }
 
 std::optional<Error> check_body(std::string_view body) {
@@ -197,7 +208,10 @@ std::optional<Error> check_body(std::string_view body) {
 
 std::optional<Error> check_message_attributes(const MessageAttributes& attributes,
                                               const Limits& limits, Sender sender) {
-  if (attributes.size() > limits.attributes_max) {
+  std::size_t count = attributes.size();
+  if (count > limits.attributes_max && sender != Sender::client)
+    for (const auto& [name, attribute] : attributes) count -= is_bridge_attribute(name) ? 1 : 0;
+  if (count > limits.attributes_max) {
     return invalid(
         fmt::format("Number of message attributes [{}] exceeds the allowed maximum [{}].",
                     attributes.size(), limits.attributes_max));

@@ -12,11 +12,14 @@
 
 namespace canopy::queue {
 
-// A queue takes more from a topic than from a client.
-enum class Sender : std::uint8_t { client, topic, dead_letters /* of a topic */ };
+// A queue takes more from a topic or a bridge than from a client.
+enum class Sender : std::uint8_t { client, topic, dead_letters /* of a topic */, bridge };
 
 // As the limit on messages counts: body, and names, types and values of attributes.
 std::size_t size_of(const SendEntry& entry) noexcept;
+
+// The same without the attributes and the encoding that a bridge has added.
+std::size_t published_size_of(const SendEntry& entry);
 
 // Whether it has only the characters of XML 1.0, which every message has to be
 // able to travel in.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/queue/api/bridged_message.hpp"
 #include "storage/topic/message/trail.hpp"
 
 namespace canopy::topic {
@@ -56,7 +57,9 @@ void BridgeInbox::publish(queue::Message& bridged) {
   if (!may_enter(message.trail, topic_.arn)) return topic_.count_stopped(message.trail, topic_.arn);
   message.trail += trail_mark(topic_.host.full_group_name(attributes["canopy.group"].value));
   if (topic_.fifo) {
-    message.content.group_id = attributes["canopy.publisher"].value;
+    const bool has_key = attributes.contains(queue::message_group_attribute);
+    message.content.group_id =
+        attributes[has_key ? queue::message_group_attribute : "canopy.publisher"].value;
     message.content.deduplication_id = bridged.message_id;
   }
   message.content.body = bridged.body;

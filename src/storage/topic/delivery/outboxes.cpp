@@ -69,9 +69,25 @@ void Outboxes::send(const Subscription& subscription, std::vector<Delivery> deli
   if (subscription.target_queue)
     return send_to_queue(topic_, *subscription.target_queue, contents_of(std::move(deliveries)),
                          std::move(done));
-  topic_.host.publish(
-      {subscription.endpoint, subscription.trusted, std::move(deliveries), subscription.arn},
-      std::move(done));
+  auto remember_mode = [this, number = subscription.number,
+                        done = std::move(done)](const std::vector<Attempt>& attempts) {
+    const Subscription* current = topic_.subscriptions().find(number);
+    if (current != nullptr && !attempts.empty() &&
+        attempts.back().is_durable == !current->feeds_log) {
+      Subscription changed = *current;
+      changed.feeds_log = !changed.feeds_log;
+      topic_.store(std::move(changed));
+      topic_.journal.commit();
+    }
+    done(attempts);
+  };
+  topic_.host.publish({subscription.endpoint, subscription.trusted, std::move(deliveries),
+                       subscription.arn, subscription.feeds_log},
+                      lifetime_.guard(std::move(remember_mode)));
+}
+
+void Outboxes::look_up_group(const Subscription& subscription) {
+  send(subscription, {}, [](const std::vector<Attempt>&) {});
 }
 
 // Takes the subscription's number, because it may be deleted while the signing key is fetched.

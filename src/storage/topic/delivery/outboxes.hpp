@@ -22,6 +22,8 @@ class Outboxes {
   void give_up(const Subscription& subscription, Delivery delivery, const std::string& reason);
   // Whether new messages for this queue subscriber must line up behind its backlog.
   bool holds_back(const Subscription& subscription) const;
+  // Finds out whether its group is durable, because nobody can tell while that is unavailable.
+  void look_up_group(const Subscription& subscription);
   // Must be called before a subscription is erased.
   void discard(const Subscription& subscription);
 

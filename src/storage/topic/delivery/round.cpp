@@ -23,9 +23,7 @@ bool is_raw(const Subscription& subscription, const Message& message) {
 }
 
 bool may_loop(const Topic& topic, const std::string& trail, const std::string& group) {
-  // A bridge adds up to five attributes of its own, and leaves the trail out if it does not fit.
-  const bool keeps_trails = topic.context.config.queue_limits.attributes_max > 5;
-  return !trail.empty() && (!keeps_trails || !may_enter(trail, topic.host.full_group_name(group)));
+  return !trail.empty() && !may_enter(trail, topic.host.full_group_name(group));
 }
 
 }  // namespace

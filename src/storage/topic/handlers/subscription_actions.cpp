@@ -189,6 +189,7 @@ json::object subscribe(ActiveTopic& topic, const Request& request) {
         topic.arn + ':' + Uuid::from_random_bits(high, topic.host.entropy()).to_string();
     if (!needs_confirmation(subscription, request.caller)) activate(topic, subscription, true);
   }
+  if (subscription.is_group()) topic.outboxes.look_up_group(subscription);
   if (subscription.state == confirmed) return {{"SubscriptionArn", topic.store(subscription).arn}};
   request_confirmation(topic, subscription, request);
   return {{"SubscriptionArn", wants_arn ? subscription.arn : "pending confirmation"}};

@@ -7,11 +7,9 @@
 
 #include "base/crypto.hpp"
 #include "base/text.hpp"
+#include "base/text/own_headers.hpp"
 
 namespace canopy::topic {
-
-// The header that carries the trail through a group.
-inline constexpr std::string_view trail_header = "canopy-trail";
 
 // `place` is a topic's ARN or a group's NAME@CREATOR.
 inline std::string trail_mark(std::string_view place) {

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,6 +23,7 @@ struct Attempt {
   enum Verdict : std::uint8_t { delivered, retry, failed };
   Verdict verdict = delivered;
   std::string reason = {};
+  std::optional<bool> is_durable = {};  // if the attempt has shown whether its group is
 };
 using OnAttempt = std::function<void(const Attempt&)>;
 using OnAttempts = std::function<void(const std::vector<Attempt>&)>;  // one for each message
@@ -37,6 +39,7 @@ struct GroupBatch {
   bool trusted = false;  // may use this peer's own right to publish
   std::vector<Delivery> deliveries;
   std::string subscription_arn;
+  bool was_durable = false;
 };
 
 class Host {
@@ -54,6 +57,7 @@ class Host {
   virtual void call_gateway(queue::Caller caller, queue::Action action, OnOutcome done) = 0;
 
   virtual void post(HttpPost request, OnAttempt done) = 0;
+  // A batch without deliveries only looks the group up, and yields one attempt.
   virtual void publish(GroupBatch batch, OnAttempts done) = 0;
   // Adds the default creator if the name has none.
   virtual std::string full_group_name(const std::string& group) = 0;

@@ -28,7 +28,8 @@ struct SubscriptionRecord {
   Millis token_expiry = 0;
   bool authenticated = false;  // the confirmation was signed
   bool authenticate_on_unsubscribe = false;
-  bool trusted = false;  // the operator created it
+  bool trusted = false;    // the operator created it
+  bool feeds_log = false;  // its group was durable when it was last seen
 };
 
 struct Subscription : SubscriptionRecord {

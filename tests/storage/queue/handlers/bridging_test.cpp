@@ -146,10 +146,12 @@ TEST_F(BridgingTest, HeadersThatCannotBeAttributesAreLeftOutAndCounted) {
   one.headers = {{"a b", "no name"},   {"empty", ""},      {"canopy.group", "x"},
                  {"AWS.trace", "x"},   {"twice", "first"}, {"twice", "second"},
                  {"bytes", {"\0", 1}}, {"1", "x"},         {"2", "x"},
-                 {"3", "x"},           {"4", "x"},         {"too-many", "x"}};
-  EXPECT_EQ(send("q", {one}).headers_left_out, 6U);
+                 {"3", "x"},           {"4", "x"},         {"5", "x"},
+                 {"6", "x"},           {"7", "x"},         {"8", "x"},
+                 {"too-many", "x"}};
+  EXPECT_EQ(send("q", {one}).headers_left_out, 5U);
   const MessageAttributes attributes = only("q").message_attributes;
-  EXPECT_EQ(attributes.size(), 10U);
+  EXPECT_EQ(attributes.size(), 14U);
   EXPECT_EQ(attributes.at("twice").value, "first");
   EXPECT_EQ(attributes.at("bytes"), (MessageAttribute{"Binary", true, std::string("\0", 1)}));
   EXPECT_EQ(attributes.at("canopy.group").value, "prices");
@@ -159,7 +161,8 @@ TEST_F(BridgingTest, WhatTheQueueDoesNotTakeIsCounted) {
   loop.create("q", {{"MaximumMessageSize", "1024"}});
   loop.ask<Bridge>(AddBridge{bridge("q")});
   const BridgeCounts counts =
-      send("q", {multicast(1, std::string(1'025, 'x')), multicast(2, ""), multicast(3, "fits")});
+      send("q", {multicast(1, std::string(1'025, 'x')), multicast(2, std::string(1'025, '\0')),
+                 multicast(3, "fits")});
   EXPECT_EQ(counts.refused, 2U);
   EXPECT_EQ(counts.sent, 1U);
   EXPECT_EQ(loop.bodies("q"), (Texts{"fits"}));

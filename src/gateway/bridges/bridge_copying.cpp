@@ -1,0 +1,241 @@
+// The part of Bridges that takes messages from a subscription, and sends them to the queue.
+#include "gateway/bridges/bridge.hpp"
+#include "io/log.hpp"
+#include "overlay/peer/common/values.hpp"
+
+namespace canopy::detail {
+
+using boost::system::error_code;
+
+namespace {
+
+// A part ends with the message that reaches one of these limits.
+constexpr std::size_t batch_messages_max = 512;
+constexpr std::size_t batch_bytes_max = std::size_t{2} << 20;
+
+constexpr std::chrono::milliseconds send_pause{200};
+
+// Whether the same can be taken in a while.
+bool passes(queue::ErrorCode code) {
+  return code == queue::ErrorCode::service_unavailable ||
+         code == queue::ErrorCode::request_throttled;
+}
+
+std::size_t content_bytes(const Message& message) {
+  std::size_t bytes = message.payload.size();
+  for (const auto& [key, value] : message.headers) bytes += key.size() + value.size();
+  return bytes;
+}
+
+queue::Multicast to_multicast(const Message& message) {
+  const std::string_view bytes = message.payload.view();
+  return {{node::to_id(message.id.publisher), message.id.incarnation, message.id.sequence},
+          message.headers,
+          Buffer(std::shared_ptr<const char[]>(message.payload.owner(), bytes.data()), 0,
+                 bytes.size())};
+}
+
+// Whether the previous owner has stored this position of an ordered group.
+bool is_fed(const StreamPosition& fed, std::uint64_t epoch, std::uint64_t position) {
+  return epoch != 0 && epoch == fed.epoch && position <= fed.sequence;
+}
+
+std::string place_of(const Message& message) {
+  if (message.epoch != 0) return fmt::format("position {}", message.position);
+  return fmt::format("id {}-{}", message.id.publisher.to_hex().substr(0, 8), message.id.sequence);
+}
+
+}  // namespace
+
+// Takes the next step, if there is one. It may be called at any time.
+void Bridges::advance(const BridgePtr& bridge) {
+  if (bridge->is_sending || bridge->stage > Bridge::Stage::flushing) return;
+  if (bridge->joined && bridge->stand_in) return;  // whose messages come first
+  while (bridge->joined && bridge->received.empty() && bridge->postponed.empty() && watch(bridge))
+    receive(bridge);
+  if (!bridge->postponed.empty()) return;
+  if (!bridge->received.empty() || bridge->has_news) return send(bridge);
+  bridge->from_stand_in.clear();
+  if (bridge->stage == Bridge::Stage::flushing) flushed(bridge);
+}
+
+// Returns whether events are queued, and otherwise arranges for advance() when one comes. The
+// overlay's thread sets the mark as it queues that event, because the executor may be busy for
+// long.
+bool Bridges::watch(const BridgePtr& bridge) {
+  if (bridge->reads_log()) bridge->may_have_lost_backlog = false;
+  auto next = mark_ && !bridge->reads_log() ? std::make_shared<BacklogMark::Hold>(mark_) : nullptr;
+  auto ready =
+      [weak = std::weak_ptr(next),
+       tracked = boost::asio::prefer(executor_, boost::asio::execution::outstanding_work.tracked),
+       step = bound(bridge, std::mem_fn(&Bridges::advance))]() mutable {
+        if (const auto hold = weak.lock()) hold->activate();
+        boost::asio::post(tracked, std::move(step));
+      };
+  const bool has_events =
+      SubscriptionState::of(bridge->subscription).poll(0, std::move(ready)).has_more;
+  if (next && (has_events || bridge->may_have_lost_backlog || bridge->lost != 0)) next->activate();
+  bridge->mark = std::move(next);
+  return has_events;
+}
+
+void Bridges::receive(const BridgePtr& bridge) {
+  auto events = SubscriptionState::of(bridge->subscription).poll(batch_messages_max, {}).events;
+  bridge->position = bridge->subscription.position();
+  bridge->progress_at = net::mono_now();
+  bridge->log_problem.clear();
+  if (!bridge->is_resuming || !awaits_previous_owner(bridge, events))
+    received(bridge, std::move(events));
+}
+
+// Returns the reason if the subscription has ended.
+error_code Bridges::take(Bridge& bridge, std::vector<Event> events) {
+  for (Event& event : events) {
+    if (auto* message = std::get_if<Message>(&event)) {
+      if (!is_fed(bridge.fed, message->epoch, message->position) &&
+          !bridge.from_stand_in.contains(message->id))
+        bridge.received.push_back(std::move(*message));
+    } else if (const auto* lost = std::get_if<Lost>(&event)) {
+      missed(bridge, lost->count, lost->cause);
+    } else if (const auto* gap = std::get_if<Gap>(&event)) {
+      const std::uint64_t first =
+          is_fed(bridge.fed, gap->epoch, gap->first) ? bridge.fed.sequence + 1 : gap->first;
+      if (gap->last < gap->first) missed(bridge, 0, gap->cause);
+      if (gap->last >= first) lose(bridge, gap->last - first + 1);
+    } else if (const auto* detached = std::get_if<Detached>(&event)) {
+      return detached->reason;
+    }
+  }
+  return {};
+}
+
+void Bridges::received(const BridgePtr& bridge, std::vector<Event> events) {
+  const error_code ended = take(*bridge, std::move(events));
+  bridge->may_have_lost_backlog = false;
+  bridge->has_news |= !ended || bridge->lost != 0 || bridge->successor_listens;
+  if (ended) bridge->joined = false;
+  if (bridge->stage >= Bridge::Stage::flushing) return;
+  if (ended) {
+    bridge->fed = {};
+    if (log_.allow())
+      log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
+                bridge->name.queue.name, ended.message());
+    join_failed(bridge, ended);
+  } else if (!bridge->reads_log() && durable::is_log_epoch(bridge->position.epoch)) {
+    // A create has made the group durable. A new subscription reads its log, and so misses nothing.
+    bridge->subscription.leave();
+    bridge->joined = false;
+    join(bridge);
+  }
+}
+
+// A loss of unknown size counts as one, except after the restart of a lone daemon: its root changes
+// with every restart, and nobody else can have published. It can only have lost its own backlog,
+// or what it published before the bridge had joined.
+void Bridges::missed(Bridge& bridge, std::uint64_t count, LossCause cause) {
+  const bool is_restart = cause == LossCause::not_subscribed && bridge.joined_first &&
+                          !bridge.may_have_lost_backlog &&
+                          SubscriptionState::of(bridge.subscription).resumed_alone;
+  if (count != 0) return lose(bridge, count);
+  if (is_restart) return;
+  ++bridge.lost;
+  ++counted_.lost;
+  if (log_.allow())
+    log::warn("the bridge from {} to {} may have lost messages; that counts as one",
+              bridge.shown_group, bridge.name.queue.name);
+}
+
+void Bridges::lose(Bridge& bridge, std::uint64_t count) {
+  bridge.lost += count;
+  counted_.lost += count;
+  if (log_.allow())
+    log::warn("the bridge from {} to {} has lost {} messages", bridge.shown_group,
+              bridge.name.queue.name, count);
+}
+
+queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
+  queue::SendMulticasts action{bridge.name, bridge.shown_group, {}, bridge.lost};
+  std::size_t bytes = 0;
+  for (const Message& message : bridge.received) {
+    if (bytes >= batch_bytes_max || action.multicasts.size() == batch_messages_max) break;
+    bytes += content_bytes(message);
+    action.multicasts.push_back(to_multicast(message));
+    if (message.group != bridge.group)
+      action.multicasts.back().shown_group = shown_name(message.group, cluster_);
+  }
+  bridge.sending = action.multicasts.size();
+  bridge.sending_lost = bridge.lost;
+  if (bridge.sending == bridge.received.size()) action.position = bridge.position;
+  bridge.is_sending = true;
+  bridge.has_news = false;
+  ++bridge.attempt;
+  return action;
+}
+
+void Bridges::send(const BridgePtr& bridge) {
+  if (bridge->stage > Bridge::Stage::flushing) return;
+  queue::SendMulticasts action = next_part(*bridge);
+  if (bridge->is_handed_over) return forward(bridge, std::move(action));
+  ask(std::move(action), [weak = std::weak_ptr(bridge), attempt = bridge->attempt](
+                             Bridges& self, const queue::Outcome& outcome) {
+    const BridgePtr one = weak.lock();
+    if (one && one->stage != Bridge::Stage::over && one->attempt == attempt)
+      self.sent(one, outcome);
+  });
+}
+
+void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
+  if (outcome.has_error()) {
+    const queue::Error& error = outcome.error();
+    const errc code = bridge_error(error.code);
+    if (!error.redirect.empty() || code == errc::no_such_queue || code == errc::no_such_bridge)
+      return hand_over(bridge);
+    if (bridge->joined) bridge->problem = error.message;
+    if (passes(error.code)) return later(bridge, bridge->send_timer, send_pause, &Bridges::send);
+    if (log_.allow())
+      log::error("the queue {} rejected a message from {}: {}", bridge->name.queue.name,
+                 bridge->shown_group, error.message);
+    lose(*bridge, bridge->sending);
+    bridge->sending_lost = 0;
+  } else {
+    const BridgeCounts& counts = std::get<queue::Bridge>(*outcome).counts;
+    if (counts.refused > bridge->counts.refused)
+      log_refused(*bridge, counts.refused - bridge->counts.refused);
+    update_counts(*bridge, counts);
+    if (bridge->joined) bridge->problem.clear();
+  }
+  bridge->complete_part();
+  advance(bridge);
+}
+
+// Losses have been added to the total when they happened.
+void Bridges::update_counts(Bridge& bridge, const BridgeCounts& counts) {
+  if (counts.late > bridge.counts.late && log_.allow())
+    log::warn("the bridge from {} to {} has so far skipped {} late messages", bridge.shown_group,
+              bridge.name.queue.name, counts.late);
+  for_each_count([&](const char*, auto count) {
+    if (count != &BridgeCounts::lost) counted_.*count += counts.*count - bridge.counts.*count;
+  });
+  bridge.counts = counts;
+}
+
+// A queue refuses by the size of the payload, so these are the largest messages of the part.
+void Bridges::log_refused(const Bridge& bridge, std::size_t count) {
+  if (!log_.allow()) return;
+  std::vector<const Message*> part(bridge.sending);
+  for (std::size_t i = 0; i < part.size(); ++i) part[i] = &bridge.received[i];
+  std::ranges::stable_sort(part, std::greater(),
+                           [](const Message* one) { return one->payload.size(); });
+  constexpr std::size_t named_max = 32;
+  part.resize(std::min({part.size(), count, named_max}));
+  std::string places;
+  for (const Message* message : part)
+    places += fmt::format("{}{} ({} bytes)", places.empty() ? "" : ", ", place_of(*message),
+                          message->payload.size());
+  log::warn(
+      "the bridge from {} to {} has skipped {} of its messages as larger than MaximumMessageSize: "
+      "{}",
+      bridge.shown_group, bridge.name.queue.name, count, places);
+}
+
+}  // namespace canopy::detail

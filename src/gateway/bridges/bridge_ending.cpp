@@ -1,0 +1,215 @@
+// The part of Bridges that ends a bridge. A removal, a stop and a handover take the same path:
+//
+//   finish() -> lingering -> stop_listening() -> flushing -> flushed() -> end()
+//
+// They differ only in where the backlog goes, and in whether the bridge's record is erased.
+#include <future>
+
+#include "gateway/bridges/bridge.hpp"
+#include "io/log.hpp"
+
+namespace canopy::detail {
+
+using boost::system::error_code;
+
+namespace {
+
+constexpr std::chrono::milliseconds review_interval{50};
+// Under steady traffic, messages that were on their way cannot be told from new ones.
+constexpr std::chrono::seconds linger_time_max{1};
+// After so long without progress, a backlog is given up and counted as lost.
+constexpr std::chrono::seconds removal_patience{5};
+constexpr std::chrono::minutes handover_patience{10};
+constexpr std::chrono::seconds stop_patience{2};
+
+}  // namespace
+
+// Once the root has answered, it has sent every message that it had acknowledged.
+void Bridges::finish(const BridgePtr& bridge) {
+  if (bridge->stage != Bridge::Stage::listening) return;
+  if (bridge->reads_log() && bridge->removals.empty()) return end(bridge);
+  bridge->stage = Bridge::Stage::lingering;
+  bridge->progress_at = net::mono_now();
+  bridge->linger_end = bridge->progress_at + linger_time_max;
+  bridge->awaits_root = true;
+  if (bridge->reads_log()) {
+    Completion<GroupHistory> found = bound(
+        bridge, [](Bridges&, const BridgePtr& one, error_code error, const GroupHistory& log) {
+          one->awaits_root = false;
+          if (!error) one->log_end = log.last;
+        });
+    node_.run(HistoryQuery{bridge->group, token_of(*bridge)}, std::move(found));
+  } else {
+    node_.access(bridge->group, bound(bridge, [](Bridges&, const BridgePtr& one, error_code,
+                                                 const GroupDefinition&) {
+                   one->awaits_root = false;
+                   one->progress_at = net::mono_now();
+                 }));
+  }
+  later(bridge, bridge->review_timer, review_interval, &Bridges::review);
+}
+
+// Runs at intervals while a bridge is ending or being handed over.
+void Bridges::review(const BridgePtr& bridge) {
+  using enum Bridge::Stage;
+  if (bridge->stage == removing || (bridge->stage == listening && !bridge->is_handed_over)) return;
+  const MonoTime now = net::mono_now();
+  const auto idle = now - bridge->progress_at;
+  if (bridge->is_handed_over ? idle > handover_patience
+                             : !bridge->removals.empty() && idle > removal_patience) {
+    return flushed(bridge);
+  }
+  later(bridge, bridge->review_timer, review_interval, &Bridges::review);
+  // The answer to an empty part tells whether the successor listens.
+  if (bridge->stage == listening) bridge->has_news = true;
+  if (bridge->stage == lingering && bridge->postponed.empty()) {
+    const bool is_quiet =
+        !bridge->awaits_root && bridge->queued() == 0 && idle >= review_interval / 2;
+    const bool has_read_log = !bridge->awaits_root && bridge->position.sequence >= bridge->log_end;
+    if (bridge->reads_log() ? has_read_log : is_quiet || now >= bridge->linger_end)
+      stop_listening(*bridge);
+  }
+  advance(bridge);
+}
+
+void Bridges::stop_listening(Bridge& bridge) {
+  bridge.stage = std::max(bridge.stage, Bridge::Stage::flushing);
+  take_stand_in(bridge);
+  if (bridge.joined) bridge.subscription.drain();
+}
+
+// A bridge whose removal fails keeps any backlog, and goes on.
+void Bridges::flushed(const BridgePtr& bridge) {
+  if (bridge->removals.empty()) {
+    give_up(*bridge);
+    return end(bridge);
+  }
+  bridge->stage = Bridge::Stage::removing;
+  ask(queue::RemoveBridge{bridge->name}, [bridge](Bridges& self, const queue::Outcome& outcome) {
+    if (bridge->stage != Bridge::Stage::removing) return;
+    if (outcome) {
+      for (const auto& operation : std::exchange(bridge->removals, {})) operation->complete({});
+      self.give_up(*bridge);
+      bridge->lost = 0;
+      return self.end(bridge);
+    }
+    bridge->fail_requests(bridge_error(outcome.error().code));
+    bridge->stage = Bridge::Stage::listening;
+    if (!bridge->joined) self.join(bridge);
+    bridge->is_sending ? self.send(bridge) : self.advance(bridge);
+  });
+}
+
+// Counts the backlog as lost.
+void Bridges::give_up(Bridge& bridge) {
+  const std::uint64_t count = bridge.backlog();
+  if (count != 0) {
+    log::warn(
+        "the bridge from {} to {} has stopped before storing all that it had received: {} messages "
+        "are lost",
+        bridge.shown_group, bridge.name.queue.name, count);
+    bridge.lost += count;
+    counted_.lost += count;
+  }
+  bridge.received.clear();
+  bridge.postponed.clear();
+  bridge.subscription.leave();
+  bridge.stand_in = {};
+  bridge.joined = bridge.is_sending = false;
+  ++bridge.attempt;
+}
+
+void Bridges::end(const BridgePtr& bridge) {
+  // A loss that has not been stored must be reported by the next run.
+  if (mark_ && is_closed_ && (bridge->may_have_lost_backlog || bridge->lost != 0))
+    mark_->keep_set();
+  bridge->stage = Bridge::Stage::over;
+  bridge->mark.reset();
+  bridge->pause.reset();
+  bridge->subscription.leave();
+  bridge->stand_in = {};
+  bridge->fail_requests(is_closed_ ? errc::shutting_down : errc::no_such_bridge);
+  handed_over_.erase(bridge);
+  std::erase_if(bridges_, [&](const auto& entry) { return entry.second == bridge; });
+  progress_.notify_all();
+}
+
+// --- When the gateway stops ---
+
+std::set<GroupName> Bridges::close() {
+  const std::lock_guard lock(mutex_);
+  is_closed_ = true;
+  std::set<GroupName> groups;
+  for (const BridgePtr& bridge : all())
+    if (!bridge->reads_log()) groups.insert(bridge->group);
+  return groups;
+}
+
+BridgeWork Bridges::work() const {
+  const std::lock_guard lock(mutex_);
+  BridgeWork left;
+  for (const BridgePtr& bridge : all()) {
+    if (bridge->reads_log()) continue;
+    left.backlog += bridge->backlog();
+    left.movable += is_movable_ || bridge->is_handed_over ? 1 : 0;
+  }
+  return left;
+}
+
+bool Bridges::drain(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  is_closed_ = true;
+  for (const BridgePtr& bridge : all()) finish(bridge);
+  // The executor may not be running, and stop() can end a bridge that has no backlog.
+  const auto is_idle = [](const BridgePtr& one) {
+    return one->backlog() == 0 && (!one->joined || net::mono_now() >= one->linger_end);
+  };
+  while (!std::ranges::all_of(all(), is_idle)) {
+    const auto now = std::chrono::steady_clock::now();
+    if (now >= deadline) return false;
+    progress_.wait_until(lock, std::min(deadline, now + review_interval));
+  }
+  return true;
+}
+
+void Bridges::stop(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  is_closed_ = true;
+  pause_.reset();
+  for (auto left = all(); !left.empty(); left = all()) {
+    const BridgePtr& bridge = left.front();
+    if (!bridge->reads_log()) {
+      store_rest(bridge, lock, deadline);
+      give_up(*bridge);
+    }
+    end(bridge);
+  }
+  service_ = nullptr;
+}
+
+// Flushes on this thread. The store recognizes the messages of a part that was already under way.
+void Bridges::store_rest(const BridgePtr& bridge, std::unique_lock<std::mutex>& lock,
+                         std::chrono::steady_clock::time_point deadline) {
+  using Clock = std::chrono::steady_clock;
+  bridge->stage = Bridge::Stage::over;
+  stop_listening(*bridge);
+  bridge->is_resuming = false;
+  if (!bridge->postponed.empty()) received(bridge, std::exchange(bridge->postponed, {}));
+  while (bridge->queued() != 0) receive(bridge);
+  while (!bridge->received.empty() && service_ != nullptr && Clock::now() < deadline) {
+    const auto stored = std::make_shared<std::promise<bool>>();
+    std::future<bool> answer = stored->get_future();
+    service_->call(queue::Caller::local_root(bridge->name.queue.account), next_part(*bridge),
+                   gateway::make_call([stored](const queue::Outcome& outcome) {
+                     stored->set_value(outcome.has_value());
+                   }));
+    const std::uint64_t attempt = bridge->attempt;
+    lock.unlock();
+    const auto status = answer.wait_until(std::min(deadline, Clock::now() + stop_patience));
+    lock.lock();
+    if (status != std::future_status::ready || !answer.get() || attempt != bridge->attempt) return;
+    bridge->complete_part();
+  }
+}
+
+}  // namespace canopy::detail

@@ -1,0 +1,156 @@
+// The part of Bridges that joins a group, also after it has been deleted and created again.
+//
+// A deleted group cannot be joined, and nothing announces its return. So a direct subscription to
+// the name stands in, and keeps what is published before the next attempt to join.
+#include "base/error_cause.hpp"
+#include "base/text_reader.hpp"
+#include "gateway/bridges/bridge.hpp"
+
+namespace canopy::detail {
+
+using boost::system::error_code;
+
+namespace {
+
+// What a bridge keeps while its queue is busy.
+constexpr std::size_t waiting_messages_max = 65'536;
+constexpr std::size_t waiting_bytes_max = std::size_t{16} << 20;
+
+constexpr std::chrono::milliseconds join_pause{500};
+constexpr std::chrono::milliseconds activation_pause{25};
+constexpr std::chrono::milliseconds stand_in_overlap{250};
+
+// Why a bridge is no member, in BridgeInfo's words.
+std::string problem_of(const error_code& error) {
+  if (error != errc::denied) return error ? error.message() : "";
+  return "access denied: joining this group is restricted: give canopyd an authorised token with "
+         "--bridge-token-file";
+}
+
+}  // namespace
+
+std::string Bridges::token_of(const Bridge& bridge) const {
+  const std::string_view token = tokens_.of(bridge.group);
+  return std::string(bridge.verbatim_token ? token : trim_blanks(token));
+}
+
+JoinOptions Bridges::join_options(const Bridge& bridge) const {
+  JoinOptions options;
+  options.queue_messages_max = waiting_messages_max;
+  options.queue_bytes_max = waiting_bytes_max;
+  options.flow = FlowPolicy::automatic;
+  options.accept_anycast = false;  // an anycast is for one member that takes it
+  options.token = token_of(bridge);
+  options.name = "bridge to " + bridge.name.queue.name;
+  options.filter = bridge.filter;
+  return options;
+}
+
+void Bridges::join(const BridgePtr& bridge) {
+  if (is_closed_ || bridge->stage >= Bridge::Stage::flushing) return;
+  JoinOptions options = join_options(*bridge);
+  if (bridge->start == Bridge::Start::log_start) options.from = ReplayStart{};
+  if (bridge->start == Bridge::Start::resume && bridge->position != StreamPosition{})
+    options.resume_after = bridge->position;
+  node_.join(bridge->group, options,
+             bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
+                              Subscription subscription) {
+               if (one->joined || one->stage >= Bridge::Stage::flushing) return;
+               error ? self.join_failed(one, error) : self.joined(one, std::move(subscription));
+             }));
+}
+
+// Also for a subscription that has ended.
+void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
+  if (error == errc::denied) {
+    const std::string_view token = tokens_.of(bridge->group);
+    bridge->verbatim_token = !bridge->verbatim_token && token != trim_blanks(token);
+    if (bridge->verbatim_token) return join(bridge);
+  }
+  if (error == errc::denied || error == errc::unsupported) {
+    bridge->stand_in = {};
+    bridge->start = Bridge::Start::resume;
+  }
+  bridge->retries_join = error != errc::shutting_down;  // otherwise the node is gone
+  bridge->problem = problem_of(error);
+  answer_additions(*bridge);
+  if (error == errc::not_active)
+    return later(bridge, bridge->join_timer, activation_pause, &Bridges::join);
+  if (error_cause(error) == ErrorCause::deleted && bridge->filter.empty()) {
+    if (!bridge->stand_in) return join_stand_in(bridge);
+    bridge->start = Bridge::Start::now;
+  }
+  bridge->pause.reset();
+  if (bridge->retries_join) later(bridge, bridge->join_timer, join_pause, &Bridges::join);
+}
+
+void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
+  using enum Bridge::Start;
+  if (subscription.mode() == GroupMode::durable) {
+    bridge->stand_in = {};
+    if (bridge->start == now) {
+      bridge->start = log_start;
+      return join(bridge);
+    }
+  } else if (bridge->start == resume && durable::is_log_epoch(bridge->position.epoch)) {
+    // The log was deleted while the bridge was away. This subscription would keep its position.
+    take_stand_in(*bridge);
+    bridge->stand_in = std::move(subscription);
+    bridge->start = now;
+    return join(bridge);
+  }
+  // It cannot know what the former group got between its previous run and the deletion.
+  if (bridge->start != resume && !bridge->subscription && bridge->position != StreamPosition{} &&
+      !(bridge->stand_in && SubscriptionState::of(bridge->stand_in).options().resume_after))
+    missed(*bridge, 0, LossCause::unknown);
+  bridge->subscription = std::move(subscription);
+  bridge->joined = true;
+  bridge->retries_join = false;
+  bridge->problem.clear();
+  bridge->joined_first = bridge->pause && !bridge->pause->has_leaked();
+  bridge->pause.reset();
+  // The starting position is stored, so that a restart before the first message resumes too.
+  if (std::exchange(bridge->start, resume) != resume || bridge->position == StreamPosition{}) {
+    bridge->position = bridge->subscription.position();
+    bridge->fed = {};
+    bridge->log_end = 0;
+    bridge->has_news = true;
+  }
+  answer_additions(*bridge);
+  if (bridge->stand_in) later(bridge, bridge->join_timer, stand_in_overlap, &Bridges::end_stand_in);
+  advance(bridge);
+}
+
+void Bridges::answer_additions(Bridge& bridge) const {
+  for (const auto& operation : std::exchange(bridge.additions, {}))
+    operation->complete({}, info(bridge));
+}
+
+// If the group is still deleted at the join that follows, the stand-in has missed nothing.
+void Bridges::join_stand_in(const BridgePtr& bridge) {
+  JoinOptions options = join_options(*bridge);
+  options.direct = true;
+  node_.join(bridge->group, options,
+             bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
+                              Subscription subscription) {
+               if (one->stage >= Bridge::Stage::flushing) return;
+               if (error) return self.later(one, one->join_timer, join_pause, &Bridges::join);
+               one->stand_in = std::move(subscription);
+               self.join(one);
+             }));
+}
+
+void Bridges::take_stand_in(Bridge& bridge) {
+  if (!bridge.stand_in) return;
+  bridge.stand_in.drain();
+  take(bridge, SubscriptionState::of(bridge.stand_in).poll(SIZE_MAX, {}).events);
+  bridge.stand_in = {};
+  for (const Message& message : bridge.received) bridge.from_stand_in.insert(message.id);
+}
+
+void Bridges::end_stand_in(const BridgePtr& bridge) {
+  take_stand_in(*bridge);
+  advance(bridge);
+}
+
+}  // namespace canopy::detail

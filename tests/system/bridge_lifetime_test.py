@@ -1,0 +1,120 @@
+#!/usr/bin/env python3
+"""A bridge loses no acknowledged message when it starts, stops, moves or is removed."""
+import time
+import unittest
+
+from harness.full_run import FULL
+from lib.bridge_case import LISTENERS, BridgeCase, bridge, by_nats, column, publish_numbers
+from lib.cluster_case import PostgresCase
+
+MODES = ("best-effort", "ordered", "durable")
+BATCH = 100 if FULL else 5
+
+
+def restart_lone_gateway(test, restarts, messages_per_run):
+    a = test.start("a", *LISTENERS, data=True)
+    bridge(a, "nats")
+    streams = [test.stream("a", "nats", send=by_nats, batch=BATCH)]
+    for mode in MODES[:2]:
+        bridge(a, mode, mode)
+        streams.append(test.stream("a", mode, batch=BATCH))
+    for _ in range(restarts):
+        test.let_flow(streams, messages_per_run)
+        test.assertEqual(a.stop(), 0)
+        a.start()
+    test.let_flow(streams, BATCH)
+    test.assert_arrived(a, streams)
+
+
+class Embedded(BridgeCase):
+    def test_restarts_of_a_lone_gateway(self):
+        restart_lone_gateway(self, *((20, 5000) if FULL else (3, 50)))
+
+    def test_a_removal_stores_the_backlog(self):
+        a, b = self.start("a", data=True), self.start("b")
+        for mode in MODES:
+            for publisher in (a, b):
+                with self.subTest(group := f"{mode}-{publisher.name}"):
+                    bridge(a, group, mode)
+                    publish_numbers(publisher, group, 5000)
+                    a.cli("bridge", "remove", group, group)
+                    self.assertEqual(a.depth(group), 5000)
+
+    def test_a_group_is_deleted_and_created_in_another_mode(self):
+        a, b = self.start("a", data=True), self.start("b")
+        bridge(a, "g", "durable")
+        for mode in ("best-effort", "durable", "ordered", "best-effort", None):
+            bodies = publish_numbers(b, "g", 10)
+            self.wait(lambda: a.depth("g") >= 10 and column(a, "joined") == [True])
+            self.assertEqual(a.take_all("g"), bodies)
+            self.assertEqual(column(a, "lost"), [0])
+            if mode:
+                a.cli("delete", "g")
+                self.wait(lambda: column(a, "joined") == [False])
+                a.cli("create", "g", "--mode", mode)
+
+    def test_a_group_stops_being_durable_while_the_bridge_is_away(self):
+        b = self.start("b", data=True)
+        b.cli("create", "g", "--mode", "durable")
+        a = self.start("a", data=True)
+        bridge(a, "g")
+        b.cli("publish", "g", "before")
+        self.wait(lambda: a.take_all("g"))
+        self.assertEqual(a.stop(), 0)
+        b.cli("delete", "g")
+        b.cli("create", "g")
+        a.start()
+        self.wait(lambda: column(a, "joined") == [True])
+        publish_numbers(b, "g", 10)
+        self.wait(lambda: a.depth("g") == 10)
+        self.assertEqual(column(a, "lost"), [1])  # the end of the log is unknown
+
+    def test_a_migration(self):
+        self.arguments = ["--queue-scope", "ring"]
+        a = self.start("a", *LISTENERS, data=True)
+        for mode in MODES:
+            bridge(a, mode, mode)
+        self.start("b", data=True)
+        streams = [self.stream("a", mode) for mode in MODES]
+        for mode in MODES:
+            self.let_flow(streams, 20)
+            a.cli("queue", "migrate", mode, "--to", "peer:b")
+        self.let_flow(streams, 20)
+        self.assert_arrived(a, streams)
+
+
+class OnPostgres(PostgresCase, BridgeCase):
+    def test_restarts_of_a_lone_gateway(self):
+        restart_lone_gateway(self, 2, 50)
+
+    def test_a_rolling_restart(self):
+        self.start("p", *LISTENERS, data=True, arguments=[])
+        a, _, _ = (self.start(name, data=True) for name in "abc")
+        groups = {"first": None, "second": "best-effort", "third": "ordered"}
+        for group, mode in groups.items():
+            bridge(a, group, mode)
+        streams = [self.stream("p", group, batch=BATCH) for group in groups]
+        for name in "abc":
+            self.let_flow(streams, 17_000 if FULL else 50)
+            self.assertEqual(self.gateways[name].stop(), 0)
+            self.let_flow(streams, 17_000 if FULL else 50)
+            self.start(name, data=True)
+        self.let_flow(streams, 50)
+        self.assert_arrived(self.gateways["a"], streams)
+
+    def test_an_outage_of_the_database(self):
+        a = self.start("a", *LISTENERS)
+        for mode in MODES[:2]:
+            bridge(a, mode, mode)
+        streams = [self.stream("a", mode) for mode in MODES[:2]]
+        self.let_flow(streams, 20)
+        self.cluster.primary.stop()
+        time.sleep(50 if FULL else 3)  # the long one outlasts an ordered group's history
+        self.cluster.primary.start()
+        self.wait(lambda: a.is_ready() and a.succeeds("bridge", "list"))
+        self.let_flow(streams, 200)
+        self.assert_arrived(a, streams)
+
+
+if __name__ == "__main__":
+    unittest.main()
