@@ -10,7 +10,7 @@ from typing import Any
 from harness.chaos.everyday import promises
 from harness.chaos.everyday.counters import is_subscribed, read_bridge
 from harness.chaos.everyday.ledger import Period
-from harness.chaos.everyday.pipelines import CONSUMERS, Pipelines
+from harness.chaos.everyday.pipelines import CONSUMERS, JOB_READERS, Pipelines
 from harness.chaos.everyday.publishers import USUAL_BYTES, Publisher
 from harness.chaos.everyday.readers import Reader
 from harness.chaos.everyday.stages import CREATED_MODES, Stage
@@ -20,11 +20,9 @@ from harness.command import say
 from harness.waiting import poll, wait_until
 
 OPERATIONS = ("restart", "restart-all", "rolling-restart", "replace", "subscribe", "unsubscribe",
-              "create", "recreate", "migrate", "drain", "pause-database", "watch", "rerun",
-              "slow-down")
-# These readers start a process or serve a request for each message, so they get smaller bursts.
-COSTLY_READERS = ("exec", "worker", "consumer-exec", "queue-work", "endpoint")
-SLOW_READERS = ("join", "dropping", "exec", "worker", "pattern", "sqs", "queue-work", *CONSUMERS)
+              "remove-bridge", "create", "recreate", "migrate", "drain", "pause-database", "watch",
+              "rerun", "slow-down")
+SLOW_READERS = ("join", "dropping", "pattern", "sqs", "consumer", *JOB_READERS)
 # More than the buffers between a publisher and `canopy join` hold.
 FLOOD_MESSAGES, FLOOD_MESSAGE_BYTES = 250, 40_000
 
@@ -49,7 +47,9 @@ class Operator:
             "replace": (self.replace, [each for each in bed.hosts[self.staying:]
                                        if bed.database or not each.is_gateway]),
             "subscribe": (self.subscribe, [each for each in stages if each.kind != "queue"]),
-            "unsubscribe": (self.unsubscribe, list(filter(is_subscribed, stages))),
+            "unsubscribe": (self.unsubscribe, [each for each in stages
+                                               if is_subscribed(each) and not each.is_bridged]),
+            "remove-bridge": (self.unsubscribe, self._bridged()),
             "create": (self.create, [each for each in groups if each.mode == "joined"]),
             "recreate": (self.recreate, [each for each in groups
                                          if each.mode != "joined" and not each.parent]),
@@ -65,7 +65,8 @@ class Operator:
     def act(self, allowed: Sequence[str]) -> None:
         choices = self._choices()
         if possible := [name for name in allowed if choices[name][1]]:
-            name = self.random.choice(possible)
+            done = [entry.split()[0] for _, entry in self.log]
+            name = self.random.choices(possible, [1 if each in done else 5 for each in possible])[0]
             operation, targets = choices[name]
             target = self.random.choice(targets)
             self.log.append((round(now(), 2), f"{name} {getattr(target, 'name', target)}"))
@@ -102,11 +103,8 @@ class Operator:
         """Makes sure that messages are under way, and sometimes that there is a backlog."""
         if self.random.random() < burst_chance:
             publisher = self.random.choice(self._publishers(stage))
-            costly = publisher.kind == "sns" or any(
-                each.kind in COSTLY_READERS and each.stage.publishes is publisher.stage.publishes
-                for each in self.pipelines.readers)
             self._note("after a burst")
-            publisher.burst(150 if costly else 3000, USUAL_BYTES)
+            publisher.burst(4000 if publisher.stage.is_busy else 150, USUAL_BYTES)
             wait_until(lambda: not publisher.burst_left, "a burst to end", PATIENCE_S, 0.01)
         self._hurry(stage)
 
@@ -312,10 +310,13 @@ class Operator:
         for each in self.pipelines.readers:
             if each.stage.publishes is reader.stage.publishes:
                 promises.reader_is_flooded(each, flood)
-        reader.slow_flag.touch()
+        # Only a running command shows that a reader which takes nothing is still working.
+        seconds = self.random.choice([1, FLOW_WAIT_S + 4]) if reader.kind in JOB_READERS else 1
+        self._note(f"to {seconds} s for a message")
+        reader.slow_flag.write_text(f"{seconds}\n")
         self.random.choice(self._publishers(reader.stage)).burst(
             FLOOD_MESSAGES * (1 + len(self._colleagues(reader))), FLOOD_MESSAGE_BYTES)
-        time.sleep(2 * FLOW_WAIT_S)
+        time.sleep(FLOW_WAIT_S + 3)
         reader.slow_flag.unlink()
         self.settle()
         flood.end = now()

@@ -15,9 +15,10 @@ from harness.waiting import poll
 DEPTH_MAX = 3
 # A topic retries after up to 20 s, and a daemon waits 30 s for a silent peer.
 STALL_S = 35
-GROUP_READERS = ("join", "dropping", "exec", "no-positions", "pattern", "worker", "worker",
+GROUP_READERS = ("join", "dropping", "exec", "no-positions", "pattern", *["worker"] * 4,
                  "events", "python", "nats", "nats", "nats-wildcard", "nats-queue")
 CONSUMERS = ("consumer", "consumer-exec")
+JOB_READERS = ("exec", "worker", "consumer-exec", "queue-work")
 SUBJECT_READERS = ("join", "events", "pattern", "nats-wildcard", "worker", *CONSUMERS)
 
 
@@ -55,9 +56,10 @@ class Pipelines:
         suffix = ".all" if kind == "group" else ".fifo" if fifo else ""
         stage = Stage(kind, f"{kind[0]}{next(self.numbers)}{suffix}",
                       self.random.choice(self.testbed.gateways), parent=parent)
+        stage.is_busy = parent.is_busy if parent else kind == "group" and self.random.random() < 0.4
         if kind == "group":
             stage.mode = self.random.choice(["joined", "joined", "durable", *CREATED_MODES])
-            if stage.mode == "durable" and not parent and self.random.random() < 0.5:
+            if stage.mode == "durable" and not parent and self.random.random() < 0.7:
                 stage.subjects = [f"{stage.name}.eu", f"{stage.name}.us"]
         if parent:
             link = promises.link_between(parent, stage)
@@ -85,10 +87,10 @@ class Pipelines:
 
     def _add_outputs(self, stage: Stage) -> None:
         if stage.kind == "queue":
-            self.add_reader(stage, self.random.choice(["sqs", "sqs", "sqs", "queue-work"]))
+            self.add_reader(stage)
         elif stage.kind == "topic":
             self.add_branch(stage)
-            if not stage.is_fifo and self.random.random() < 0.2:
+            if not stage.is_fifo and not stage.is_busy and self.random.random() < 0.2:
                 self.add_reader(stage, "endpoint")
         else:
             for _ in range(1 if stage.parent else self.random.randint(1, 3)):
@@ -112,12 +114,16 @@ class Pipelines:
                                            "--raw")["subscribed"]
         stage.path[-1].active.start = now()
 
+    def _choose_reader(self, stage: Stage) -> str:
+        kinds = ["sqs", "sqs", "queue-work"] if stage.kind == "queue" else [
+            *(SUBJECT_READERS if stage.subjects else GROUP_READERS),
+            *(CONSUMERS * 2 if stage.mode == "durable" else ())]
+        return self.random.choice([each for each in kinds if (self.uses_python or each != "python")
+                                   and not (stage.is_busy and each in JOB_READERS)])
+
     def add_reader(self, stage: Stage, kind: str = "") -> list[Reader]:
         """Returns two readers for some queue groups, and otherwise one."""
-        kind = kind or self.random.choice([*(SUBJECT_READERS if stage.subjects else GROUP_READERS),
-                                           *(CONSUMERS * 2 if stage.mode == "durable" else ())])
-        if kind == "python" and not self.uses_python:
-            kind = "join"
+        kind = kind or self._choose_reader(stage)
         name = f"{kind}{next(self.numbers)}"
         hosts = self.testbed.client_hosts if stage.kind == "group" else self.testbed.gateways
         count = self.random.randint(1, min(2, len(hosts))) if kind == "worker" else 1

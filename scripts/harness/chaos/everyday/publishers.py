@@ -31,7 +31,7 @@ NUMBERS = itertools.count(1)
 
 class Publisher:
     kind = ""
-    batch_max = 500
+    batch_max = 4000
     retry_s = 0.05
 
     def __init__(self, testbed: Testbed, stage: Stage, host: Host, payload_kinds: list[str],
@@ -180,6 +180,7 @@ class PythonPublisher(Publisher):
 
 class HttpPublisher(Publisher):
     kind = "http"
+    batch_max = 1000
 
     def send(self, messages: list[Message]) -> None:
         self.connection = self.connection or http.client.HTTPConnection(self.host.http,

@@ -42,7 +42,7 @@ class Reader:
         self.subscription = account.path[-1]
         self.joined_at = 0.0
         self.error = ""
-        self.slow_flag = testbed.folder / f"{name}.slow"  # the reader is slow while this exists
+        self.slow_flag = testbed.folder / f"{name}.slow"  # if it exists, the seconds of a job
         self.queue_ids: set[str] = set()
 
     def start(self) -> None:
@@ -113,7 +113,7 @@ class ProgramReader(Reader):
     def _exec(self, variables: str, queue_id: str = "") -> list[str]:
         folder = shlex.quote(str(self.testbed.folder))
         return ["--exec", f"cat > {folder}/job.$$; "
-                          f"[ -e {folder}/{self.slow_flag.name} ] && sleep {SLOW_MESSAGE_S}; "
+                          f"read s 2> /dev/null < {folder}/{self.slow_flag.name} && sleep $s; "
                           f"echo job.$$,$CANOPY_{variables}_{HEADER.upper()},{queue_id}"]
 
     def start(self) -> None:

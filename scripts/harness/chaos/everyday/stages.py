@@ -16,6 +16,7 @@ class Stage:
     host: Host  # the gateway whose embedded store has it, unless there is a database
     mode: str = ""  # of a group: one of CREATED_MODES, or joined
     subjects: list[str] = field(default_factory=list)
+    is_busy: bool = False  # the pipeline gets large bursts, so no reader runs a command for each
     parent: "Stage | None" = None
     publishes: list[Publish] = field(default_factory=list)  # to the root
     path: list[Subscription] = field(default_factory=list)  # from the root
