@@ -90,7 +90,7 @@ class LedgerTest(unittest.TestCase):
         accounts = [self.account([1, 2, 3]), self.account([2, 1, 3])]
         self.assertEqual(check(accounts, []), [])
         for publish in self.publishes:
-            publish.sequenced = True
+            publish.mode = "ordered"
         self.assertEqual([each.kind for each in check(accounts, [])], ["reordered"])
 
     def test_a_violation_names_the_operation_and_the_message(self):

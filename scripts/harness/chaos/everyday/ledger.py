@@ -28,7 +28,7 @@ class Publish:
     checksum: int
     start: float
     end: float = math.inf  # without an acknowledgement, it may take effect at any time or never
-    sequenced: bool = False  # the source was an ordered or durable group
+    mode: str = ""  # of the source, if that is a group whose mode did not change meanwhile
 
     @property
     def acknowledged(self) -> bool:
@@ -64,7 +64,7 @@ class Subscription:
     active: Period = field(default_factory=lambda: Period(math.inf))
     subject: str = ""  # if set, the only one that passes
     keeps_order: bool = True  # of each publisher
-    sequenced: bool = True  # it also keeps the common order of an ordered or durable group
+    common_order_in: tuple[str, ...] = ("ordered", "durable")  # also of different publishers
     repeats: list[Period] = field(default_factory=list)  # when it may deliver a message again
     excuses: list[Excuse] = field(default_factory=list)
     reports: list[Report] = field(default_factory=list)
@@ -161,10 +161,9 @@ def check_reported_counts(account: Account) -> Iterator[Violation]:
 
 
 def check_common_order(accounts: list[Account]) -> Iterator[Violation]:
-    orders = [(account.name, [each.number for each in account.first_reads() if each.sequenced])
-              for account in accounts
-              if len(account.path) == 1 and account.path[0].keeps_order
-              and account.path[0].sequenced]
+    orders = [(account.name, [each.number for each in account.first_reads()
+                              if each.mode in account.path[0].common_order_in])
+              for account in accounts if len(account.path) == 1 and account.path[0].keeps_order]
     for (name, order), (other_name, other) in itertools.combinations(orders, 2):
         both = set(order) & set(other)
         if [each for each in order if each in both] != [each for each in other if each in both]:

@@ -26,8 +26,8 @@ def set_for_reader(subscription: Subscription, kind: str, stage: Stage) -> None:
                                                  and kind not in ("worker", "nats-queue"))
     if kind == "endpoint":  # topic-delivery.md
         subscription.repeats.append(ALWAYS)
-    # durable-groups.md: the subscribers of a subject do not wait for the log.
-    subscription.sequenced = not stage.subjects or kind in MEMBERS
+    if kind in ("pattern", "nats-wildcard"):  # patterns.md: a pattern does not read the log
+        subscription.common_order_in = ("ordered",)
 
 
 def can_replay(group: Stage, all_stop: bool) -> bool:

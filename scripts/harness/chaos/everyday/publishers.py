@@ -112,7 +112,7 @@ class Publisher:
         for record in records:
             record.end = now()
             record.publisher = f"{self.name}@{self.host.daemon.name}"  # order is kept per daemon
-            record.sequenced = mode == self.stage.mode and mode in ("ordered", "durable")
+            record.mode = mode if mode == self.stage.mode else ""
         self.succeeded_at, self.error = start, ""
 
 
