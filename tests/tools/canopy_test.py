@@ -525,9 +525,14 @@ class CanopyTest(CanopyCase):
         group = self.group()
         self.canopy(self.first, "create", group)
         lines = b"one\n" + b"x" * ((1 << 20) + 1) + b"\n" + b"three\n"
-        self.canopy(self.first, "publish", group, "--lines", data=lines, status=1)
-        self.assertRegex(self.complaint, r"^canopy: line 2: .*: 1 of 3 messages were published; "
-                                         r"lines 2-3 were not\n$")
+        with tempfile.TemporaryFile() as file:  # a pipe may still be open when the line fails
+            file.write(lines)
+            file.seek(0)
+            result = subprocess.run(self.first.client("publish", group, "--lines"), stdin=file,
+                                    capture_output=True, text=True, timeout=DEADLINE_S)
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stderr, r"^canopy: line 2: .*: 1 of 3 messages were published; "
+                                        r"lines 2-3 were not\n$")
         self.canopy(self.first, "publish", group, "--lines", data=b"a\nb\n" + b"x" * (5 << 20),
                     status=1)
         self.assertRegex(self.complaint, r"line 3 has more than .*: \d of 2 messages that were "
