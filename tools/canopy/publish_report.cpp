@@ -84,6 +84,11 @@ void PublishReport::published(const control::Published& first, std::uint32_t cou
     print_each(first, count);
   else if (!command_.lines)
     print_line(text_of(first));
+  if (!first.no_subscribers() || command_.allow_empty || json_) return;
+  if (without_subscribers_ == 0)
+    complain(fmt::format("{} has no subscribers: nobody {}", name(),
+                         command_.lines ? "is getting the messages" : "got the message"));
+  without_subscribers_ += count;
 }
 
 void PublishReport::discarded(std::uint32_t count) {
@@ -104,6 +109,8 @@ void PublishReport::finish() const {
              (discarded_ == 0
                   ? ""
                   : fmt::format("; discarded {} while it had no subscribers", discarded_)));
+  if (without_subscribers_ != 0)
+    complain(fmt::format("{}: nobody got {} of the messages", name(), without_subscribers_));
 }
 
 std::string PublishReport::summary() const {
@@ -188,6 +195,7 @@ json::object PublishReport::to_json(const control::Published& published) const {
   object["stored"] = is_stored(published);
   if (published.duplicate()) object["duplicate"] = true;
   if (!published.stored_in().empty()) object["stored_in"] = published.stored_in();
+  if (published.no_subscribers()) object["no_subscribers"] = true;
   object["ack"] = ack_name(command_.ack);
   if (command_.ack == wire::AckMode::members) put_reach(object, published);
   if (published.has_root())

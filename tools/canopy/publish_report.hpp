@@ -35,6 +35,7 @@ class PublishReport {
   bool json_;
   std::uint64_t published_ = 0;
   std::uint64_t discarded_ = 0;
+  std::uint64_t without_subscribers_ = 0;  // among the published ones
   std::uint64_t stored_ = 0;
   std::uint64_t duplicates_ = 0;
   std::uint64_t first_position_ = 0;

@@ -160,7 +160,7 @@ control::Published to_answer(const PublishResult& result) {
   control::Published out;
   *out.mutable_id() = to_answer(result.id);
   if (result.root) *out.mutable_root() = to_answer(*result.root);
-  COPY(result, epoch, position, persisted, duplicate, stored_in);
+  COPY(result, epoch, position, persisted, duplicate, stored_in, no_subscribers);
   if (result.members_reached) out.set_members(*result.members_reached);
   out.set_complete(result.complete);
   for (const UnreachableSubtree& subtree : result.unreachable)

@@ -795,6 +795,7 @@ components:
         discarded: {type: boolean}
         duplicate: {type: boolean, description: The log already had a message with this id.}
         stored_in: {type: string, description: The durable group whose subjects match the name.}
+        no_subscribers: {type: boolean, description: The group exists but had no subscribers.}
     Replies:
       type: object
       properties:

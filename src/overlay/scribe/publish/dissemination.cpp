@@ -218,6 +218,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     return;
   }
   group->unannounced = false;
+  if (!group->member && group->children.empty()) roots_.note_published(publish.group);
   group->ignore_subscribers = roots_.record(publish.group)->state.ignore_subscribers;
   if (tracked && !tracking_.has_room_for(publish.body)) {
     // The answer then says of nobody that he has it.

@@ -103,6 +103,8 @@ class Roots {
   // --- Empty groups that nobody has created (roots_eviction.cpp) ---
   // Unless its subscribers have `left`, they are given time to come back.
   void note_empty(const Id& id, bool left);
+  // A group without members has had a message, and so starts its time again.
+  void note_published(const Id& id);
   void note_in_use(const Id& id) { empty_.cancel(id); }
   // Forgets the first group that may go at that time. Returns false if there is none.
   bool evict_empty_group(MonoTime time);

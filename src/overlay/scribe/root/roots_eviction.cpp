@@ -6,6 +6,7 @@
 // trees can rebuild, and then the oldest tombstones. It never gives up a created group.
 #include <algorithm>
 
+#include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/root/roots.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 
@@ -17,6 +18,13 @@ void Roots::note_empty(const Id& id, bool left) {
   if (!record || record->state.created || empty_.contains(id)) return;
   empty_.schedule(id, core_.now() + (left ? Duration::zero() : core_.config.child_expiry));
   core_.wake_at(std::max(core_.now(), eviction_deadline()));
+}
+
+void Roots::note_published(const Id& id) {
+  RootRecord& record = *registry_.find(id);
+  if (record.state.created || is_internal(record.state.name)) return;
+  record.touched = core_.now();
+  if (empty_.deadline_of(id) < core_.now()) empty_.schedule(id, core_.now());
 }
 
 // The result may be in the past. It must not depend on the clock, which advances during a tick.
