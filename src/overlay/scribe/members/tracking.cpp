@@ -265,12 +265,14 @@ void Tracking::on_ack(PeerRef from, const wire::MulticastAck& ack) {
 // Rounds that are under way have passed it, though it may have been missing elsewhere
 // then: what it was inherited for still counts.
 void Tracking::child_taken(Group& group, PeerRef child) {
-  if (group.lost) group.lost->bound(child, latest_round(group));
+  if (!group.lost) return;
+  group.lost->bound(child, latest_round(group));
+  group.lost->restarted(child, core_.env.peers());
 }
 
-void Tracking::child_lost(Group& group, const Id& id, PeerRef child) {
+void Tracking::child_lost(Group& group, const Id& id, PeerRef child, bool is_leaf) {
   lost_of(group).expire(core_.now());
-  if (planted_bug != PlantedBug::lost_forgotten) lost_of(group).lost(child, expiry());
+  if (planted_bug != PlantedBug::lost_forgotten) lost_of(group).lost(child, expiry(), is_leaf);
   for (auto& [message, round] : rounds_) {
     if (round.done() || round.message().group != id || !round.awaits(child)) continue;
     ++core_.counters.tracked_given_up;

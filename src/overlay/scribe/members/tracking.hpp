@@ -89,7 +89,7 @@ class Tracking {
   // --- For Tree: subtrees that are lost, moved, settled ---
   // Its parent now, which answers for it after the latest round.
   void child_taken(Group& group, PeerRef child);
-  void child_lost(Group& group, const Id& id, PeerRef child);
+  void child_lost(Group& group, const Id& id, PeerRef child, bool is_leaf);
   void child_left(Group& group, PeerRef child, const wire::Leave& leave);
   // This node has no children any more, but maybe rounds that are under way.
   void leaves_tree(const Group& group, const Id& id);

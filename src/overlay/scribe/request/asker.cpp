@@ -165,6 +165,13 @@ void Asker::published(std::uint64_t sequence, const PublishOutcome& outcome) {
   }
   asked.outcome.members = outcome.reach.members;
   asked.all_counted = outcome.reach.complete;
+  // A slow count has waited for a peer that may have passed the request on before it failed. Of
+  // subtrees that were lost earlier, only those of an ordered group get it when they rejoin.
+  if (core_.now() - asked.since < core_.answer_time(core_.config.heartbeat_interval / 2)) {
+    std::vector<Id>& lost = asked.lost_peers.emplace();
+    for (const PeerRef peer : outcome.reach.unreachable)
+      if (outcome.epoch != 0) lost.push_back(core_.env.peers().id(peer));
+  }
   judge(sequence);
 }
 
@@ -234,6 +241,18 @@ bool Asker::enough(const Asked& asked) const {
   return asked.terms.replies != 0 && asked.good >= asked.terms.replies;
 }
 
+// Whether members that the tree has not counted may still reply. The children of a peer that is
+// back have had time to rejoin.
+bool Asker::expects_uncounted(const Asked& asked) const {
+  if (asked.all_counted || asked.terms.reachable_only) return false;
+  if (!asked.lost_peers || asked.outcome.replies.empty() || asked.terms.replies != 0) return true;
+  return std::ranges::any_of(*asked.lost_peers, [&](const Id& lost) {
+    return std::ranges::none_of(asked.progress, [&](const auto& replier) {
+      return core_.env.peers().id(replier.first) == lost;
+    });
+  });
+}
+
 void Asker::judge(std::uint64_t sequence) {
   Asked& asked = state_->asked.at(sequence);
   const bool all_have_spoken =
@@ -244,7 +263,7 @@ void Asker::judge(std::uint64_t sequence) {
   if (!asked.terms.to_all && asked.outcome.dropped != 0) return finish(sequence, errc::too_large);
   const bool reachable_have_spoken =
       asked.outcome.members && asked.finished >= *asked.outcome.members;
-  if (!(asked.terms.reachable_only ? reachable_have_spoken : all_have_spoken)) return;
+  if (!reachable_have_spoken || expects_uncounted(asked)) return;
   const bool none = asked.outcome.replies.empty() && asked.outcome.dropped == 0;
   finish(sequence, none ? boost::system::error_code(errc::no_member) : boost::system::error_code());
 }

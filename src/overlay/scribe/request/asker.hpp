@@ -69,6 +69,8 @@ class Asker {
     RequestTerms terms;
     RequestCompletion done;
     RequestOutcome outcome;  // so far
+    // The lost peers whose subtrees may still get a request to all. Unset if that is unknown.
+    std::optional<std::vector<Id>> lost_peers;
     MonoTime since{};
     MonoTime deadline{};
     std::size_t bytes = 0;  // of replies
@@ -107,6 +109,7 @@ class Asker {
   void published(std::uint64_t sequence, const PublishOutcome& outcome);
   bool take(Asked& asked, PeerRef from, const wire::Reply& reply);
   bool enough(const Asked& asked) const;
+  bool expects_uncounted(const Asked& asked) const;
   void judge(std::uint64_t sequence);
   void schedule(std::uint64_t sequence, const Asked& asked);
   void finish(std::uint64_t sequence, boost::system::error_code error);

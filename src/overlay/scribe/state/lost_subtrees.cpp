@@ -30,10 +30,20 @@ void LostSubtrees::keep(const Subtree& subtree) {
   }
   known->up_to = std::max(known->up_to, subtree.up_to);
   known->until = std::max(known->until, subtree.until);
+  known->is_leaf &= subtree.is_leaf;
   if (!known->peer) known->count += subtree.count;
 }
 
-void LostSubtrees::lost(PeerRef child, MonoTime until) { keep({child, every_round, until}); }
+void LostSubtrees::lost(PeerRef child, MonoTime until, bool is_leaf) {
+  keep({.peer = child, .up_to = every_round, .until = until, .is_leaf = is_leaf});
+}
+
+void LostSubtrees::restarted(PeerRef child, const PeerTable& peers) {
+  std::erase_if(subtrees_, [&](const Subtree& subtree) {
+    return subtree.is_leaf && subtree.peer && peers.id(subtree.peer) == peers.id(child) &&
+           peers[subtree.peer].incarnation < peers[child].incarnation;
+  });
+}
 
 void LostSubtrees::moved(PeerRef child, const wire::Position& since, MonoTime until) {
   if (Subtree* known = find(child)) {

@@ -26,7 +26,10 @@ class LostSubtrees {
  public:
   static constexpr std::size_t named_max = 128;
 
-  void lost(PeerRef child, MonoTime until);
+  // `is_leaf` says that the child had no members below it.
+  void lost(PeerRef child, MonoTime until, bool is_leaf = false);
+  // Forgets the leaves that were earlier processes of this peer.
+  void restarted(PeerRef child, const PeerTable& peers);
   void moved(PeerRef child, const wire::Position& since, MonoTime until);
   // It is out of the tree.
   void settled(PeerRef child) noexcept;
@@ -59,6 +62,7 @@ class LostSubtrees {
     MonoTime until{};
     std::uint32_t count = 1;
     bool of_old_root = false;
+    bool is_leaf = false;
   };
 
   Subtree* find(PeerRef child) noexcept;

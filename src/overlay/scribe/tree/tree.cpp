@@ -264,8 +264,10 @@ void Tree::remove_child(Group& group, const Id& id, PeerRef peer) {
 void Tree::lose_child(Group& group, const Id& id, PeerRef peer) {
   const Child* child = group.children.find(peer);
   const bool answered_for = child && child->answered_for;
+  const bool is_leaf =
+      child && child->below.complete && child->below.members == child->below.itself;
   remove_child(group, id, peer);
-  if (answered_for) tracking_.child_lost(group, id, peer);
+  if (answered_for) tracking_.child_lost(group, id, peer, is_leaf);
 }
 
 void Tree::refuse(const wire::GroupJoin& join, wire::JoinRefusal reason) {
