@@ -22,10 +22,6 @@ constexpr std::size_t small_window_bytes = std::size_t{16} << 10;
 constexpr std::size_t shared_window_bytes = std::size_t{6} << 20;
 constexpr std::size_t shared_bytes_max = std::size_t{32} << 20;
 
-// A client may have 1,024 requests, or 16 MiB, waiting for native responders.
-constexpr std::size_t offered_bytes_max = std::size_t{16} << 20;
-constexpr std::size_t offered_request_bytes_min = offered_bytes_max / 1024;
-
 constexpr std::size_t large_reads_bytes_max = std::size_t{16} << 20;  // of all clients
 constexpr std::size_t many_groups = 64;
 constexpr std::size_t transitions_max = 1024;  // subscriptions that are starting or ending
@@ -393,8 +389,7 @@ bool ClientConnection::publish(const Command& command) {
     return true;
   }
   if (subscribers_.joining() != 0 || !has_room() ||
-      (offered_bytes_ >= offered_bytes_max && !command.reply.empty()) ||
-      !is_admitted(command.subject))
+      (offered_.is_full() && !command.reply.empty()) || !is_admitted(command.subject))
     return false;
   admission_ == Admission::parked ? park() : finish_publish(command);
   return true;
@@ -610,28 +605,44 @@ void ClientConnection::answer_request(Request& request, error_code error,
   } else if (error == errc::no_such_group || (!error && result.no_subscribers)) {
     ++context_.counts.no_responders;
     if (options_.no_responders) subscribers_.answer(reply, {.header_block = no_responders_block});
-  } else if (!error && !result.without_group && !result.bypassed_root && request.content) {
-    offer_to_native_responders(request);
   }
+  const bool reached_group =
+      !error && !result.no_subscribers && !result.without_group && !result.bypassed_root;
+  if (reached_group && !result.duplicate && request.content)
+    offer_to_native_responders(request, result.persisted);
 }
 
 // They have had the message like any member, but can reply only to a request of Canopy's own.
-void ClientConnection::offer_to_native_responders(Request& request) {
-  const std::size_t bytes = std::max(request.content->payload.size(), offered_request_bytes_min);
-  offered_bytes_ += bytes;
+void ClientConnection::offer_to_native_responders(Request& request, bool is_stored) {
+  // The log's acknowledgement may be all that the client waits for.
+  const bool needs_inbox = !is_stored && subscribers_.matches(request.reply);
+  const auto offer = offered_.add(needs_inbox ? request.reply : std::string(),
+                                  request.content->payload.size(), net::mono_now());
+  RequestOptions options{.token = options_.token};
+  options.within = OfferedRequests::lifetime_max;
   session_.request(
-      request.subject, {.token = options_.token}, std::move(*request.content),
-      [self = shared_from_this(), bytes, subject = request.subject.name, reply = request.reply,
+      request.subject, std::move(options), std::move(*request.content),
+      [self = shared_from_this(), offer, subject = request.subject.name, reply = request.reply,
        sent = net::mono_now()](error_code error, const RequestResult& result) {
-        self->offered_bytes_ -= bytes;
-        self->wake();
+        // The signal must outlive this handler.
+        boost::asio::post(self->connection_->executor(), [self, offer] {
+          self->offered_.remove(offer);
+          self->wake();
+        });
         if (error == errc::no_member || error == errc::no_such_group)
           self->context_.native_responders.found_none(subject, sent);
         if (error || result.replies.empty()) return;
         Content content{result.replies.front().headers, result.replies.front().payload};
         add_service_status(result.replies.front().status, content.headers);
         self->answer(reply, std::move(content));
-      });
+      },
+      offer->cancel.slot());
+}
+
+void ClientConnection::cancel_abandoned_requests() {
+  offered_.cancel_abandoned(net::mono_now(), [this](std::string_view inbox) {
+    return !connection_->is_closed() && subscribers_.matches(inbox);
+  });
 }
 
 // The reply subject may belong to somebody else. Then the answer is a publish of this client.
@@ -653,6 +664,7 @@ void ClientConnection::on_tick(MonoTime now) {
     return fail("Authentication Timeout", "it sent no CONNECT");
   }
   session_.tick();
+  cancel_abandoned_requests();
   batcher_.flush();
   collect_completions();
   // An access list or a failure can keep the client's own message from its subscription.
@@ -684,6 +696,7 @@ void ClientConnection::on_handshake_failed(const std::string& reason) {
 void ClientConnection::on_closed() {
   if (!holds_work_) subscribers_.clear();
   batcher_.flush();
+  cancel_abandoned_requests();
   context_.clients.erase(id_);
   if (unacknowledged_bytes_ != 0) context_.closed_but_publishing.emplace(id_, shared_from_this());
   collect_completions();

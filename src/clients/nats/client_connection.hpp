@@ -19,6 +19,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "clients/nats/deferred_flushes.hpp"
+#include "clients/nats/offered_requests.hpp"
 #include "clients/nats/parser.hpp"
 #include "clients/nats/publish_batcher.hpp"
 #include "clients/nats/subscriber_set.hpp"
@@ -101,7 +102,8 @@ class ClientConnection final : public net::Protocol,
   void collect_completions();
   void note_failure(error_code error);
   void answer_request(Request& request, error_code error, const PublishResult& result);
-  void offer_to_native_responders(Request& request);
+  void offer_to_native_responders(Request& request, bool is_stored);
+  void cancel_abandoned_requests();
   void answer(const std::string& reply, Content content);
 
   void write(std::string_view text) { connection_->write(text); }
@@ -139,7 +141,7 @@ class ClientConnection final : public net::Protocol,
   std::size_t unknown_joins_ = 0;
   detail::KnownTo known_to_ = detail::KnownTo::all;
   std::size_t unacknowledged_bytes_ = 0;
-  std::size_t offered_bytes_ = 0;  // of requests that native responders have
+  OfferedRequests offered_;
   std::size_t scanned_bytes_ = 0;  // of the input, by look_ahead()
   std::uint64_t published_ = 0;
   std::size_t pings_early_ = 0;  // see ping()

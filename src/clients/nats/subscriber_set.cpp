@@ -156,10 +156,15 @@ std::multiset<std::string_view> SubscriberSet::some_filters(std::size_t count) c
   return filters;
 }
 
-bool SubscriberSet::serves(std::string_view subject) const {
+bool SubscriberSet::matches(std::string_view subject) const {
   bool found = false;
   index_.for_each_match(subject, [&found](const Subscriber& /*subscriber*/) { found = true; });
-  return found && session_.permissions().may_take_work({std::string(subject), {}}, false);
+  return found;
+}
+
+bool SubscriberSet::serves(std::string_view subject) const {
+  return matches(subject) &&
+         session_.permissions().may_take_work({std::string(subject), {}}, false);
 }
 
 bool SubscriberSet::may_add(std::string_view filter, std::string_view queue) const {

@@ -41,6 +41,7 @@ class SubscriberSet {
   bool contains(std::string_view sid) const { return by_sid_.contains(sid); }
   // The filters of up to `count` arbitrary subscriptions, valid until the set changes.
   std::multiset<std::string_view> some_filters(std::size_t count) const;
+  bool matches(std::string_view subject) const;
   // Whether a subscription matches, and the client may do more than watch.
   bool serves(std::string_view subject) const;
   bool may_add(std::string_view filter, std::string_view queue) const;
