@@ -54,6 +54,7 @@ durable::Chunk part_of(const durable::Chunk& chunk, const Buffer& batch, std::ui
   part.set_incarnation(chunk.incarnation());
   part.set_sequence(chunk.sequence() + first);
   part.set_count(count);
+  part.set_in_routes(chunk.in_routes());
   part.set_batch(std::string(wire::slice_batch(batch, chunk.count(), first, count).view()));
   if (std::string_view names = chunk.names(); !names.empty()) {
     wire::take_names(names, first);

@@ -61,6 +61,7 @@ Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels) {
   chunk.set_ids(labels.ids);
   chunk.set_first_number(labels.first_number);
   chunk.set_names(labels.names);
+  chunk.set_in_routes(publish.in_routes);
   return chunk;
 }
 

@@ -309,7 +309,8 @@ bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
   std::string_view payload = chunk->batch();
   if (chunk->count() == 1) payload = wire::BatchReader(payload, 1).next_payload(message.headers);
   message.payload = Payload(chunk, payload);
-  page_.push_back({std::move(message), chunk->count(), skips(name_.name)});
+  const bool came_by_route = chunk->in_routes() && !options_.positions;
+  page_.push_back({std::move(message), chunk->count(), came_by_route || skips(name_.name)});
   return true;
 }
 

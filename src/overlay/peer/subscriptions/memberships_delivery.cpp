@@ -95,8 +95,10 @@ void Memberships::switch_to_log(const Group& group, Follower& follower, std::uin
   follower.lag = LagDetector(FlowPolicy::drop);
   follower.subscription().set_paced(false);
   follower.live_until = host_.now() + scribe_.config().child_expiry;
-  follower.reader = std::make_shared<LogReader>(
-      logs_, group.name, JoinOptions{.token = group.token}, follower.handle(), remove);
+  JoinOptions options{.token = group.token};
+  options.positions = !follower.takes_route;
+  follower.reader =
+      std::make_shared<LogReader>(logs_, group.name, std::move(options), follower.handle(), remove);
   follower.reader->take_over(host_.now() - follower.owed_since, heard);
 }
 
