@@ -5,6 +5,7 @@
 //   d                               the group's definition
 //   h                               Head
 //   i generation last position      IdRecord
+//   j                               IdRecord of the retained series
 //   m last position                 Chunk
 //   r table publisher incarnation   Receipt
 //   t time first position           Extent
@@ -20,6 +21,7 @@ inline constexpr const char* region = "durable/groups";
 inline constexpr const char* account = "000000000000";
 inline constexpr const char* head_key = "h";
 inline constexpr const char* definition_key = "d";
+inline constexpr const char* series_key = "j";
 
 inline std::string key_number(std::uint64_t number) {
   std::string bytes(sizeof number, '\0');

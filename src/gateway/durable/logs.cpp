@@ -191,20 +191,21 @@ void Logs::prepare_ids(Lane& lane) {
     std::erase_if(names_, std::bind_front(is_idle, idle_names_ms_max));
   }
   Batch& batch = lane.batches.front();
-  batch.transaction->expire_ids();
-  if (std::ranges::none_of(batch.calls, has_ids)) return prepare_names(lane);
+  if (std::ranges::none_of(batch.calls, has_ids) && !batch.transaction->have_ids_expired())
+    return prepare_names(lane);
   auto& cached = ids_.try_emplace(lane.name, partition_.id_budget).first->second;
   cached.used_at = now;
   batch.transaction->use_ids(cached.index);
   const durable::Head& head = batch.transaction->head();
+  cached.index.set_first_position(head.first());
   if (cached.index.agrees_with(lane.number, head)) return prepare_names(lane);
   cached.index.reset(lane.number, head);
-  if (!head.has_ids()) return prepare_names(lane);
   read_ids(lane, ids_key(0, 0));
 }
 
 void Logs::read_ids(Lane& lane, const std::string& first) {
   queue::ReadRecords read = read_table(first, SIZE_MAX);
+  read.end = read_table(series_key, 0).end;
   read.queue = lane.name;
   read.number = lane.number;
   run(lane, std::move(read), &Logs::on_ids);
@@ -212,12 +213,16 @@ void Logs::read_ids(Lane& lane, const std::string& first) {
 
 void Logs::on_ids(Lane& lane, queue::Result& result) {
   const auto& page = std::get<queue::Records>(result);
+  PublishIds& index = ids_.at(lane.name).index;
   for (const queue::Record& stored : page.records) {
     durable::IdRecord record;
-    if (durable::parse(stored.value, record))
-      ids_.at(lane.name).index.load(generation_of(stored.key), record);
+    if (!durable::parse(stored.value, record)) continue;
+    stored.key == series_key ? index.retained().load(record)
+                             : index.load(generation_of(stored.key), record);
   }
-  page.next.empty() ? prepare_names(lane) : read_ids(lane, page.next);
+  if (!page.next.empty()) return read_ids(lane, page.next);
+  index.finish_loading();
+  prepare_names(lane);
 }
 
 void Logs::prepare_names(Lane& lane) {
@@ -253,6 +258,7 @@ void Logs::on_names(Lane& lane, queue::Result& result) {
 
 void Logs::apply(Lane& lane) {
   Batch& batch = lane.batches.front();
+  batch.transaction->expire_ids();
   const bool has_room = partition_.has_room();
   const auto cause = !has_room && partition_.is_full() ? ErrorCause::disk_full : ErrorCause::none;
   for (durable::Call& call : batch.calls) {

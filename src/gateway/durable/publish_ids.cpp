@@ -37,13 +37,15 @@ void PublishIds::update_budget() {
 }
 
 bool PublishIds::agrees_with(std::uint64_t log, const durable::Head& head) const {
-  return log_ == log && epoch_ == head.epoch() && generation_ == head.ids().generation() &&
-         last_position_ == head.ids().last_position();
+  return is_loaded_ && log_ == log && epoch_ == head.epoch() &&
+         generation_ == head.ids().generation() && last_position_ == head.ids().last_position();
 }
 
 void PublishIds::reset(std::uint64_t log, const durable::Head& head) {
   newer_ = {};
   older_ = {};
+  retained_ = {};
+  is_loaded_ = false;
   update_budget();
   log_ = log;
   epoch_ = head.epoch();
@@ -68,12 +70,20 @@ bool PublishIds::is_full(std::uint64_t position) const {
 
 std::size_t PublishIds::begin_generation() {
   const std::size_t dropped = older_.size();
+  retained_.add(older_.runs, first_position_);
   older_ = std::exchange(newer_, {});
   update_budget();
   ++generation_;
   if (older_.singles.size() >= budget_->generation_max)
     newer_.singles.reserve(older_.singles.size());
   return dropped;
+}
+
+void PublishIds::expire() {
+  for (Generation* generation : {&older_, &newer_})
+    retained_.add(std::exchange(*generation, {}).runs, first_position_);
+  update_budget();
+  generation_ = last_position_ = 0;
 }
 
 void PublishIds::add(Generation& generation, std::string_view ids, std::uint64_t first_number,
@@ -104,10 +114,11 @@ PublishIds::Found PublishIds::find_numbers(const wire::IdHash& series, std::uint
   const auto up_to = [&](std::uint64_t end) {
     return static_cast<std::uint32_t>(std::min<std::uint64_t>(count, end - number));
   };
-  for (const Generation* generation : {&newer_, &older_}) {
-    const auto found = generation->runs.lower_bound({series, number});
-    if (found == generation->runs.end() || found->first.first != series) continue;
-    const Run& run = found->second;
+  for (const SeriesRuns* runs : {&newer_.runs, &older_.runs, &retained_.runs()}) {
+    if (runs == &retained_.runs() && !retained_.contains(series, first_position_)) break;
+    const auto found = runs->lower_bound({series, number});
+    if (found == runs->end() || found->first.first != series) continue;
+    const SeriesRun& run = found->second;
     if (run.first_number <= number)
       return {up_to(found->first.second + 1), run.position + (number - run.first_number)};
     count = up_to(run.first_number);

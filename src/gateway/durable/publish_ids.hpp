@@ -5,7 +5,7 @@
 // head, as after a restart, a takeover or a failed write.
 //
 // There are two generations of ids. When the newer one is full or old enough, the older one is
-// dropped whole. No I/O.
+// dropped whole, and its series pass to RetainedSeries. No I/O.
 #pragma once
 
 #include <atomic>
@@ -15,6 +15,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "gateway/durable/retained_series.hpp"
 #include "overlay/wire/durable_messages.hpp"
 #include "overlay/wire/log_labels.hpp"
 
@@ -50,11 +51,19 @@ class PublishIds {
   // Starts again; load() must then get every stored record, in the order of their keys.
   void reset(std::uint64_t log, const durable::Head& head);
   void load(std::uint64_t generation, const durable::IdRecord& record);
+  void finish_loading() noexcept { is_loaded_ = true; }
+  RetainedSeries& retained() noexcept { return retained_; }
+  // The log's oldest one.
+  void set_first_position(std::uint64_t position) noexcept { first_position_ = position; }
 
   // Whether the newer generation should take no more ids than it has.
   bool is_full(std::uint64_t position) const;
   // Returns how many ids that drops.
   std::size_t begin_generation();
+  // Drops both generations.
+  void expire();
+  // Whether dropping generations may change retained().
+  bool has_series() const noexcept { return !older_.runs.empty() || !newer_.runs.empty(); }
 
   // 0 if the id is unknown.
   std::uint64_t position_of(const wire::IdHash& id) const;
@@ -69,14 +78,10 @@ class PublishIds {
   };
 
  private:
-  struct Run {
-    std::uint64_t first_number = 0;
-    std::uint64_t position = 0;
-  };
   struct Generation {
     std::uint64_t base = 0;  // the first position with an id; `singles` are relative to it
     boost::unordered_flat_map<wire::IdHash, std::uint32_t, Hash> singles;
-    std::map<std::pair<wire::IdHash, std::uint64_t>, Run> runs;  // by series and last number
+    SeriesRuns runs;
 
     std::size_t size() const noexcept;
   };
@@ -94,6 +99,9 @@ class PublishIds {
   std::size_t counted_ = 0;  // in the budget
   Generation newer_;
   Generation older_;
+  RetainedSeries retained_;
+  bool is_loaded_ = false;
+  std::uint64_t first_position_ = 0;
 };
 
 }  // namespace canopy::durable

@@ -376,13 +376,22 @@ void Transaction::renew_ids(Answer& answer) {
   changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(state.generation(), 0)});
   state.set_generation(state.generation() + 1);
   state.set_time(now_);
+  const bool had_series = ids_->has_series();
   const std::size_t dropped = ids_->begin_generation();
+  if (had_series) put(series_key, ids_->retained().to_record().SerializeAsString());
   if (early) answer.set_ids_forgotten(static_cast<std::uint32_t>(dropped));
 }
 
 // A generation takes ids for at most one window.
+bool Transaction::have_ids_expired() const {
+  return head_.has_ids() && now_ >= head_.ids().time() + 2 * PublishIds::window_ms;
+}
+
 void Transaction::expire_ids() {
-  if (!head_.has_ids() || now_ < head_.ids().time() + 2 * PublishIds::window_ms) return;
+  if (!have_ids_expired()) return;
+  const bool had_series = ids_->has_series();
+  ids_->expire();
+  if (had_series) put(series_key, ids_->retained().to_record().SerializeAsString());
   changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(UINT64_MAX, 0)});
   head_.clear_ids();
 }

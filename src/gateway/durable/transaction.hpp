@@ -41,7 +41,9 @@ class Transaction {
   // Needed for conditions about a name. The index must have reached the end of head().
   void use_names(const LastPositions& names) { names_ = &names; }
   // Forgets the publish ids of a log that has had none for long. Call it before apply().
+  // If they have expired, that needs use_ids().
   void expire_ids();
+  bool have_ids_expired() const;
 
   // The answer holds once the changes are committed.
   durable::Answer apply(durable::Call call);
