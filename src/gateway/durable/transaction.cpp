@@ -441,6 +441,12 @@ errc Transaction::open(const Call& call, Answer& answer) {
     answer.set_position(consumer.position() + 1);
     return check_filter(call.consumer(), call, answer);
   }
+  if (call.start() == Call::LAST && call.condition().has_last_position_of_name()) {
+    if (names_ == nullptr) return errc::no_storage;  // the caller retries while the index grows
+    const std::uint64_t last = names_->find(call.condition().name(), head_).value_or(0);
+    answer.set_position(last != 0 ? last : head_.last() + 1);
+    return {};
+  }
   switch (call.start()) {
     case Call::EARLIEST: answer.set_position(head_.first()); break;
     case Call::LAST: answer.set_position(std::max(head_.first(), head_.last())); break;

@@ -70,7 +70,21 @@ void LastSearch::send_message(PeerRef to, interest::pb::Frame frame, std::uint64
   send_(to, frame, Buffer::copy_of(record));
 }
 
+// A message is known to be the last only while a subscription that has seen it goes on.
+void LastSearch::forget_if_stale(const wire::GroupName& name) {
+  const std::uint64_t hash = interest::hash_name(name.creator, name.name);
+  if (names_.find(hash).empty()) return;
+  interest::Matches matches;
+  index_.match(name.creator, name.name, matches);
+  for (const interest::Targets* targets : matches) {
+    for (const interest::Entry* filter : targets->literal ? targets->routes : targets->subscribers)
+      if (filter->owner == host_.self() && filter->since <= names_.arrived_at(hash)) return;
+  }
+  names_.forget(hash);
+}
+
 void LastSearch::leave_to_root(const wire::GroupName& name) {
+  forget_if_stale(name);
   const std::uint64_t hash = interest::hash_name(name.creator, name.name);
   const interest::NameCounts* counts = index_.find_name(hash);
   if (!names_.find(hash).empty() && counts && counts->root) {
@@ -108,6 +122,7 @@ bool LastSearch::on_frame(PeerRef from, const interest::pb::Frame& frame, const 
     if (auto found = found_in(frame, body)) keep(frame.last_of_route(), std::move(*found));
   } else if (frame.has_last_request()) {
     const interest::pb::LastRequest& request = frame.last_request();
+    forget_if_stale({request.name(), request.creator()});
     interest::pb::Frame reply;
     reply.set_last_reply(request.number());
     send_message(from, reply, interest::hash_name(request.creator(), request.name()));

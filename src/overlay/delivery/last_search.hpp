@@ -41,6 +41,7 @@ class LastSearch {
   };
 
   void send_message(PeerRef to, interest::pb::Frame frame, std::uint64_t name_hash);
+  void forget_if_stale(const wire::GroupName& name);
   void keep(std::string_view group, Found found);
 
   const interest::Host& host_;

@@ -10,6 +10,7 @@
 #include "base/find.hpp"
 #include "base/text.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/peer/subscriptions/stored_last.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -404,9 +405,26 @@ void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& su
           return last(id, weak.lock(), {}, routed);
         if (error || found) return last(id, weak.lock(), error, found);
         interest_.last(group->second.name, false, [this, id, weak](const auto& earlier) {
-          last(id, weak.lock(), {}, earlier ? std::optional(earlier->message) : std::nullopt);
+          earlier ? last(id, weak.lock(), {}, earlier->message) : ask_log_for_last(id, weak);
         });
       });
+}
+
+void Memberships::ask_log_for_last(const Id& id, const std::weak_ptr<State>& subscription) {
+  const auto [group, follower] = find(id, subscription.lock());
+  if (!follower) return;
+  const wire::GroupName& name = group->name;
+  interest::Matches matches;
+  interest_.index().match(name.creator, name.name, matches);
+  std::erase_if(matches, [](const interest::Targets* one) { return one->logs().empty(); });
+  if (matches.empty()) return last(id, subscription.lock(), {}, std::nullopt);
+  const auto found = [this, id, subscription](const std::optional<wire::Multicast>& stored) {
+    // The stored copy of a live message has another id, and would not be recognised.
+    if (const Follower* waiting = find(id, subscription.lock()).second)
+      last(id, subscription.lock(), {}, waiting->holds_messages() ? std::nullopt : stored);
+  };
+  find_stored_last(logs_, {matches.front()->logs().front()->log(), name.creator}, name.name,
+                   follower->subscription().options().token, found);
 }
 
 void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,

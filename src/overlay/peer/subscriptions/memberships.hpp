@@ -158,6 +158,7 @@ class Memberships {
   void begin_last(const Id& id, Follower& follower);
   void ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
                          const std::optional<wire::Multicast>& routed);
+  void ask_log_for_last(const Id& id, const std::weak_ptr<State>& subscription);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
             boost::system::error_code error, const std::optional<wire::Multicast>& found);
   void ended(const Id& id, const std::shared_ptr<State>& subscription);

@@ -1,0 +1,59 @@
+#include "overlay/peer/subscriptions/stored_last.hpp"
+
+#include "overlay/durable/calls.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/wire/batch.hpp"
+
+namespace canopy::node {
+namespace {
+
+// Gateways up to 6ba68a43 give the position of the log's last message, whatever its name.
+std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::uint64_t position,
+                                              std::string_view subject) {
+  durable::Chunk chunk;
+  if (page.chunks().empty() || !durable::parse(page.chunks(0), chunk) ||
+      !durable::is_valid(chunk) || chunk.names().empty() ||
+      position - chunk.position() >= chunk.count())
+    return std::nullopt;
+  const auto index = static_cast<std::uint32_t>(position - chunk.position());
+  std::string_view names = chunk.names();
+  wire::take_names(names, index);
+  if (wire::take_name(names) != subject) return std::nullopt;
+  wire::BatchReader contents(chunk.batch(), chunk.count());
+  for (std::uint32_t skipped = 0; skipped < index; ++skipped) contents.next();
+  wire::Multicast message;
+  message.id = durable::first_id(chunk);
+  message.id.sequence += index;
+  message.body = Buffer::copy_of(contents.next());
+  return message;
+}
+
+}  // namespace
+
+void find_stored_last(durable::Client& client, const wire::GroupName& log,
+                      const std::string& subject, const std::string& token, OnStoredLast done) {
+  const auto finish = [pending = std::make_shared<OnStoredLast>(std::move(done))](
+                          const std::optional<wire::Multicast>& found) {
+    if (const OnStoredLast call = std::exchange(*pending, nullptr)) call(found);
+  };
+  scribe::Scribe& groups = client.host().scribe;
+  client.after(groups.config().last_timeout, [finish] { finish(std::nullopt); });
+  const wire::ProofRef proof = groups.access_control().prove(scribe::group_id(log, Id::bits),
+                                                             wire::Right::join, token_key(token));
+  durable::Call open = durable::make_call(durable::Call::OPEN, log, proof);
+  open.set_start(durable::Call::LAST);
+  open.mutable_condition()->set_name(subject);
+  open.mutable_condition()->set_last_position_of_name(0);
+  client.call(std::move(open), [=, &client](const durable::Answer& opened) {
+    const std::uint64_t position = opened.position();
+    if (opened.error() != 0 || position > opened.head().last()) return finish(std::nullopt);
+    durable::Call read = durable::make_call(durable::Call::READ, log, proof);
+    read.set_position(position);
+    read.set_page_bytes(1);
+    client.call(std::move(read), [=](const durable::Answer& page) {
+      finish(stored_message(page, position, subject));
+    });
+  });
+}
+
+}  // namespace canopy::node
