@@ -62,9 +62,11 @@ struct PendingBatch {
   std::vector<Tally> tallies;
   std::vector<scribe::PublishOutcome> outcomes;
   std::map<std::uint32_t, wire::AccessRef> lists;  // of the items that not everybody may see
-  wire::Reach missed;                              // the subtrees that did not confirm
-  std::size_t incomplete = 0;                      // items
-  std::size_t kept = 0;                            // copies that no item waits for any more
+  // The logs whose queue groups get stored items, by the hashes of their names. Null is no list.
+  std::map<std::uint64_t, wire::AccessRef> log_lists;
+  wire::Reach missed;          // the subtrees that did not confirm
+  std::size_t incomplete = 0;  // items
+  std::size_t kept = 0;        // copies that no item waits for any more
   bool has_direct_copies = false;
   bool has_unassigned = false;
   bool touched = false;  // an item has completed since the Distributor last looked

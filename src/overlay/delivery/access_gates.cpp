@@ -4,28 +4,37 @@
 
 namespace canopy::delivery {
 
-void AccessGates::hold(channel::PendingBatch& pending, const Indices& items) {
-  const wire::GroupName name{std::string(pending.items[items.front()].entry.name), pending.creator};
+void AccessGates::hold(const wire::GroupName& name, channel::PendingBatch& pending,
+                       const Indices& items) {
   gates_[{name.creator, name.name}].waiting.emplace_back(&pending, items);
   look(name);
 }
 
 // A new list is in the table before its change completes, or else that takes a heartbeat.
-void AccessGates::pass(channel::PendingBatch& pending, const Indices& items, bool is_created) {
-  const wire::GroupName name{std::string(pending.items[items.front()].entry.name), pending.creator};
+void AccessGates::pass(const wire::GroupName& name, channel::PendingBatch& pending,
+                       const Indices& items, bool is_created) {
   Gate& gate = gates_[{name.creator, name.name}];
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(name.creator, name.name));
   if (!is_created || index_.state() != interest::Index::State::current || !counts ||
       counts->restricted != 0 || !gate.waiting.empty() || host_.env.now() >= gate.open_until)
-    return hold(pending, items);
+    return hold(name, pending, items);
   index_.match(name.creator, name.name, matches_);
   for (const std::uint32_t item : items) {
-    dispatcher_.dispatch(pending, item, matches_);
-    pending.items[item].verdict = channel::PendingBatch::Verdict::allowed;
+    dispatch(name, pending, item, nullptr);
     pending.finish(item, errc::no_such_group, false);
   }
   on_dispatched_(pending);
+}
+
+// `matches_` are those of `name`.
+void AccessGates::dispatch(const wire::GroupName& name, channel::PendingBatch& pending,
+                           std::uint32_t item, const wire::AccessRef& list) {
+  if (pending.items[item].entry.name != name.name)
+    return dispatcher_.dispatch_stored(pending, item, name, list);
+  pending.items[item].verdict = channel::PendingBatch::Verdict::allowed;
+  if (list) pending.lists[item] = list;
+  dispatcher_.dispatch(pending, item, matches_);
 }
 
 // The list is fetched after the root has accepted the messages, so it is at least as new as they.
@@ -55,10 +64,11 @@ void AccessGates::look(const wire::GroupName& name) {
           pending->finish(item, errc::denied, false);
           continue;
         }
-        pending->items[item].verdict = open ? channel::PendingBatch::Verdict::allowed
-                                            : channel::PendingBatch::Verdict::refused;
-        if (scribe::restricts_joining(state.access)) pending->lists[item] = state.access;
-        if (open) dispatcher_.dispatch(*pending, item, matches_);
+        if (open)
+          dispatch(name, *pending, item,
+                   scribe::restricts_joining(state.access) ? state.access : nullptr);
+        else
+          pending->items[item].verdict = channel::PendingBatch::Verdict::refused;
         pending->finish(item, open ? errc::no_such_group : static_cast<errc>(error.value()), false);
       }
       pending->touch(touched_);

@@ -20,10 +20,12 @@ class AccessGates {
         on_dispatched_(std::move(on_dispatched)),
         after_completion_(after_completion) {}
 
-  // Both take items with one name, and finish one copy of each. pass() is for messages that their
-  // root has accepted, and fetches the list only if it may have changed.
-  void hold(channel::PendingBatch& pending, const Indices& items);
-  void pass(channel::PendingBatch& pending, const Indices& items, bool is_created);
+  // Both finish one copy of each item. `name` is that of the items, or of a log that has stored
+  // them. pass() is for messages that their root has accepted, and fetches the list only if it may
+  // have changed.
+  void hold(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items);
+  void pass(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items,
+            bool is_created);
   // Returns when it is due again.
   MonoTime tick(MonoTime now);
 
@@ -34,6 +36,8 @@ class AccessGates {
     MonoTime open_until = {};  // the group was found to have no list for joining
   };
 
+  void dispatch(const wire::GroupName& name, channel::PendingBatch& pending, std::uint32_t item,
+                const wire::AccessRef& list);
   void look(const wire::GroupName& name);
 
   const interest::Host& host_;

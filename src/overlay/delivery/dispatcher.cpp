@@ -17,6 +17,26 @@ constexpr std::uint64_t far = 4;
 constexpr std::uint64_t near = 5;
 }  // namespace score
 
+bool has_queue(Dispatcher::MatchSpan matches, const std::string& queue) {
+  return std::ranges::any_of(matches, [&](const interest::Targets* targets) {
+    return std::ranges::find(targets->queues(), queue, &interest::Targets::Queue::name) !=
+           targets->queues().end();
+  });
+}
+
+// Null if anybody may get the item.
+const wire::AccessList* list_for(const channel::PendingBatch& pending, std::uint32_t item,
+                                 const interest::Entry& member) {
+  if (!pending.log_lists.empty() && member.targets().literal) {
+    const auto log = pending.log_lists.find(member.targets().hash);
+    if (log != pending.log_lists.end() &&
+        log->first != interest::hash_name(pending.creator, pending.items[item].entry.name))
+      return log->second.get();
+  }
+  const auto list = pending.lists.find(item);
+  return list == pending.lists.end() ? nullptr : list->second.get();
+}
+
 }  // namespace
 
 void Dispatcher::set_origin(std::uint64_t member, std::uint64_t origin) {
@@ -32,11 +52,11 @@ bool Dispatcher::admits(const Copy& copy, const interest::Entry& member) const {
     const auto own = origins_.find(member.id);
     if (own != origins_.end() && own->second == pending.terms.origin) return false;
   }
-  const auto list = pending.lists.find(copy.item);
-  if (list == pending.lists.end()) return true;
-  if (!member.token_only && scribe::grants(list->second->join, host_.env.peers().id(member.owner)))
+  const wire::AccessList* list = list_for(pending, copy.item, member);
+  if (!list) return true;
+  if (!member.token_only && scribe::grants(list->join, host_.env.peers().id(member.owner)))
     return true;
-  return channel::lets_token_join(*list->second, member.token_key());
+  return channel::lets_token_join(*list, member.token_key());
 }
 
 void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches) {
@@ -50,11 +70,7 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, Ma
           if (admits(copy, *member)) send_copy(channels_.destination_of(*member), copy);
         continue;
       }
-      const auto has_queue = [&queue = name](const interest::Targets* earlier) {
-        return std::ranges::find(earlier->queues(), queue, &interest::Targets::Queue::name) !=
-               earlier->queues().end();
-      };
-      if (std::any_of(matches.begin(), targets, has_queue)) continue;
+      if (has_queue({matches.begin(), targets}, name)) continue;
       offer(copy, queue_group_of(matches, name));
     }
   }
@@ -70,6 +86,31 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t first, s
     if (pending.items[item].sequence == 0) continue;
     only ? offer({&pending, item}, *only) : dispatch(pending, item, matches);
   }
+}
+
+void Dispatcher::dispatch_stored(channel::PendingBatch& pending, std::uint32_t item,
+                                 const wire::GroupName& log, const wire::AccessRef& list) {
+  const interest::Targets* targets = index_.find(log, true);
+  if (!targets) return;
+  pending.log_lists[targets->hash] = list;
+  index_.match(pending.creator, pending.items[item].entry.name, matches_);
+  for (const auto& [name, members] : targets->queues()) {
+    if (!pending.terms.only_queue.empty() && name != pending.terms.only_queue) continue;
+    if (!name.empty() && !has_queue(matches_, name))
+      offer({&pending, item}, queue_group_of({&targets, 1}, name));
+  }
+}
+
+const interest::Targets* Dispatcher::log_with_queue(const std::string& creator, MatchSpan matches,
+                                                    const std::string& queue) const {
+  if (has_queue(matches, queue)) return nullptr;
+  for (const interest::Targets* targets : matches) {
+    for (const interest::Entry* subject : targets->logs()) {
+      const interest::Targets* log = index_.find({subject->log(), creator}, true);
+      if (log && has_queue({&log, 1}, queue)) return log;
+    }
+  }
+  return nullptr;
 }
 
 void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
@@ -172,6 +213,8 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_of(MatchSpan matches, const std:
 Dispatcher::QueueGroup& Dispatcher::queue_group_again(Copy& copy, const std::string& queue) {
   copy.owed = true;
   index_.match(copy.pending->creator, copy.entry().name, matches_);
+  const interest::Targets* log = log_with_queue(copy.pending->creator, matches_, queue);
+  if (log && copy.pending->log_lists.contains(log->hash)) matches_ = {log};
   return queue_group_of(matches_, queue);
 }
 

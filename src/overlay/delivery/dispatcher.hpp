@@ -30,6 +30,14 @@ class Dispatcher final : private channel::Sender::Owner {
   // The same for the items of one name that have ids, up to `end`. There must be a match.
   void dispatch(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
                 MatchSpan matches);
+  // The same for the queue groups of a log that has stored the item. It leaves out those that get
+  // the item under its own name. `list` is null if anybody may join the log.
+  void dispatch_stored(channel::PendingBatch& pending, std::uint32_t item,
+                       const wire::GroupName& log, const wire::AccessRef& list);
+  // The entries of a log through which this queue group gets a name, unless it matches the name
+  // itself.
+  const interest::Targets* log_with_queue(const std::string& creator, MatchSpan matches,
+                                          const std::string& queue) const;
   // The routes of one text.
   struct Fan {
     std::span<channel::Sender::Destination* const> destinations;

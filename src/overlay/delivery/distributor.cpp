@@ -23,6 +23,10 @@ bool has_queues_or_logs(const interest::Targets* targets) {
   return has_queues(targets) || !targets->logs().empty();
 }
 
+wire::GroupName name_of(const channel::PendingBatch& pending, std::uint32_t item) {
+  return {std::string(pending.items[item].entry.name), pending.creator};
+}
+
 // The ids of these messages, which must be consecutive if they are part of a series.
 wire::LabelsRef labels_of(const channel::PendingBatch& pending,
                           const std::vector<std::uint32_t>& items) {
@@ -221,18 +225,23 @@ void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
   for (std::uint32_t index = 0; index < count; ++index) {
     channel::PendingBatch::Item& item = pending.items[index];
     item.sequence = ++sequence;
-    const wire::GroupName name{std::string(item.entry.name), pending.creator};
+    wire::GroupName name{std::string(item.entry.name), pending.creator};
     const interest::NameCounts* counts =
         index_.find_name(interest::hash_name(name.creator, name.name));
     const bool is_open =
         index_.state() == interest::Index::State::current && (!counts || counts->restricted == 0);
     if (name.name.size() > max_name_size || (pending.terms.handed_back && is_open)) {
       index_.match(pending.creator, name.name, matches_);
-      dispatcher_.dispatch(pending, index, matches_);
-      continue;
+      const interest::Targets* log =
+          dispatcher_.log_with_queue(pending.creator, matches_, pending.terms.only_queue);
+      if (!log || !pending.terms.handed_back) {
+        dispatcher_.dispatch(pending, index, matches_);
+        continue;
+      }
+      name = log->name();
     }
     ++item.copies;
-    gates_.hold(pending, {index});
+    gates_.hold(name, pending, {index});
   }
 }
 
@@ -386,8 +395,28 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
     note_absent_subscribers(pending, part, outcome.only_stored || in_doubt, in_doubt);
   if (error == errc::no_such_group && !says_something && part.path == Path::both)
     missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));
-  if (passes_gate) gates_.pass(pending, items, part.path == Path::created_group);
+  if (passes_gate)
+    gates_.pass(name_of(pending, *first), pending, items, part.path == Path::created_group);
   after_completion_();
+}
+
+// The queue groups of a log get the messages of its subjects, like its other subscribers.
+void Distributor::stored(channel::PendingBatch& pending, std::span<const std::uint32_t> items,
+                         const scribe::PublishOutcome& outcome) {
+  const wire::GroupName log{outcome.stored_in, pending.creator};
+  const interest::Targets* targets = index_.find(log, true);
+  if (!targets || !has_queues(targets)) return;
+  if (pending.terms.labels && is_unknown_repeat(targets->hash, outcome)) {
+    for (const auto& queue : targets->queues())
+      for (const interest::Entry* member : queue.members)
+        if (!queue.name.empty()) missed_.skipped(*member);
+  }
+  if (outcome.duplicate) return;
+  for (const std::uint32_t index : items) {
+    ++pending.items[index].copies;
+    pending.items[index].accepted = true;
+  }
+  gates_.pass(log, pending, Indices(items.begin(), items.end()), true);
 }
 
 // Unless this process stored the original, its publisher may have failed before distributing it.

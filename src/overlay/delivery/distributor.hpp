@@ -21,7 +21,7 @@ class Distributor {
         missed_(missed),
         dispatcher_(host, table, index, touched_, notices, std::move(send)),
         after_completion_(std::move(after_completion)),
-        logs_(host, touched_, after_completion_) {}
+        logs_(host, touched_, std::bind_front(&Distributor::stored, this), after_completion_) {}
 
   // As Scribe::publish. With an empty name, the body is a named batch whose numbers are key hashes,
   // and `key` is ignored.
@@ -70,6 +70,8 @@ class Distributor {
   void send_to_tree(channel::PendingBatch& pending, const Part& part);
   void completed(channel::PendingBatch& pending, const Part& part,
                  const scribe::PublishOutcome& outcome, bool is_group);
+  void stored(channel::PendingBatch& pending, std::span<const std::uint32_t> items,
+              const scribe::PublishOutcome& outcome);
   void note_absent_subscribers(const channel::PendingBatch& pending, const Part& part,
                                bool every_pattern, bool every_member);
   bool is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome);

@@ -98,6 +98,8 @@ void LogCopies::send_next(const wire::GroupName& log, const std::string& token_k
 void LogCopies::completed(channel::PendingBatch& pending, const Indices& items,
                           scribe::PublishOutcome outcome) {
   auto error = static_cast<errc>(outcome.error.value());
+  if (outcome.persisted)
+    on_stored_(pending, std::span(items).subspan(outcome.offset, outcome.count), outcome);
   // The log has been replaced by a group of another mode.
   if (error == errc{} && !outcome.persisted) error = errc::no_such_group;
   if (pending.ack == wire::AckMode::none) error = errc::no_such_group;

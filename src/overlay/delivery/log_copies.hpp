@@ -15,10 +15,17 @@ namespace canopy::delivery {
 
 class LogCopies {
  public:
+  // Called before the copies are finished.
+  using OnStored = std::function<void(channel::PendingBatch&, std::span<const std::uint32_t> items,
+                                      const scribe::PublishOutcome&)>;
+
   // Batches with finished copies are added to `touched`.
   LogCopies(const interest::Host& host, std::vector<channel::PendingBatch*>& touched,
-            std::function<void()> after_completion)
-      : host_(host), touched_(touched), after_completion_(std::move(after_completion)) {}
+            OnStored on_stored, std::function<void()> after_completion)
+      : host_(host),
+        touched_(touched),
+        on_stored_(std::move(on_stored)),
+        after_completion_(std::move(after_completion)) {}
 
   // Queues one copy for each log. Call flush() before the index changes.
   void add(channel::PendingBatch& pending, std::uint32_t item, const interest::Matches& matches);
@@ -44,6 +51,7 @@ class LogCopies {
 
   const interest::Host& host_;
   std::vector<channel::PendingBatch*>& touched_;
+  const OnStored on_stored_;
   const std::function<void()> after_completion_;
   std::map<std::pair<std::string, std::string>, Line> lines_;  // by creator and name
   std::pair<const interest::Entry*, Line*> latest_ = {};
