@@ -521,11 +521,11 @@ void ClientConnection::send(const Command& command) {
                  node::Recipients::all, condition);
   };
   if (!is_request)
-    return publish_alone([self = shared_from_this(), cost, period](
-                             error_code error, const PublishResult& /*result*/) {
-      if (error) self->note_failure(error);
-      self->on_completed(cost, period);
-    });
+    return publish_alone(
+        [self = shared_from_this(), cost, period](error_code error, const PublishResult& result) {
+          if (error) self->note_failure(error, result);
+          self->on_completed(cost, period);
+        });
   Request request{subject_, std::string(command.reply)};
   if (context_.native_responders.may_exist(subject_.name, net::mono_now()))
     request.content = Content{headers, Payload(payload)};
@@ -535,7 +535,7 @@ void ClientConnection::send(const Command& command) {
     if (error == errc::conflict && error_cause(error) != ErrorCause::none) {
       if (result.stored_in.empty()) self->subscribers_.forget_echoes();
     } else if (error) {
-      self->note_failure(error);
+      self->note_failure(error, result);
     }
     self->answer_request(request, error, result);
     self->on_completed(cost, period);
@@ -553,7 +553,7 @@ void ClientConnection::collect_completions() {
 
 void ClientConnection::on_outcome(std::string_view subject, Content content, error_code error,
                                   const PublishResult& result) {
-  if (error) note_failure(error);
+  if (error) note_failure(error, result);
   Request request{{std::string(subject), {}},
                   std::string(unpack(content.headers, {}, context_.header_block).reply)};
   if (request.reply.empty()) return;
@@ -574,9 +574,11 @@ void ClientConnection::on_completed(std::size_t cost, std::uint64_t period) {
     context_.closed_but_publishing.erase(id_);
 }
 
-void ClientConnection::note_failure(error_code error) {
+void ClientConnection::note_failure(error_code error, const PublishResult& result) {
   // It is no failure that nobody has subscribed.
-  if (error == errc::no_such_group && error_cause(error) != ErrorCause::deleted) return;
+  if (error == errc::no_such_group &&
+      (error_cause(error) != ErrorCause::deleted || result.no_subscribers))
+    return;
   ++context_.counts.publishes_failed;
   subscribers_.forget_echoes();
   if (context_.log_limit.allow())

@@ -100,7 +100,7 @@ class ClientConnection final : public net::Protocol,
   void look_ahead();
   void send(const Command& command);
   void collect_completions();
-  void note_failure(error_code error);
+  void note_failure(error_code error, const PublishResult& result = {});
   void answer_request(Request& request, error_code error, const PublishResult& result);
   void offer_to_native_responders(Request& request, bool is_stored);
   void cancel_abandoned_requests();

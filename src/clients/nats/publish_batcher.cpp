@@ -34,7 +34,8 @@ struct PublishBatcher::Flight {
     if (outcome.count == 0) return;
     const PublishResult& first = outcome.first;
     if (outcome.error == errc::no_such_group
-            ? has_requests || error_cause(outcome.error) == ErrorCause::deleted
+            ? has_requests ||
+                  (error_cause(outcome.error) == ErrorCause::deleted && !first.no_subscribers)
             : outcome.error || (has_requests && (first.no_subscribers ||
                                                  !(first.without_group || first.bypassed_root) ||
                                                  first.persisted))) {

@@ -81,6 +81,12 @@ void Feed::join() {
 }
 
 void Feed::joined(error_code error, Subscription subscription) {
+  // A NATS client subscribes to a name, whether or not it has a group.
+  if (error_cause(error) == ErrorCause::deleted && checks_after_join()) {
+    options_.direct = options_.token_only = true;
+    joining_ = false;
+    return join();
+  }
   if (error) return end(error);
   subscription_ = std::move(subscription);
   position_ = subscription_.position();

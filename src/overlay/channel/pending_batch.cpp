@@ -84,7 +84,8 @@ void PendingBatch::report(PeerRef self, const wire::MessageId& publisher) {
     outcome.id = {};
     if (item.sequence != 0)
       outcome.id = {publisher.publisher, publisher.incarnation, item.sequence};
-    outcome.no_members = !item.wanted && !outcome.error;
+    outcome.no_members =
+        !item.wanted && (!outcome.error || (error == errc::no_such_group && outcome.no_members));
     outcome.without_group = !item.in_group && !item.bypassed_root;
     outcome.bypassed_root = static_cast<bool>(item.bypassed_root);
     if (item.bypassed_root) outcome.root = item.bypassed_root;

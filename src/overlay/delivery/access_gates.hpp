@@ -26,6 +26,10 @@ class AccessGates {
   void hold(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items);
   void pass(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items,
             bool is_created);
+  bool holds(const wire::GroupName& name) const {
+    const auto gate = gates_.find({name.creator, name.name});
+    return gate != gates_.end() && !gate->second.waiting.empty();
+  }
   // Returns when it is due again.
   MonoTime tick(MonoTime now);
 

@@ -23,6 +23,12 @@ bool has_queues_or_logs(const interest::Targets* targets) {
   return has_queues(targets) || !targets->logs().empty();
 }
 
+// Whether some subscribers of a pattern get these messages only through its tree.
+bool needs_tree(const interest::Targets& targets, const channel::PendingBatch& pending) {
+  return targets.subscribers.size() >
+         (pending.tallies.empty() ? targets.routes.size() : targets.treeless);
+}
+
 wire::GroupName name_of(const channel::PendingBatch& pending, std::uint32_t item) {
   return {std::string(pending.items[item].entry.name), pending.creator};
 }
@@ -131,7 +137,8 @@ void Distributor::route(channel::PendingBatch& pending) {
     const bool to_filters = way.path == Path::filters || way.path == Path::both;
     const bool has_logs =
         std::ranges::any_of(matches_, [](const auto* one) { return !one->logs().empty(); });
-    const bool gated = !to_filters && std::ranges::any_of(matches_, has_queues_or_logs);
+    const bool gated =
+        !to_filters && (way.deleted || std::ranges::any_of(matches_, has_queues_or_logs));
     for (std::uint32_t index = first; index < end; ++index) {
       if (gated) pending.items[index].verdict = channel::PendingBatch::Verdict::awaited;
       pending.items[index].bypassed_root = way.bypassed_root;
@@ -148,8 +155,7 @@ void Distributor::route(channel::PendingBatch& pending) {
       if (!to_filters) break;
       if (has_queues(targets)) direct_.push_back(targets);
       if (targets->subscribers.empty()) continue;
-      const bool with_tree = targets->subscribers.size() >
-                             (pending.tallies.empty() ? targets->routes.size() : targets->treeless);
+      const bool with_tree = needs_tree(*targets, pending);
       const bool routed = routes_.takes_routes(*targets, with_tree, pending);
       if (routed) taken_.push_back(targets);
       if (routed && !with_tree) continue;
@@ -165,6 +171,30 @@ void Distributor::route(channel::PendingBatch& pending) {
   logs_.flush();
   for (const Part& part : trees) send_to_tree(pending, part);
   send_direct_copies(pending);
+}
+
+// The items have the name of a deleted group. This finishes one copy of each.
+void Distributor::route_without_group(channel::PendingBatch& pending, const Indices& items) {
+  interest::Matches matches;
+  index_.match(pending.creator, pending.items[items.front()].entry.name, matches);
+  for (const interest::Targets* targets : matches) {
+    if (targets->subscribers.empty()) continue;
+    const bool with_tree = needs_tree(*targets, pending);
+    const bool routed = routes_.takes_routes(*targets, with_tree, pending);
+    if (with_tree || !routed)
+      send_to_tree(pending, {.items = items, .in_routes = routed, .targets = targets});
+    if (!routed) continue;
+    taken_ = {targets};
+    find_destinations();
+    for (const std::uint32_t index : items) dispatcher_.fan_out(pending, index, {destinations_});
+  }
+  for (const std::uint32_t index : items) {
+    dispatcher_.dispatch(pending, index, matches);
+    pending.items[index].verdict = channel::PendingBatch::Verdict::allowed;
+    pending.finish(index, errc::no_such_group, false);
+  }
+  pending.touch(touched_);
+  watch_progress(pending);
 }
 
 // A group's publisher has assigned some of them. All copies of a message have the same one.
@@ -341,10 +371,12 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
                             const scribe::PublishOutcome& outcome, bool is_group) {
   if (part.diverted_from) routes_.completed(*part.diverted_from, outcome.count);
   const auto error = static_cast<errc>(outcome.error.value());
+  const bool is_deleted = error_cause(outcome.error) == ErrorCause::deleted;
+  const bool skips_group = is_deleted && outcome.no_members && is_group && part.path != Path::both;
   const bool passes_gate =
-      part.gated && (error == errc{} || (error == errc::no_such_group && part.path == Path::group));
-  const bool says_something =
-      error != errc::no_such_group || error_cause(outcome.error) == ErrorCause::deleted;
+      part.gated && !skips_group &&
+      (error == errc{} || (error == errc::no_such_group && part.path == Path::group));
+  const bool says_something = error != errc::no_such_group || is_deleted;
   const auto place = static_cast<std::uint32_t>(pending.outcomes.size());
   pending.outcomes.push_back(outcome);
   if (!pending.tallies.empty() && error == errc{} && !outcome.reach.complete) {
@@ -362,7 +394,8 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
                                           item.error == errc{}
                                     : item.outcome == channel::PendingBatch::no_outcome;
     item.duplicate |= outcome.duplicate;
-    if (part.gated && !passes_gate) item.verdict = channel::PendingBatch::Verdict::refused;
+    if (part.gated && !passes_gate && !skips_group)
+      item.verdict = channel::PendingBatch::Verdict::refused;
     if (describes) {
       item.outcome = place;
       item.offset = offset;
@@ -374,7 +407,7 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
       tally.largest = std::max(tally.largest, outcome.reach.members);
       tally.complete &= outcome.reach.complete;
     }
-    if (passes_gate) ++item.copies;
+    if (passes_gate || skips_group) ++item.copies;
     // AckMode::none reports no errors of the root.
     const bool hidden = pending.ack == wire::AckMode::none && part.gated && item.sequence != 0;
     pending.finish(index, hidden ? errc::no_such_group : error,
@@ -397,6 +430,7 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
     missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));
   if (passes_gate)
     gates_.pass(name_of(pending, *first), pending, items, part.path == Path::created_group);
+  if (skips_group) deleted_.add(name_of(pending, *first), pending, items);
   after_completion_();
 }
 
@@ -489,6 +523,7 @@ void Distributor::retire(channel::PendingBatch& pending) {
 void Distributor::tick() {
   const MonoTime now = host_.env.now();
   dispatcher_.tick();
+  deleted_.tick();
   for (; !partial_.empty() && partial_.begin()->first <= now; partial_.erase(partial_.begin())) {
     const auto found = batches_.find(partial_.begin()->second);
     if (found != batches_.end() && std::exchange(found->second.partial, false))

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "overlay/delivery/access_gates.hpp"
+#include "overlay/delivery/deleted_names.hpp"
 #include "overlay/delivery/log_copies.hpp"
 #include "overlay/delivery/route_choice.hpp"
 #include "overlay/interest/missed_entries.hpp"
@@ -62,6 +63,7 @@ class Distributor {
 
   void route(channel::PendingBatch& pending);
   void route_to_one_queue(channel::PendingBatch& pending);
+  void route_without_group(channel::PendingBatch& pending, const Indices& items);
   void assign_ids(channel::PendingBatch& pending);
   void send_direct_copies(channel::PendingBatch& pending);
   void find_destinations();
@@ -92,6 +94,8 @@ class Distributor {
                      touched_,
                      [this](const auto& pending) { watch_progress(pending); },
                      after_completion_};
+  DeletedNames deleted_{host_, index_, gates_,
+                        std::bind_front(&Distributor::route_without_group, this)};
   RouteChoice routes_{host_, index_, dispatcher_.channels()};
 
   std::map<std::uint64_t, channel::PendingBatch> batches_;

@@ -74,6 +74,11 @@ class Parts {
   bool add_member(const Id& group, const wire::GroupName& name, bool counted,
                   interest::Advertiser::Done done);
   void remove_member(const Id& group) { advertiser_.remove_member(group); }
+  // Calls `done` when publishers know that this member's group was created.
+  void list_created(const Id& group, interest::Advertiser::Done done) {
+    advertiser_.list_created(group);
+    changes_.when_confirmed(std::move(done));
+  }
   // A subscription continues an earlier one. Returns true if this peer may have published past it;
   // other publishers report that themselves.
   bool resume_member(const Id& group, const wire::GroupName& name) {

@@ -24,6 +24,7 @@ struct Way {
   bool routed = false;      // they are taken, unless RouteChoice finds them crowded
   bool needs_tree = false;  // the tree will go on getting copies
   PeerRef bypassed_root = {};
+  bool deleted = false;  // its root says whether the matching entries get the message
 
   // Only patterns, queue groups or logs get the name.
   bool skips_group() const noexcept { return path == Path::filters && !routed; }

@@ -40,7 +40,10 @@ void Advertiser::announce(std::uint64_t id) {
   const bool is_covered = is_inbox(filter.name.name) || (same && same->skips_groups()) ||
                           (filter.route && filter.literal) ||
                           (is_any_inbox(filter.name.name) && index_.uses_routes());
-  if (is_covered) return activate(id);
+  // A direct subscription that replaces the route of a deleted group must leave no gap.
+  const NameCounts* counts =
+      same && filter.literal && !same->routes.empty() ? index_.find_name(same->hash) : nullptr;
+  if (is_covered || (counts && counts->created != 0)) return activate(id);
   changes_.set_filter(filter, true);
 }
 
@@ -175,6 +178,14 @@ bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   return false;
 }
 
+void Advertiser::list_created(const Id& id) {
+  Group& group = groups_.at(id);
+  group.defined |= name_flag::created;
+  group.defined_until = host_.env.wake_after(definition_lifetime * host_.heartbeat());
+  definitions_.emplace_back(group.defined_until, id);
+  review(id, false, true);
+}
+
 void Advertiser::root_state_changed(const Id& id) {
   if (changed_states_.empty()) host_.env.wake_after({});
   if (changed_states_.empty() || changed_states_.back() != id) changed_states_.push_back(id);
@@ -203,6 +214,7 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   std::uint32_t flags = group.defined | (group.member ? name_flag::member : 0);
   if (state) flags |= name_flag::known;
   if (state && (state->created || state->deleted())) flags |= name_flag::created;
+  if (state && state->deleted()) flags |= name_flag::deleted;
   if (state && scribe::restricts_joining(state->access)) flags |= name_flag::restricted;
   if (group.member && !group.counted) flags |= name_flag::uncounted;
   const std::uint64_t hash = hash_name(group.name.creator, group.name.name);

@@ -59,6 +59,8 @@ class Advertiser final : public Changes::Owner {
   // This peer has just created the group or changed its access list. It says so for a while,
   // because it cannot tell when the root's own entry has arrived. Returns as add_member() does.
   bool add_definition(const wire::GroupName& name, bool restricted);
+  // Lists a created group of which this peer is a member, even if no filter matches it yet.
+  void list_created(const Id& id);
   void root_state_changed(const Id& group);
   // This peer has just created a log with these subjects. `done` is called once publishers use
   // them. The log's root and replicas advertise them from then on.

@@ -133,6 +133,7 @@ void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32
   };
   const Change changing(*this);
   NameCounts& counts = names_[hash];
+  counts.deleted += change(name_flag::deleted);
   if (counts.restricted == 0) counts.restricted_since = now;
   restricted_ -= counts.restricted;
   created_ -= counts.created;

@@ -29,6 +29,10 @@ class SharedIndex final : public interest::Index {
       return NameClass::group;
     const interest::NameCounts* counts =
         has_created_names() ? find_name(interest::hash_name(creator, name)) : nullptr;
+    // A created group does not use its routes.
+    if (counts && counts->created != 0 && matches_.size() == 1 && matches_[0]->literal &&
+        matches_[0]->size() == matches_[0]->routes.size())
+      return NameClass::group;
     const bool is_open = state() == State::current && (!counts || counts->created == 0);
     return is_open ? NameClass::open : NameClass::wanted;
   }

@@ -125,6 +125,7 @@ void Messaging::send(const wire::GroupName& name, wire::Batch batch, std::uint32
       error = explained(errc::no_storage, ErrorCause::not_stored);
       break_chain(chain);
     }
+    if (error == errc::no_such_group) break_chain(chain);
     BatchOutcome part{offset + outcome.offset, outcome.count, error, result_of(outcome, ack)};
     if (error || outage == scribe::OutagePolicy::fail || !offline_.is_offline())
       return done->report(std::move(part));

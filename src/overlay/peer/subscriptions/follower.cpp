@@ -225,9 +225,13 @@ void Follower::release(const std::optional<Message>& last, bool none) {
   if (held->loss) subscription_->push(*held->loss);
 }
 
-void Follower::detach(boost::system::error_code reason) {
+void Follower::leave_group() {
   if (held_) release();
   if (behind_) tell_rest();
+}
+
+void Follower::detach(boost::system::error_code reason) {
+  leave_group();
   subscription_->detach(reason);
 }
 

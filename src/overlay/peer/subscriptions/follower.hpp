@@ -38,9 +38,10 @@ class Follower {
   // Copies of the subscription's, so that a route need not touch it.
   detail::ArrivalOrder* order;
   std::uint64_t tag;
-  MonoTime burst_until = MonoTime::min();  // the latest of its groups
-  bool has_resumed = false;                // a best-effort group, and was given an exact count
-  bool takes_route = false;                // it ignores the multicasts that also took the routes
+  MonoTime burst_until = MonoTime::min();     // the latest of its groups
+  bool has_resumed = false;                   // a best-effort group, and was given an exact count
+  bool takes_route = false;                   // it ignores the multicasts that also took the routes
+  FlowPolicy live_policy = FlowPolicy::drop;  // for the time after its group
   LagDetector lag;
   std::uint64_t metered_losses = 0;   // see Memberships::meter_losses()
   std::shared_ptr<LogReader> reader;  // in a durable group, it delivers the messages instead
@@ -85,6 +86,8 @@ class Follower {
             const Translate& translate);
   // Nobody has answered: what came is told.
   void no_last_known(const scribe::OrderHistory* history, const Translate& translate);
+  // It leaves its group, but the subscription goes on.
+  void leave_group();
   // The membership ends.
   void detach(boost::system::error_code reason);
 

@@ -34,6 +34,8 @@ std::string option_needing_group(const JoinOptions& options) {
   return options.resume_after ? "`resume_after`" : "";
 }
 
+}  // namespace
+
 DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options) {
   interest::Filter filter{.name = name,
                           .literal = !options.pattern || !looks_like_pattern(name.name),
@@ -46,8 +48,6 @@ DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options) 
     filter.identity = interest::hash_identity(filter, options.identity);
   return {std::move(filter)};
 }
-
-}  // namespace
 
 boost::system::result<JoinKind> classify_join(const wire::GroupName& name,
                                               const JoinOptions& options) {

@@ -23,6 +23,7 @@ struct DirectJoin {
 };
 using JoinKind = std::variant<GroupJoin, PatternJoin, DirectJoin>;
 
+DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options);
 boost::system::result<JoinKind> classify_join(const wire::GroupName& name,
                                               const JoinOptions& options);
 

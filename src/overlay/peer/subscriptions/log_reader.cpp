@@ -413,6 +413,8 @@ void LogReader::tick() {
 }
 
 void LogReader::report_unread() {
+  if (!progress_ && taken_over_at_) subscription_->push(Lost{0, true, LossCause::expired});
+  if (!progress_) return;
   const std::uint64_t next = progress_->next();
   const std::uint64_t last = end_.value_or(std::max(last_heard_, progress_->head().last()));
   const bool end_unknown = lost_since_tick_ && !end_;
@@ -424,9 +426,7 @@ void LogReader::report_unread() {
 
 void LogReader::stop(boost::system::error_code reason) {
   if (join_) join_->fail(reason);
-  if (!progress_ && taken_over_at_ && reason == errc::no_such_group)
-    subscription_->push(Lost{0, true, LossCause::expired});
-  if (progress_ && reason == errc::no_such_group) report_unread();
+  if (reason == errc::no_such_group) report_unread();
   subscription_->detach(reason);
 }
 

@@ -37,6 +37,9 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void on_drained();
   // Multicasts were lost. That matters only if the log is deleted before they have been read.
   void on_lost() noexcept { lost_since_tick_ = true; }
+  bool is_joining() const noexcept { return join_ != nullptr; }
+  // The log has been deleted. stop() does this too.
+  void report_unread();
   void stop(boost::system::error_code reason);
 
  private:
@@ -65,7 +68,6 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool skips(std::string_view name) const;
   bool deliver(Run& run);
   bool at_end() const;
-  void report_unread();
   void later(Duration delay, void (LogReader::*step)());
   void tick();
   void fail(boost::system::error_code error);

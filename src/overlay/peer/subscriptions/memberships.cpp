@@ -27,6 +27,9 @@ FlowPolicy policy_of(const JoinOptions& options, FlowPolicy usual) {
   return options.flow.value_or(lowered && options.queue_group.empty() ? FlowPolicy::drop : usual);
 }
 
+// Only NATS clients have one order for all their subscriptions.
+bool outlasts_group(const Follower& follower) { return follower.order != nullptr; }
+
 // The best-effort messages after loss number `last`; nothing if that cannot be known.
 std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream) {
   if (last == 0) return std::nullopt;
@@ -175,6 +178,19 @@ void Memberships::add_route(const Id& id, Group& group) {
                                              });
 }
 
+// A created group does not use the route. After a deletion, publishers wait for it to be replaced
+// (delivery/deleted_names.hpp).
+void Memberships::add_standby_route(const Id& id) {
+  const bool is_created =
+      scribe_.history(id) || scribe_.access_version(id) != 0 || scribe_.is_durable(id);
+  if (!is_created || !scribe_.may_join(id, nullptr, true) || !interest_.admits_route()) return;
+  interest_.list_created(id, host_.posting([this, id] {
+    Group* group = find_mapped(groups_, id);
+    if (group && !group->route && std::ranges::any_of(group->subscriptions, outlasts_group))
+      add_route(id, *group);
+  }));
+}
+
 Memberships::Group* Memberships::awaiting_head_start(const Id& id) {
   Group* group = find_mapped(groups_, id);
   const auto applies = [](const Waiting& one) { return HeadStarts::applies_to(one.options); };
@@ -226,7 +242,8 @@ void Memberships::review_route(const Id& id, Group& group) {
                                [=](const Waiting& one) { return one.options.positions != routed; });
   };
   if (!group.route) return;
-  if (!has(true)) return std::exchange(group.route, nullptr)->withdraw();
+  if (!has(true) && std::ranges::none_of(group.subscriptions, outlasts_group))
+    return std::exchange(group.route, nullptr)->withdraw();
   if (group.counted && !has(false)) advertise(id, group, false);
 }
 
@@ -273,7 +290,9 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   subscription->set_access_version(scribe_.access_version(id));
   const wire::Position position = scribe_.position(id);
   follower.takes_route = !options.positions;
+  follower.live_policy = waiting.options.flow.value_or(limits_.flow.policy);
   if (group.route) group.route->followers_changed();
+  if (!group.route && outlasts_group(follower)) add_standby_route(id);
   if (options.positions) subscription->set_position({position.epoch, position.sequence});
   if (scribe_.history(id)) subscription->set_mode(GroupMode::ordered);
   const std::weak_ptr weak = subscription;
@@ -501,9 +520,23 @@ void Memberships::leave_if_unused(const Id& id) {
 void Memberships::detached(const Id& id, boost::system::error_code reason) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
+  if (error_cause(reason) == ErrorCause::deleted) pass_on_orphans(position->second);
   end_group(id, position->second, reason);
   groups_.erase(position);
   interest_.remove_member(id);
+}
+
+void Memberships::pass_on_orphans(Group& group) {
+  std::vector<Follower> orphans;
+  subscriptions_ -= std::erase_if(group.subscriptions, [&](Follower& follower) {
+    if (!outlasts_group(follower) || (follower.reader && follower.reader->is_joining()))
+      return false;
+    if (follower.reader) follower.reader->report_unread();
+    follower.leave_group();
+    orphans.emplace_back(follower.handle(), follower.live_policy);
+    return true;
+  });
+  for (Follower& orphan : orphans) adopt_(group.name, std::move(orphan));
 }
 
 void Memberships::end(boost::system::error_code reason) {

@@ -61,6 +61,9 @@ class Memberships {
   boost::system::error_code check_room(std::size_t subscriptions);
   // A subscription that belongs to no group yet.
   Follower make_follower(const wire::GroupName& name, JoinOptions options);
+  // The subscriptions of NATS clients outlast the deletion of their group. This takes them over.
+  using Adopt = std::function<void(const wire::GroupName&, Follower)>;
+  void on_orphan(Adopt adopt) { adopt_ = std::move(adopt); }
   // An observer's queue has room again.
   void review_full_groups();
   // Decides whether publishers wait for the subscriber, and logs a change.
@@ -143,6 +146,8 @@ class Memberships {
   void admit(const Id& id, Group& group, Waiting waiting);
   void advertise(const Id& id, Group& group, bool counted);
   void add_route(const Id& id, Group& group);
+  void add_standby_route(const Id& id);
+  void pass_on_orphans(Group& group);
   Group* awaiting_head_start(const Id& id);
   void start_early(const Id& id);
   void review_route(const Id& id, Group& group);
@@ -186,6 +191,7 @@ class Memberships {
   WorkReturns work_{interest_.handbacks(), host_};
   scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires
+  Adopt adopt_;
   LogRate lag_log_;
   peer::TrafficMeters traffic_;
   std::uint64_t times_lagging_ = 0;

@@ -73,11 +73,13 @@ class QueueMembers::Member final : public channel::Receiver::Member,
 };
 
 QueueMembers::QueueMembers(delivery::Parts& interest, Memberships& memberships)
-    : interest_(interest), memberships_(memberships) {}
+    : interest_(interest), memberships_(memberships) {
+  memberships_.on_orphan(std::bind_front(&QueueMembers::adopt, this));
+}
 
 QueueMembers::~QueueMembers() = default;
 
-void QueueMembers::join(interest::Filter filter, const JoinOptions& options,
+void QueueMembers::join(const interest::Filter& filter, const JoinOptions& options,
                         std::shared_ptr<Memberships::Join> join) {
   if (const auto error = memberships_.check_room(members_.size())) return join->fail(error);
   if (const auto error = interest_.admit_filter(filter.name.name)) return join->fail(error);
@@ -85,22 +87,40 @@ void QueueMembers::join(interest::Filter filter, const JoinOptions& options,
   auto member = std::make_unique<Member>(
       memberships_, memberships_.make_follower(filter.name, options), std::move(join));
   Follower::State& state = member->follower.subscription();
-  filter.shares_channel = state.has_capacity(interest::ample_room);
-  const auto id = std::make_shared<std::uint64_t>();
-  *id = interest_.add_filter(filter, member.get(), [this, id] { activated(*id); });
-  interest_.set_origin(*id, options.origin);
+  const std::uint64_t id = add(filter, std::move(member));
   // A client sends its request right after subscribing to the inbox.
   if (state.order() && filter.queue.empty() && interest::is_any_inbox(filter.name.name)) {
-    start_early(*id);
+    start_early(id);
   } else if (HeadStarts::applies_to(options)) {
-    memberships_.head_starts().consider([this, id = *id] {
+    memberships_.head_starts().consider([this, id] {
       if (const auto found = members_.find(id); found != members_.end() && found->second->join)
         start_early(id);
     });
   }
+}
+
+// A direct subscription gets the name's messages in every state, so it never joins the group again.
+void QueueMembers::adopt(const wire::GroupName& name, Follower follower) {
+  Follower::State& state = follower.subscription();
+  state.become_direct();
+  const JoinOptions options{.token = state.options().token};
+  interest::Filter filter = peer::direct_join(name, options).filter;
+  filter.token_only = true;
+  const std::uint64_t id =
+      add(std::move(filter), std::make_unique<Member>(memberships_, std::move(follower), nullptr));
+  if (state.member_room().first == 0) remove(id);  // it had ended already
+}
+
+std::uint64_t QueueMembers::add(interest::Filter filter, std::unique_ptr<Member> member) {
+  Follower::State& state = member->follower.subscription();
+  filter.shares_channel = state.has_capacity(interest::ample_room);
+  const auto id = std::make_shared<std::uint64_t>();
+  *id = interest_.add_filter(std::move(filter), member.get(), [this, id] { activated(*id); });
+  interest_.set_origin(*id, state.options().origin);
   state.on_end(memberships_.host().posting([this, id = *id] { remove(id); }));
   state.on_room(memberships_.host().posting([this, id = *id] { interest_.room_changed(id); }));
   members_.emplace(*id, std::move(member));
+  return *id;
 }
 
 void QueueMembers::start_early(std::uint64_t id) {

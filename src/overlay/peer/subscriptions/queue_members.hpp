@@ -16,7 +16,7 @@ class QueueMembers {
   QueueMembers(delivery::Parts& interest, Memberships& memberships);
   ~QueueMembers();
 
-  void join(interest::Filter filter, const JoinOptions& options,
+  void join(const interest::Filter& filter, const JoinOptions& options,
             std::shared_ptr<Memberships::Join> join);
   // Ends every subscription because the node stops.
   void end(boost::system::error_code reason);
@@ -27,6 +27,8 @@ class QueueMembers {
  private:
   class Member;
 
+  void adopt(const wire::GroupName& name, Follower follower);
+  std::uint64_t add(interest::Filter filter, std::unique_ptr<Member> member);
   void start_early(std::uint64_t id);
   void activated(std::uint64_t id, bool is_early = false);
   void remove(std::uint64_t id);

@@ -243,6 +243,7 @@ std::optional<std::uint32_t> SubscriptionState::anycast_backlog() {
 }
 
 void SubscriptionState::on_room(std::function<void()> notify) {
+  const std::lock_guard lock(*this);
   room_signal_ = std::make_shared<RoomSignal>(std::move(notify));
 }
 

@@ -91,7 +91,11 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
 
   const std::string& name() const noexcept { return options_.name; }
   const GroupName& group() const noexcept { return group_; }
-  bool accepts_anycast() const noexcept { return options_.accept_anycast && !sealed_; }
+  bool accepts_anycast() const noexcept {
+    return (options_.accept_anycast || became_direct_) && !sealed_;
+  }
+  // It has left its group. The room of a direct subscription is measured as for anycasts.
+  void become_direct() noexcept { became_direct_ = true; }
   const JoinOptions& options() const noexcept { return options_; }
   bool wants_presence() const noexcept { return options_.presence; }
   bool replies() const noexcept { return options_.requests != 0; }
@@ -311,6 +315,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   HandBack hand_back_;
 
   // Guarded by lock().
+  std::atomic<bool> became_direct_ = false;
   std::function<void()> ended_;
   std::function<void()> drained_;
   bool refused_ = false;            // has had no room since drained_ was called

@@ -277,8 +277,11 @@ void Dissemination::acknowledge(const wire::Publish& publish, boost::system::err
     const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
     ack.no_members = group && !group->member && group->children.empty();
-    if (const RootRecord* record = error ? roots_.record(publish.group) : nullptr)
+    if (const RootRecord* record = error ? roots_.record(publish.group) : nullptr) {
       ack.deleted = error == errc::no_such_group && record->state.deleted();
+      // The two together tell the publisher that subscribers outside the group may have it.
+      if (ack.deleted) ack.no_members = record->state.access && !core_.config.creators;
+    }
     ack.epoch = position.epoch;
     ack.sequence = position.sequence;
     ack.count = publish.count;

@@ -546,7 +546,8 @@ std::unique_ptr<PendingPublish> Publisher::conclude(std::uint64_t sequence,
   if (pending) leave_window(*pending);
   if (pending && ack.error != 0) withdraw(pending->message);
   if (!pending || !pending->done) return pending;
-  if (ack.error != 0) chains_.break_at(pending->chain);
+  // The caller decides for a deleted name that may have other subscribers.
+  if (ack.error != 0 && !(ack.deleted && ack.no_members)) chains_.break_at(pending->chain);
   tell(*pending, ack);
   return pending;
 }

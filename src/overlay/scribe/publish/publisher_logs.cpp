@@ -36,7 +36,9 @@ void Publisher::stored(PendingPublish& publish, boost::system::error_code error,
     return tell(publish, {});
   }
   if (error == errc::unsupported && is_captured(publish)) error = errc::no_such_group;
-  const bool proceeds = !error || error == errc::unsupported;
+  // Only the root knows whether a deleted name may still be used.
+  const bool proceeds = !error || error == errc::unsupported ||
+                        (error_cause(error) == ErrorCause::deleted && !is_captured(publish));
   if (!proceeds || core_.departing) {
     queued_bytes_ -= memory_of(publish);
     chains_.break_at(publish.chain);

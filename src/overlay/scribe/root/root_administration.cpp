@@ -1,6 +1,7 @@
 #include "overlay/scribe/root/root_administration.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <canopy/error.hpp>
 
@@ -117,7 +118,10 @@ boost::system::error_code RootAdministration::remove(const wire::GroupChange& ch
   ++record.state.life;
   ++record.state.version;
   record.state.created = false;
-  record.state.access = nullptr;
+  // A tombstone with a list, which is then an open one, lets publishers go on using the name.
+  const wire::AccessRef list = std::exchange(record.state.access, nullptr);
+  if (!restricts_joining(list) && grant_of(list, wire::Right::publish).everybody)
+    record.state.access = new_list(nullptr, std::make_shared<const wire::AccessList>());
   record.forget_at = core_.now() + core_.config.deletion_memory;
   states_.replicate(change.group, record);
   keeping_.note_change(change.group);
