@@ -85,6 +85,7 @@ class Requesting {
       return;
     }
     ++(replied.status() == 0 ? good_ : failed_);
+    repliers_.insert(replied.peer().id());
     if (context_.json) return print_reply(replied, content);
     std::string_view payload = content.payload.view();
     // Lines are for people, and where there are several; else it is a command's output.
@@ -134,12 +135,18 @@ class Requesting {
     if (ended_->dropped() != 0)
       complain(fmt::format("{}: {} more replies were dropped", command_.group, ended_->dropped()));
     if (command_.all && command_.replies == 0 && !ended_->complete())
-      complain(fmt::format("{}: not every member has replied in time", command_.group));
+      complain(fmt::format("{}: {}", command_.group, incompleteness()));
     if (good_ < command_.replies)
       throw Failure(fmt::format("{}: {} of {} replies arrived, and all responders have finished",
                                 command_.group, good_, command_.replies));
     const bool enough = command_.replies != 0;
     return good_ != 0 && (enough || failed_ == 0) ? 0 : 1;
+  }
+
+  std::string incompleteness() const {
+    if (!ended_->has_members() || repliers_.size() + ended_->declined() < ended_->members())
+      return "not every member has replied in time";
+    return "all known members have answered; after a recent failure, others may still be rejoining";
   }
 
   std::string problem() const {
@@ -162,6 +169,7 @@ class Requesting {
 
   Context& context_;
   const RequestCommand& command_;
+  std::set<std::string> repliers_;  // the ids of their peers
   wire::GroupName group_;
   StopSignals signals_;
   std::optional<control::Replied> ended_;
