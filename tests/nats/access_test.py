@@ -196,13 +196,16 @@ class Listener(NatsCase):
             self.assertCountEqual([client.next().subject for _ in names], names)
         self.assertEqual(self.daemons[0].counters()["nats.publishes_failed"], 0)
 
-    def test_a_publish_to_a_deleted_group_counts_as_failed(self):
+    def test_a_publish_to_a_deleted_group_fails_only_if_that_was_restricted(self):
         self.alone()
         for name in "gone", "wanted":
-            self.canopy(0, "create", name)
+            self.canopy(0, "create", name, "--allow-join", "peer:somebody")
             self.canopy(0, "delete", name)
-        self.client(0, "SUB wanted workers 1")
-        self.client(0, pub("unknown"), pub("gone"), pub("wanted"))
+        self.canopy(0, "create", "open")
+        self.canopy(0, "delete", "open")
+        reader = self.client(0, "SUB wanted workers 1", "SUB wanted 2")
+        self.client(0, pub("unknown"), pub("open"), pub("gone"), pub("wanted"))
+        self.assertEqual(reader.flush(), [])
         until(lambda: self.daemons[0].counters()["nats.publishes_failed"] == 2, "two failures")
 
     def test_a_silent_client_is_stale(self):

@@ -2,6 +2,7 @@
 """NATS clients share names with the `canopy` command, durable groups and the HTTP API."""
 
 import json
+import os
 import subprocess
 import unittest
 import urllib.request
@@ -184,6 +185,81 @@ class Namespace(NatsCase):
         self.assertEqual(self.canopy(2, "join", "MIXED", "--from", "1", "--count", "3000"),
                          "".join(f"{name}\t{text}\n" for name, text in lines))
         self.assertIn("#1 to #600,", self.canopy(2, "history", "mixed.0"))
+
+    def test_subscriptions_outlast_the_deletion_of_their_group(self):
+        for mode in "durable", "ordered", "best-effort":
+            name = f"lives.{mode}"
+            readers = [(0, self.client(1, f"SUB {text} 1"))
+                       for text in (name, f"*.{mode}", f"{name} q")]
+            steps = 2 * [("create", name, "--mode", mode), ("delete", name)]
+            for number, step in enumerate(steps):
+                self.canopy(0, *step)
+                readers.append((number, self.client(number, f"SUB {name} 1")))
+                self.client(2, pub(name, b"nats %d" % number))
+                self.canopy(0, "publish", name, f"native {number}")
+                for since, reader in readers:
+                    self.assertCountEqual([reader.next()[2], reader.next()[2]],
+                                          [b"nats %d" % number, b"native %d" % number], since)
+            for _, reader in readers:
+                self.assertEqual(reader.flush(), [])
+
+    def test_a_stream_loses_nothing_while_its_group_is_deleted_and_created(self):
+        for mode in "durable", "ordered", "best-effort":
+            name, sent = f"stream-{mode}", 0
+            self.canopy(0, "create", name, "--mode", mode)
+            reader, sender = self.client(1, f"SUB {name} 1"), self.client(2)
+            for step in ("tree", name), ("delete", name), ("create", name, "--mode", mode):
+                with subprocess.Popen(self.daemons[0].client(*step),
+                                      stdout=subprocess.DEVNULL) as change:
+                    while change.poll() is None:
+                        sender.flush(pub(name, b"%d" % sent))
+                        sent += 1
+                self.assertEqual(change.returncode, 0)
+            sender.flush(pub(name, b"end"))
+            self.assertEqual([*map(int, iter(lambda: reader.next().payload, b"end"))],
+                             [*range(sent)])
+
+    def test_a_publish_says_when_nobody_got_it(self):
+        self.canopy(0, "create", "unheard")
+        result = self.daemons[1].canopy("publish", "unheard", "x")
+        self.assertEqual((result.returncode, result.stderr),
+                         (0, "canopy: unheard has no subscribers: nobody got the message\n"))
+        self.assertTrue(self.daemons[1].query("publish", "unheard", "x")["no_subscribers"])
+        self.assertIn("no_subscribers", self.http("/v1/groups/unheard/messages", b"x"))
+        self.client(2, "SUB unheard q 1")
+        self.assertEqual(self.daemons[1].canopy("publish", "unheard", "x").stderr, "")
+
+    def test_a_request_outlasts_the_default_deadline(self):
+        self.background(1, "reply", "report", "--exec", "sleep 11; echo done")
+        client = self.client(0, "SUB _INBOX.slow 1", pub("report", reply="_INBOX.slow"))
+        self.assertEqual(client.next().payload, b"done\n")
+
+    def test_a_request_ends_when_its_caller_stops_listening(self):
+        pid = self.folder / "pid"
+        self.background(1, "reply", "endless", "--exec", f"echo $$ > {pid}; exec sleep 600")
+        for leave in lambda: client.send("UNSUB 1"), lambda: client.close():
+            pid.write_text("")
+            client = self.client(0, "SUB _INBOX.gone 1", pub("endless", reply="_INBOX.gone"))
+            process = f"/proc/{int(until(pid.read_text, 'the command'))}"
+            leave()
+            until(lambda: not os.path.exists(process), "the end of the command")
+
+    def test_a_stored_request_reaches_its_responder(self):
+        self.canopy(0, "create", "CALLS", "--mode", "durable", "--subjects", "calls.>")
+        client = self.client(2, "SUB _INBOX.c 1")
+        for position, name in enumerate(["calls.upper", "CALLS"], 1):
+            self.background(1, "reply", name, "--exec", "tr a-z A-Z")
+            client.send(pub(name, b"hello", "_INBOX.c"))
+            self.assertEqual(json.loads(client.next().payload)["seq"], position)
+            self.assertEqual(client.next().payload, b"HELLO")
+
+    def test_workers_and_last_messages_cover_the_subjects_of_a_log(self):
+        self.canopy(0, "create", "sales", "--mode", "durable", "--subjects", "sales.>")
+        worker = self.background(1, "join", "sales", "--queue-group", "w", "--count", "3")
+        self.client(2, pub("sales.north", b"1"), pub("sales.north", b"2"), pub("sales.south", b"3"))
+        self.assertEqual(worker.process.wait(DEADLINE_S), 0)
+        self.assertEqual(worker.output(), "1\n2\n3\n")
+        self.assertEqual(self.canopy(1, "join", "sales.north", "--last", "--count", "1"), "2\n")
 
     def test_a_created_group_without_members_has_no_responders(self):
         self.canopy(0, "create", "empty", "--mode", "ordered")

@@ -206,6 +206,46 @@ TEST_P(PublishIdsTest, AnIdIsRememberedForOneWindowAndForgottenAfterTwo) {
   EXPECT_EQ(id_budget->total, 0U);
 }
 
+TEST_P(PublishIdsTest, AnImportResumesWhileItsLinesAreRetained) {
+  failure_rate = 0.15;
+  const auto run_import = [&](std::size_t lines) {
+    wire::LogLabels labels{.first_number = 1};
+    labels.set_id(0, wire::hash_publish_id("import"));
+    placed.clear();
+    submit(std::vector<std::string>(lines, "line"), labels);
+    settle();
+    return std::ranges::count(placed, false, &Placed::repeated);
+  };
+  for (std::size_t lines = 3; lines <= 120; lines += 3) {
+    ASSERT_EQ(run_import(lines), 3);
+    const std::vector<std::string> log = stored_texts();
+    for (const Placed& line : placed) ASSERT_EQ(log.at(line.position - 1), "line");
+    stored.now += random.below(3 * PublishIds::window_ms);
+    if (random.chance(0.5)) publish(std::to_string(lines));
+    if (random.chance(0.3)) restart();
+  }
+  durable::Call purge = MemoryJournal::call_of(durable::Call::PURGE);
+  purge.set_time(stored.now += 2 * PublishIds::window_ms);
+  stored.run(purge);
+  EXPECT_EQ(run_import(5), 5);
+  stored.now += 2 * PublishIds::window_ms;
+  EXPECT_EQ(run_import(9), 4);
+}
+
+TEST(RetainedSeries, AScatteredStreamDoesNotDisplaceAnImport) {
+  const wire::IdHash whole = wire::hash_publish_id("whole");
+  const wire::IdHash scattered = wire::hash_publish_id("scattered");
+  SeriesRuns runs;
+  for (std::uint64_t line = 1; line <= RetainedSeries::runs_max; ++line) {
+    runs[{whole, line}] = {line, line};
+    runs[{scattered, line}] = {line, 100'000 + 2 * line};
+  }
+  RetainedSeries retained;
+  retained.add(runs, 1);
+  EXPECT_TRUE(retained.contains(whole, 1));
+  EXPECT_EQ(retained.runs().size(), 1U);
+}
+
 TEST_P(PublishIdsTest, MemoryAndRecordsStayBoundedAndTheLatestIdsAreKept) {
   const std::size_t limit = 5 + random.below(20);
   if (random.chance(0.5)) {
