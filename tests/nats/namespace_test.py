@@ -220,14 +220,16 @@ class Namespace(NatsCase):
                              [*range(sent)])
 
     def test_a_publish_says_when_nobody_got_it(self):
+        def notice():
+            return subprocess.run(self.daemons[1].client("publish", "unheard", "x"), check=True,
+                                  capture_output=True, text=True).stderr
+
         self.canopy(0, "create", "unheard")
-        result = self.daemons[1].canopy("publish", "unheard", "x")
-        self.assertEqual((result.returncode, result.stderr),
-                         (0, "canopy: unheard has no subscribers: nobody got the message\n"))
+        self.assertEqual(notice(), "canopy: unheard has no subscribers: nobody got the message\n")
         self.assertTrue(self.daemons[1].query("publish", "unheard", "x")["no_subscribers"])
         self.assertIn("no_subscribers", self.http("/v1/groups/unheard/messages", b"x"))
         self.client(2, "SUB unheard q 1")
-        self.assertEqual(self.daemons[1].canopy("publish", "unheard", "x").stderr, "")
+        self.assertEqual(notice(), "")
 
     def test_a_request_outlasts_the_default_deadline(self):
         self.background(1, "reply", "report", "--exec", "sleep 11; echo done")
