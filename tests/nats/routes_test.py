@@ -80,7 +80,7 @@ class Routes(NatsCase):
         self.assertEqual(early.next().payload, b"allowed")
         self.canopy(0, "create", "closed", "--allow-publish", "peer:a")
         self.client(1, "SUB closed 1")
-        self.assertEqual(self.tree("closed")["routes"], "needs_positions")
+        until(lambda: self.tree("closed")["routes"] == "created", "the reason for the tree")
 
     def test_the_last_message_is_kept_also_after_the_subscriber_has_left(self):
         for subject, farewell in ("stays", []), ("leaves", ["UNSUB 1"]):

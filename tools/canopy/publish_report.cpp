@@ -85,7 +85,7 @@ void PublishReport::published(const control::Published& first, std::uint32_t cou
   else if (!command_.lines)
     print_line(text_of(first));
   if (!first.no_subscribers() || command_.allow_empty || json_) return;
-  if (without_subscribers_ == 0)
+  if (without_subscribers_ == 0 && (!command_.lines || ::isatty(STDERR_FILENO) != 0))
     complain(fmt::format("{} has no subscribers: nobody {}", name(),
                          command_.lines ? "is getting the messages" : "got the message"));
   without_subscribers_ += count;
