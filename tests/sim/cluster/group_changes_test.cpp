@@ -122,14 +122,17 @@ TEST_F(GroupChanges, ReachAPublisherThatHasYetToRejoinTheTablesTree) {
 // Without a failure, what is acknowledged while a group is deleted or created again arrives.
 class GroupLives : public GroupChanges {
  protected:
-  void live_three_times(std::uint64_t seed) {
+  // With a pattern and a worker, messages are acknowledged also after the member has ended.
+  void live_three_times(std::uint64_t seed, bool has_filters) {
     Random random(config.seed = seed);
     SCOPED_TRACE(seed);
     const double extent = random.chance(0.3) ? 5 : 500;
     start(1);
     while (cluster->size() < 7) add({.place = {random.unit() * extent, 0}});
-    const auto& pattern = join(2, "*", {.positions = random.chance(0.5)});
-    const auto& worker = join(4, "a", {.queue_group = "q"});
+    std::vector<const VirtualSubscriber*> filters;
+    if (has_filters)
+      filters = {&join(2, "*", {.positions = random.chance(0.5)}),
+                 &join(4, "a", {.queue_group = "q"})};
     keep_publishing();
     for (int life = 0; life < 3; ++life) {
       const std::array modes{GroupMode::best_effort, GroupMode::ordered, GroupMode::durable};
@@ -139,16 +142,18 @@ class GroupLives : public GroupChanges {
       ASSERT_FALSE(cluster->remove(5, "a"));
       if (random.chance(0.3)) continue;
       cluster->run_for(1s + Duration(random.below(6'000'000)));
-      if (member.record().losses.empty()) expect_acknowledged_messages(member);
+      if (!has_filters && member.record().losses.empty())
+        expect_acknowledged_messages(member, sent().size());
     }
     cluster->run_for(5s);
-    expect_acknowledged_messages(pattern);
-    expect_acknowledged_messages(worker);
+    const std::size_t settled = sent().size();
+    cluster->run_for(2s);
+    for (const VirtualSubscriber* filter : filters) expect_acknowledged_messages(*filter, settled);
   }
 
-  void expect_acknowledged_messages(const VirtualSubscriber& subscriber) const {
+  void expect_acknowledged_messages(const VirtualSubscriber& subscriber, std::size_t end) const {
     const std::vector<std::size_t> got = numbers(subscriber);
-    for (std::size_t number = 0; number < sent().size(); ++number) {
+    for (std::size_t number = 0; number < end; ++number) {
       if (!sent()[number].acknowledged() || sent()[number].sent_at < subscriber.record().joined_at)
         continue;
       ASSERT_EQ(std::ranges::count(got, number), 1)
@@ -159,7 +164,8 @@ class GroupLives : public GroupChanges {
 };
 
 TEST_F(GroupLives, LoseNoAcknowledgedMessage) {
-  for (std::uint64_t seed = 1; seed <= (full_run() ? 1000 : 30); ++seed) live_three_times(seed);
+  for (std::uint64_t seed = 1; seed <= (full_run() ? 1000 : 30); ++seed)
+    for (const bool has_filters : {false, true}) live_three_times(seed, has_filters);
 }
 
 }  // namespace
