@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <boost/json/array.hpp>
+#include <unistd.h>
 
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
