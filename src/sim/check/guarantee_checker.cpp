@@ -121,8 +121,10 @@ class GuaranteeChecker {
   bool matches(const SubscriberRecord& one, const SentRecord& sent) const {
     if (sent.kind == SendKind::to_one || sent.kind == SendKind::request)
       return one.name == sent.name && one.queue_group.empty() && one.takes_to_one;
+    const bool may_be_stored = sent.stored_at != 0 || !sent.acknowledged();
+    const bool gets_subjects = reads_log(one) || (!one.queue_group.empty() && may_be_stored);
     return pattern_matches(one.name, sent.name) ||
-           (reads_log(one) && pattern_matches(group(one.name).subjects, sent.name));
+           (gets_subjects && pattern_matches(group(one.name).subjects, sent.name));
   }
 
   bool is_admitted(const SubscriberRecord& one, const std::string& name) const {
