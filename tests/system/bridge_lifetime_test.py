@@ -40,6 +40,18 @@ class Embedded(BridgeCase):
                     a.cli("bridge", "remove", group, group)
                     self.assertEqual(a.depth(group), 5000)
 
+    def test_a_removal_fails_while_the_backlog_cannot_be_stored(self):
+        a = self.start("a", "--limit-queues-in-memory", "1MiB")
+        bridge(a, "g")
+        for _ in range(30):
+            a.cli("publish", "g", "x" * 100_000)
+        self.assertFalse(a.succeeds("bridge", "remove", "g", "g"))
+        a.cli("publish", "g", "last")
+        taken = []
+        self.wait(lambda: taken.extend(a.take_all("g")) or len(taken) == 31)
+        self.assertEqual(column(a, "lost"), [0])
+        a.cli("bridge", "remove", "g", "g")
+
     def test_a_group_is_deleted_and_created_in_another_mode(self):
         a, b = self.start("a", data=True), self.start("b")
         bridge(a, "g", "durable")

@@ -17,8 +17,9 @@ namespace {
 constexpr std::chrono::milliseconds review_interval{50};
 // Under steady traffic, messages that were on their way cannot be told from new ones.
 constexpr std::chrono::seconds linger_time_max{1};
-// After so long without progress, a backlog is given up and counted as lost.
+// After so long without progress, a removal fails.
 constexpr std::chrono::seconds removal_patience{5};
+// After so long without progress, a backlog is given up and counted as lost.
 constexpr std::chrono::minutes handover_patience{10};
 constexpr std::chrono::seconds stop_patience{2};
 
@@ -66,7 +67,10 @@ void Bridges::review(const BridgePtr& bridge) {
     const bool is_quiet =
         !bridge->awaits_root && bridge->queued() == 0 && idle >= review_interval / 2;
     const bool has_read_log = !bridge->awaits_root && bridge->position.sequence >= bridge->log_end;
-    if (bridge->reads_log() ? has_read_log : is_quiet || now >= bridge->linger_end)
+    const bool removal_may_fail =
+        !bridge->removals.empty() && !bridge->received.empty() && idle > linger_time_max / 2;
+    if (!removal_may_fail &&
+        (bridge->reads_log() ? has_read_log : is_quiet || now >= bridge->linger_end))
       stop_listening(*bridge);
   }
   advance(bridge);
@@ -84,20 +88,30 @@ void Bridges::flushed(const BridgePtr& bridge) {
     give_up(*bridge);
     return end(bridge);
   }
-  bridge->stage = Bridge::Stage::removing;
-  ask(queue::RemoveBridge{bridge->name}, [bridge](Bridges& self, const queue::Outcome& outcome) {
-    if (bridge->stage != Bridge::Stage::removing) return;
-    if (outcome) {
-      for (const auto& operation : std::exchange(bridge->removals, {})) operation->complete({});
-      self.give_up(*bridge);
-      bridge->lost = 0;
-      return self.end(bridge);
-    }
-    bridge->fail_requests(bridge_error(outcome.error().code));
+  const auto go_on = [bridge](Bridges& self, auto error) {
+    bridge->fail_requests(error);
     bridge->stage = Bridge::Stage::listening;
     if (!bridge->joined) self.join(bridge);
     bridge->is_sending ? self.send(bridge) : self.advance(bridge);
-  });
+  };
+  // A log that cannot be read does not prevent the removal.
+  if (bridge->reads_log() ? !bridge->received.empty() : bridge->backlog() != 0) {
+    log::warn("the bridge from {} to {} was not removed, because it cannot store {} messages",
+              bridge->shown_group, bridge->name.queue.name, bridge->backlog());
+    return go_on(*this, errc::unavailable);
+  }
+  bridge->stage = Bridge::Stage::removing;
+  ask(queue::RemoveBridge{bridge->name},
+      [bridge, go_on](Bridges& self, const queue::Outcome& outcome) {
+        if (bridge->stage != Bridge::Stage::removing) return;
+        if (outcome) {
+          for (const auto& operation : std::exchange(bridge->removals, {})) operation->complete({});
+          self.give_up(*bridge);
+          bridge->lost = 0;
+          return self.end(bridge);
+        }
+        go_on(self, bridge_error(outcome.error().code));
+      });
 }
 
 // Counts the backlog as lost.
