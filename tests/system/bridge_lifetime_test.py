@@ -65,6 +65,24 @@ class Embedded(BridgeCase):
                 self.wait(lambda: column(a, "joined") == [False])
                 a.cli("create", "g", "--mode", mode)
 
+    def test_a_group_comes_and_goes_between_two_attempts_to_join(self):
+        a = self.start("a", data=True)
+        bridge(a, "g", "ordered")
+        for is_deleted_again in (True, False):
+            if is_deleted_again:
+                a.cli("delete", "g")
+                self.wait(lambda: a.succeeds("publish", "g", "first"))
+            else:
+                a.cli("publish", "g", "first")
+            a.cli("create", "g", "--mode", "ordered" if is_deleted_again else "durable")
+            bodies = ["first", *publish_numbers(a, "g", 10)]
+            if is_deleted_again:
+                a.cli("delete", "g")
+                self.wait(lambda: a.succeeds("publish", "g", "last"))
+                bodies.append("last")
+            self.wait(lambda: a.depth("g") >= len(bodies))
+            self.assertEqual(a.take_all("g"), bodies)
+
     def test_a_group_stops_being_durable_while_the_bridge_is_away(self):
         b = self.start("b", data=True)
         b.cli("create", "g", "--mode", "durable")

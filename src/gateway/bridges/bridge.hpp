@@ -96,6 +96,7 @@ struct Bridges::Bridge {
   Subscription subscription;
   Subscription stand_in;              // listens to the name while the group is deleted
   std::set<MessageId> from_stand_in;  // which the subscription may repeat
+  std::size_t before_join = 0;        // the events that the stand-in had when the latest join began
   Start start = Start::resume;
   bool joined = false;
   bool retries_join = false;

@@ -27,6 +27,19 @@ std::string problem_of(const error_code& error) {
          "--bridge-token-file";
 }
 
+// Returns a test of whether a message is older than all of its publisher's among these events.
+auto precedes(const std::vector<Event>& events) {
+  std::map<std::pair<Key, std::uint64_t>, std::uint64_t> firsts;
+  for (const Event& event : events) {
+    if (const auto* one = std::get_if<Message>(&event))
+      firsts.try_emplace({one->id.publisher, one->id.incarnation}, one->id.sequence);
+  }
+  return [firsts = std::move(firsts)](const Message& message) {
+    const auto first = firsts.find({message.id.publisher, message.id.incarnation});
+    return first == firsts.end() || message.id.sequence < first->second;
+  };
+}
+
 }  // namespace
 
 std::string Bridges::token_of(const Bridge& bridge) const {
@@ -52,6 +65,7 @@ void Bridges::join(const BridgePtr& bridge) {
   if (bridge->start == Bridge::Start::log_start) options.from = ReplayStart{};
   if (bridge->start == Bridge::Start::resume && bridge->position != StreamPosition{})
     options.resume_after = bridge->position;
+  bridge->before_join = bridge->queued();
   node_.join(bridge->group, options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
@@ -79,6 +93,11 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
   if (error_cause(error) == ErrorCause::deleted && bridge->filter.empty()) {
     if (!bridge->stand_in) return join_stand_in(bridge);
     bridge->start = Bridge::Start::now;
+    // No later group can have these.
+    take(*bridge, SubscriptionState::of(bridge->stand_in)
+                      .poll(bridge->received.empty() ? bridge->before_join : 0, {})
+                      .events);
+    advance(bridge);
   }
   bridge->pause.reset();
   if (bridge->retries_join) later(bridge, bridge->join_timer, join_pause, &Bridges::join);
@@ -87,7 +106,6 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
 void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   using enum Bridge::Start;
   if (subscription.mode() == GroupMode::durable) {
-    bridge->stand_in = {};
     if (bridge->start == now) {
       bridge->start = log_start;
       return join(bridge);
@@ -149,7 +167,19 @@ void Bridges::take_stand_in(Bridge& bridge) {
 }
 
 void Bridges::end_stand_in(const BridgePtr& bridge) {
+  const auto earlier = std::ssize(bridge->received);
   take_stand_in(*bridge);
+  if (bridge->joined && bridge->reads_log()) {
+    // The log has the right order, so the stand-in supplies only what came before it.
+    auto events = SubscriptionState::of(bridge->subscription).poll(SIZE_MAX, {}).events;
+    const auto first = bridge->received.begin() + earlier;
+    const auto logged = std::stable_partition(first, bridge->received.end(), precedes(events));
+    std::for_each(logged, bridge->received.end(),
+                  [&](const Message& message) { bridge->from_stand_in.erase(message.id); });
+    bridge->received.erase(logged, bridge->received.end());
+    bridge->position = bridge->subscription.position();
+    received(bridge, std::move(events));
+  }
   advance(bridge);
 }
 
