@@ -158,6 +158,15 @@ class Turnover(PeerCase):
         self.wait_for_ring(*self.ring)
         self.assertNotIn(("replicas", "warning"), first.problems())
 
+    def test_a_founder_remembers_a_new_neighbour_that_stops_before_it(self):
+        for _ in range(2):
+            self.add_daemon()
+        self.wait_for_ring(*self.ring)
+        for peer in reversed(self.ring):
+            self.assertTrue(peer.terminate())
+        known = json.loads((self.ring[0].data[1] / "peers.json").read_text())["peers"]
+        self.assertEqual([peer["name"] for peer in known], ["p1"])
+
     def test_a_ready_daemon_has_its_copies(self):
         self.add_daemon()
         self.create(GROUPS + DELETED)

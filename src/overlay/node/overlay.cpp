@@ -349,7 +349,7 @@ bool Overlay::wanted(PeerRef peer) {
 // --- Changes that show after an input ---
 
 void Overlay::input_handled() {
-  if (state_ == NodeState::active) neighbors_.update();
+  if (state_ == NodeState::active && neighbors_.update()) bootstrap_.neighbors_changed();
   if (start_done_ && state_ == NodeState::active && !awaits_copies()) finish_start();
   if (state_ == NodeState::departing && peer_.overlay().departed() &&
       !std::exchange(flushing_, true))

@@ -42,6 +42,7 @@ class Bootstrap final : private LifeCycleHost {
   void remember(const KnownPeers& peers);
   void start();
   void activated();
+  void neighbors_changed() { peer_record_.look_for_newcomers(); }
   void stop();
 
   // Events of the links.

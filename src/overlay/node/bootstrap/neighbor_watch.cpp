@@ -29,9 +29,10 @@ NeighborWatch::NeighborWatch(const pastry::Pastry& pastry, const PeerTable& peer
       gone_(gone),
       found_(std::move(found)) {}
 
-void NeighborWatch::update() {
+bool NeighborWatch::update() {
   const auto leaves = pastry_.leaf_set().all();
-  if (!std::ranges::equal(leaves, neighbors_, {}, &pastry::Leaf::peer)) {
+  const bool changed = !std::ranges::equal(leaves, neighbors_, {}, &pastry::Leaf::peer);
+  if (changed) {
     const std::vector<PeerRef> before = std::exchange(neighbors_, {});
     std::set<Id> lasting;
     for (const pastry::Leaf& leaf : leaves)
@@ -47,6 +48,7 @@ void NeighborWatch::update() {
   }
   departures_ = pastry_.counters().departures;
   replacements_ = pastry_.counters().replaced;
+  return changed;
 }
 
 void NeighborWatch::added(const PeerDescriptor& peer) {

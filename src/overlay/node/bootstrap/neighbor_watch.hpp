@@ -23,8 +23,8 @@ class NeighborWatch {
   NeighborWatch(const NeighborWatch&) = delete;
   NeighborWatch& operator=(const NeighborWatch&) = delete;
 
-  // Call after every input to Pastry.
-  void update();
+  // Call after every input to Pastry. Returns whether the neighbours have changed.
+  bool update();
   void stop();
 
   // Whether this process was a neighbour, and has not returned.

@@ -1,5 +1,6 @@
 #include "overlay/node/disk/peer_record.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/find.hpp"
@@ -30,6 +31,15 @@ void PeerRecord::look_now() {
     peer.holds_copies = member && member->holds_copies;
   }
   if (!under_way_ && are_news(peers_, on_disk_)) write();
+}
+
+void PeerRecord::look_for_newcomers() {
+  KnownPeers nearest = look_();
+  nearest.resize(std::min(nearest.size(), known_peers_max));
+  const auto is_new = [this](const KnownPeer& peer) {
+    return find_by(peers_, peer.address, &KnownPeer::address) == nullptr;
+  };
+  if (std::ranges::any_of(nearest, is_new)) look_now();
 }
 
 void PeerRecord::write() {

@@ -36,6 +36,9 @@ class PeerRecord {
 
   void start();     // looks at once and from then on
   void look_now();  // where the next look would be too late
+  // Records a new neighbour at once. If it left before the next look, this node would not ask it
+  // after a restart, and could form a second ring.
+  void look_for_newcomers();
   void stop() { timers_.cancel(next_look_); }
 
   std::uint64_t failures() const noexcept { return failures_; }  // tries, since the start
