@@ -221,8 +221,10 @@ class Operator:
         for stage in self._bridged():
             if stage.parent is group:
                 promises.group_is_deleted_under_bridge(stage, deleted)
-        ending = [each for each in self.pipelines.readers
-                  if each.stage is group and each.kind in promises.MEMBERS]
+        readers = [each for each in self.pipelines.readers if each.stage is group]
+        ending = [each for each in readers if each.kind in promises.MEMBERS]
+        for reader in readers:
+            promises.group_is_deleted_under_reader(reader)
         self._hurry(group)
         group.mode = "joined"
         group.host.daemon.query("delete", group.name)

@@ -61,6 +61,12 @@ def reader_is_flooded(reader: Reader, period: Period) -> None:
         reader.subscription.excuses.append(Excuse(period))
 
 
+def group_is_deleted_under_reader(reader: Reader) -> None:
+    """nats.md: from then on, a NATS subscription gets its messages like a queue member."""
+    if reader.kind == "nats":
+        reader.subscription.common_order_in = ()
+
+
 def group_is_deleted_under_bridge(stage: Stage, period: Period) -> None:
     """groups.md: a deletion ends the group's subscriptions, and removes its log."""
     stage.bridge_may_warn = True
