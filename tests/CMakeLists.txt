@@ -37,8 +37,8 @@ add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools SERIAL SERIAL_SCRIPTS canopy_bench_test canopy_flow_test
   DEPENDS web LIBS ${tools_common})
-canopy_tests(system SERIAL_SCRIPTS chaos_test front_ends_test procedures_test release_test
-  DEPENDS web PROGRAMS canopyd canopy)
+canopy_tests(system SERIAL_SCRIPTS chaos_test everyday_test front_ends_test procedures_test
+  release_test DEPENDS web PROGRAMS canopyd canopy)
 canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_interest_test mixed_ring_test
   mixed_stream_test package_upgrade_test DEPENDS web)
 canopy_tests(embedding)

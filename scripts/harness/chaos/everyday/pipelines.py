@@ -161,9 +161,10 @@ class Pipelines:
         for each in self.publishers:
             each.wake.set()
         for each in self.publishers:
-            if not poll(lambda: each.succeeded_at > since and not each.burst_left, PATIENCE_S):
-                raise Failure(f"{each.name} could not publish to {each.stage} for {PATIENCE_S} s: "
-                              f"{each.error or 'no answer'}")
+            while not poll(lambda: each.succeeded_at > since and not each.burst_left, 1):
+                if now() - max(since, each.succeeded_at) > PATIENCE_S:
+                    raise Failure(f"{each.name} could not publish to {each.stage} for "
+                                  f"{PATIENCE_S} s: {each.error or 'no answer'}")
 
     def catch_up(self) -> None:
         """Waits until the readers have what they are owed by now, or get no more of it.

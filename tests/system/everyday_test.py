@@ -1,0 +1,46 @@
+"""A few seeds of `scripts/chaos everyday` account for every message, and leave no files."""
+
+import json
+import os
+import subprocess
+import unittest
+
+from harness.command import NOT_ALLOWED
+from harness.full_run import FULL
+from harness.paths import BIN, SOURCE, temporary_folder
+
+
+class Everyday(unittest.TestCase):
+    """Version 0.4.0 loses messages in each of the five named situations."""
+
+    def test_a_lone_restart_a_long_job_and_another_filter(self):
+        self.check([222, 225, 253], steps=2)
+
+    def test_a_deletion_and_the_removal_of_a_bridge(self):
+        self.check([211, 217], steps=5)
+
+    @unittest.skipUnless(FULL, "takes minutes")
+    def test_more_seeds(self):
+        self.check(range(1, 31), steps=6)
+
+    def check(self, seeds, steps):
+        with temporary_folder() as folder:
+            folder.chmod(0o711)  # for PostgreSQL's account
+            run = subprocess.run([SOURCE / "scripts/chaos", "everyday", "--bin", BIN, "--json",
+                                  "--steps", str(steps), "--seed", ",".join(map(str, seeds))],
+                                 capture_output=True, text=True,
+                                 env={**os.environ, "TMPDIR": str(folder)})
+            self.assertEqual(list(folder.iterdir()), [])
+        if run.returncode == NOT_ALLOWED:
+            self.skipTest(run.stderr)
+        reports = [json.loads(line) for line in run.stdout.splitlines()]
+        self.assertCountEqual([report["seed"] for report in reports], seeds, run.stderr)
+        for report in reports:
+            with self.subTest(report["seed"]):
+                self.assertEqual(report["violations"], [], json.dumps(report, indent=1))
+                self.assertGreater(report["delivered"], report["excused"])
+        self.assertEqual(run.returncode, 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
