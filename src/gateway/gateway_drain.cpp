@@ -1,6 +1,4 @@
 // The part of GatewayCore that stops it in an order in which its bridges lose nothing.
-#include <thread>
-
 #include "gateway/aws/http_server.hpp"
 #include "gateway/gateway_core.hpp"
 
@@ -26,7 +24,15 @@ bool GatewayCore::drain(std::chrono::milliseconds time_max) {
   server_->drain({});
   while (!advance_drain()) {
     if (steady_clock::now() >= deadline) return false;
-    std::this_thread::sleep_for(drain_poll_interval);
+    // Nothing signals that a successor has gone, or that the server is idle.
+    const auto review_at = steady_clock::now() + drain_poll_interval;
+    std::unique_lock lock(drain_mutex_);
+    if (drain_step_ == DrainStep::settling) {
+      publishes_settled_.wait_until(review_at);
+    } else {
+      lock.unlock();
+      bridges()->wait_for_progress(review_at);
+    }
   }
   if (!bridges()->drain(deadline)) return false;
   stop_bridges();

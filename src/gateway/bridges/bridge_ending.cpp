@@ -170,6 +170,11 @@ BridgeWork Bridges::work() const {
   return left;
 }
 
+void Bridges::wait_for_progress(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  progress_.wait_for(lock, deadline - std::chrono::steady_clock::now());
+}
+
 bool Bridges::drain(std::chrono::steady_clock::time_point deadline) {
   std::unique_lock lock(mutex_);
   is_closed_ = true;

@@ -42,6 +42,8 @@ class BridgeSet {
   virtual void set_tokens(node::BridgeTokens tokens) = 0;
   virtual BridgeCounts counted() const = 0;
   virtual BridgeWork work() const = 0;
+  // Waits until a movable bridge has ended. It may return earlier.
+  virtual void wait_for_progress(std::chrono::steady_clock::time_point deadline) = 0;
   // No bridge joins from now on. Returns the groups whose messages could not be read again later.
   virtual std::set<GroupName> close() = 0;
   // Takes no further messages. Blocks until those that were taken are stored, or returns false.

@@ -69,6 +69,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   BridgeCounts counted() const override;
 
   BridgeWork work() const override;
+  void wait_for_progress(std::chrono::steady_clock::time_point deadline) override;
   std::set<GroupName> close() override;
   bool drain(std::chrono::steady_clock::time_point deadline) override;
   void stop(std::chrono::steady_clock::time_point deadline) override;

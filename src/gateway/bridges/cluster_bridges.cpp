@@ -210,6 +210,14 @@ std::set<GroupName> ClusterBridges::close() {
   return groups;
 }
 
+void ClusterBridges::wait_for_progress(std::chrono::steady_clock::time_point deadline) {
+  std::unique_lock lock(mutex_);
+  const auto all = running_;
+  lock.unlock();
+  for (const auto& bridges : all)
+    if (bridges->work().movable != 0) return bridges->wait_for_progress(deadline);
+}
+
 bool ClusterBridges::drain(std::chrono::steady_clock::time_point deadline) {
   std::unique_lock lock(mutex_);
   const auto all = running_;

@@ -38,6 +38,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   void set_tokens(node::BridgeTokens tokens) override;
   BridgeCounts counted() const override;
   BridgeWork work() const override;
+  void wait_for_progress(std::chrono::steady_clock::time_point deadline) override;
   std::set<GroupName> close() override;
   bool drain(std::chrono::steady_clock::time_point deadline) override;
   void stop(std::chrono::steady_clock::time_point deadline) override;
