@@ -216,6 +216,8 @@ void Bridges::update_counts(Bridge& bridge, const BridgeCounts& counts) {
   for_each_count([&](const char*, auto count) {
     if (count != &BridgeCounts::lost) counted_.*count += counts.*count - bridge.counts.*count;
   });
+  // A listing may have read the topic's queue just before this part arrived.
+  if (is_hidden(bridge.name.queue)) bridge.topic_backlog += counts.sent - bridge.counts.sent;
   bridge.counts = counts;
 }
 
