@@ -158,7 +158,7 @@ class Turnover(PeerCase):
         self.wait_for_ring(*self.ring)
         self.assertNotIn(("replicas", "warning"), first.problems())
 
-    def test_a_founder_remembers_a_new_neighbour_that_stops_before_it(self):
+    def test_a_seed_remembers_a_new_neighbour_that_stops_before_it(self):
         for _ in range(2):
             self.add_daemon()
         self.wait_for_ring(*self.ring)

@@ -49,7 +49,7 @@ inline constexpr std::uint32_t uncounted = 64;  // the member's subscriptions ne
 inline constexpr std::uint32_t waived = 128;    // the root has retired all positions
 inline constexpr std::uint32_t counting = 256;  // the root counts for a subscriber that has left
 inline constexpr std::uint32_t no_inbox = 512;  // owners up to 0.3.0 never say so
-inline constexpr std::uint32_t deleted = 1024;  // owners up to 6ba68a43 never say so
+inline constexpr std::uint32_t deleted = 1024;  // owners up to 0.4.0 never say so
 
 constexpr bool needs_positions(std::uint32_t flags) noexcept {
   return (flags & (member | uncounted)) == member;

@@ -7,7 +7,7 @@
 namespace canopy::node {
 namespace {
 
-// Gateways up to 6ba68a43 give the position of the log's last message, whatever its name.
+// Gateways up to 0.4.0 give the position of the log's last message, whatever its name.
 std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::uint64_t position,
                                               std::string_view subject) {
   durable::Chunk chunk;
