@@ -164,11 +164,12 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
   Match& match = pattern.matches[id];
   match.active_at = env_.now();
   const bool is_new = note_publisher(match, answer->request.publisher);
-  if (const auto& sent = announcement.sent; sent && sent->last >= pattern.expects_from) {
+  const MonoTime expects_from = std::max(pattern.expects_from, match.left_at);
+  if (const auto& sent = announcement.sent; sent && sent->last >= expects_from) {
     // Announced times appear later by their time in transit. A publisher that has not announced the
     // name here before did not wait for the join, so a message that seems to follow it may be lost.
     const MonoTime first = is_new ? sent->first - timing_.answer_timeout : sent->first;
-    match.first_sent = std::min(match.first_sent, std::max(first, pattern.expects_from));
+    match.first_sent = std::min(match.first_sent, std::max(first, expects_from));
   }
   if (match.state == Match::State::joined) {
     if (match.first_sent < match.joined_at) report_loss(pattern, match);
@@ -204,7 +205,7 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
       match.first_sent != never ||
       std::ranges::any_of(match.answers, [](const auto& one) { return one->is_late; });
   const MonoTime owed_since =
-      std::max(pattern.activated_at, env_.now() - scribe_.config().retention);
+      std::max({pattern.activated_at, match.left_at, env_.now() - scribe_.config().retention});
   if (error == errc::denied || error == errc::no_such_group) {
     match.first_sent = never;
     match.was_denied |= error == errc::denied;
@@ -253,7 +254,10 @@ void Matcher::on_message(Handle handle, const Id& group) {
 }
 
 void Matcher::on_left(Handle handle, const Id& group) {
-  matches_ -= patterns_.at(handle).matches.erase(group);
+  Match* match = find_mapped(patterns_.at(handle).matches, group);
+  if (!match) return;
+  *match = {};
+  match->active_at = match->left_at = env_.now();
 }
 
 // --- Failures and time ---

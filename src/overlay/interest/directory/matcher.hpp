@@ -72,6 +72,7 @@ class Matcher {
     State state = State::outside;
     MonoTime joined_at{};
     MonoTime active_at{};
+    MonoTime left_at = MonoTime::min();  // an earlier membership has had the messages until then
     MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
     bool loss_reported = false;
     bool was_denied = false;     // so it has no right to the messages from before its join
