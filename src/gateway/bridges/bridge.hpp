@@ -83,7 +83,7 @@ struct Bridges::Bridge {
   std::string shown_group;
   Stage stage = Stage::listening;
   BridgeCounts counts;      // as the queue has them
-  std::uint64_t lost = 0;   // in addition
+  std::uint64_t lost = 0;   // in addition, modulo 2^64, so that a report can be withdrawn
   StreamPosition position;  // after the last event received; stored with that event
   std::string problem;
   std::string log_problem;          // a subscription waits for a missing log without an event
@@ -131,9 +131,10 @@ struct Bridges::Bridge {
   bool needs_feed = true;
   std::size_t feeds_pending = 0;
   boost::asio::steady_timer feed_timer;
-  std::vector<Event> postponed;  // the first events, if they begin with that loss
-  StreamPosition stored;         // at the start
-  StreamPosition fed;            // how far the previous owner has got
+  std::vector<Event> postponed;     // the first events, if they begin with that loss
+  StreamPosition stored;            // at the start
+  std::uint64_t presumed_lost = 0;  // because the feed had not come in time
+  StreamPosition fed;               // how far the previous owner has got
 };
 
 // A call that completes on the executor.

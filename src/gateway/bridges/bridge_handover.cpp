@@ -2,7 +2,7 @@
 //
 // Only a durable group can replay everything. So the previous owner stays subscribed until the new
 // one listens, and feeds its messages to it. The new owner holds its own messages back until the
-// feed has reached them. A feed that comes too late for that is still stored.
+// feed has reached them. A feed that comes too late for that is still stored, and lowers LOST.
 #include "gateway/bridges/bridge.hpp"
 #include "io/log.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
@@ -118,6 +118,7 @@ void Bridges::feed(queue::SendMulticasts action, bool is_last,
         if (outcome) {
           self.update_counts(*bridge, std::get<queue::Bridge>(*outcome).counts);
           if (position != StreamPosition{}) bridge->fed = position;
+          if (is_last) self.withdraw_loss(bridge);
           bridge->is_feed_complete |= is_last;
           bridge->progress_at = net::mono_now();
         }
@@ -125,6 +126,17 @@ void Bridges::feed(queue::SendMulticasts action, bool is_last,
         if (!outcome) return done(Fed::later);
         done(bridge->joined || bridge->stand_in ? Fed::listening : Fed::taken);
       });
+}
+
+// The previous owner has listened all along, and its feed has included its own losses.
+void Bridges::withdraw_loss(const BridgePtr& bridge) {
+  const std::uint64_t count = std::exchange(bridge->presumed_lost, 0);
+  if (count == 0) return;
+  log::info("the bridge from {} to {} has got {} missing messages from its previous gateway",
+            bridge->shown_group, bridge->name.queue.name, count);
+  bridge->lost -= count;
+  bridge->has_news = true;
+  advance(bridge);
 }
 
 bool Bridges::awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events) {
@@ -159,7 +171,11 @@ void Bridges::end_resuming(const BridgePtr& bridge) {
     first->count -= std::min(first->count, *covered);
     is_covered = first->count == 0;
   }
-  if (is_covered) events.erase(events.begin(), std::ranges::find_if_not(events, is_resume_loss));
+  const auto rest = std::ranges::find_if_not(events, is_resume_loss);
+  const std::uint64_t lost_before = bridge->lost;
+  if (!is_covered) take(*bridge, {events.begin(), rest});
+  bridge->presumed_lost = bridge->lost - lost_before;
+  events.erase(events.begin(), rest);
   received(bridge, std::move(events));
   advance(bridge);
 }

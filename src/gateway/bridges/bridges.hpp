@@ -161,6 +161,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void hand_over(const BridgePtr& bridge);
   void forward(const BridgePtr& bridge, queue::SendMulticasts action);
   bool awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events);
+  void withdraw_loss(const BridgePtr& bridge);
   void review_feed(const BridgePtr& bridge);
   void end_resuming(const BridgePtr& bridge);
 
