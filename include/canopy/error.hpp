@@ -68,6 +68,7 @@ enum class ErrorCause {
   name_in_use = 18,          // name_conflict: another peer has this node's name
   file_transfer = 19,        // an operation of files.hpp has failed; message() says why
   forked = 20,               // shutting_down: the object was inherited through fork()
+  bridge_backlog = 21,  // unavailable: the group is not deleted, because a bridge cannot finish
 };
 
 const boost::system::error_category& error_category() noexcept;

@@ -120,6 +120,9 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
     case ErrorCause::name_in_use:
       return "another peer of the cluster has this node's name: give each node its own";
     case ErrorCause::file_transfer: return detail.empty() ? "the file transfer has failed" : detail;
+    case ErrorCause::bridge_backlog:
+      return "a bridge cannot store the rest of the group's messages: make room in its queue, or "
+             "delete the queue";
     case ErrorCause::forked:
       return "this object belongs to the parent process: create a new one after fork()";
     case ErrorCause::future_time:
@@ -184,7 +187,7 @@ boost::system::error_code make_error_code(errc error) noexcept {
 
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
   constexpr std::size_t categories_max = 1024;
-  if (cause <= ErrorCause::none || cause > ErrorCause::forked) return error;
+  if (cause <= ErrorCause::none || cause > ErrorCause::bridge_backlog) return error;
   // The list only grows, because error codes point into it. A race may add a harmless duplicate.
   struct Entry {
     Category category;
@@ -224,6 +227,7 @@ const char* to_string(ErrorCause cause) noexcept {
     case ErrorCause::name_in_use: return "name_in_use";
     case ErrorCause::file_transfer: return "file_transfer";
     case ErrorCause::forked: return "forked";
+    case ErrorCause::bridge_backlog: return "bridge_backlog";
     case ErrorCause::not_stored: return "not_stored";
     case ErrorCause::wrong_log: return "wrong_log";
     case ErrorCause::wrong_last_position: return "wrong_last_position";

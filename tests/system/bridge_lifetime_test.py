@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """A bridge loses no acknowledged message when it starts, stops, moves or is removed."""
+import signal
 import time
 import unittest
 
@@ -51,6 +52,25 @@ class Embedded(BridgeCase):
         self.wait(lambda: taken.extend(a.take_all("g")) or len(taken) == 31)
         self.assertEqual(column(a, "lost"), [0])
         a.cli("bridge", "remove", "g", "g")
+
+    def test_a_deletion_waits_for_the_bridges_of_a_log(self):
+        a, b = self.start("a", data=True), self.start("b")
+        bridge(a, "g", "durable")
+        publish_numbers(b, "g", 200_000)  # more than a bridge keeps in memory
+        a.cli("delete", "g", "--timeout", "60")
+        self.wait(lambda: column(a, "backlog") == [0])
+        self.assertEqual((a.depth("g"), column(a, "lost")), (200_000, [0]))
+
+    def test_a_deletion_fails_while_a_bridge_cannot_finish(self):
+        b = self.start("b", data=True)
+        b.cli("create", "g", "--mode", "durable")
+        a = self.start("a", "--limit-queues-in-memory", "1MiB")
+        bridge(a, "g")
+        publish_numbers(b, "g", 20_000)
+        self.assertFalse(b.succeeds("delete", "g"))
+        self.assertEqual(column(a, "lost"), [0])
+        a.cli("queue", "remove", "g")
+        b.cli("delete", "g")
 
     def test_a_group_is_deleted_and_created_in_another_mode(self):
         a, b = self.start("a", data=True), self.start("b")
@@ -131,6 +151,23 @@ class OnPostgres(PostgresCase, BridgeCase):
             self.start(name, data=True)
         self.let_flow(streams, 50)
         self.assert_arrived(self.gateways["a"], streams)
+
+    def test_the_previous_owner_passes_its_messages_on_late(self):
+        p = self.start("p", arguments=[])
+        a = self.start("a")
+        groups = [f"g{each}" for each in range(6)]
+        for group in groups:
+            bridge(a, group, "best-effort")
+        b = self.start("b")
+        a.process.send_signal(signal.SIGSTOP)
+        try:
+            for group in groups:
+                publish_numbers(p, group, 10)
+            self.wait(lambda: b.succeeds("bridge", "list") and any(column(b, "lost")))
+        finally:
+            a.process.send_signal(signal.SIGCONT)
+        self.wait(lambda: all(b.depth(group) == 10 for group in groups))
+        self.wait(lambda: column(b, "lost") == [0] * len(groups))
 
     def test_an_outage_of_the_database(self):
         a = self.start("a", *LISTENERS)

@@ -5,6 +5,7 @@
 #include "base/error_cause.hpp"
 #include "base/text_reader.hpp"
 #include "gateway/bridges/bridge.hpp"
+#include "overlay/node/bridge_announcement.hpp"
 
 namespace canopy::detail {
 
@@ -106,6 +107,7 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
 void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   using enum Bridge::Start;
   if (subscription.mode() == GroupMode::durable) {
+    node_.run(node::BridgeAnnouncement{}, Completion<>([](error_code) {}));
     if (bridge->start == now) {
       bridge->start = log_start;
       return join(bridge);
@@ -122,6 +124,7 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
       !(bridge->stand_in && SubscriptionState::of(bridge->stand_in).options().resume_after))
     missed(*bridge, 0, LossCause::unknown);
   bridge->subscription = std::move(subscription);
+  SubscriptionState::of(bridge->subscription).feeds_bridge = true;
   bridge->joined = true;
   bridge->retries_join = false;
   bridge->problem.clear();

@@ -55,8 +55,12 @@ void Server::set_storage(Storage storage, std::uint64_t store, bool in_applicati
   if (!host_.is_stopping()) host_.scribe.leave(gateways_);
 }
 
+void Server::announce_bridge() {
+  if (!storage_ && !std::exchange(has_bridged_, true)) join();
+}
+
 void Server::join() {
-  if (!storage_ || host_.is_stopping()) return;
+  if ((!storage_ && !has_bridged_) || host_.is_stopping()) return;
   host_.scribe.join(gateways_group(), [this](error_code error) {
     if (error) on_detached(gateways_);
   });
@@ -67,11 +71,12 @@ void Server::on_detached(const Id& group) {
   if (group == gateways_) host_.env.after(background_retry_pause, [this] { join(); });
 }
 
-bool Server::on_multicast(const wire::Multicast& message) {
+bool Server::on_multicast(const wire::Multicast& message, const FindBridgeProgress& bridges) {
   if (message.group != gateways_) return false;
   if (message.asking.asker) {
     host_.scribe.expect_replies(message, 1);
-    host_.scribe.reply(message.id, 0, {}, [](error_code) {});
+    host_.scribe.reply(message.id, 0, answer_bridge_question(message.body, bridges),
+                       [](error_code) {});
   }
   return true;
 }

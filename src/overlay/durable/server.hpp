@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "overlay/durable/bridge_progress.hpp"
 #include "overlay/durable/definitions.hpp"
 
 namespace canopy::durable {
@@ -14,12 +15,14 @@ class Server {
 
   // Null withdraws the gateway. Gateways that share their storage have the same `store`.
   void set_storage(Storage storage, std::uint64_t store = 0, bool in_application = false);
+  // Lists this peer among the gateways from now on, even without storage.
+  void announce_bridge();
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done);
   // Applies retention to a log and reconciles its definition, retrying until that succeeds.
   void maintain(const Id& group);
 
   // Returns true if the message belongs to gateways_group().
-  bool on_multicast(const wire::Multicast& message);
+  bool on_multicast(const wire::Multicast& message, const FindBridgeProgress& bridges);
   void on_detached(const Id& group);
 
  private:
@@ -46,6 +49,7 @@ class Server {
   Storage storage_;
   std::uint64_t store_ = 0;
   bool in_application_ = false;
+  bool has_bridged_ = false;
   Definitions definitions_;
   std::size_t request_bytes_ = 0;
   std::set<Id> maintenance_due_;

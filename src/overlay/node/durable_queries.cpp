@@ -3,6 +3,7 @@
 #include "overlay/durable/calls.hpp"
 #include "overlay/durable/epochs.hpp"
 #include "overlay/durable/parts.hpp"
+#include "overlay/node/bridge_announcement.hpp"
 #include "overlay/node/start_operation.hpp"
 #include "overlay/peer/log_trimming.hpp"
 
@@ -87,9 +88,17 @@ void perform(Overlay& overlay, const detail::PurgeQuery& query,
   node.after_input();
 }
 
+void perform(Overlay& overlay, BridgeAnnouncement /*announcement*/,
+             const std::shared_ptr<Operation<>>& done) {
+  overlay.durable_peer().server.announce_bridge();
+  overlay.context().after_input();
+  done->complete({});
+}
+
 }  // namespace canopy::node
 
 namespace canopy::detail {
+template void NodeRef::run(node::BridgeAnnouncement, Completion<>) const;
 template void NodeRef::run(CommitQuery, Completion<>) const;
 template void NodeRef::run(HistoryQuery, Completion<GroupHistory>) const;
 template void NodeRef::run(RetentionQuery, Completion<Retention>) const;

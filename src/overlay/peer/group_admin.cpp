@@ -8,6 +8,7 @@
 #include <canopy/pattern.hpp>
 
 #include "base/error_cause.hpp"
+#include "overlay/durable/bridge_progress.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/log_trimming.hpp"
@@ -187,19 +188,21 @@ void GroupAdmin::set_access(const GroupName& group, std::uint64_t version, const
 void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
                               const std::shared_ptr<Promise<>>& done) {
   const wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name) || !done->commit()) return;
+  if (node_.refuse(done, &name)) return;
   if (offline_.is_offline()) return done->fail(errc::unreachable);
-  // The answer to a deletion does not say whether the group had a log to delete as well.
-  // Assume that it had, in case the deletion overtakes the question.
-  const auto before = std::make_shared<wire::GroupState>();
-  before->name = name;
-  before->mode = wire::GroupMode::durable;
-  node_.scribe().look(name, [before](auto error, const wire::GroupState& state) {
-    if (!error) *before = state;
+  const auto remove = [this, name, secret, done](const wire::GroupState& before,
+                                                 boost::system::error_code obstacle) {
+    if (obstacle) return done->complete(obstacle);
+    if (node_.refuse(done, &name) || !done->commit()) return;
+    const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
+    node_.scribe().remove(name, token_key(secret),
+                          [before, finish](auto error, const auto&) { finish(error, before); });
+  };
+  node_.scribe().look(name, [this, remove](auto error, const wire::GroupState& state) {
+    if (error == errc::no_such_group) return remove(state, {});  // which gives the cause
+    if (error || state.mode != wire::GroupMode::durable) return remove(state, error);
+    durable::await_bridges(logs_.host(), state.name, std::bind_front(remove, state));
   });
-  const auto finish = after_storing([done](auto error, const auto&) { done->complete(error); });
-  node_.scribe().remove(name, token_key(secret),
-                        [before, finish](auto error, const auto&) { finish(error, *before); });
   node_.after_input();
 }
 

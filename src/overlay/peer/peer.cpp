@@ -139,7 +139,8 @@ delivery::Parts::OnMissed Peer::on_missed() {
 
 void Peer::multicast(const wire::Multicast& message) {
   if (interest_.on_multicast(message)) return;
-  if (durable_.server.on_multicast(message)) return;
+  const auto bridges = [this](const Id& group) { return memberships_.bridge_progress(group); };
+  if (durable_.server.on_multicast(message, bridges)) return;
   const std::size_t repliers = memberships_.multicast(message);
   if (message.asking.asker) scribe().expect_replies(message, repliers);
 }

@@ -412,6 +412,13 @@ void LogReader::tick() {
   later(tick_interval, &LogReader::tick);
 }
 
+durable::BridgeProgress LogReader::progress() const {
+  if (!progress_) return {};
+  const std::uint64_t queued =
+      std::min<std::uint64_t>(subscription_->queued_events(), progress_->next());
+  return {progress_->next() - queued, std::max(last_heard_, progress_->head().last()), queued != 0};
+}
+
 void LogReader::report_unread() {
   if (!progress_ && taken_over_at_) subscription_->push(Lost{0, true, LossCause::expired});
   if (!progress_) return;

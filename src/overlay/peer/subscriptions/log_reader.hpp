@@ -8,6 +8,7 @@
 
 #include <deque>
 
+#include "overlay/durable/bridge_progress.hpp"
 #include "overlay/durable/client.hpp"
 #include "overlay/durable/read_ahead.hpp"
 #include "overlay/durable/read_progress.hpp"
@@ -38,6 +39,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // Multicasts were lost. That matters only if the log is deleted before they have been read.
   void on_lost() noexcept { lost_since_tick_ = true; }
   bool is_joining() const noexcept { return join_ != nullptr; }
+  durable::BridgeProgress progress() const;
   // The log has been deleted. stop() does this too.
   void report_unread();
   void stop(boost::system::error_code reason);

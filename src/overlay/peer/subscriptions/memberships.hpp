@@ -101,6 +101,7 @@ class Memberships {
   std::size_t subscriptions_of(const Id& group) const;
   // Those that have reached this peer without the group's tree.
   std::uint64_t routed_messages(const Id& group) const;
+  durable::BridgeProgress bridge_progress(const Id& id) const;
   const interest::Index& interest_index() const noexcept { return interest_.index(); }
   std::uint64_t malformed() const noexcept { return malformed_; }
   std::uint64_t times_lagging() const noexcept { return times_lagging_; }

@@ -75,6 +75,17 @@ void Memberships::meter_losses(Follower& follower, std::optional<std::uint64_t> 
                     is_losing ? SlowState::losing : state, lost);
 }
 
+durable::BridgeProgress Memberships::bridge_progress(const Id& id) const {
+  durable::BridgeProgress slowest;
+  const auto position = groups_.find(id);
+  if (position == groups_.end()) return slowest;
+  for (const Follower& follower : position->second.subscriptions) {
+    if (follower.reader && follower.subscription().feeds_bridge)
+      slowest.add(follower.reader->progress());
+  }
+  return slowest;
+}
+
 std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {
   std::vector<SlowConsumer> slow;
   const auto position = groups_.find(id);

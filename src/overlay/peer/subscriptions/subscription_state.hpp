@@ -86,6 +86,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   const HomeProcess home;
   KnownTo known_to = KnownTo::all;  // when its join completed
   bool resumed_alone = false;       // on a peer that has never had others, which could publish
+  std::atomic<bool> feeds_bridge = false;  // so the deletion of a log waits for it
   ArrivalOrder* order() const noexcept { return order_; }
   std::uint64_t tag() const noexcept { return tag_; }
 

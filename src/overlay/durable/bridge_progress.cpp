@@ -1,0 +1,68 @@
+#include "overlay/durable/bridge_progress.hpp"
+
+#include "base/error_cause.hpp"
+#include "overlay/durable/calls.hpp"
+
+namespace canopy::durable {
+namespace {
+
+constexpr Duration bridge_answer_timeout = std::chrono::seconds(1);
+constexpr Duration bridge_question_pause = std::chrono::milliseconds(50);
+constexpr Duration bridge_stall_max = std::chrono::seconds(5);
+
+struct BridgeWait {
+  void ask() const {
+    host->scribe.request(gateways_group(), question,
+                         {.to_all = true, .within = bridge_answer_timeout, .reachable_only = true},
+                         std::bind_front(&BridgeWait::on_answers, *this));
+  }
+
+  void on_answers(const scribe::RequestOutcome& outcome) {
+    BridgeProgress slowest;
+    for (const auto& reply : outcome.replies) {
+      if (Answer answer; parse(reply.body.view(), answer) && answer.has_head())
+        slowest.add({answer.position(), answer.head().last(), answer.more()});
+    }
+    if (end == 0) end = slowest.last;
+    if (slowest.next > end && outcome.error != errc::timed_out) return done({});
+    if (slowest.next <= end && std::exchange(next, slowest.next) != slowest.next)
+      progress_at = host->env.now();
+    if (host->env.now() < progress_at + bridge_stall_max)
+      return host->env.after(bridge_question_pause, [*this] { ask(); });
+    if (slowest.next > end || !slowest.is_blocked) return done({});
+    done(explained(errc::unavailable, ErrorCause::bridge_backlog));
+  }
+
+  Host* host;
+  Buffer question;
+  scribe::Completion done;
+  MonoTime progress_at;
+  std::uint64_t next = 0;
+  std::uint64_t end = 0;
+};
+
+}  // namespace
+
+void BridgeProgress::add(const BridgeProgress& other) {
+  if (other.next < next) is_blocked = other.is_blocked;
+  next = std::min(next, other.next);
+  last = std::max(last, other.last);
+}
+
+Buffer answer_bridge_question(const Buffer& question, const FindBridgeProgress& find) {
+  Call call;
+  if (question.empty() || !parse(question.view(), call)) return {};
+  const BridgeProgress progress = find(group_of(call));
+  Answer answer;
+  answer.set_position(progress.next);
+  answer.mutable_head()->set_last(progress.last);
+  answer.set_more(progress.is_blocked);
+  return to_buffer(answer);
+}
+
+void await_bridges(Host& host, const wire::GroupName& group, scribe::Completion done) {
+  BridgeWait{&host, to_buffer(make_call(Call::PROBE, group)), std::move(done), host.env.now()}
+      .ask();
+}
+
+}  // namespace canopy::durable

@@ -1,0 +1,26 @@
+// Lets the bridges of a durable group read its log before the group is deleted. Each gateway is
+// asked for its slowest bridge. Those of version 0.4.0 and earlier answer as if they had none.
+#pragma once
+
+#include "overlay/durable/host.hpp"
+
+namespace canopy::durable {
+
+struct BridgeProgress {
+  std::uint64_t next = UINT64_MAX;  // the first position that some bridge has not read
+  std::uint64_t last = 0;           // the end of the log, as far as they know
+  bool is_blocked = false;          // that bridge waits for its queue, and not for the log
+
+  void add(const BridgeProgress& other);
+};
+
+using FindBridgeProgress = std::function<BridgeProgress(const Id& group)>;
+
+// Answers a request to gateways_group().
+Buffer answer_bridge_question(const Buffer& question, const FindBridgeProgress& find);
+
+// Waits until the bridges have read what the log has now. After 5 s without progress it fails,
+// unless the log itself cannot be read.
+void await_bridges(Host& host, const wire::GroupName& group, scribe::Completion done);
+
+}  // namespace canopy::durable
