@@ -101,6 +101,9 @@ class ClientConnection final : public net::Protocol,
   void send(const Command& command);
   void collect_completions();
   void note_failure(error_code error, const PublishResult& result = {});
+
+  // In client_requests.cpp:
+  void finish_request(Request& request, error_code error, const PublishResult& result);
   void answer_request(Request& request, error_code error, const PublishResult& result);
   void offer_to_native_responders(Request& request, bool is_stored);
   void cancel_abandoned_requests();
