@@ -20,6 +20,8 @@ constexpr std::size_t window_bytes = std::size_t{4} << 20;
 constexpr std::size_t small_window_bytes = std::size_t{16} << 10;
 constexpr std::size_t shared_window_bytes = std::size_t{6} << 20;
 constexpr std::size_t shared_bytes_max = std::size_t{32} << 20;
+// A stopping daemon reads the rest of its clients' input, in order to pass waiting jobs on.
+constexpr std::size_t stopping_bytes_max = std::size_t{64} << 20;
 
 constexpr std::size_t large_reads_bytes_max = std::size_t{16} << 20;  // of all clients
 constexpr std::size_t many_groups = 64;
@@ -439,6 +441,7 @@ void ClientConnection::finish_publish(const Command& command) {
 
 bool ClientConnection::has_room() {
   const std::size_t shared = context_.unacknowledged_bytes;
+  if (is_dismissed() && shared < stopping_bytes_max) return true;
   if (shared < shared_bytes_max)
     return unacknowledged_bytes_ <
            (shared < shared_window_bytes ? window_bytes : small_window_bytes);

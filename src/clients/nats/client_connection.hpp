@@ -91,6 +91,7 @@ class ClientConnection final : public net::Protocol,
   bool knows_subscriptions() const;
   bool is_admitted(std::string_view subject);
 
+  bool is_dismissed() const { return context_.info.shutting_down && !connection_->is_open(); }
   void defer_flush(std::size_t pongs);
   void write_pong();
   void finish_publish(const Command& command);

@@ -256,6 +256,8 @@ void Connection::close() {
 
 void Connection::tick(MonoTime now) {
   if (is_closed()) return;
+  // After a failed write no more input comes, so the protocol may take its time over the rest.
+  if (state_ == State::lingering && unsent() != 0 && !reading_) deadline_ = now + linger_time;
   if (now >= deadline_) {
     if (state_ != State::lingering) ++traffic_.timed_out;
     if (writing_) ++traffic_.stalled;

@@ -102,6 +102,20 @@ bool Sender::has_kept_copies() const {
   return std::ranges::any_of(receivers_, [](const auto& one) { return one.second.kept != 0; });
 }
 
+bool Sender::find_movable_job(const std::function<bool(const Copy&)>& visit) const {
+  for (const auto& [peer, receiver] : receivers_) {
+    for (const auto& [key, channel] : receiver.channels) {
+      for (std::size_t index = 0; index < channel.copies.size(); ++index) {
+        const Copy& copy = channel.copies[index];
+        if (copy.pending && copy.pending->terms.sender != 0 && copy.destination->worker &&
+            (index >= channel.sent || copy.destination->repeats) && visit(copy))
+          return true;
+      }
+    }
+  }
+  return false;
+}
+
 void Sender::note_loss(Destination& destination, bool is_certain) {
   destination.missed = destination.receiver.has_losses = destination.receiver.unsettled = true;
   destination.dropped += is_certain ? 1 : 0;

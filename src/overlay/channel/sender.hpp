@@ -124,6 +124,9 @@ class Sender {
   // A copy is kept for it outside the channels.
   static void note_kept(Destination& destination) { destination.receiver.unsettled = true; }
   bool has_kept_copies() const;
+  // Visits the queue members' copies that may go to another member, in order, until it gets true.
+  // Only those of publishes with a sender count.
+  bool find_movable_job(const std::function<bool(const Copy&)>& visit) const;
   void tell(PeerRef peer, const interest::pb::Frame& frame) { send_(peer, frame, {}); }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);

@@ -373,6 +373,40 @@ void Dispatcher::tick() {
   room_changed_ = true;
 }
 
+// --- Departing ---
+
+bool Dispatcher::find_waiting_job(
+    const std::function<bool(const Copy&, const std::string& queue)>& visit) const {
+  if (channels_.find_movable_job(
+          [&](const Copy& copy) { return visit(copy, copy.destination->queue); }))
+    return true;
+  for (const auto& [key, queue_group] : queue_groups_) {
+    for (const Copy& copy : queue_group.waiting)
+      if (copy.pending->terms.sender != 0 && visit(copy, queue_group.queue)) return true;
+  }
+  return false;
+}
+
+bool Dispatcher::has_waiting_jobs() const {
+  return find_waiting_job([](const Copy&, const std::string&) { return true; });
+}
+
+Dispatcher::JobsByQueue Dispatcher::waiting_jobs() const {
+  JobsByQueue all;
+  std::map<JobsByQueue::key_type, wire::BatchWriter> writers;
+  find_waiting_job([&](const Copy& copy, const std::string& queue) {
+    const std::pair key(queue, copy.pending->creator);
+    Jobs& jobs = all[key];
+    if (jobs.name.name.empty()) jobs.name = {std::string(copy.entry().name), key.second};
+    wire::BatchWriter& writer = writers[key];
+    if (!writer.has_room_for(copy.entry().size())) jobs.batches.push_back(writer.finish());
+    copy.entry().append_to(writer);
+    return false;
+  });
+  for (auto& [key, writer] : writers) all[key].batches.push_back(writer.finish());
+  return all;
+}
+
 void Dispatcher::shut_down() {
   for (const Copy& copy : channels_.clear()) finish(copy, errc::shutting_down);
   for (const auto& [key, queue_group] : queue_groups_)

@@ -53,6 +53,15 @@ class Dispatcher final : private channel::Sender::Owner {
   void set_may_keep(bool may_keep) noexcept { may_keep_ = may_keep; }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
+  // The jobs that wait for a member, of publishes with a sender. Those come from NATS clients,
+  // which cannot be told of a failure. Other publishers send their jobs again.
+  struct Jobs {
+    wire::GroupName name;              // of the first
+    std::vector<wire::Batch> batches;  // named
+  };
+  using JobsByQueue = std::map<std::pair<std::string, std::string>, Jobs>;  // and by creator
+  bool has_waiting_jobs() const;
+  JobsByQueue waiting_jobs() const;
   void shut_down();
   void tick();
 
@@ -78,6 +87,8 @@ class Dispatcher final : private channel::Sender::Owner {
   void on_kept(const Copy& copy) override;
   std::uint64_t on_settled(PeerRef peer) override { return notices_.settle(peer); }
 
+  bool find_waiting_job(
+      const std::function<bool(const Copy&, const std::string& queue)>& visit) const;
   bool admits(const Copy& copy, const interest::Entry& member) const;
   // Both set `members_`.
   QueueGroup& queue_group_of(MatchSpan matches, const std::string& queue);

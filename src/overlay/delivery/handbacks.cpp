@@ -149,7 +149,7 @@ void Handbacks::note_discarded(const Destination& to, std::uint64_t count, errc 
 
 void Handbacks::depart(Duration time_max, std::function<void()> done) {
   departed_ = std::move(done);
-  if (backlogs_.empty()) return finish_departure();
+  if (backlogs_.empty() && !hooks_.has_waiting_jobs()) return finish_departure();
   phase_ = Phase::departing;
   departs_since_ = host_.env.now();
   departure_time_ = time_max;
@@ -322,6 +322,8 @@ void Handbacks::tick() {
   }
   if (!departed_) return;
   const bool is_alone = phase_ == Phase::transferring && !successor_ && candidates_ == 0;
+  if (backlogs_.empty() && phase_ == Phase::departing && hooks_.has_waiting_jobs())
+    return wake_at(std::min(transfer_at_, now + host_.heartbeat() / 20));
   if (!backlogs_.empty() && now < close_at_ && !is_alone)
     return wake_at(std::min(transfer_at_, close_at_));
   finish_departure();

@@ -32,8 +32,10 @@ class Handbacks {
     std::function<void(const std::string& creator, Buffer, scribe::PublishCompletion,
                        const scribe::PublishTerms&)>
         publish;
-    // Fails the publishes that wait for a member with shutting_down.
+    // Fails the publishes that wait for a member with shutting_down, after adding the jobs
+    // that their publishers will not send again.
     std::function<void()> abandon_publishes;
+    std::function<bool()> has_waiting_jobs;  // that it would add
     std::function<void(const Destination&, std::uint64_t count, errc reason)> discarded = {};
   };
 

@@ -73,9 +73,12 @@ Handbacks::Hooks Parts::handback_hooks() {
             publish({"", creator}, 0, wire::AckMode::root, std::move(body), std::move(done), terms);
           },
           [this] {
+            for (auto& [key, jobs] : distributor_.dispatcher().waiting_jobs())
+              handbacks_.add({jobs.name, key.first}, std::move(jobs.batches), 0, nullptr);
             distributor_.dispatcher().shut_down();
             flush();
-          }};
+          },
+          [this] { return distributor_.dispatcher().has_waiting_jobs(); }};
 }
 
 void Parts::flush() {
