@@ -236,7 +236,13 @@ class Daemon {
     const bool overdue = net::mono_now() >= until;
     bool waits = false;
     for (const auto& [id, session] : *hub_.sessions) waits |= session->recall_work(overdue);
-    if (!waits || overdue) return depart();
+    if (!waits) return depart();
+    if (net::mono_now() >= until + last_worker_stretch * settings_.departure_time_max) {
+      log::warn(
+          "a worker has not fetched its remaining jobs in time, so they may be lost: raise "
+          "--limit-departure");
+      return depart();
+    }
     recall_timer_.expires_after(std::chrono::milliseconds(10));
     recall_timer_.async_wait([this, until](error_code error) {
       if (!error) recall_work(until);
@@ -268,6 +274,7 @@ class Daemon {
   static constexpr auto settle_time = std::chrono::seconds(2);
   static constexpr auto farewell_time_max = std::chrono::seconds(3);
   static constexpr Duration recall_time_max = std::chrono::seconds(3);
+  static constexpr int last_worker_stretch = 12;  // of --limit-departure, for sending it its jobs
   static constexpr Duration control_drain_max = std::chrono::seconds(2);
 
   const DaemonSettings& settings_;

@@ -88,6 +88,14 @@ class BusyWorkerTest(WorkerCase):
         for worker in workers:
             self.assert_done(worker, 60)
 
+    def test_the_last_worker_gets_the_jobs_beyond_its_window(self):
+        worker = self.gated("--queue-group", "w")
+        self.send(55, width=100_000)
+        self.stop_daemon(self.last)
+        self.addCleanup(self.start_daemon, self.last)
+        self.gate.touch()
+        self.assert_done(worker, 55)
+
     def test_jobs_that_were_handed_back_do_not_run_after_the_rejoin(self):
         worker = self.gated("--queue-group", "w")
         jobs = self.send(45, width=0)

@@ -17,7 +17,7 @@ from harness.paths import BIN
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 HERE = pathlib.Path(__file__).resolve().parent
-QUICK = ["canopy_test"]
+QUICK = ["canopy_test", "canopy_busy_worker_test:last_worker"]  # a colon selects tests by name
 # canopy_tree_test is missing because it talks to a socket of its own instead of a daemon.
 LONG = ["canopy_queue_test", "canopy_bridge_test", "canopy_request_test",
         "canopy_backup_test", "canopy_members_test", "canopy_pattern_test",
@@ -62,7 +62,8 @@ class ThroughServer(unittest.TestCase):
                                     "CANOPY_TEST_REMOTE": "1"}
         for name in os.environ.get("CANOPY_TEST_FILES", "").split() or QUICK + LONG * FULL:
             with self.subTest(name):
-                result = subprocess.run([sys.executable, "-B", HERE / f"{name}.py"],
+                file, _, part = name.partition(":")
+                result = subprocess.run([sys.executable, "-B", HERE / f"{file}.py", "-k", part],
                                         env=environment, capture_output=True, text=True)
                 self.assertEqual(result.returncode, 0, result.stderr[-20_000:])
                 print(name, " ".join(result.stderr.splitlines()[-3:]), flush=True)

@@ -7,6 +7,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "clients/session/feed_merger.hpp"
+#include "io/clock.hpp"
 #include "overlay/node/publish_intake.hpp"
 #include "overlay/peer/subscriptions/head_starts.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
@@ -209,9 +210,12 @@ std::vector<Feed::State::Delivery> Feed::take_work() {
 void Feed::hand_back(bool may_keep) {
   if (!subscription_ || outlives_group_ || std::exchange(handing_back_, true)) return;
   withdraw_work();
-  // If no other member takes the work, a local client has time to fetch what was still queued.
+  // If no other member takes the work, the client also gets what was still queued.
   std::vector<State::Delivery> unsent;
-  if (may_keep && session_.client().is_local) unsent = withdrawn_;
+  const bool is_checked =
+      session_.client().is_local || State::of(subscription_).access_version() == checked_version_;
+  if (may_keep && is_checked) unsent = withdrawn_;
+  if (!unsent.empty()) sends_work_until_ = never;
   std::uint64_t keepable = may_keep ? unconfirmed_.messages() : 0;
   for (const State::Delivery& run : unsent) keepable += run.count;
   const auto tell = while_open([this, unsent](const State::HandedBack& outcome) {
@@ -222,6 +226,8 @@ void Feed::hand_back(bool may_keep) {
       pump_poster()();
     }
     sink_->on_handed_back(outcome.passed_on, outcome.discarded, outcome.kept);
+    if (outcome.kept && !unsent.empty()) return await_sent_work();
+    sends_work_until_ = {};
   });
   const auto done = [executor = session_.hub().node.get_executor(),
                      tell](const State::HandedBack& outcome) {
@@ -231,6 +237,13 @@ void Feed::hand_back(bool may_keep) {
   report_losses();
   resume();
   State::of(subscription_).hand_back({take_work(), keepable, done});
+}
+
+// Closing a TCP connection can discard the end of its output, so that gets time to arrive.
+void Feed::await_sent_work() {
+  constexpr Duration transit_time = std::chrono::seconds(3);
+  if (sink_->congested()) return sink_->when_writable(while_open([this] { await_sent_work(); }));
+  sends_work_until_ = net::mono_now() + (session_.client().is_local ? Duration() : transit_time);
 }
 
 // For a client that confirms nothing, the node hands back what is queued when it stops.
@@ -243,11 +256,12 @@ bool Feed::recall_work(bool overdue) {
     flushing_ = awaits_client_ && !is_held();
     resume();
   }
+  if (net::mono_now() < sends_work_until_) return true;
   if (unconfirmed_.messages() == 0 && withdrawn_.empty())
-    return handing_back_ || !requests.empty() || (flushing_ && !overdue);
+    return !overdue && (handing_back_ || !requests.empty() || flushing_);
   if (is_first) sink_->on_recall();
   if (overdue) hand_back(false);
-  return true;
+  return !overdue;
 }
 
 void Feed::check_again(std::uint64_t version) {

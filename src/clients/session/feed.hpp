@@ -54,6 +54,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void deliver(const State::Delivery& delivery);
   void end(error_code reason);
   void track_work(State& state, State::Delivery&& run);
+  void await_sent_work();
   void withdraw_work();
   std::vector<State::Delivery> take_work();
 
@@ -84,7 +85,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   bool outlives_group_ = false;  // it has ended, but the client still confirms its work
   bool recalled_ = false;
   bool handing_back_ = false;
-  StreamPosition position_;  // after the last event that the sink has
+  MonoTime sends_work_until_ = {};  // a stopping daemon waits for the last worker to get its jobs
+  StreamPosition position_;         // after the last event that the sink has
   std::uint64_t checked_version_ = 0;
   bool resumes_pattern_ = false;
   bool joining_ = false;
