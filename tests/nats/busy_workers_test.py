@@ -4,7 +4,7 @@
 import time
 import unittest
 
-from harness.clients.nats import pub
+from harness.clients.nats import Message, pub
 from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
 
 
@@ -57,6 +57,18 @@ class BusyWorkers(NatsCase):
             other.flush(pub("news"))
             time.sleep(0.5)
         self.assert_done(worker, 9)
+
+    def test_they_leave_room_for_other_clients(self):
+        worker = self.worker("jobs")
+        reader, other = self.client(1, "SUB news 1", "SUB service w 2"), self.client()
+        for job in self.jobs("jobs", 40, 2**20):
+            self.client().send(job)
+        self.await_published(10)
+        for _ in range(20):
+            self.assertEqual(other.flush(pub("news"), pub("service")), [])
+            self.assertCountEqual([reader.next(), reader.next()],
+                                  [Message("news", "1", b""), Message("service", "2", b"")])
+        self.assert_done(worker, 40)
 
 
 if __name__ == "__main__":

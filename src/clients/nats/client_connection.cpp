@@ -388,7 +388,7 @@ bool ClientConnection::publish(const Command& command) {
     fail({}, "it sent HPUB without having enabled headers");
     return true;
   }
-  if (subscribers_.joining() != 0 || !has_room() ||
+  if (subscribers_.joining() != 0 || !has_room() || !has_room_for_job(command.subject) ||
       (offered_.is_full() && !command.reply.empty()) || !is_admitted(command.subject))
     return false;
   admission_ == Admission::parked ? park() : finish_publish(command);
@@ -455,6 +455,21 @@ bool ClientConnection::has_room() {
   return false;
 }
 
+JobBudget::Account ClientConnection::job_account(std::string_view subject) const {
+  if (context_.unacknowledged_bytes < JobBudget::crowded_bytes || is_dismissed()) return 0;
+  return JobBudget::account_of(node::PublishIntake::of(context_.hub.node).index(),
+                               context_.hub.cluster, subject);
+}
+
+bool ClientConnection::has_room_for_job(std::string_view subject) {
+  const JobBudget::Account account = job_account(subject);
+  if (context_.jobs.has_room(account)) return true;
+  context_.jobs.await_room(account, id_, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->wake();
+  });
+  return false;
+}
+
 bool ClientConnection::is_admitted(std::string_view subject) {
   if (admission_ == Admission::checking) return false;
   if (admission_ == Admission::decided && subject_.name == subject) return knows_subscriptions();
@@ -496,13 +511,15 @@ void ClientConnection::send(const Command& command) {
   const std::size_t bytes = command.subject.size() + command.reply.size() +
                             command.header_block.size() + command.payload.size();
   const std::size_t cost = wire::flow_bytes(bytes, 1);
+  const JobBudget::Account account = job_account(command.subject);
+  context_.jobs.charge(account, cost);
   unacknowledged_bytes_ += cost;
   context_.unacknowledged_bytes += cost;
   const bool is_request = !command.reply.empty();
   const bool avoids_echo = !options_.echo && !envelope.sender.empty();
   const std::string id = publish_id(headers);
   const std::string condition = condition_of(command.subject, command.header_block);
-  if (!avoids_echo && condition.empty() &&
+  if (!avoids_echo && condition.empty() && account == 0 &&
       batcher_.add(route_, subject_.name, headers, payload, id, cost, is_request))
     return;
 
@@ -522,17 +539,19 @@ void ClientConnection::send(const Command& command) {
                  node::Recipients::all, condition);
   };
   if (!is_request)
-    return publish_alone(
-        [self = shared_from_this(), cost, period](error_code error, const PublishResult& result) {
-          if (error) self->note_failure(error, result);
-          self->on_completed(cost, period);
-        });
+    return publish_alone([self = shared_from_this(), cost, period, account](
+                             error_code error, const PublishResult& result) {
+      if (error) self->note_failure(error, result);
+      self->context_.jobs.release(account, cost);
+      self->on_completed(cost, period);
+    });
   Request request{subject_, std::string(command.reply)};
   if (context_.native_responders.may_exist(subject_.name, net::mono_now()))
     request.content = Content{headers, Payload(payload)};
-  publish_alone([self = shared_from_this(), cost, period, request = std::move(request)](
+  publish_alone([self = shared_from_this(), cost, period, account, request = std::move(request)](
                     error_code error, const PublishResult& result) mutable {
     self->finish_request(request, error, result);
+    self->context_.jobs.release(account, cost);
     self->on_completed(cost, period);
   });
 }

@@ -88,10 +88,12 @@ class ClientConnection final : public net::Protocol,
   bool send_deferred_pongs();
   bool has_waited_enough();
   bool has_room();
+  bool has_room_for_job(std::string_view subject);
   bool knows_subscriptions() const;
   bool is_admitted(std::string_view subject);
 
   bool is_dismissed() const { return context_.info.shutting_down && !connection_->is_open(); }
+  JobBudget::Account job_account(std::string_view subject) const;
   void defer_flush(std::size_t pongs);
   void write_pong();
   void finish_publish(const Command& command);

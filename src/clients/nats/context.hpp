@@ -6,6 +6,7 @@
 #include <map>
 
 #include "clients/nats/handshake.hpp"
+#include "clients/nats/job_budget.hpp"
 #include "clients/nats/native_responders.hpp"
 #include "clients/nats/nats_settings.hpp"
 #include "clients/session/session.hpp"
@@ -42,6 +43,7 @@ struct Context {
   std::deque<std::pair<MonoTime, std::shared_ptr<ClientConnection>>> holding_work = {};
   std::size_t unacknowledged_bytes = 0;                   // of all clients' publishes
   std::vector<std::function<void()>> awaiting_room = {};  // called when that has fallen
+  JobBudget jobs = {};
   NativeResponders native_responders = {};
   Counts counts = {};
   net::LogLimit log_limit = {};
