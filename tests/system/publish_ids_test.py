@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Publish ids on real daemons: a durable group stores a message once, whatever crashes."""
+import json
 import os
 import subprocess
 import unittest
@@ -56,6 +57,18 @@ class Embedded(Peers, RingCase):
         self.assertEqual(failed.returncode, 1)
         publish(self.plain, numbers(1, 3), "--id", failed.stderr.split("--id ")[1].split()[0])
         self.assertEqual(self.plain.cli("join", "g", "--from", 1, "--until-end"), "1\n2\n3\n")
+
+    def test_the_last_message_of_a_subject_is_no_repeat_and_is_not_purged(self):
+        self.plain.cli("create", "g", "--mode", "durable", "--subjects", "g.>")
+        for text, last in "11", "22", "12":
+            self.plain.cli("publish", "g.a", text, "--id", text)
+            self.assertEqual(self.plain.cli("join", "g.a", "--last", "--count", 1), last + "\n")
+        self.plain.cli("purge", "g")
+        reader = self.spawn(command(self.plain, "join", "g.a", "--last", "--json"),
+                            stdout=subprocess.PIPE)
+        with reader.stdout as events:
+            self.assertEqual([json.loads(events.readline())["event"] for _ in range(2)],
+                             ["joined", "no_last"])
 
     def kill_while_publishing(self, name, *settings):
         count, kills = (600_000, 10) if FULL else (120_000, 4)

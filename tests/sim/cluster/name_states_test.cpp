@@ -137,6 +137,18 @@ TEST_F(NameStates, TheLastMessageOfASubjectComesFromItsLog) {
   EXPECT_EQ(last_of("sales.none"), Numbers{});
 }
 
+TEST_F(NameStates, TheLastMessageOfASubjectDoesNotWaitForARootToRecover) {
+  start(4);
+  ASSERT_FALSE(cluster->create(0, "sales", {GroupMode::durable, {}, "sales.>"}));
+  const NodeIndex root = add_root(PeerCluster::id_of("sales.eu"));
+  publish_for(100ms, 1, "sales.eu");
+  cluster->kill_and_reset(root);
+  cluster->run_for(1s);
+  cluster->restart(root);
+  run_until([&] { return cluster->serves(root); });
+  EXPECT_EQ(last_of("sales.eu"), Numbers{0});
+}
+
 TEST_F(NameStates, APatternThatWasAwayGivesNoStaleLastMessage) {
   for (const bool positions : {false, true}) {
     start(4);

@@ -78,6 +78,7 @@ class Follower {
   void catch_up(const scribe::OrderHistory* history, const Translate& translate);
   // What comes from now on waits for the group's last message, which is to come first.
   void await_last();
+  bool awaits_last() const noexcept { return held_ != nullptr; }
   bool holds_messages() const noexcept { return held_ && !held_->messages.empty(); }
   // A report of unknown size follows the last message, if that is still awaited.
   void lose(const Lost& loss);

@@ -10,7 +10,6 @@
 #include "base/find.hpp"
 #include "base/text.hpp"
 #include "overlay/peer/common/values.hpp"
-#include "overlay/peer/subscriptions/stored_last.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -402,60 +401,6 @@ void Memberships::begin_presence(const Id& id, State& subscription) {
   if (const auto now = scribe_.presence(id)) {
     subscription.push(Presence{now->members, now->complete, {}, {}, 0, 0});
   }
-}
-
-void Memberships::begin_last(const Id& id, Follower& follower) {
-  follower.await_last();
-  const auto found = [this, id, weak = std::weak_ptr(follower.handle())](const auto& routed) {
-    if (routed && !routed->may_be_late) return last(id, weak.lock(), {}, routed->message);
-    ask_tree_for_last(id, weak, routed ? std::optional(routed->message) : std::nullopt);
-  };
-  interest_.last(groups_.at(id).name, true, found);
-}
-
-void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
-                                    const std::optional<wire::Multicast>& routed) {
-  scribe_.last(
-      id, [this, id, routed, weak = subscription](boost::system::error_code error,
-                                                  const std::optional<wire::Multicast>& found) {
-        const auto group = groups_.find(id);
-        if (group == groups_.end()) return;
-        if (routed && !(found && interest_.is_tree_later(group->second.name, *found, *routed)))
-          return last(id, weak.lock(), {}, routed);
-        if (error || found) return last(id, weak.lock(), error, found);
-        interest_.last(group->second.name, false, [this, id, weak](const auto& earlier) {
-          earlier ? last(id, weak.lock(), {}, earlier->message) : ask_log_for_last(id, weak);
-        });
-      });
-}
-
-void Memberships::ask_log_for_last(const Id& id, const std::weak_ptr<State>& subscription) {
-  const auto [group, follower] = find(id, subscription.lock());
-  if (!follower) return;
-  const wire::GroupName& name = group->name;
-  interest::Matches matches;
-  interest_.index().match(name.creator, name.name, matches);
-  std::erase_if(matches, [](const interest::Targets* one) { return one->logs().empty(); });
-  if (matches.empty()) return last(id, subscription.lock(), {}, std::nullopt);
-  const auto found = [this, id, subscription](const std::optional<wire::Multicast>& stored) {
-    // The stored copy of a live message has another id, and would not be recognised.
-    if (const Follower* waiting = find(id, subscription.lock()).second)
-      last(id, subscription.lock(), {}, waiting->holds_messages() ? std::nullopt : stored);
-  };
-  find_stored_last(logs_, {matches.front()->logs().front()->log(), name.creator}, name.name,
-                   follower->subscription().options().token, found);
-}
-
-void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
-                       boost::system::error_code error,
-                       const std::optional<wire::Multicast>& found) {
-  const auto [group, follower] = find(id, subscription);
-  if (!follower) return;
-  if (error) return follower->no_last_known(scribe_.history(id), translation(*group));
-  std::optional<Message> message;
-  if (found && !to_message(*group, *found, message.emplace())) message.reset();
-  if (message) message->last = true;
-  follower->last(message, scribe_.history(id), translation(*group));
 }
 
 void Memberships::presence(const Id& id, const Presence& presence) {

@@ -33,6 +33,7 @@
 #include "overlay/peer/subscriptions/replay_gate.hpp"
 #include "overlay/peer/subscriptions/request_book.hpp"
 #include "overlay/peer/subscriptions/route_inlet.hpp"
+#include "overlay/peer/subscriptions/stored_last.hpp"
 #include "overlay/peer/subscriptions/work_returns.hpp"
 #include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/scribe.hpp"
@@ -164,7 +165,12 @@ class Memberships {
   void begin_last(const Id& id, Follower& follower);
   void ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
                          const std::optional<wire::Multicast>& routed);
-  void ask_log_for_last(const Id& id, const std::weak_ptr<State>& subscription);
+  void check_last(const Id& id, const std::weak_ptr<State>& subscription,
+                  const wire::Multicast& live);
+  void take_stored_last(const Id& id, const std::weak_ptr<State>& subscription,
+                        const std::function<void()>& otherwise);
+  void ask_log_for_last(const Id& id, const std::weak_ptr<State>& subscription, Duration time_max,
+                        const OnStoredLast& done);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
             boost::system::error_code error, const std::optional<wire::Multicast>& found);
   void ended(const Id& id, const std::shared_ptr<State>& subscription);

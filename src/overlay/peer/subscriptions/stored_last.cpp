@@ -31,13 +31,14 @@ std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::
 }  // namespace
 
 void find_stored_last(durable::Client& client, const wire::GroupName& log,
-                      const std::string& subject, const std::string& token, OnStoredLast done) {
-  const auto finish = [pending = std::make_shared<OnStoredLast>(std::move(done))](
-                          const std::optional<wire::Multicast>& found) {
-    if (const OnStoredLast call = std::exchange(*pending, nullptr)) call(found);
-  };
+                      const std::string& subject, const std::string& token, Duration time_max,
+                      OnStoredLast done) {
+  const auto finish =
+      [pending = std::make_shared<OnStoredLast>(std::move(done))](const StoredLast& found) {
+        if (const OnStoredLast call = std::exchange(*pending, nullptr)) call(found);
+      };
   scribe::Scribe& groups = client.host().scribe;
-  client.after(groups.config().last_timeout, [finish] { finish(std::nullopt); });
+  client.after(time_max, [finish] { finish({}); });
   const wire::ProofRef proof = groups.access_control().prove(scribe::group_id(log, Id::bits),
                                                              wire::Right::join, token_key(token));
   durable::Call open = durable::make_call(durable::Call::OPEN, log, proof);
@@ -46,12 +47,13 @@ void find_stored_last(durable::Client& client, const wire::GroupName& log,
   open.mutable_condition()->set_last_position_of_name(0);
   client.call(std::move(open), [=, &client](const durable::Answer& opened) {
     const std::uint64_t position = opened.position();
-    if (opened.error() != 0 || position > opened.head().last()) return finish(std::nullopt);
+    if (opened.error() != 0) return finish({});
+    if (position > opened.head().last()) return finish({.is_removed = opened.head().first() > 1});
     durable::Call read = durable::make_call(durable::Call::READ, log, proof);
     read.set_position(position);
     read.set_page_bytes(1);
     client.call(std::move(read), [=](const durable::Answer& page) {
-      finish(stored_message(page, position, subject));
+      finish({stored_message(page, position, subject)});
     });
   });
 }

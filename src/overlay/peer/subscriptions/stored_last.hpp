@@ -5,11 +5,18 @@
 
 namespace canopy::node {
 
-using OnStoredLast = std::function<void(const std::optional<wire::Multicast>&)>;
+struct StoredLast {
+  std::optional<wire::Multicast> message = {};
+  bool is_removed = false;  // the log has no such message, and has removed some
 
-// Calls `done` once, within scribe::Config::last_timeout. It gets nothing if the log has no such
+  bool is_known() const noexcept { return message || is_removed; }
+};
+using OnStoredLast = std::function<void(const StoredLast&)>;
+
+// Calls `done` once, within `time_max`. The result is unknown if the log has never had such a
 // message, does not answer, or may not be read with this token.
 void find_stored_last(durable::Client& client, const wire::GroupName& log,
-                      const std::string& subject, const std::string& token, OnStoredLast done);
+                      const std::string& subject, const std::string& token, Duration time_max,
+                      OnStoredLast done);
 
 }  // namespace canopy::node

@@ -1,0 +1,112 @@
+// The part of Memberships that finds a name's last message: at its routes, in its tree, at
+// patterns, or in a log that has the name as a subject.
+//
+// For such a subject the log decides, because the others also keep repeats and purged messages.
+#include "overlay/peer/subscriptions/memberships.hpp"
+
+namespace canopy::node {
+namespace {
+
+std::optional<wire::GroupName> log_of_subject(const interest::Index& index,
+                                              const wire::GroupName& name) {
+  interest::Matches matches;
+  index.match(name.creator, name.name, matches);
+  for (const interest::Targets* targets : matches)
+    if (!targets->logs().empty())
+      return wire::GroupName{targets->logs().front()->log(), name.creator};
+  return std::nullopt;
+}
+
+// A created group has a last message of its own, which its access list may hide from the log.
+bool log_decides_last(const interest::Index& index, const wire::GroupName& name) {
+  const interest::NameCounts* counts =
+      index.find_name(interest::hash_name(name.creator, name.name));
+  return (!counts || counts->created == 0) && log_of_subject(index, name);
+}
+
+// For a message that was published just before the join to reach the log.
+Duration storing_time(const scribe::Config& config) { return config.heartbeat_interval / 2; }
+
+}  // namespace
+
+void Memberships::begin_last(const Id& id, Follower& follower) {
+  follower.await_last();
+  const std::weak_ptr weak = follower.handle();
+  // After a failure, a root without a message waits for seconds for one of its children to have it.
+  if (log_decides_last(interest_.index(), groups_.at(id).name))
+    host_.after(storing_time(scribe_.config()), [=, this] { take_stored_last(id, weak, [] {}); });
+  const auto found = [this, id, weak](const auto& routed) {
+    if (routed && !routed->may_be_late) return check_last(id, weak, routed->message);
+    ask_tree_for_last(id, weak, routed ? std::optional(routed->message) : std::nullopt);
+  };
+  interest_.last(groups_.at(id).name, true, found);
+}
+
+void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
+                                    const std::optional<wire::Multicast>& routed) {
+  scribe_.last(
+      id, [this, id, routed, weak = subscription](boost::system::error_code error,
+                                                  const std::optional<wire::Multicast>& found) {
+        const auto group = groups_.find(id);
+        if (group == groups_.end()) return;
+        if (routed && !(found && interest_.is_tree_later(group->second.name, *found, *routed)))
+          return check_last(id, weak, *routed);
+        if (error) return last(id, weak.lock(), error, found);
+        if (found) return check_last(id, weak, *found);
+        interest_.last(group->second.name, false, [this, id, weak](const auto& earlier) {
+          if (earlier) return check_last(id, weak, earlier->message);
+          take_stored_last(id, weak, [this, id, weak] { last(id, weak.lock(), {}, std::nullopt); });
+        });
+      });
+}
+
+// If the log agrees, the live copy is used, because its id shows whether it arrives again.
+void Memberships::check_last(const Id& id, const std::weak_ptr<State>& subscription,
+                             const wire::Multicast& live) {
+  const auto take_live = [=, this] { last(id, subscription.lock(), {}, live); };
+  const Group* group = find(id, subscription.lock()).first;
+  if (!group || !log_decides_last(interest_.index(), group->name)) return take_live();
+  const auto compare = [=, this](const StoredLast& stored) {
+    if (!stored.is_known() || (stored.message && stored.message->body.view() == live.body.view()))
+      return take_live();
+    host_.after(storing_time(scribe_.config()),
+                [=, this] { take_stored_last(id, subscription, take_live); });
+  };
+  ask_log_for_last(id, subscription, scribe_.config().heartbeat_interval, compare);
+}
+
+void Memberships::take_stored_last(const Id& id, const std::weak_ptr<State>& subscription,
+                                   const std::function<void()>& otherwise) {
+  const auto take = [=, this](const StoredLast& stored) {
+    if (!stored.is_known()) return otherwise();
+    // The stored copy of a live message has another id, and would not be recognised.
+    if (const Follower* waiting = find(id, subscription.lock()).second)
+      last(id, subscription.lock(), {}, waiting->holds_messages() ? std::nullopt : stored.message);
+  };
+  ask_log_for_last(id, subscription, scribe_.config().last_timeout, take);
+}
+
+// Does nothing if the subscription no longer waits.
+void Memberships::ask_log_for_last(const Id& id, const std::weak_ptr<State>& subscription,
+                                   Duration time_max, const OnStoredLast& done) {
+  const auto [group, follower] = find(id, subscription.lock());
+  if (!follower || !follower->awaits_last()) return;
+  const auto log = log_of_subject(interest_.index(), group->name);
+  if (!log) return done({});
+  find_stored_last(logs_, *log, group->name.name, follower->subscription().options().token,
+                   time_max, done);
+}
+
+void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
+                       boost::system::error_code error,
+                       const std::optional<wire::Multicast>& found) {
+  const auto [group, follower] = find(id, subscription);
+  if (!follower) return;
+  if (error) return follower->no_last_known(scribe_.history(id), translation(*group));
+  std::optional<Message> message;
+  if (found && !to_message(*group, *found, message.emplace())) message.reset();
+  if (message) message->last = true;
+  follower->last(message, scribe_.history(id), translation(*group));
+}
+
+}  // namespace canopy::node
