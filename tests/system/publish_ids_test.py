@@ -70,6 +70,21 @@ class Embedded(Peers, RingCase):
             self.assertEqual([json.loads(events.readline())["event"] for _ in range(2)],
                              ["joined", "no_last"])
 
+    def test_an_import_fails_if_it_skips_a_line_that_is_not_stored(self):
+        def run(name, key, text):
+            result = subprocess.run(command(self.plain, "publish", name, "--lines", "--id", key),
+                                    input=text, text=True, capture_output=True)
+            return f"{result.returncode} {result.stderr}"
+
+        self.plain.cli("create", "g", "--mode", "durable", "--subjects", "g.>")
+        for name in "g", "g.a":
+            for text in "one\nsix", "one\nsix", "one\nten\nthr":
+                self.assertEqual(run(name, name, text), "0 ")
+            self.assertRegex(run(name, name, "one\nsix\nthree\nfour\n"),
+                             "^1 .*line 3 was skipped.* 3 of its 5 bytes")
+            self.assertRegex(run("g.b", name, "one\n"), "^1 .*another subject")
+        self.assertEqual(self.plain.query("history", "g")["last"], 8)
+
     def kill_while_publishing(self, name, *settings):
         count, kills = (600_000, 10) if FULL else (120_000, 4)
         lines = numbers(1, count, 60)

@@ -17,6 +17,11 @@ void LineBacklog::sent(std::uint64_t first, const wire::Batch& batch) {
   lines_ += batch.count;
 }
 
+Buffer LineBacklog::content(std::uint64_t line) const {
+  const auto found = std::prev(in_flight_.upper_bound(line));
+  return lines_of(found->second.batch, line - found->first, 1).body;
+}
+
 void LineBacklog::settle(std::uint64_t first, std::uint32_t count) {
   const auto found = std::prev(in_flight_.upper_bound(first));
   lines_ -= count;

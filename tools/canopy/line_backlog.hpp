@@ -14,6 +14,9 @@ class LineBacklog {
  public:
   void sent(std::uint64_t first, const wire::Batch& batch);
 
+  // Of a line in flight.
+  Buffer content(std::uint64_t line) const;
+
   // Both take lines of one batch out of flight. retry() keeps them to be sent again.
   void settle(std::uint64_t first, std::uint32_t count);
   void retry(std::uint64_t first, std::uint32_t count);

@@ -21,6 +21,7 @@
 #include "canopy/output.hpp"
 #include "canopy/publish_report.hpp"
 #include "canopy/request_window.hpp"
+#include "canopy/resumed_import.hpp"
 #include "common/progress_bar.hpp"
 #include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
@@ -95,6 +96,7 @@ class Publishing {
                     failure.code());
     }
     progress_.clear();
+    resumed_.verify(context_, group_, command_);
     report_.finish();
     return 0;
   }
@@ -280,6 +282,8 @@ class Publishing {
       // A durable group commits a whole window at once, even if its lines were sent singly.
       if (count == 1 && durable::is_log_epoch(outcome.header.published().epoch()))
         window_ = std::min(window_ + 1, window_max);
+      if (command_.lines && !command_.id.empty())
+        resumed_.note(number, count, outcome.header.published(), backlog_);
       backlog_.settle(number, count);
       on_answer(number, count, outcome);
     }
@@ -475,6 +479,7 @@ class Publishing {
   wire::BatchWriter open_;
   ProgressBar progress_;
   LineBacklog backlog_;
+  ResumedImport resumed_;
   boost::asio::steady_timer pause_;
   std::optional<Duration> retry_delay_;  // nothing is sent until this pause is over
   bool throttled_ = false;               // waiting lines are sent singly
