@@ -198,13 +198,13 @@ class Listener(NatsCase):
 
     def test_a_publish_to_a_deleted_group_fails_only_if_that_was_restricted(self):
         self.alone()
-        for name in "gone", "wanted":
+        for name in "gone", "wanted.a":
             self.canopy(0, "create", name, "--allow-join", "peer:somebody")
             self.canopy(0, "delete", name)
         self.canopy(0, "create", "open")
         self.canopy(0, "delete", "open")
-        reader = self.client(0, "SUB wanted workers 1", "SUB wanted 2")
-        self.client(0, pub("unknown"), pub("open"), pub("gone"), pub("wanted"))
+        reader = self.client(0, "SUB wanted.* workers 1", "SUB wanted.* 2")
+        self.client(0, pub("unknown"), pub("open"), pub("gone"), pub("wanted.a"))
         self.assertEqual(reader.flush(), [])
         until(lambda: self.daemons[0].counters()["nats.publishes_failed"] == 2, "two failures")
 

@@ -26,6 +26,19 @@ class Namespace(NatsCase):
         with opener.open(self.daemons[0].console_url() + path, body, DEADLINE_S) as response:
             return response.read().decode()
 
+    def test_the_name_of_a_deleted_restricted_group_is_refused(self):
+        for number, option in enumerate(("--allow-join", "--allow-publish", "--allow-join")):
+            name, client = f"closed{number}", self.client(number)
+            self.canopy(0, "create", name, option, "peer:somebody")
+            self.canopy(0, "delete", name)
+            error = f"-ERR 'Permissions Violation for Subscription to \"{name}\""
+            self.assertEqual(client.flush(f"SUB {name} 1"), [error + "'"])
+            self.assertEqual(client.flush(f"SUB {name} w 2"), [error + " using queue \"w\"'"])
+            self.canopy(0, "create", name)
+            self.assertEqual(client.flush(f"SUB {name} w 3"), [])
+            self.canopy(0, "publish", name, "again")
+            self.assertEqual(client.next(), Message(name, "3", b"again"))
+
     def test_a_publish_reaches_joins_patterns_and_queue_groups(self):
         joins = [self.background(1, "join", "--json", "--count", "1", *words) for words in (
             ["prices.eu"], ["--pattern", "prices.*"], ["prices.eu", "--queue-group", "q"])]

@@ -70,6 +70,7 @@ bool Feed::checks_after_join() const {
 void Feed::join() {
   if (std::exchange(joining_, true)) return;
   const auto done = while_open([this, signal = cancel_](error_code error, Subscription made) {
+    if (!error && seems_closed()) return refuse_if_deleted(std::move(made));
     if (error || !checks_after_join() || State::of(made).access_version() == 0)
       return joined(error, std::move(made));
     const auto held = std::make_shared<Subscription>(std::move(made));
@@ -79,6 +80,27 @@ void Feed::join() {
   });
   session_.hub().node.async_join(group_, options_,
                                  boost::asio::bind_cancellation_slot(cancel_->slot(), done));
+}
+
+// Whether a NATS client has subscribed to the name of a deleted group that was restricted. The
+// table lists the name only once the subscription exists.
+bool Feed::seems_closed() const {
+  if (tag_ == 0 || options_.pattern || checks_after_join()) return false;
+  const node::SharedIndex& index = node::PublishIntake::of(session_.hub().node).index();
+  const std::string& creator = session_.hub().cluster;
+  return index.with_matches(creator, group_.name, [&](const interest::Matches& /*matches*/) {
+    const interest::NameCounts* counts = index.find_name(interest::hash_name(creator, group_.name));
+    return counts && counts->deleted != 0 && counts->restricted >= counts->deleted;
+  });
+}
+
+// The group may just have been created again.
+void Feed::refuse_if_deleted(Subscription subscription) {
+  const auto held = std::make_shared<Subscription>(std::move(subscription));
+  const auto decide = [this, held](error_code error, const GroupDefinition& /*definition*/) {
+    error_cause(error) == ErrorCause::deleted ? end(errc::denied) : joined({}, std::move(*held));
+  };
+  node::PublishIntake::of(session_.hub().node).restrictions(group_, while_open(decide));
 }
 
 void Feed::joined(error_code error, Subscription subscription) {

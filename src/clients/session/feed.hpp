@@ -45,6 +45,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   void join();
   bool checks_after_join() const;
+  bool seems_closed() const;
+  void refuse_if_deleted(Subscription subscription);
   void joined(error_code error, Subscription subscription);
   void pump();
   bool is_held() const;

@@ -216,6 +216,8 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   if (state && (state->created || state->deleted())) flags |= name_flag::created;
   if (state && state->deleted()) flags |= name_flag::deleted;
   if (state && scribe::restricts_joining(state->access)) flags |= name_flag::restricted;
+  // A tombstone without a list keeps its name closed.
+  if (state && state->deleted() && !state->access) flags |= name_flag::restricted;
   if (group.member && !group.counted) flags |= name_flag::uncounted;
   const std::uint64_t hash = hash_name(group.name.creator, group.name.name);
   if (state && (flags & name_flag::created) == 0) {
