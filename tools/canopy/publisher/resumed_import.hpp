@@ -3,7 +3,7 @@
 #pragma once
 
 #include "canopy/commands.hpp"
-#include "canopy/line_backlog.hpp"
+#include "canopy/publisher/line_backlog.hpp"
 
 namespace canopy::tools {
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <utility>
 
-#include "canopy/line_tally.hpp"
+#include "canopy/publisher/line_tally.hpp"
 #include "overlay/wire/batch.hpp"
 
 namespace canopy::tools {

@@ -1,4 +1,4 @@
-#include "canopy/resumed_import.hpp"
+#include "canopy/publisher/resumed_import.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "canopy/publish_report.hpp"
+#include "canopy/publisher/publish_report.hpp"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "canopy/line_tally.hpp"
+#include "canopy/publisher/line_tally.hpp"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "canopy/line_backlog.hpp"
+#include "canopy/publisher/line_backlog.hpp"
 
 #include <iterator>
 
