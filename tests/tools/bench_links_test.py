@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 from xml.etree import ElementTree
 
-from harness.bench.links.chart import draw_chart
+from harness.bench.links.chart import draw_chart, read_chart
 from harness.bench.links.failures import busiest_relays, longest_pause_s, recovery_s
 from harness.bench.links.lines import Comparison, Lines
 from harness.bench.links.report import FAULTS, check_targets, fails_benchmark
@@ -72,6 +72,15 @@ class FiguresTest(unittest.TestCase):
         self.assertEqual([high[0].text, low[0].text], ["NATS: 0.90", "NATS: 0.30"])
         self.assertLess(float(high.get("cy")), float(low.get("cy")))
 
+    def test_a_chart_keeps_the_lines_that_are_not_measured_again(self):
+        def line(share, **more):
+            return [{"system": "canopy", "hosts": hosts, "share": share / hosts, "rate": 20,
+                     "message_bytes": 16, **more} for hosts in (2, 4)]
+
+        earlier = draw_chart(line(2) + line(0.4, names=200))
+        self.assertEqual(read_chart(draw_chart(line(1, names=200), earlier)),
+                         {"Canopy": {2: 1, 4: 0.5}, "Canopy, 200 names": {2: 0.5, 4: 0.25}})
+
     def test_half_the_speed_is_no_recovery(self):
         self.assertIsNone(recovery_s(self.progress((16, 100), (40, 50)), 4))
 
@@ -126,6 +135,21 @@ class RunTest(unittest.TestCase):
         run = json.loads(result.stdout)
         self.assertGreater(run["pending"], 0)
         self.assertIn("exited with status 1", run["failures"][0])
+
+    def test_a_paced_mix_reaches_native_and_nats_clients(self):
+        result = self.bench("--rows", "mix", "--systems", "canopy,libnats", "--hosts", "3",
+                            "--names", "5", "--members", "2", "--shared-names", "--load", "0.08",
+                            "--seconds", "0.5", "--warm-up", "0")
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        self.assertEqual([(run["published"], run["deliveries_expected"])
+                          for run in map(json.loads, result.stdout.splitlines())], [(25, 50)] * 2)
+
+    def test_a_refused_publish_fails_a_paced_row(self):
+        result = self.bench("--rows", "feed-1", "--hosts", "2", "--load", "0.08", "--seconds",
+                            "0.2", "--warm-up", "0", "--daemon-flags=--limit-payload 500")
+        self.assertEqual(result.returncode, 1, result.stderr)
+        run = json.loads(result.stdout)
+        self.assertEqual((run["refused"], run["lost"], run["share"]), (10, 0, 0))
 
     def test_refuses_a_root_that_no_host_fits(self):
         result = self.bench("--root", "weak")

@@ -62,6 +62,13 @@ def measure_idle_ring(run: Deployment) -> Figures:
     return {"roots": roots, **silence_root(run, roots[0], run.busy[0].group), **inspect_peers(run)}
 
 
+def start_commands(run: Deployment, commands: list[str], group: str) -> list[Process]:
+    environment = {**os.environ, "PATH": f"{run.programs}:{os.environ['PATH']}",
+                   "CANOPY_CONTROL": str(SCRATCH / f"{host_name(0)}.sock"), "GROUP": group}
+    return [run.spawn(0, f"during-{number}", ["sh", "-c", command], env=environment, cwd=run.logs)
+            for number, command in enumerate(commands, 1)]
+
+
 class Measurement:
     """One run of the streams, with what happens in the middle of it."""
 
@@ -129,16 +136,8 @@ class Measurement:
             self.run.router.configure(self.row if changes
                                       else replace(self.row, round_trip=self.row.detour))
         if self.due_commands and now >= COMMANDS_AT * self.row.seconds:
-            self.start_commands()
-
-    def start_commands(self) -> None:
-        environment = {**os.environ, "PATH": f"{self.run.programs}:{os.environ['PATH']}",
-                       "CANOPY_CONTROL": str(SCRATCH / f"{host_name(0)}.sock"),
-                       "GROUP": self.run.busy[0].group}
-        self.commands = [self.run.spawn(0, f"during-{number}", ["sh", "-c", command],
-                                        env=environment, cwd=self.run.logs)
-                         for number, command in enumerate(self.due_commands, 1)]
-        self.due_commands = []
+            self.commands = start_commands(self.run, self.due_commands, self.run.busy[0].group)
+            self.due_commands = []
 
     def rates(self) -> Figures:
         delivered = [stream.delivered_bytes() for stream in self.run.busy]

@@ -7,6 +7,7 @@ import shlex
 from pathlib import Path
 
 from harness.bench.build import add_build_option
+from harness.bench.links.chart import caption
 from harness.bench.links.rows import COMPETITORS, ROOTS, ROWS, SYSTEMS, Row, root_candidates
 from harness.command import between, list_of, make_parser
 
@@ -37,11 +38,22 @@ FIGURES = """figures:
   replaced  time until all neighbours have evicted the silent peer and a route to one of its
             keys ends at another peer
 
+figures of the paced rows, of which the first four leave out the warm-up:
+  share     payload rate of the messages that reached their last subscriber during the feeding
+            time, divided by the link's rate; it exceeds --load while a backlog shrinks
+  mean      the same for each name's average subscriber
+  p50, p99  time from a message's scheduled sending to each delivery
+  uplink    bytes sent by the busiest host, with headers, divided by --rate
+  reordered deliveries after a later one of the same publisher and name, or NATS connection
+  unsent    messages that a slowed publisher had not sent when the feeding time ended
+
 files in each run's directory under --logs, which is named after row, system, root and seed:
   host-N.log, host-N.status.json    each peer's log, and a daemon's final status and counters
   timeline.tsv                      for each second: bytes delivered so far to the slowest and
                                     the fastest subscriber, and bytes that each host sent
   result.json, during-N.log         all figures, and the output of each --during
+  faults.txt, subscribers.tsv       in paced rows: the faulty deliveries, and each name's hosts;
+                                    their timeline has the share, p99 and use of each uplink
 """
 
 
@@ -65,7 +77,7 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         ("--message-bytes", int, 16, 1_000_000, "size of a message"),
         ("--seconds", float, 0.1, 3600, "feeding time; feeding ends sooner once a link would "
          "need this long for the stream"),
-        ("--load", float, 0, 1, "publish at this share of the link; 0 means full speed"),
+        ("--load", float, 0, 10, "publish at this share of the link; 0 means full speed"),
         ("--groups", int, 1, 2000, "busy groups; host N publishes to group N, and all others join"),
         ("--quiet-rate", float, 0, 50, "messages a second in the quiet group; 0 omits it"),
         ("--zones", int, 1, 8, "zones of consecutive hosts, with a link between each pair"),
@@ -74,7 +86,8 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         ("--detour", float, 0, 2000, "the round trip in the middle third of the feeding time"),
         ("--loss", float, 0, 50, "percent of the packets that are lost, in each direction"),
         ("--mtu", int, 576, 65_000, "bytes in a packet, in rows with delay or loss"),
-        ("--members", int, 0, HOSTS_MAX, "only the last N hosts subscribe; 0 means all"),
+        ("--members", int, 0, HOSTS_MAX, "only the last N hosts subscribe, or in a paced row N "
+         "random ones to each name; 0 means the default"),
         ("--weak", int, 0, HOSTS_MAX, "give the last N hosts a tenth of the uplink"),
         ("--kill", int, 0, HOSTS_MAX, "after 40 %% of the feeding time, send SIGKILL to the N "
          "peers that have sent the most, except publishers, roots and gateways"),
@@ -91,6 +104,19 @@ def add_row_options(parser: argparse.ArgumentParser) -> None:
         help="in durable mode, the hosts whose daemons store groups, on tmpfs (default: 1)")
 
 
+def add_paced_options(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument_group("changes to the paced rows").add_argument
+    add("--names", type=between(int, 1, 10_000), metavar="N", help="number of names")
+    add("--warm-up", type=between(float, 0, 3600), metavar="S",
+        help="the part of --seconds that share, latency and uplink leave out (default: 6)")
+    add("--connections", type=between(int, 1, 500), metavar="N",
+        help="a publisher divides its names among this many connections (default: 1)")
+    for option, text in [("--sparse", "in a mix, names may have less than a third of the hosts"),
+                         ("--shared-names", "every publisher uses every name"),
+                         ("--no-positions", "native clients join without positions")]:
+        add(option, action="store_true", default=None, help=text)
+
+
 def links_parser(description: str) -> argparse.ArgumentParser:
     rows = "".join(f"  {row.name:<13}{row.title}\n" for row in ROWS.values())
     parser = make_parser(description, epilog=f"rows:\n{rows}\n{FIGURES}")
@@ -102,12 +128,14 @@ def links_parser(description: str) -> argparse.ArgumentParser:
         help="any of canopy (daemons), embedded (nodes in one process per host; no quiet group), "
         "libnats (a daemon and a NATS client per host), nats (a server on host 0, and one in each "
         "distant zone), zenoh, and tcp (one connection over the longest path); the cost rows "
-        "add relay (default: canopy, nats, zenoh and tcp)")
+        "add relay; the paced rows have canopy, libnats, and nats with a server on every host "
+        "(default: canopy, nats, zenoh and tcp)")
     add("--root", type=lambda text: text.split(","), default=["subscriber"], metavar="A,B",
         help="where the root is, with one run for each: subscriber (not a weak one; the default), "
         "publisher, weak, remote (in another zone than the publisher), any, or a host number")
     add("--seed", type=int, default=1, metavar="N",
-        help="chooses among the hosts that --root allows; each round adds 1 (default: 1)")
+        help="chooses among the hosts that --root allows, and draws a paced workload; each round "
+        "adds 1 (default: 1)")
     add("--group", type=plain_name, metavar="NAME",
         help="name of the first busy group, which then decides its root")
     add("--rounds", type=between(int, 1, 1000), default=1, metavar="N",
@@ -121,10 +149,29 @@ def links_parser(description: str) -> argparse.ArgumentParser:
         "'canopy tree $GROUP'; host N's control socket is /run/host-N.sock; needs --logs; "
         "repeatable")
     add("--logs", type=Path, metavar="DIR", help="keep logs, counters and timelines in DIR")
-    add("--chart", type=Path, metavar="FILE", help="run one row with each of "
+    add("--chart", type=Path, metavar="FILE", help="run the rows with each of "
         f"{', '.join(map(str, CHART_HOSTS))} hosts, and draw the shares into this SVG file")
+    add("--keep-lines", action="store_true",
+        help="keep those lines of an existing --chart that are not measured again")
     add_row_options(parser)
+    add_paced_options(parser)
     return parser
+
+
+def chart_rows(parser: argparse.ArgumentParser, args: argparse.Namespace) -> list[Row]:
+    if args.hosts or not args.chart.parent.is_dir():
+        parser.error("--chart needs no --hosts, and a file in an existing directory")
+    if (len({row.names or bool(row.workload) for row in args.rows}) < len(args.rows)
+            or any(row.workload not in ("", "feed") for row in args.rows)):
+        parser.error("--chart takes one row at full speed, and feeds of different numbers of names")
+    first, *others = {caption(row.rate, row.message_bytes) for row in args.rows}
+    if others:
+        parser.error("the rows of a chart need the same --rate and --message-bytes")
+    if args.keep_lines and not (args.chart.is_file() and first in args.chart.read_text()):
+        parser.error("--keep-lines needs a chart with the same --rate and --message-bytes")
+    return [dataclasses.replace(row, hosts=hosts,
+                                name=(row.workload and f"{row.name}-") + f"{hosts}-hosts")
+            for row in args.rows for hosts in CHART_HOSTS]
 
 
 def parse_arguments(description: str) -> argparse.Namespace:
@@ -138,10 +185,9 @@ def parse_arguments(description: str) -> argparse.Namespace:
     args.rows = [dataclasses.replace(ROWS[name], **changes)
                  for name in (ROWS if "all" in args.rows else args.rows)]
     if args.chart:
-        if len(args.rows) != 1 or args.hosts or not args.chart.parent.is_dir():
-            parser.error("--chart needs one row, no --hosts, and a file in an existing directory")
-        args.rows = [dataclasses.replace(args.rows[0], name=f"{hosts}-hosts", hosts=hosts)
-                     for hosts in CHART_HOSTS]
+        args.rows = chart_rows(parser, args)
+    elif args.keep_lines:
+        parser.error("--keep-lines needs --chart")
     for row in args.rows:
         if problem := row.problem():
             parser.error(f"row {row.name}: {problem}")

@@ -5,6 +5,8 @@ from harness.bench.rounds import Figures, target
 
 FAULTS = ("lost", "pending", "duplicates", "reordered", "malformed")
 COLUMNS = "  {:<9}{:>5}{:>7}{:>8}{:>7}{:>8}{:>8}{:>9}{:>8}{:>8}{:>7}{:>5}{:>7}".format
+PACED_COLUMNS = "  {:<9}{:>5}{:>7}{:>7}{:>7}{:>7}{:>8}{:>11}{:>8}{:>8}{:>9}{:>5}{:>7}".format
+CARRIED = 0.98  # of the load; messages in flight at the ends of the measurement vary the share
 INDENT = " " * 6
 
 
@@ -22,8 +24,9 @@ def check_targets(row: Row, run: Figures) -> list[Figures]:
     if run["system"] not in CANOPY or "error" in run:
         return []
     clean = not is_faulty(run) and not run["evictions"]
+    at_least = row.at_least or ({"share": round(CARRIED * row.load, 3)} if row.workload else {})
     return [target(name, run[name], relation, bound, clean)
-            for relation, bounds in ((">=", row.at_least), ("<=", row.at_most))
+            for relation, bounds in ((">=", at_least), ("<=", row.at_most))
             for name, bound in bounds.items() if name in run]
 
 
@@ -37,6 +40,10 @@ def format_heading(row: Row) -> str:
                 row.congestion: row.congestion,
                 f"one core with {row.busy_loops} busy loops": row.busy_loops}
     parts += [text for text, applies in optional.items() if applies]
+    if row.workload:
+        return f"{row.name}: {', '.join(parts)}, load {row.load:g}\n" + PACED_COLUMNS(
+            "", "seed", "share", "mean", "p50 s", "p99 s", "lost", "reordered", "unsent", "uplink",
+            "evicted", "MiB", "cores")
     return f"{row.name}: {', '.join(parts)}\n" + COLUMNS(
         "", "root", "share", "Mbit/s", "time", "copies", "lost", "evicted", "p50 ms", "p99 ms",
         "added", "MiB", "cores")
@@ -51,6 +58,9 @@ def notes(run: Figures) -> list[str]:
         return " ".join(map(number, run[key]))
 
     lines = [f"{run[fault]:,} {fault}" for fault in FAULTS[2:] if run.get(fault)]
+    if run["row"] == "mix":
+        lines.append("names: {names}, at {rates} rates; publishers: {publishers}; subscribers of a "
+                     "name: {subscribers_min} to {subscribers_max}".format(**run))
     if run.get("pending"):
         lines.append(f"cut off with {run['pending']:,} of {run['deliveries_expected']:,} "
                      "deliveries pending")
@@ -80,10 +90,20 @@ def notes(run: Figures) -> list[str]:
     return lines + run.get("failures", [])
 
 
+def format_paced_run(run: Figures) -> str:
+    forms = {"seed": "d", "share": ".3f", "share_mean": ".3f", "p50_s": ".2f", "p99_s": ".2f",
+             "lost": ",", "reordered": ",", "unsent": ",", "uplink": ".2f", "evictions": ",",
+             "memory_max_mib": ".0f", "cores": ".2f"}
+    line = PACED_COLUMNS(run["system"], *(number(run.get(key), forms[key]) for key in forms))
+    return "\n".join([line, *(INDENT + note for note in notes(run | {"reordered": 0}))])
+
+
 def format_run(run: Figures) -> str:
     for outcome in ("skipped", "error"):
         if outcome in run:
             return f"  {run['system']:<9} {outcome}: {run[outcome]}"
+    if "names" in run:
+        return format_paced_run(run)
     forms = {"share": ".2f", "mbit_per_s": ".1f", "seconds": ".1f", "copies": ".2f", "lost": ",",
              "evictions": ",", "quiet_p50_ms": ".1f", "quiet_p99_ms": ".1f",
              "quiet_added_p99_ms": ".0f", "memory_max_mib": ".0f", "cores": ".2f"}

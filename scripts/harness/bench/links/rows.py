@@ -15,6 +15,7 @@ SYSTEMS = (*STREAM_SYSTEMS, RELAY)
 ROOTS = ("subscriber", "publisher", "weak", "remote", "any")
 WEAK_UPLINK = 0.1
 GROUP_NAMES_MAX = 1_000_000
+PACED_DELIVERIES_MAX = 20_000_000
 NEAR_MS = 1  # the round trip within a site
 CONTINENTS_MS = {(0, 1): 80, (0, 2): 160, (1, 2): 220}
 
@@ -53,6 +54,15 @@ class Row:
     silence: str = ""  # how a peer of an idle ring fails; such a row has no stream
     gateways: tuple[int, ...] = (1,)
     tls: bool = False
+    # The paced rows have a workload: feed, subsets, each or mix. See names/workload.py.
+    workload: str = ""
+    names: int = 0  # 0 leaves the number to the workload
+    sparse: bool = False
+    shared_names: bool = False
+    no_positions: bool = False
+    pattern: bool = False
+    connections: int = 1  # that publish, on each host
+    warm_up: float = 6  # seconds
     systems: tuple[str, ...] = STREAM_SYSTEMS
     at_least: dict[str, float] = field(default_factory=dict)
     at_most: dict[str, float] = field(default_factory=dict)
@@ -99,6 +109,24 @@ class Row:
         rates = [self.rate, self.zone_rate if self.has_trunks() else 0]
         return min(filter(None, rates), default=0) * 1e6 / 8
 
+    def messages_per_s(self) -> float:
+        return self.load * self.link_bytes_per_s() / self.message_bytes
+
+    def paced_problems(self) -> dict[str, Any]:
+        if not self.workload:
+            return {"a --load above 1 and the options for many names need a paced row":
+                    self.load > 1 or self.names or self.sparse or self.shared_names
+                    or self.no_positions or self.pattern or self.connections > 1}
+        return {
+            "a paced row needs a --load": not self.load,
+            "--seconds must exceed --warm-up": self.seconds <= self.warm_up,
+            "a paced row takes no --groups, --quiet-rate, --kill, --detour or --busy-loops":
+                self.groups > 1 or self.quiet_rate or self.kill or self.detour or self.busy_loops,
+            "a pattern takes no --members": self.pattern and self.members,
+            f"a paced row can check at most {PACED_DELIVERIES_MAX:,} deliveries":
+                self.messages_per_s() * self.seconds * self.hosts > PACED_DELIVERIES_MAX,
+        }
+
     def problem(self) -> str | None:
         """Why these settings contradict each other, if they do."""
         protected = 2 * self.groups + len(self.gateway_hosts())
@@ -117,6 +145,7 @@ class Row:
                 self.kill and self.kill + protected >= self.hosts,
             "--gateways names a host that does not exist":
                 any(host >= self.hosts for host in self.gateway_hosts()),
+            **self.paced_problems(),
         }
         return next((text for text, applies in problems.items() if applies), None)
 
@@ -135,6 +164,12 @@ def cost(name: str, title: str, at_most: dict[str, float], **changes: Any) -> Ro
     return replace(Row(name, f"processor time per GB on 5 hosts at 600 Mbit/s: {title}", hosts=5,
                        rate=600, message_bytes=64_000, seconds=5, quiet_rate=0,
                        systems=(RELAY, "canopy"), at_most=at_most), **changes)
+
+
+def paced(name: str, title: str, workload: str, **changes: Any) -> Row:
+    return replace(Row(name, f"paced: {title}", hosts=12, rate=10, message_bytes=2000, load=0.6,
+                       seconds=16, quiet_rate=0, workload=workload, at_most={"p99_s": 1},
+                       systems=("canopy", "libnats", "nats")), **changes)
 
 
 ROWS = {row.name: row for row in [
@@ -185,6 +220,18 @@ ROWS = {row.name: row for row in [
     cost("cost", "64 kB messages", {"member_of_relay": 1.25, "sender_of_relay": 2}),
     cost("cost-1kb", "1 kB messages", {"member_of_relay": 1.5}, message_bytes=1000),
     cost("cost-tls", "64 kB messages with TLS", {"member_of_relay": 2}, tls=True),
+    paced("feed-1", "12 hosts at 10 Mbit/s; host 0 offers 0.6 of its link to one name", "feed"),
+    *(paced(f"feed-{names}", f"the same to {names} names in turn", "feed", names=names)
+      for names in (20, 200)),
+    paced("no-positions", "200 names, joined without positions", "feed", names=200,
+          no_positions=True),
+    paced("pattern", "200 names, read through one pattern", "feed", names=200, pattern=True),
+    *(paced(f"subsets-{names}", f"{names} names, each for a random half of the hosts", "subsets",
+            names=names) for names in (40, 8)),
+    paced("each", "every host publishes its own name to all others", "each"),
+    paced("overload", "200 names at twice the link, for 60 s", "feed", names=200, load=2,
+          seconds=60, at_least={"share": 0.7}, at_most={}),
+    paced("mix", "names, rates, publishers and subscribers are drawn from --seed", "mix"),
 ]}
 
 

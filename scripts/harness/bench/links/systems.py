@@ -39,6 +39,8 @@ def reason_to_skip(row: Row, system: str, programs: Path) -> str | None:
         return "an embedded worker takes part in only one group"
     if system == "nats" and not nats_server():
         return "nats-server is not available; see docs/benchmarks.md"
+    if row.workload:
+        return None  # it needs no workers
     if system in ("nats", "libnats", "zenoh") and not (programs / WORKERS[system]).exists():
         return f"{WORKERS[system]} is not available; see docs/benchmarks.md"
     return None
@@ -169,6 +171,8 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
             flags += ["--zone", zone]
         if run.row.far_member:
             flags += ["--limit-clients", str(run.row.groups + 2 * CREATIONS_AT_ONCE)]
+        if run.row.connections > CREATIONS_AT_ONCE:
+            flags += ["--limit-clients", str(run.row.connections + CREATIONS_AT_ONCE)]
         if run.row.tls:
             files = issue_certificate(run.programs, SCRATCH / "pki", host_name(host))
             flags += [f"--tls-{kind}={path}"

@@ -1,0 +1,1 @@
+"""The paced rows of scripts/bench-links, which divide their traffic into many names."""
