@@ -128,9 +128,17 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
 void NodeRef::reply(std::shared_ptr<OpenRequest> request, Payload payload, ReplyOptions options,
                     Completion<> done) const {
   const std::size_t bytes = size_of(payload, options.headers);
-  start_on(core_, executor_, std::move(done), bytes,
-           calling(&Overlay::messaging, &Messaging::reply, std::move(request), std::move(payload),
-                   std::move(options)));
+  // The next request follows at once only if this reply can be neither cancelled nor refused.
+  constexpr std::size_t small_reply_bytes = 4096;
+  const std::shared_ptr<NodeCore> core = core_.lock();
+  const bool is_certain =
+      request && core && bytes <= small_reply_bytes &&
+      !boost::asio::get_associated_cancellation_slot(done).is_connected() &&
+      wire::encoded_size(options.headers, payload.view(), core->intake().payload_limit());
+  const auto posted = start_on(core_, executor_, std::move(done), bytes,
+                               calling(&Overlay::messaging, &Messaging::reply, request,
+                                       std::move(payload), std::move(options)));
+  if (is_certain && posted == node::Mailbox::Posted::taken) request->make_way();
 }
 
 void NodeRef::status(Completion<NodeStatus> done) const {

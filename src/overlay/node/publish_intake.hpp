@@ -38,6 +38,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
                 boost::asio::any_io_executor executor, const NodeOptions& options);
 
   static PublishIntake& of(Node& node);
+  std::size_t payload_limit() const noexcept { return payload_bytes_max_; }
   void limit_payload(std::size_t bytes) noexcept { payload_bytes_max_ = bytes; }
 
   // `condition` is as in wire::LogLabels.

@@ -107,6 +107,12 @@ class Peer final : private scribe::Events {
   }
   void presence(const Id& group, const scribe::Presence& presence) override;
   bool anycast(const wire::Anycast& message) override { return memberships_.anycast(message); }
+  bool hold_request(const wire::Anycast& request) override {
+    return memberships_.hold_request(request);
+  }
+  bool take_back_request(const wire::MessageId& id) override {
+    return memberships_.requests().take_back(id);
+  }
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override {
     memberships_.requests().over(id, reason);
   }

@@ -148,10 +148,12 @@ void Scribe::expect_replies(const wire::Multicast& request, std::size_t replies)
 
 bool Scribe::reply(const wire::MessageId& request, std::uint32_t status, Buffer body,
                    Completion done) {
+  parts_->taker.answering(request, body.size());
   return parts_->operation()->replier.reply(request, status, std::move(body), std::move(done));
 }
 
 void Scribe::decline(const wire::MessageId& request, bool leaving) {
+  parts_->taker.answering(request, std::nullopt);
   parts_->operation()->replier.decline(request, leaving);
 }
 

@@ -175,6 +175,32 @@ TEST_F(RequestTest, ABurstIsAnsweredInOrderByAResponderThatTakesOneAtATime) {
   }
 }
 
+TEST_F(RequestTest, AResponderThatRepliesInItsHandlerGetsOneAtATime) {
+  constexpr std::size_t count = 2000;
+  Node& a = start("a");
+  Node& b = start("b");
+  Subscription replier = join(b, 1);
+  std::size_t next_number = 0;
+  std::promise<void> ended;
+  std::function<void(error_code, std::vector<Event>)> answer;
+  answer = [&](error_code error, const std::vector<Event>& events) {
+    if (error) return ended.set_value();
+    EXPECT_EQ(events.size(), 1U);
+    const auto& message = std::get<Message>(events.at(0));
+    EXPECT_EQ(message.payload.view(), std::to_string(next_number++));
+    b.async_reply(message, message.payload, {}, [](error_code) {});
+    if (next_number == count) return ended.set_value();
+    replier.async_receive(16, answer);
+  };
+  replier.async_receive(16, answer);
+  std::vector<std::future<RequestResult>> results;
+  for (std::size_t i = 0; i < count; ++i)
+    results.push_back(ask(a, std::to_string(i), {.within = 60s}));
+  for (std::size_t i = 0; i < count; ++i)
+    EXPECT_EQ(wait(std::move(results[i])).replies.at(0).payload.view(), std::to_string(i));
+  ended.get_future().wait();
+}
+
 TEST_F(RequestTest, EachAnycastOfABurstIsToldItsOwnIdAndMember) {
   Node& a = start("a");
   std::map<std::string, Subscription> members;

@@ -88,6 +88,7 @@ class Memberships {
   std::vector<SlowConsumer> slow_subscribers(const Id& group) const;
   void presence(const Id& group, const Presence& presence);
   bool anycast(const wire::Anycast& message);
+  bool hold_request(const wire::Anycast& request);
   std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch, std::uint32_t count);
   void detached(const Id& group, boost::system::error_code reason);
 

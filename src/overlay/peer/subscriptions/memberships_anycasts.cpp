@@ -23,6 +23,9 @@ scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bo
   for (const Follower& follower : position->second.subscriptions) {
     if (follower.subscription().is_standby() && !uses_standby) continue;
     const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
+    // Several responders may differ in speed, and Scribe times them as one.
+    if (wants_reply && follower.subscription().replies())
+      all.holds_requests = room.has_space && !all.has_responders;
     all.has_responders =
         all.has_responders || (wants_reply ? follower.subscription().replies()
                                            : follower.subscription().accepts_anycast());
@@ -81,6 +84,21 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
     return true;
   }
   return false;
+}
+
+bool Memberships::hold_request(const wire::Anycast& request) {
+  const Group& group = groups_.at(request.group);
+  const auto responder = std::ranges::find_if(
+      group.subscriptions, [](const Follower& one) { return one.subscription().replies(); });
+  Message message;
+  if (responder == group.subscriptions.end() ||
+      !to_message(group, request.id, request.body, message))
+    return false;
+  message.anycast = true;
+  update_access_version(request.group, group);
+  message.request = requests_.issue(request.id, request.within_ms, responder->handle());
+  responder->subscription().hold_request(std::move(message));
+  return true;
 }
 
 bool Memberships::give(Follower& follower, const wire::Anycast& anycast, Message& message) {

@@ -23,6 +23,13 @@ void OpenRequest::decline() noexcept {
   mailbox_->post_always([decline = decline_, id = id_, leaving] { decline(id, leaving); });
 }
 
+void OpenRequest::make_way() {
+  const auto subscription = subscription_.lock();
+  if (!subscription || !subscription->holds_requests()) return;
+  settle();
+  subscription->admit_requests();
+}
+
 void OpenRequest::revoke() noexcept {
   if (claim()) settle();
 }

@@ -32,6 +32,9 @@ class OpenRequest {
   // had been tried.
   bool claim() noexcept { return !claimed_.exchange(true); }
   void keep() noexcept { settle(); }
+  // A reply is on its way to the overlay's thread. If requests are held for the subscriber, it gets
+  // the next one without waiting for that thread.
+  void make_way();
   void release() noexcept { claimed_ = false; }
   void decline() noexcept;
   // It was never owed.

@@ -29,13 +29,20 @@ class RequestBook {
                     const std::shared_ptr<State>& subscription);
   // One of the subscriptions has replied or declined.
   void settled(const wire::MessageId& id);
+  // Returns false if the request is not held by its subscription any more.
+  bool take_back(const wire::MessageId& id);
   // Nobody waits for what is still to be replied to it.
   void over(const wire::MessageId& id, boost::system::error_code reason);
 
  private:
+  struct Issued {
+    std::weak_ptr<detail::OpenRequest> request;
+    std::shared_ptr<State> subscription;  // which keeps its held requests after it has ended
+  };
+
   std::shared_ptr<const peer::HostHandle> mailbox_;
   detail::OpenRequest::Decline decline_;
-  std::map<wire::MessageId, std::vector<std::weak_ptr<detail::OpenRequest>>> open_;
+  std::map<wire::MessageId, std::vector<Issued>> open_;
 };
 
 }  // namespace canopy::node

@@ -264,7 +264,7 @@ SubscriptionState::Room SubscriptionState::anycast_room(bool wants_reply, bool n
   if (notify && (fitting < wanted || fitting == 0)) queue_limits_room_ = true;
   const auto unprocessed =
       client_ ? client_->anycasts.load() : static_cast<std::uint32_t>(kept_.size());
-  return {std::min<std::uint64_t>(wanted, fitting), wants_reply ? 0 : unprocessed};
+  return {std::min<std::uint64_t>(wanted, fitting), wants_reply ? 0 : unprocessed, fitting != 0};
 }
 
 std::pair<std::uint64_t, std::size_t> SubscriptionState::member_room() {
@@ -280,6 +280,42 @@ std::pair<std::uint64_t, std::size_t> SubscriptionState::member_room() {
 void SubscriptionState::request_ends() noexcept {
   --requests_;
   if (room_signal_) room_signal_->raise();
+}
+
+void SubscriptionState::hold_request(Message request) {
+  std::unique_lock lock(*this);
+  held_requests_.push_back(std::move(request));
+  holds_requests_ = true;
+  if (enqueue_held_requests()) hand_over(lock);
+}
+
+void SubscriptionState::admit_requests() {
+  if (!holds_requests_) return;
+  std::unique_lock lock(*this);
+  if (enqueue_held_requests()) hand_over(lock);
+}
+
+// Returns whether it has queued any.
+bool SubscriptionState::enqueue_held_requests() {
+  const std::size_t before = held_requests_.size();
+  while (!held_requests_.empty() && !over_ && !sealed_ &&
+         requests_ - held_requests_.size() < options_.requests) {
+    const std::size_t bytes = bytes_of(held_requests_.front());
+    if (!empty() && !fits(bytes)) break;
+    enqueue(kept_, std::move(held_requests_.front()), bytes);
+    held_requests_.pop_front();
+  }
+  holds_requests_ = !held_requests_.empty();
+  return held_requests_.size() != before;
+}
+
+bool SubscriptionState::take_back_request(const MessageId& id) {
+  const std::lock_guard lock(*this);
+  if (held_requests_.empty() || held_requests_.back().id != id) return false;
+  held_requests_.back().request->handle->revoke();
+  held_requests_.pop_back();
+  holds_requests_ = !held_requests_.empty();
+  return true;
 }
 
 void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number) {
@@ -307,6 +343,7 @@ bool SubscriptionState::offer(Message message, std::uint32_t count) {
 }
 
 bool SubscriptionState::take(Message& message) {
+  admit_requests();
   std::unique_lock lock(*this);
   const std::size_t bytes = bytes_of(message);
   if (over_ || sealed_ || (!empty() && !fits(bytes))) return false;

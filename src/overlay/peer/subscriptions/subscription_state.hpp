@@ -18,6 +18,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -200,6 +201,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   struct Room {
     std::size_t messages = 0;
     std::uint32_t unprocessed = 0;  // anycasts
+    bool has_space = false;         // in its queue, whether or not it wants more
   };
   // For anycasts, or for requests to one member. With `notify`, the function given to on_room() is
   // called once there may be more.
@@ -248,6 +250,13 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // Requests that it has and has not replied to.
   void request_begins() noexcept { requests_.fetch_add(1, std::memory_order_relaxed); }
   void request_ends() noexcept;
+  // Keeps a request outside the queue while the subscriber has as many as it has asked for.
+  void hold_request(Message request);
+  bool holds_requests() const noexcept { return holds_requests_; }
+  // Call after request_ends(), which may run under the lock. Queues the held requests that now fit.
+  void admit_requests();
+  // Revokes the newest held request if it has this id.
+  bool take_back_request(const MessageId& id);
 
  protected:
   // Completes a claimed receive with the messages of a run.
@@ -283,6 +292,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
                const StreamPosition& position = {}, Keys keys = {});
   void push_notice(Fifo<Queued>& queue, Event event, const StreamPosition& rewound_to = {});
   void enqueue_extra(Delivery run);
+  bool enqueue_held_requests();
   void restore(std::vector<Delivery> runs);
   void vacate(const Queued& queued, std::size_t bytes, std::uint32_t count);
   Queued dequeue(Fifo<Queued>& queue);
@@ -313,10 +323,12 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::atomic<std::uint64_t> access_version_ = 0;
   std::atomic<const void*> latest_receive_ = nullptr;  // may dangle; it is only prefetched
   std::atomic<bool> sealed_ = false;                   // by withdraw_work()
+  std::atomic<bool> holds_requests_ = false;
   HandBack hand_back_;
 
   // Guarded by lock().
   std::atomic<bool> became_direct_ = false;
+  std::list<Message> held_requests_;  // they count in requests_
   std::function<void()> ended_;
   std::function<void()> drained_;
   bool refused_ = false;            // has had no room since drained_ was called

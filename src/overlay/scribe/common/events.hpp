@@ -33,6 +33,7 @@ struct AnycastRoom {
   std::uint32_t backlog = 0;            // unprocessed anycasts of the least loaded one with room
   std::uint32_t unprocessed = 0;        // of all together
   bool has_responders = true;           // or takers of anycasts; with or without room
+  bool holds_requests = false;          // see Events::hold_request()
 };
 
 // Consecutive messages of a batch that have consecutive positions in a log.
@@ -115,6 +116,10 @@ class Events {
                                                      std::uint32_t /*count*/) {
     return std::nullopt;
   }
+  // As anycast(), for a request that a busy responder is to get as soon as it is free. Until then,
+  // take_back_request() removes it and returns true. Neither may call Scribe.
+  virtual bool hold_request(const wire::Anycast& /*request*/) { return false; }
+  virtual bool take_back_request(const wire::MessageId& /*id*/) { return false; }
   // Nobody waits for what has not been replied yet to this request.
   virtual void request_over(const wire::MessageId& /*id*/, boost::system::error_code /*reason*/) {}
   // The membership is over although nobody left: denied, no_such_group (it was

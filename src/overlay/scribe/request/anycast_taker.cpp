@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/find.hpp"
 #include "base/lazy.hpp"
 #include "base/rare.hpp"
 #include "overlay/scribe/common/planted_bug.hpp"
@@ -20,9 +21,25 @@ wire::MessageId id_at(const wire::AnycastOffer& offer, std::uint32_t index) {
   return {offer.id.publisher, offer.id.incarnation, offer.id.sequence - (offer.count - 1) + index};
 }
 
+// Without an id and a body.
+wire::Anycast message_of(Environment& core, PeerRef from, const wire::AnycastOffer& offer) {
+  wire::Anycast message;
+  message.group = offer.group;
+  message.origin = from;
+  message.within_ms = from == core.self ? offer.within_ms : core.left_of(offer.within_ms);
+  message.wants_reply = offer.wants_reply;
+  return message;
+}
+
 }  // namespace
 
-AnycastTaker::State& AnycastTaker::ensure() { return get_or_make(state_); }
+AnycastTaker::State::State(AnycastTaker& taker)
+    : held(taker.core_, taker.replier_, [&taker](const HeldRequests::Held& request) {
+        taker.note_taken(request.offer.id, 1);
+        taker.tell(request.origin, request.receipt);
+      }) {}
+
+AnycastTaker::State& AnycastTaker::ensure() { return get_or_make(state_, *this); }
 
 Group* AnycastTaker::served_group(const Id& id) {
   Group* group = table_.find(id);
@@ -44,6 +61,7 @@ void AnycastTaker::tell(PeerRef origin, wire::Message message) {
 // --- Searches ---
 
 bool AnycastTaker::has_taken(const wire::MessageId& id) {
+  release_if_held(id);
   if (planted_bug == PlantedBug::anycast_retaken || !state_ || !state_->taken.contains(id))
     return false;
   rare<"anycasts: a message that was taken comes again">();
@@ -54,8 +72,13 @@ bool AnycastTaker::has_taken(const wire::MessageId& id) {
 bool AnycastTaker::invite(const wire::Anycast& search) {
   const Service service{search.group, search.wants_reply};
   const AnycastRoom room = room_of(service, false);
+  // A search looks for a responder that is free, unless it answers a call.
+  const Waiter* known = find(service, search.origin, search.sender.line);
+  const bool may_hold = known && known->called && room_to_hold(service, room, search.origin) != 0;
   const std::uint32_t free =
-      search.sender.patient ? room_for(service, waiter_for(search), room.messages) : room.messages;
+      search.sender.patient
+          ? room_for(service, waiter_for(search), std::max(room.messages, may_hold ? 1U : 0U))
+          : room.messages;
   if (free == 0) return false;
   tell(search.origin,
        wire::AnycastInvitation{.group = search.group,
@@ -92,15 +115,22 @@ bool AnycastTaker::take(const wire::Anycast& message) {
   Group* group = served_group(message.group);
   if (!group || !hand_to_subscriber(message)) return false;
   if (!message.wants_reply) ++group->anycasts_taken;
-  ++core_.counters.anycasts_taken;
-  ensure().taken.insert(message.id, core_.config.anycast_window);
+  note_taken(message.id, 1);
   return true;
+}
+
+void AnycastTaker::note_taken(const wire::MessageId& last, std::uint32_t count) {
+  core_.counters.anycasts_taken += count;
+  ensure().taken.insert(last, core_.config.anycast_window, false, count);
 }
 
 bool AnycastTaker::hand_to_subscriber(const wire::Anycast& message) {
   if (message.wants_reply && replier_.room() == 0) return false;
   if (!core_.events.anycast(message)) return false;
-  if (message.wants_reply) replier_.open(message);
+  if (!message.wants_reply) return true;
+  const MonoTime now = core_.now();
+  replier_.open(message.id, message.origin, now + std::chrono::milliseconds(message.within_ms),
+                {message.group, now});
   return true;
 }
 
@@ -118,9 +148,13 @@ void AnycastTaker::on(PeerRef from, const wire::AnycastOffer& offer) {
     return;
   }
   if (is_overtaken(offer)) return;
+  release_if_held(offer.id);
   wire::AnycastReceipt receipt{offer.line, id_at(offer, 0), offer.serial};
-  judge(from, offer, receipt);
-  tell(from, receipt);
+  if (judge(from, offer, receipt)) {
+    state_->held.add(from, offer, receipt);
+  } else {
+    tell(from, receipt);
+  }
   call_waiters({offer.group, offer.wants_reply});
 }
 
@@ -155,7 +189,8 @@ bool AnycastTaker::answer_repeated(const wire::AnycastOffer& offer, std::uint32_
   return false;
 }
 
-void AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
+// Returns true if the offer is a request that is now held.
+bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
                          wire::AnycastReceipt& receipt) {
   using Refusal = wire::AnycastRefusal;
   const Service service{offer.group, offer.wants_reply};
@@ -163,34 +198,53 @@ void AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
   const AnycastRoom room = room_of(service, false);
   if (group) receipt.processed = group->anycasts_taken - room.unprocessed;
   std::uint32_t count = offer.count;
-  if (answer_repeated(offer, count, receipt)) return;
+  if (answer_repeated(offer, count, receipt)) return false;
   if (!group ||
       !core_.access.allows(group->list(), wire::Right::publish, offer.group, from, offer.proof)) {
     if (group) ++core_.counters.publishes_denied;
     receipt.refusal = group ? Refusal::denied : Refusal::absent;
-    return strike_line(service, from, offer.line);
+    strike_line(service, from, offer.line);
+    return false;
   }
   const Waiter* known = find(service, from, offer.line);
   if (known && offer.series <= known->refused_series) {
     receipt.refusal = Refusal::waits;
-    return;
+    return false;
   }
   Waiter waiter =
       waiter_for(service, from, offer.line, receipt.id.sequence, offer.waited_us, offer.within_ms);
   strike_line(service, from, offer.line);
-  receipt.room = offer.patient ? room_for(service, waiter, room.messages) : room.messages;
+  if (offer.wants_reply && offer.patient)
+    state_->held.note_offer(offer, room.messages <= (offer.next_sequence != 0 ? 1 : 0));
+  const auto room_with = [&](std::uint32_t windows) {
+    if (!offer.patient) return room.messages;
+    return room_for(service, waiter, room.messages + room_to_hold(service, room, from, windows));
+  };
+  receipt.room = room_with(1);
+  // The origin goes by an earlier window, which may have been somewhat larger.
+  const std::uint32_t free = state_->waiting.contains(service) ? receipt.room : room_with(2);
   const std::uint32_t below_backlog =
       offer.backlog_max == 0 ? UINT32_MAX
                              : offer.backlog_max - std::min(offer.backlog_max, room.backlog);
-  count = std::min({count, receipt.room, below_backlog});
-  receipt.taken = count == 0 ? 0 : take(from, offer, count);
+  count = std::min({count, free, below_backlog});
+  bool is_held = false;
+  if (count != 0 && room.messages == 0) {
+    wire::Anycast request = message_of(core_, from, offer);
+    request.id = offer.id;
+    request.body = offer.body;
+    is_held = core_.events.hold_request(request);
+    receipt.taken = is_held ? 1 : 0;
+    if (!is_held) release(offer.group);
+  } else if (count != 0) {
+    receipt.taken = take(from, offer, count);
+  }
   if (!offer.wants_reply) group->anycasts_taken += receipt.taken;
 
   const bool all_taken = receipt.taken == offer.count;
   if (receipt.taken < count && room_of(service, false).messages != 0) {
     receipt.refusal = Refusal::declined;
-  } else if (receipt.taken < count || receipt.taken == receipt.room) {
-    if (all_taken && (!offer.patient || offer.next_sequence == 0)) return;
+  } else if (receipt.taken < count || receipt.taken == free) {
+    if (all_taken && (!offer.patient || offer.next_sequence == 0)) return is_held;
     if (all_taken) {
       waiter = waiter_for(service, from, offer.line, offer.next_sequence, offer.next_waited_us,
                           offer.within_ms);
@@ -202,6 +256,7 @@ void AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
   } else if (!all_taken && receipt.taken == below_backlog) {
     receipt.refusal = Refusal::backlog;
   }
+  return is_held;
 }
 
 std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
@@ -209,11 +264,7 @@ std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
   std::optional<std::uint32_t> taken;
   if (count > 1) taken = core_.events.anycast_batch(offer, count);
   if (!taken) {
-    wire::Anycast message;
-    message.group = offer.group;
-    message.origin = from;
-    message.within_ms = from == core_.self ? offer.within_ms : core_.left_of(offer.within_ms);
-    message.wants_reply = offer.wants_reply;
+    wire::Anycast message = message_of(core_, from, offer);
     wire::BatchReader reader(offer.body.view(), offer.count);
     for (taken = 0; *taken < count; ++*taken) {
       const std::string_view content = reader.next();
@@ -226,10 +277,66 @@ std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
       if (!hand_to_subscriber(message)) break;
     }
   }
-  if (*taken == 0) return 0;
-  core_.counters.anycasts_taken += *taken;
-  state_->taken.insert(id_at(offer, *taken - 1), core_.config.anycast_window, false, *taken);
+  if (*taken != 0) note_taken(id_at(offer, *taken - 1), *taken);
   return *taken;
+}
+
+// --- Held requests ---
+
+// The nearest origin that waits decides, or it would never find the responder free.
+std::uint32_t AnycastTaker::room_to_hold(const Service& service, const AnycastRoom& room,
+                                         PeerRef origin, std::uint32_t windows) const {
+  if (!room.holds_requests) return 0;
+  const HeldRequests& held = state_->held;
+  std::uint32_t window = held.window(service.first, origin);
+  if (window == 0) return 0;
+  if (const auto* line = find_mapped(state_->waiting, service)) {
+    for (const Waiter& waiter : *line)
+      window = std::min(window, held.window(service.first, waiter.origin));
+  }
+  const auto rest = [](std::uint32_t limit, std::size_t used) {
+    return limit - static_cast<std::uint32_t>(std::min<std::size_t>(limit, used));
+  };
+  return std::min(rest(windows * window, held.count(service.first)),
+                  rest(replier_.room(), held.size() + room.messages));
+}
+
+void AnycastTaker::answering(const wire::MessageId& request,
+                             std::optional<std::size_t> reply_bytes) {
+  if (!state_) return;
+  const std::optional<Id> group = state_->held.confirm(request);
+  if (reply_bytes) state_->held.note_reply(request, *reply_bytes);
+  if (group) call_waiters({*group, true});
+}
+
+// A message that comes again is either taken or unknown afterwards.
+void AnycastTaker::release_if_held(const wire::MessageId& id) {
+  if (const auto group = state_ ? state_->held.group_of(id) : std::nullopt) release(*group);
+}
+
+void AnycastTaker::release(const Id& group) {
+  using Refusal = wire::AnycastRefusal;
+  const Service service{group, true};
+  std::list<HeldRequests::Held> returned = state_->held.release(group);
+  for (HeldRequests::Held& held : returned) {
+    const wire::AnycastOffer& offer = held.offer;
+    Waiter waiter = waiter_for(service, held.origin, offer.line, offer.id.sequence, offer.waited_us,
+                               offer.within_ms);
+    waiter.since -= core_.now() - held.since;
+    const Waiter* known = find(service, held.origin, offer.line);
+    waiter.refused_series = std::max(offer.series, known ? known->refused_series : 0);
+    held.receipt.taken = held.receipt.room = 0;
+    held.receipt.refusal = enlist(service, waiter) ? Refusal::waits : Refusal::full;
+  }
+  // An origin passes each one on at once, so the oldest goes first.
+  returned.reverse();
+  for (const HeldRequests::Held& held : returned) tell(held.origin, held.receipt);
+  call_waiters(service);
+}
+
+void AnycastTaker::shut_down() {
+  if (!state_) return;
+  for (const Id& group : state_->held.groups()) release(group);
 }
 
 // --- The line of waiting origins ---
@@ -312,7 +419,8 @@ void AnycastTaker::call_waiters(const Service& service) {
   const auto found = state_->waiting.find(service);
   if (found == state_->waiting.end()) return;
   std::vector<Waiter>& line = found->second;
-  const AnycastRoom room = room_of(service, true);
+  AnycastRoom room = room_of(service, true);
+  room.messages += room_to_hold(service, room, line.front().origin);
   const auto served = static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, line.size()));
   for (std::uint32_t place = 0; place < served; ++place) {
     Waiter& waiter = line[place];
@@ -365,6 +473,7 @@ void AnycastTaker::peer_failed(PeerRef peer) {
 void AnycastTaker::tick() {
   if (!state_) return;
   const MonoTime now = core_.now();
+  for (const Id& group : state_->held.take_overdue()) release(group);
   for (const Service& service : state_->timers.take_due(now)) {
     strike(service, [now](const Waiter& waiter) { return waiter.expires <= now; });
     const auto found = state_->waiting.find(service);
@@ -376,6 +485,7 @@ void AnycastTaker::tick() {
 
 void AnycastTaker::collect_peers(std::vector<PeerRef>& in_use) const {
   if (!state_) return;
+  state_->held.collect_peers(in_use);
   for (const auto& [service, line] : state_->waiting) {
     for (const Waiter& waiter : line) in_use.push_back(waiter.origin);
   }

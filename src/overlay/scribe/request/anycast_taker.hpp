@@ -4,6 +4,7 @@
 // again. An origin that finds no room and is willing to wait is put in line. When there is room,
 // the origins whose messages have waited longest are called, and one place is kept for each until
 // it answers. Senders that do not wait, and those of older releases, are served if there is room.
+// The room of a fast responder includes the requests that can be held for it (held_requests.hpp).
 //
 // A part of a Scribe node. Takes no memory before it is used. Not thread-safe.
 #pragma once
@@ -15,7 +16,7 @@
 
 #include "base/fifo.hpp"
 #include "overlay/scribe/common/duplicate_window.hpp"
-#include "overlay/scribe/request/replier.hpp"
+#include "overlay/scribe/request/held_requests.hpp"
 #include "overlay/scribe/state/group_table.hpp"
 
 namespace canopy::scribe {
@@ -39,13 +40,18 @@ class AnycastTaker {
 
   void on(PeerRef from, const wire::AnycastOffer& offer);
   void on(PeerRef from, const wire::AnycastWithdrawal& withdrawal);
+  // Call before the Replier gets a reply of this size, or none if the request is declined.
+  void answering(const wire::MessageId& request, std::optional<std::size_t> reply_bytes);
   // There may be more room.
   void resume(const Id& group);
   // The peer has failed or cannot be reached, and loses its places in line.
   void peer_failed(PeerRef peer);
 
+  void shut_down();
   void tick();
-  MonoTime next_deadline() const { return state_ ? state_->timers.next() : never; }
+  MonoTime next_deadline() const {
+    return state_ ? std::min(state_->timers.next(), state_->held.next_deadline()) : never;
+  }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
@@ -63,6 +69,8 @@ class AnycastTaker {
     bool called = false;
   };
   struct State {
+    explicit State(AnycastTaker& taker);
+    HeldRequests held;
     DuplicateWindow taken;
     // The latest line and serial of repeated offers, by their first message.
     std::map<wire::MessageId, std::pair<std::uint64_t, std::uint64_t>> repeated;
@@ -78,9 +86,15 @@ class AnycastTaker {
   bool is_overtaken(const wire::AnycastOffer& offer);
   bool answer_repeated(const wire::AnycastOffer& offer, std::uint32_t& count,
                        wire::AnycastReceipt& receipt);
-  void judge(PeerRef from, const wire::AnycastOffer& offer, wire::AnycastReceipt& receipt);
+  bool judge(PeerRef from, const wire::AnycastOffer& offer, wire::AnycastReceipt& receipt);
   std::uint32_t take(PeerRef from, const wire::AnycastOffer& offer, std::uint32_t count);
   bool hand_to_subscriber(const wire::Anycast& message);
+
+  std::uint32_t room_to_hold(const Service& service, const AnycastRoom& room, PeerRef origin,
+                             std::uint32_t windows = 1) const;
+  void note_taken(const wire::MessageId& last, std::uint32_t count);
+  void release_if_held(const wire::MessageId& id);
+  void release(const Id& group);
 
   Waiter waiter_for(const Service& service, PeerRef origin, std::uint64_t line,
                     std::uint64_t sequence, std::uint64_t waited_us, std::uint32_t within_ms);

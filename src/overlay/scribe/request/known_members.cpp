@@ -81,6 +81,7 @@ KnownMembers::Member& KnownMembers::invited(PeerRef peer,
     member.draining = member.in_flight != 0;
   } else {
     member.alone = invitation.alone;
+    member.places = std::max(member.places, invitation.room);
     if (const Member* last = is_recent(member.turn_in) ? nullptr : hindmost())
       member.given = last->given;
     if (invitation.in_turn) member.turn_in = round_;
@@ -93,6 +94,9 @@ void KnownMembers::answered(Member& member, const wire::AnycastReceipt& receipt,
   using Refusal = wire::AnycastRefusal;
   member.room = std::max(member.room, receipt.room);
   member.processed = receipt.processed;
+  // A responder that is kept busy neither calls nor is found by searches.
+  if (wants_reply_ && receipt.taken != 0 && member.in_flight > member.places)
+    member.found_in = round_;
   if (const Member* last = member.late ? hindmost() : nullptr) member.given = last->given;
   member.late = false;
   // The counter starts again if the member has left the tree in between.
@@ -169,12 +173,18 @@ KnownMembers::Member* KnownMembers::next_in_rotation(bool in_turn) {
 }
 
 KnownMembers::Member* KnownMembers::next(bool overdue) {
+  // A request waits at a responder only if no other is free.
+  const auto queued = [](const Member& member) {
+    return member.in_flight + 1 - std::min(member.in_flight + 1, member.places);
+  };
   Member* chosen = nullptr;
   for (Member& member : members_) {
     if (credit(member) == 0) continue;
     // A member that has called is keeping its room from other origins.
     if (member.called) return &member;
-    if (!chosen || member.turn_in > chosen->turn_in) chosen = &member;
+    if (!chosen || queued(member) < queued(*chosen) ||
+        (queued(member) == queued(*chosen) && member.turn_in > chosen->turn_in))
+      chosen = &member;
   }
   if (wants_reply_ || !chosen) return chosen;
   if (Member* member = next_in_rotation(true)) return member;

@@ -42,6 +42,7 @@ class KnownMembers {
     std::uint64_t given = 0;      // its place in taking turns, in messages
     std::uint32_t in_flight = 0;  // messages
     std::uint32_t room = 1;       // the most that it has reported
+    std::uint32_t places = 1;     // the same without the requests that its peer would hold
     std::uint32_t window = anycast_backlog_from;  // the backlog that its speed justifies
     std::uint32_t allowed = 0;  // a larger one, because a search found nobody with much less
     std::optional<std::uint32_t> processed = {};

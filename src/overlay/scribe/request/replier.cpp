@@ -35,15 +35,21 @@ std::uint32_t Replier::room() const {
   return max - static_cast<std::uint32_t>(std::min<std::size_t>(open, max));
 }
 
-void Replier::open(const wire::Anycast& request) {
-  add(request.id, request.origin, request.within_ms, 1, false);
+void Replier::open(const wire::MessageId& id, PeerRef asker, MonoTime deadline, const Work& work) {
+  add(id, asker, deadline, 1, work);
+}
+
+const Replier::Work* Replier::work_on(const wire::MessageId& id) {
+  const Open* open = find(id);
+  return open && open->work && open->outstanding != 0 ? &*open->work : nullptr;
 }
 
 void Replier::open(const wire::Multicast& request, std::size_t replies) {
   const PeerRef asker = request.asking.asker;
   if (request.asking.within_ms == 0) return;  // it waits no longer
   if (replies != 0 && room() != 0) {
-    return add(request.id, asker, request.asking.within_ms, replies, true);
+    return add(request.id, asker, core_.now() + std::chrono::milliseconds(request.asking.within_ms),
+               replies, {});
   }
   if (replies != 0) ++core_.counters.requests_refused;
   wire::Reply nothing{.id = request.id, .number = 1, .kind = wire::ReplyKind::declined};
@@ -52,17 +58,17 @@ void Replier::open(const wire::Multicast& request, std::size_t replies) {
   tell(asker, nothing);
 }
 
-void Replier::add(const wire::MessageId& id, PeerRef asker, std::uint32_t within_ms,
-                  std::size_t replies, bool shared) {
+void Replier::add(const wire::MessageId& id, PeerRef asker, MonoTime deadline, std::size_t replies,
+                  const std::optional<Work>& work) {
   State& state = ensure();
   const auto [entry, fresh] = state.open.try_emplace(id);
   if (!fresh) return;
   ++core_.counters.requests_had;
   Open& open = entry->second;
   open.asker = asker;
-  open.deadline = core_.now() + std::chrono::milliseconds(within_ms);
+  open.deadline = deadline;
   open.outstanding = replies;
-  open.shared = shared;
+  open.work = work;
   open.pause = core_.config.heartbeat_interval;
   schedule(id, open);
 }
@@ -185,7 +191,7 @@ void Replier::ask_again(const wire::MessageId& id, Open& open) {
     tell(open.asker, unacked.message);
   }
   if (!has_resent) tell(open.asker, wire::RequestCheck{id});
-  if (open.shared || has_resent) {
+  if (!open.work || has_resent) {
     open.pause = std::min(2 * open.pause, longest_check_pause * core_.config.heartbeat_interval);
   }
   schedule(id, open);

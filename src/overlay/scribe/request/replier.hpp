@@ -30,12 +30,22 @@ class Replier {
   using ToAsker = std::variant<wire::Reply, wire::RequestCheck>;
   using LocalAsker = std::function<void(const ToAsker& message)>;
 
+  // Which responder has a request to one member, and when it began.
+  struct Work {
+    Id group;
+    MonoTime since{};
+  };
+
   Replier(Environment& core, LocalAsker asker) : core_(core), asker_(std::move(asker)) {}
 
   // How many more requests may be open.
   std::uint32_t room() const;
+  // Whether replies of this total size would be accepted.
+  bool has_room_for(std::size_t bytes) const { return !state_ || state_->room.has_room_for(bytes); }
   // This node's member has taken it.
-  void open(const wire::Anycast& request);
+  void open(const wire::MessageId& id, PeerRef asker, MonoTime deadline, const Work& work);
+  // Null unless the request is to one member, and has no reply yet.
+  const Work* work_on(const wire::MessageId& id);
   // This node's members have got it, and so many will reply.
   void open(const wire::Multicast& request, std::size_t replies);
 
@@ -67,10 +77,10 @@ class Replier {
     std::size_t outstanding = 0;  // replies that are still to come from here
     std::uint32_t replies = 0;    // that were sent
     std::map<std::uint32_t, Unacked> unacked;
-    bool shared = false;      // with all members
-    Duration pause{};         // until it asks again
-    MonoTime due = never;     // of that; its timer may be earlier
-    unsigned unanswered = 0;  // times that it has asked since it heard of the asker
+    std::optional<Work> work;  // unless it is to all members
+    Duration pause{};          // until it asks again
+    MonoTime due = never;      // of that; its timer may be earlier
+    unsigned unanswered = 0;   // times that it has asked since it heard of the asker
     LinkTransit transit;
   };
   using Requests = std::map<wire::MessageId, Open>;
@@ -83,8 +93,8 @@ class Replier {
 
   State& ensure();
   Open* find(const wire::MessageId& id);
-  void add(const wire::MessageId& id, PeerRef asker, std::uint32_t within_ms, std::size_t replies,
-           bool shared);
+  void add(const wire::MessageId& id, PeerRef asker, MonoTime deadline, std::size_t replies,
+           const std::optional<Work>& work);
   void send(Open& open, wire::Reply reply, Completion done);
   void ask_again(const wire::MessageId& id, Open& open);
   void schedule(const wire::MessageId& id, Open& open);
