@@ -9,9 +9,8 @@ namespace canopy {
 
 Id Id::from_bytes(std::span<const std::uint8_t, byte_count> bytes) noexcept {
   Id id;
-  for (std::size_t i = 0; i < byte_count; ++i) {
-    id.words_[i / 4] = id.words_[i / 4] << 8 | bytes[i];
-  }
+  for (std::size_t i = 0; i < id.words_.size(); ++i)
+    id.words_[i] = boost::endian::load_big_u32(&bytes[4 * i]);
   return id;
 }
 

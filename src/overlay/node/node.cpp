@@ -26,7 +26,8 @@ template <class Part, class Function, class... Arguments>
 auto calling(Part part, Function function, Arguments... arguments) {
   return [part, function, ... held = std::move(arguments)](node::Overlay& overlay,
                                                            const auto& operation) {
-    std::invoke(function, std::invoke(part, overlay), held..., operation);
+    overlay.at_one_time(
+        [&] { std::invoke(function, std::invoke(part, overlay), held..., operation); });
   };
 }
 

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <vector>
 
@@ -14,6 +13,7 @@
 
 #include "overlay/peer/common/host.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
+#include "overlay/scribe/request/request_map.hpp"
 
 namespace canopy::node {
 
@@ -42,7 +42,7 @@ class RequestBook {
 
   std::shared_ptr<const peer::HostHandle> mailbox_;
   detail::OpenRequest::Decline decline_;
-  std::map<wire::MessageId, std::vector<Issued>> open_;
+  scribe::RequestMap<std::vector<Issued>> open_;
 };
 
 }  // namespace canopy::node

@@ -87,7 +87,11 @@ wire::MessageId Asker::refuse(errc error, RequestCompletion done) {
 
 void Asker::ask_one(const wire::GroupName& name, Asked& asked) {
   wire::Anycast& message = asked.message;
-  message.group = group_id(name, core_.pastry.config().id_bits);
+  if (name != state_->latest_name) {
+    state_->latest_name = name;
+    state_->latest_group = group_id(name, core_.pastry.config().id_bits);
+  }
+  message.group = state_->latest_group;
   message.id = asked.outcome.id = core_.next_message_id();
   message.origin = core_.self;
   message.wants_reply = true;
@@ -298,12 +302,12 @@ void Asker::cancel(const wire::MessageId& id) {
 void Asker::forget(std::uint64_t sequence, PeerRef replied) {
   const auto found = state_->asked.find(sequence);
   const Asked& asked = found->second;
-  if (!asked.terms.to_all) anycasts_.forget(sequence);
+  if (!asked.terms.to_all && !asked.taker) anycasts_.forget(sequence);
   for (const PeerRef taker : asked.takers) {
     if (taker != replied) tell(taker, wire::RequestCancel{asked.message.id});
   }
   state_->room.give_back(asked.message.body.size());
-  state_->timers.cancel(sequence);
+  if (asked.timer) state_->timers.erase(*asked.timer);
   state_->asked.erase(found);
 }
 
@@ -323,19 +327,22 @@ void Asker::shut_down() {
 
 // --- Time and failures ---
 
-void Asker::schedule(std::uint64_t sequence, const Asked& asked) {
+void Asker::schedule(std::uint64_t sequence, Asked& asked) {
   // A timer that fires early is set again, so most requests set theirs only once.
   const MonoTime due =
       std::min({asked.deadline, asked.taker_lost_at, core_.now() + taker_patience()});
-  if (due < state_->timers.deadline_of(sequence)) core_.start_timer(state_->timers, sequence, due);
+  Timers& timers = state_->timers;
+  if (asked.timer && (*asked.timer)->first <= due) return;
+  if (asked.timer) timers.erase(*asked.timer);
+  asked.timer = timers.emplace_hint(timers.end(), core_.start_timer(due), sequence);
 }
 
 void Asker::tick() {
   if (!state_) return;
-  for (const std::uint64_t sequence : state_->timers.take_due(core_.now())) {
-    const auto found = state_->asked.find(sequence);
-    if (found == state_->asked.end()) continue;
-    Asked& asked = found->second;
+  for (std::size_t n = 0; n < slice_items_max && next_deadline() <= core_.now(); ++n) {
+    const std::uint64_t sequence = state_->timers.extract(state_->timers.begin()).mapped();
+    Asked& asked = state_->asked.at(sequence);
+    asked.timer.reset();
     if (core_.now() < asked.deadline) {
       if (asked.taker_lost_at > core_.now()) {
         schedule(sequence, asked);

@@ -20,13 +20,14 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <vector>
+
+#include <boost/container/flat_set.hpp>
+#include <boost/container/small_vector.hpp>
 
 #include <canopy/error.hpp>
 
 #include "base/quota.hpp"
-#include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/common/operations.hpp"
 
@@ -55,16 +56,19 @@ class Asker {
   void unreachable(PeerRef peer);
   void shut_down();
   void tick();
-  MonoTime next_deadline() const { return state_ ? state_->timers.next() : never; }
+  MonoTime next_deadline() const {
+    return state_ && !state_->timers.empty() ? state_->timers.begin()->first : never;
+  }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   // Of one peer, to a request to all.
   struct Progress {
-    std::set<std::uint32_t> had;  // numbers of its replies
-    std::uint32_t last = 0;       // of its last one, once known
+    boost::container::small_flat_set<std::uint32_t, 2> had;  // numbers of its replies
+    std::uint32_t last = 0;                                  // of its last one, once known
     bool finished() const noexcept { return last != 0 && had.size() >= last; }
   };
+  using Timers = std::multimap<MonoTime, std::uint64_t>;
   struct Asked {
     RequestTerms terms;
     RequestCompletion done;
@@ -73,6 +77,7 @@ class Asker {
     std::optional<std::vector<Id>> lost_peers;
     MonoTime since{};
     MonoTime deadline{};
+    std::optional<Timers::iterator> timer;
     std::size_t bytes = 0;  // of replies
     std::map<PeerRef, Progress> progress;
 
@@ -93,7 +98,9 @@ class Asker {
     explicit State(const Config& config);
     Requests asked;
     Quota room;
-    DeadlineSet<std::uint64_t> timers;
+    Timers timers;
+    wire::GroupName latest_name;  // saves hashing it again
+    Id latest_group;
   };
 
   State& ensure();
@@ -111,7 +118,7 @@ class Asker {
   bool enough(const Asked& asked) const;
   bool expects_uncounted(const Asked& asked) const;
   void judge(std::uint64_t sequence);
-  void schedule(std::uint64_t sequence, const Asked& asked);
+  void schedule(std::uint64_t sequence, Asked& asked);
   void finish(std::uint64_t sequence, boost::system::error_code error);
   void time_out(std::uint64_t sequence, const Asked& asked);
   void forget(std::uint64_t sequence, PeerRef replied);

@@ -67,7 +67,7 @@ class HeldRequests {
   Replier& replier_;
   Confirm confirm_;
   std::map<Id, Responder> responders_;
-  std::map<wire::MessageId, std::list<Held>::iterator> by_id_;
+  RequestMap<std::list<Held>::iterator> by_id_;
   DeadlineSet<Id> timers_;
 };
 

@@ -75,9 +75,14 @@ void Replier::add(const wire::MessageId& id, PeerRef asker, MonoTime deadline, s
 
 // A timer that fires early is set again, so most requests set theirs only once.
 void Replier::schedule(const wire::MessageId& id, Open& open) {
-  const MonoTime before =
-      std::exchange(open.due, std::min(core_.now() + open.pause, open.deadline));
-  if (open.due < before || before <= core_.now()) core_.start_timer(state_->timers, id, open.due);
+  open.due = std::min(core_.now() + open.pause, open.deadline);
+  if (!open.timer || open.due < (*open.timer)->first) start_timer(id, open);
+}
+
+void Replier::start_timer(const wire::MessageId& id, Open& open) {
+  Timers& timers = state_->timers;
+  if (open.timer) timers.erase(*open.timer);
+  open.timer = timers.emplace_hint(timers.end(), core_.start_timer(open.due), id);
 }
 
 // --- Replying ---
@@ -169,7 +174,7 @@ void Replier::close(const wire::MessageId& id, boost::system::error_code reason)
     ++core_.counters.requests_over;
     core_.upcalls.call([this, id, reason] { core_.events.request_over(id, reason); });
   }
-  state_->timers.cancel(id);
+  if (open.timer) state_->timers.erase(*open.timer);
   state_->open.erase(found);
 }
 
@@ -199,13 +204,14 @@ void Replier::ask_again(const wire::MessageId& id, Open& open) {
 
 void Replier::tick() {
   if (!state_) return;
-  for (const wire::MessageId& id : state_->timers.take_due(core_.now())) {
-    Open* open = find(id);
-    if (!open) continue;
+  for (std::size_t n = 0; n < slice_items_max && next_deadline() <= core_.now(); ++n) {
+    const wire::MessageId id = state_->timers.extract(state_->timers.begin()).mapped();
+    Open* open = &state_->open.at(id);
+    open->timer.reset();
     if (core_.now() >= open->deadline) {
       close(id, errc::timed_out);
     } else if (core_.now() < open->due) {
-      core_.start_timer(state_->timers, id, open->due);
+      start_timer(id, *open);
     } else if (open->unanswered >= unanswered_max) {
       close(id, errc::unreachable);
     } else {

@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "base/quota.hpp"
-#include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/environment.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/publish/link_transit.hpp"
+#include "overlay/scribe/request/request_map.hpp"
 
 namespace canopy::scribe {
 
@@ -62,7 +62,9 @@ class Replier {
   void peer_failed(PeerRef peer);
   void shut_down();
   void tick();
-  MonoTime next_deadline() const { return state_ ? state_->timers.next() : never; }
+  MonoTime next_deadline() const {
+    return state_ && !state_->timers.empty() ? state_->timers.begin()->first : never;
+  }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
@@ -71,6 +73,7 @@ class Replier {
     Completion done;                 // empty: nobody waits
     std::uint64_t transmission = 0;  // in Open::transit
   };
+  using Timers = std::multimap<MonoTime, wire::MessageId>;
   struct Open {
     PeerRef asker;
     MonoTime deadline{};
@@ -81,14 +84,15 @@ class Replier {
     Duration pause{};          // until it asks again
     MonoTime due = never;      // of that; its timer may be earlier
     unsigned unanswered = 0;   // times that it has asked since it heard of the asker
+    std::optional<Timers::iterator> timer;
     LinkTransit transit;
   };
-  using Requests = std::map<wire::MessageId, Open>;
+  using Requests = RequestMap<Open>;
   struct State {
     explicit State(const Config& config);
     Requests open;
     Quota room;  // for unacknowledged replies
-    DeadlineSet<wire::MessageId> timers;
+    Timers timers;
   };
 
   State& ensure();
@@ -98,6 +102,7 @@ class Replier {
   void send(Open& open, wire::Reply reply, Completion done);
   void ask_again(const wire::MessageId& id, Open& open);
   void schedule(const wire::MessageId& id, Open& open);
+  void start_timer(const wire::MessageId& id, Open& open);
   void acknowledged(Open& open, std::uint32_t number);
   void close(const wire::MessageId& id, boost::system::error_code reason);
   template <class Message>
