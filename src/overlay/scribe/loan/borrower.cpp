@@ -256,11 +256,16 @@ void Borrower::on_receipt(PeerRef from, const Receipt& receipt) {
 }
 
 void Borrower::prefetch(std::span<const std::uint32_t> serials) {
-  boost::container::small_vector<const Sender::Stream*, 32> streams;
-  for (const std::uint32_t serial : serials)
-    if (const Loan* loan = find(serial)) prefetch_objects(*streams.emplace_back(loan), loan->phase);
-  for (const Sender::Stream* stream : streams)
-    if (!stream->kept.empty()) prefetch_objects(stream->kept.front());
+  const auto at = [&](std::size_t i) { return i < serials.size() ? find(serials[i]) : nullptr; };
+  if (const Loan* loan = at(5)) prefetch_objects<Sender::Stream>(*loan, loan->phase);
+  if (const Loan* loan = at(2); loan && !loan->kept.empty()) prefetch_objects(loan->kept.front());
+  if (const Loan* loan = at(0); loan && !loan->kept.empty())
+    prefetch_target(loan->kept.front().message.body.slab(), 1);
+}
+
+const Borrower::Loan* Borrower::guess(std::string_view name) const {
+  const auto found = by_name_.find(std::hash<std::string_view>{}(name));
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
 void Borrower::on_echo(PeerRef from, const Echo& echo) {

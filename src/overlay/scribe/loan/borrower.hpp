@@ -65,7 +65,10 @@ class Borrower {
 
   void heard_from(PeerRef peer) { sender_.heard_from(peer); }
   void on_call(PeerRef from, const wire::LoanCall& call);
+  // Call before each receipt of a run, with the serials of those that follow.
   void prefetch(std::span<const std::uint32_t> serials);
+  // Probably the loan of this name. It does not read the loan, which can then be prefetched.
+  const Loan* guess(std::string_view name) const;
   void on_receipt(PeerRef from, const Receipt& receipt);
   void on_echo(PeerRef from, const Echo& echo);
   void unreachable(PeerRef peer);

@@ -1,5 +1,6 @@
 #include "overlay/scribe/loan/loan_sender.hpp"
 
+#include "base/prefetch.hpp"
 #include "overlay/scribe/common/receiver_rules.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 
@@ -221,6 +222,8 @@ void Sender::drop_oldest(Stream& stream) {
 }
 
 void Sender::complete(const Stream& stream, Outgoing& message, errc result) {
+  prefetch_target(message.done);
+  prefetch_target(message.on_wait, 192);  // it refers to the observer that `done` reports to
   message.on_wait = nullptr;
   if (finished_.empty()) core_.upcalls.call([this] { report(); });
   finished_.push_back({std::exchange(message.done, nullptr), message.last_id - message.count + 1,
