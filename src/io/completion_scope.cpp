@@ -26,10 +26,13 @@ struct CompletionRun {
   }
 
   void operator()() {
+    for (std::size_t i = next + 1; i < std::min(next + 4, completions.size()); ++i)
+      prefetch_bytes(completions[i].get(), usual_completion_bytes);
     try {
       while (next < completions.size()) {
-        if (next + 1 < completions.size())
-          prefetch_bytes(completions[next + 1].get(), usual_completion_bytes);
+        if (next + 2 < completions.size()) completions[next + 2]->prefetch();
+        if (next + 4 < completions.size())
+          prefetch_bytes(completions[next + 4].get(), usual_completion_bytes);
         CompletionScope::Held(std::move(completions[next++]))->call();
       }
     } catch (...) {
@@ -58,15 +61,25 @@ CompletionScope::~CompletionScope() {
 }
 
 void CompletionScope::hold(Held completion) {
+  // The next ones follow it in the arena.
+  if (arena_)
+    prefetch_bytes(static_cast<const char*>(static_cast<const void*>(completion.get())) +
+                       usual_completion_bytes,
+                   usual_completion_bytes);
   held_.push_back(std::move(completion));
-  if (held_.size() == shared_post_completions_min) arena_ = std::make_shared<Arena>(arena_bytes);
-  if (held_.size() == held_completions_max) post_held();
+  if (held_.size() == held_completions_max) {
+    post_held();
+  } else if (arena_ || held_.size() < shared_post_completions_min) {
+    return;
+  }
+  arena_ = std::make_shared<Arena>(arena_bytes);
+  held_.reserve(held_completions_max);
 }
 
 void CompletionScope::post_held() {
   const auto arena = std::exchange(arena_, nullptr);
   auto held = std::exchange(held_, {});
-  if (held.size() == 1) return CompletionRun{nullptr, std::move(held)}.post();
+  if (held.size() == 1) return CompletionRun{arena, std::move(held)}.post();
   const bool shares = held.size() >= shared_post_completions_min;
   for (auto first = held.begin(); first != held.end();) {
     const auto is_apart = [&](const auto& other) {

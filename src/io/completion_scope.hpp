@@ -15,6 +15,12 @@
 
 namespace canopy::node {
 
+// A function that can load what it will use into the cache, while the one before it runs.
+template <class Call>
+concept Prefetches = requires(const Call& call) {
+  call.prefetch();
+};
+
 class CompletionScope {
  public:
   struct Completion {
@@ -22,6 +28,7 @@ class CompletionScope {
         : executor(std::move(target)), may_share(shares) {}
     virtual ~Completion() = default;
     virtual void call() = 0;
+    virtual void prefetch() const noexcept = 0;
 
     boost::asio::any_io_executor executor;
     bool may_share;
@@ -46,14 +53,15 @@ class CompletionScope {
   // Has the executor, which must be non-blocking, call the function. Without `may_share`, the call
   // is posted on its own, so that an earlier handler on a thread pool may wait for it.
   template <class Call>
-  static void post(boost::asio::any_io_executor executor, Call call, bool may_share) {
+  static void post(boost::asio::any_io_executor executor, Call&& call, bool may_share) {
+    static_assert(!std::is_reference_v<Call>);
     CompletionScope* const scope = current();
-    if (scope == nullptr) return executor.execute(std::move(call));
+    if (scope == nullptr) return executor.execute(std::forward<Call>(call));
     void* const place = scope->arena_
                             ? scope->arena_->allocate(sizeof(Holder<Call>), alignof(Holder<Call>))
                             : ::operator new(sizeof(Holder<Call>));
     scope->hold(Held(std::construct_at(static_cast<Holder<Call>*>(place), std::move(executor),
-                                       may_share, std::move(call)),
+                                       may_share, std::forward<Call>(call)),
                      {scope->arena_ != nullptr}));
   }
 
@@ -63,6 +71,9 @@ class CompletionScope {
     Holder(boost::asio::any_io_executor&& target, bool shares, Call&& given)
         : Completion(std::move(target), shares), function(std::move(given)) {}
     void call() override { function(); }
+    void prefetch() const noexcept override {
+      if constexpr (Prefetches<Call>) function.prefetch();
+    }
     Call function;
   };
 

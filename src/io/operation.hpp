@@ -27,6 +27,7 @@
 #include <canopy/detail/initiate.hpp>
 #include <canopy/error.hpp>
 
+#include "base/prefetch.hpp"
 #include "base/promise.hpp"
 #include "io/completion_scope.hpp"
 
@@ -71,11 +72,8 @@ class Operation final : public Promise<Results...>,
   }
   // The same, but `make` returns the results as a tuple, on the handler's executor.
   template <class Make>
-  void finish_with(Error error, Make make) {
-    auto call = [handler = std::move(handler_), error, make = std::move(make)]() mutable {
-      boost::asio::get_associated_cancellation_slot(handler).clear();
-      std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); }, make());
-    };
+  void finish_with(Error error, Make&& make) {
+    Call<Make> call{std::move(handler_), error, std::forward<Make>(make)};
     if (handler_executor_) {
       auto pass_on = [executor = std::move(*handler_executor_), call = std::move(call)]() mutable {
         executor.execute(std::move(call));
@@ -90,6 +88,22 @@ class Operation final : public Promise<Results...>,
 
  private:
   using Stage = typename Promise<Results...>::Stage;
+
+  template <class Make>
+  struct Call {
+    Handler handler;
+    Error error;
+    Make make;
+
+    void operator()() {
+      boost::asio::get_associated_cancellation_slot(handler).clear();
+      std::apply([&](auto&&... value) { std::move(handler)(error, std::move(value)...); }, make());
+    }
+    void prefetch() const noexcept {
+      prefetch_target(handler);
+      if constexpr (Prefetches<Make>) make.prefetch();
+    }
+  };
 
   template <class Executor>
   static Executor tracked(const Executor& executor) {

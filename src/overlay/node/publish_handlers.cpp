@@ -20,7 +20,13 @@ struct PublishHandlers::Run {
   BatchOutcome outcome;
   std::size_t next = 0;
 
+  void prefetch() const noexcept {
+    prefetch_objects(*batch);
+    prefetch_target(batch->handlers_[outcome.offset]);
+  }
+
   void operator()() {
+    outcome.fill_root();
     try {
       while (next < outcome.count) {
         const std::size_t index = next++;
@@ -69,6 +75,7 @@ bool PublishHandlers::commit(std::uint32_t index) {
 void PublishHandlers::report(BatchOutcome&& outcome) {
   const std::size_t end = outcome.offset + outcome.count;
   if (outcome.count == 0 || end > handlers_.size()) return;
+  if (!operations_.empty()) outcome.fill_root();
   for (std::size_t i = outcome.offset; i < std::min(end, operations_.size()); ++i)
     if (operations_[i])
       operations_[i]->complete(outcome.error, result_at(outcome.first, i - outcome.offset));

@@ -17,8 +17,16 @@ constexpr std::size_t kept_batches_max = 8192;
 // After a round of this many batches, the next one therefore waits until nearly all have completed.
 constexpr std::size_t wide_round_batches = 64;
 constexpr std::size_t straggler_share = 64;
+// If not even this many messages have shared a batch, waiting gains nothing, and rounds overlap.
+constexpr std::size_t sparse_round_batches = 1024;
+constexpr std::size_t sparse_awaited_share = 16;
+constexpr std::size_t sparse_slice_batches_max = 512;
 constexpr Duration deferral_per_batch = std::chrono::microseconds(50);
 constexpr Duration wide_deferral_max = std::chrono::milliseconds(50);
+
+bool is_sparse(std::size_t batches, std::size_t messages) {
+  return batches >= sparse_round_batches && messages == batches;
+}
 
 std::size_t hash_of(const GroupName& group) { return std::hash<std::string>{}(group.name); }
 
@@ -326,7 +334,8 @@ void PublishIntake::run_next_round() {
     incomplete_ += round.messages;
     if (const std::size_t batches = round.batches.size(); batches >= wide_round_batches) {
       wide_round = ++wide_rounds_;
-      awaited_batches_ = batches - batches / straggler_share;
+      awaited_batches_ = is_sparse(batches, round.messages) ? batches / sparse_awaited_share
+                                                            : batches - batches / straggler_share;
     }
     awaiting = awaited_batches_ != 0;
     deferring = deferring_ = awaiting || incomplete_ >= defer_from_messages;
@@ -344,17 +353,32 @@ void PublishIntake::run_next_round() {
 void PublishIntake::submit_slice(std::size_t first, std::uint64_t wide_round) {
   Round& round = *running_;
   const CompletionScope completions;
-  const std::size_t end = std::min(first + slice_batches_max, round.batches.size());
-  for (std::size_t i = first; i < end; ++i) {
-    if (i + 2 < end) prefetch_objects(round.batches[i + 2], *round.batches[i + 1].handlers);
-    overlay_.at_one_time([&] { submit(round.batches[i], wide_round); });
-  }
+  const std::size_t end =
+      std::min(first + (is_sparse(round.batches.size(), round.messages) ? sparse_slice_batches_max
+                                                                        : slice_batches_max),
+               round.batches.size());
+  overlay_.at_one_time([&] {
+    for (std::size_t i = first; i < end; ++i) {
+      prefetch(std::span(round.batches).subspan(i + 1));
+      submit(round.batches[i], wide_round);
+    }
+  });
   if (end < round.batches.size())
     return mailbox_->continue_later([this, end, wide_round] { submit_slice(end, wide_round); });
   // A later round uses its memory again.
   if (round.batches.capacity() > kept_batches_max) round.batches = std::vector<OpenBatch>();
   round.batches.clear();
   round = {std::move(round.batches)};
+}
+
+void PublishIntake::prefetch(std::span<const OpenBatch> next) {
+  std::array<std::string_view, 4> names;
+  if (next.size() <= names.size()) return;
+  prefetch_objects(next[names.size()], *next[0].handlers);
+  prefetch_target(next[0].handlers, 1);
+  prefetch_target(next[0].writer, 128);
+  for (std::size_t i = 0; i < names.size(); ++i) names[i] = next[i].group.name;
+  overlay_.messaging().prefetch_publishes(names);
 }
 
 void PublishIntake::end_deferral_after(Duration time) {

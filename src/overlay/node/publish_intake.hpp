@@ -4,7 +4,7 @@
 // message wakes the overlay at once. While many publishes await completion, new ones wait until
 // the next completions have run, or for one millisecond at most: waking the overlay for each would
 // cost more than sending it. After publishes to very many groups at once, they wait for those to
-// complete, or for 50 ms at most.
+// complete, or for 50 ms at most, unless the groups are too many for messages to share batches.
 //
 // Names that a pattern or queue group wants share one named batch, which keeps their order.
 //
@@ -107,6 +107,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void run_next_round();
   // `wide_round` is the number of the batch's round if that has very many batches, and otherwise 0.
   void submit_slice(std::size_t first, std::uint64_t wide_round);
+  void prefetch(std::span<const OpenBatch> next);
   void submit(OpenBatch& open, std::uint64_t wide_round);
   void end_deferral_after(Duration time);
 

@@ -127,6 +127,7 @@ void Messaging::send(const wire::GroupName& name, wire::Batch batch, std::uint32
     }
     if (error == errc::no_such_group) break_chain(chain);
     BatchOutcome part{offset + outcome.offset, outcome.count, error, result_of(outcome, ack)};
+    if (outcome.root) part.root = infos_.get(node_.peers, outcome.root);
     if (error || outage == scribe::OutagePolicy::fail || !offline_.is_offline())
       return done->report(std::move(part));
     const bool waits = outage == scribe::OutagePolicy::extend_timeout;
@@ -159,7 +160,6 @@ void Messaging::break_chain(std::uint64_t chain) { node_.scribe().break_chain(ch
 PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ack) const {
   PublishResult result;
   result.id = to_message_id(outcome.id);
-  if (outcome.root) result.root = node_.info(outcome.root);
   result.persisted = outcome.persisted;
   result.duplicate = outcome.duplicate;
   result.stored_in = outcome.stored_in;
@@ -236,8 +236,8 @@ RequestResult Messaging::result_of(const scribe::RequestOutcome& outcome) const 
       ++result.dropped;
       continue;
     }
-    result.replies.push_back({node_.info(given.from), given.status, std::move(content->headers),
-                              payload_of(*content, given.body)});
+    result.replies.push_back({*infos_.get(node_.peers, given.from), given.status,
+                              std::move(content->headers), payload_of(*content, given.body)});
   }
   return result;
 }
@@ -254,20 +254,21 @@ void Messaging::reply(const std::shared_ptr<detail::OpenRequest>& request, const
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
   if (!body) return done->fail(body.error());
   if (!request || !request->claim()) return done->fail(errc::not_awaited);
-  const auto settle = [this, request] {
-    request->keep();
-    memberships_.requests().settled(request->id());
+  const auto settle = [this](detail::OpenRequest& open) {
+    open.keep();
+    memberships_.requests().settled(open.id());
   };
-  const auto finish = [request, done, settle](boost::system::error_code error) {
+  auto finish = [request, done, settle](boost::system::error_code error) {
     if (error == errc::queue_full) {
       request->release();
     } else if (!request->settled()) {
-      settle();
+      settle(*request);
     }
     done->complete(error);
   };
   // The subscription is free for its next request without waiting for the acknowledgement.
-  if (node_.scribe().reply(request->id(), options.status, std::move(*body), finish)) settle();
+  if (node_.scribe().reply(request->id(), options.status, std::move(*body), std::move(finish)))
+    settle(*request);
   node_.after_input();
 }
 

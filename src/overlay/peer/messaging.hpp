@@ -6,6 +6,7 @@
 #include <canopy/request.hpp>
 
 #include "overlay/peer/common/batch_outcome.hpp"
+#include "overlay/peer/common/peer_info_cache.hpp"
 #include "overlay/peer/offline_hold.hpp"
 #include "overlay/peer/publish_gate.hpp"
 #include "overlay/peer/subscriptions/pattern_subscriptions.hpp"
@@ -32,6 +33,9 @@ class Messaging {
   void publish(const GroupName& group, wire::Batch batch, std::uint32_t offset,
                const PublishOptions& options, const BatchObserverRef& done, bool named,
                wire::LabelsRef labels);
+  void prefetch_publishes(std::span<const std::string_view, 4> names) {
+    node_.scribe().prefetch_publishes(names);
+  }
   PublishGate& gate() noexcept { return gate_; }
   OfflineHold& hold() noexcept { return offline_; }
   HeadStarts& head_starts() noexcept { return memberships_.head_starts(); }
@@ -66,6 +70,7 @@ class Messaging {
   delivery::Parts& interest_;
   OfflineHold& offline_;
   PublishGate gate_;
+  mutable PeerInfoCache infos_;
 };
 
 }  // namespace canopy::node

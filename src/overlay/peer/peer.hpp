@@ -60,7 +60,7 @@ class Peer final : private scribe::Events {
   // scribe::Events
   void multicast(const wire::Multicast& message) override;
   bool defers_ack(const wire::Multicast& message) override { return interest_.defers_ack(message); }
-  void prefetch(std::span<const Id> groups) override { memberships_.prefetch(groups); }
+  void prefetch(const Upcoming& groups) override { memberships_.prefetch(groups); }
   void gap(const Id& group, const scribe::Missed& missed) override {
     memberships_.gap(group, missed);
   }

@@ -103,6 +103,10 @@ bool Scribe::was_used_unlisted(const wire::GroupName& name) const {
   return parts_->publisher.was_used_unlisted(group_id(name, parts_->core.pastry.config().id_bits));
 }
 
+void Scribe::prefetch_publishes(std::span<const std::string_view, 4> names) {
+  parts_->publisher.prefetch(names);
+}
+
 void Scribe::break_chain(std::uint64_t chain) { parts_->publisher.break_chain(chain); }
 
 void Scribe::acknowledge(const wire::MessageId& message) {

@@ -74,6 +74,8 @@ class Scribe final : public pastry::Application {
   // See OutageMemory.
   bool is_peer_missing();
   bool was_used_unlisted(const wire::GroupName& name) const;
+  // The names of the next publishes, in their order. It is only a hint for the processor's cache.
+  void prefetch_publishes(std::span<const std::string_view, 4> names);
   // A publish of this chain has failed before it came here.
   void break_chain(std::uint64_t chain);
   // See Events::defers_ack().

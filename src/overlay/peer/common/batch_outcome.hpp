@@ -15,6 +15,14 @@ struct BatchOutcome {
   std::uint32_t count = 0;
   boost::system::error_code error = {};
   PublishResult first = {};
+  // Stands for `first.root` until the observer calls fill_root(), on the thread that frees the
+  // copy.
+  std::shared_ptr<const PeerInfo> root = nullptr;
+
+  void fill_root() {
+    if (root) first.root = *root;
+    root = nullptr;
+  }
 };
 
 using BatchCompletion = std::function<void(BatchOutcome)>;
@@ -29,7 +37,10 @@ using BatchObserverRef = std::shared_ptr<BatchObserver>;
 
 struct CallingObserver final : BatchObserver {
   explicit CallingObserver(BatchCompletion given) : done(std::move(given)) {}
-  void report(BatchOutcome&& outcome) override { done(std::move(outcome)); }
+  void report(BatchOutcome&& outcome) override {
+    outcome.fill_root();
+    done(std::move(outcome));
+  }
   BatchCompletion done;
 };
 

@@ -78,7 +78,7 @@ class Memberships {
   // --- From the tree ---
   // So many subscriptions owe a reply, if it asks for any.
   std::size_t multicast(const wire::Multicast& message);
-  void prefetch(std::span<const Id> ids) const;
+  void prefetch(const scribe::Events::Upcoming& ids) const;
   // Another root may have numbered messages while these subscribers were away.
   void warn_resumed(const Id& id, LossCause cause);
   void gap(const Id& group, const scribe::Missed& missed);

@@ -2,8 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <boost/container/small_vector.hpp>
-
 #include "base/find.hpp"
 #include "base/prefetch.hpp"
 #include "overlay/peer/common/shared_content.hpp"
@@ -16,19 +14,16 @@
 
 namespace canopy::node {
 
-void Memberships::prefetch(std::span<const Id> ids) const {
-  boost::container::small_vector<const Group*, 32> groups;
-  for (const Id& id : ids)
-    if (const Group* group = find_mapped(groups_, id))
-      prefetch_objects(*groups.emplace_back(group));
-  for (const Group* group : groups)
-    if (!group->subscriptions.empty()) prefetch_objects(group->subscriptions.front());
-  for (const Group* group : groups)
-    if (!group->subscriptions.empty())
-      prefetch_objects(group->subscriptions.front().subscription());
-  for (const Group* group : groups)
-    if (!group->subscriptions.empty())
-      group->subscriptions.front().subscription().prefetch_receive();
+void Memberships::prefetch(const scribe::Events::Upcoming& ids) const {
+  const auto first_of = [this](const Id* id) -> const Follower* {
+    const Group* group = id ? find_mapped(groups_, *id) : nullptr;
+    return group && !group->subscriptions.empty() ? group->subscriptions.data() : nullptr;
+  };
+  if (ids[4]) groups_.prefetch_slot(*ids[4]);
+  if (ids[3]) groups_.prefetch_entry(*ids[3]);
+  if (const Follower* follower = first_of(ids[2])) prefetch_objects(*follower);
+  if (const Follower* follower = first_of(ids[0])) follower->subscription().prefetch_receive();
+  if (const Follower* follower = first_of(ids[1])) follower->subscription().prefetch();
 }
 
 std::size_t Memberships::multicast(const wire::Multicast& multicast) {

@@ -87,6 +87,13 @@ void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive>
   }
 }
 
+void SubscriptionState::prefetch() const noexcept {
+  constexpr std::size_t hot_bytes = 352;  // including the mutex of a subclass
+  prefetch_bytes(this, 1);
+  prefetch_objects(options_.queue_bytes_max, options_.shared_room, options_.positions);
+  prefetch_bytes(&client_, hot_bytes);
+}
+
 void SubscriptionState::prefetch_receive() const noexcept {
   constexpr std::size_t receive_bytes = 192;
   if (const void* receive = latest_receive_.load(std::memory_order_relaxed))
@@ -536,14 +543,19 @@ void SubscriptionState::take_part(Fifo<Queued>& queue, std::uint32_t count,
   if (run.count == 0) queue.pop();
 }
 
+// `loss_number` belongs to the last of these messages, or is 0.
+void SubscriptionState::advance_position(const Message& first, std::uint32_t count,
+                                         std::uint64_t loss_number) noexcept {
+  if (first.epoch != 0 && !first.last) position_ = {first.epoch, first.position + count - 1};
+  // A best-effort subscriber whose group has become durable resumes in the log.
+  if (loss_number != 0 && options_.positions && !durable::is_log_epoch(position_.epoch))
+    position_ = {0, loss_number};
+}
+
 void SubscriptionState::advance_position(const Queued& queued, std::uint32_t count) noexcept {
   if (const auto* message = std::get_if<Message>(&queued.event)) {
-    if (message->epoch != 0 && !message->last)
-      position_ = {message->epoch, message->position + count - 1};
-    // A best-effort subscriber whose group has become durable resumes in the log.
-    if (queued.position.sequence != 0 && options_.positions &&
-        !durable::is_log_epoch(position_.epoch))
-      position_ = {0, queued.position.sequence - (queued.count - count)};
+    const std::uint64_t last = queued.position.sequence;
+    advance_position(*message, count, last == 0 ? 0 : last - (queued.count - count));
   } else if (const auto* gap = std::get_if<Gap>(&queued.event); gap && gap->last != 0) {
     position_ = {gap->epoch, gap->last};
   } else if (queued.position != StreamPosition{}) {
@@ -587,12 +599,11 @@ bool SubscriptionState::give_at_once(Lock& lock, Message& run, std::uint32_t cou
     return false;
   const std::size_t bytes = bytes_of(run);
   if (!accepts(bytes, count) || !waiting_->claim()) return false;
-  Queued whole{std::move(run), bytes, 0, count, {0, loss_number}};
-  advance_position(whole, count);
+  advance_position(run, count, loss_number);
   consumed_ += wire::flow_bytes(bytes - sizeof(Message), count);
   const auto operation = std::exchange(waiting_, nullptr);
   lock.unlock();
-  finish_with_run(*operation, std::get<Message>(std::move(whole.event)), count);
+  finish_with_run(*operation, std::move(run), count);
   return true;
 }
 

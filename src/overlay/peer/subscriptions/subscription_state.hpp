@@ -176,7 +176,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void on_hand_back(HandBack hook) { hand_back_ = std::move(hook); }
 
   // --- The overlay ---
-  // Loads the waiting receive into the cache, ahead of a message for it.
+  // These load what a message needs into the cache: of this object, and then the waiting receive.
+  void prefetch() const noexcept;
   void prefetch_receive() const noexcept;
   // Called once, from any thread, when the subscriber ends it.
   void on_end(std::function<void()> ended);
@@ -298,6 +299,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   Queued dequeue(Fifo<Queued>& queue);
   void take_part(Fifo<Queued>& queue, std::uint32_t count, std::vector<Event>* events);
   void advance_position(const Queued& queued, std::uint32_t count) noexcept;
+  void advance_position(const Message& first, std::uint32_t count,
+                        std::uint64_t loss_number) noexcept;
   std::optional<Delivery> take_next(bool first);
   void notify_if_drained();
   Fifo<Queued>& next_queue() noexcept;
@@ -310,27 +313,31 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
 
   const GroupName group_;
   const JoinOptions options_;
-  const std::shared_ptr<ClientProgress> client_;
-  ArrivalOrder* const order_;  // owned by the shared room
-  const std::uint64_t tag_;
   std::shared_ptr<RoomSignal> room_signal_;
-  GroupMode mode_ = GroupMode::best_effort;
   bool has_subjects_ = false;
   std::uint64_t new_consumer_at_ = 0;
-  std::atomic<std::uint64_t> lost_ = 0;
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;
-  std::atomic<std::uint64_t> access_version_ = 0;
-  std::atomic<const void*> latest_receive_ = nullptr;  // may dangle; it is only prefetched
-  std::atomic<bool> sealed_ = false;                   // by withdraw_work()
+  std::atomic<bool> sealed_ = false;  // by withdraw_work()
   std::atomic<bool> holds_requests_ = false;
   HandBack hand_back_;
 
-  // Guarded by lock().
   std::atomic<bool> became_direct_ = false;
+  // These three are guarded by lock().
   std::list<Message> held_requests_;  // they count in requests_
   std::function<void()> ended_;
   std::function<void()> drained_;
+
+  // Every message uses the members from here on, so they share few cache lines.
+  const std::shared_ptr<ClientProgress> client_;
+  ArrivalOrder* const order_;  // owned by the shared room
+  const std::uint64_t tag_;
+  std::atomic<std::uint64_t> lost_ = 0;
+  std::atomic<std::uint64_t> access_version_ = 0;
+  std::atomic<const void*> latest_receive_ = nullptr;  // may dangle; it is only prefetched
+  GroupMode mode_ = GroupMode::best_effort;
+
+  // Guarded by lock().
   bool refused_ = false;            // has had no room since drained_ was called
   bool queue_limits_room_ = false;  // so taking from it raises room_signal_
   bool paced_ = false;

@@ -3,6 +3,7 @@
 // implementations may call Scribe.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <span>
 #include <string>
@@ -52,8 +53,9 @@ class Events {
   // Whether this node's member acknowledges a tracked multicast only with Scribe::acknowledge(),
   // instead of on arrival. Must not call Scribe.
   virtual bool defers_ack(const wire::Multicast& /*message*/) { return false; }
-  // Multicasts of these groups follow. It is only a hint for the processor's cache.
-  virtual void prefetch(std::span<const Id> /*groups*/) {}
+  // The groups of the next multicasts, or null. It is only a hint for the processor's cache.
+  using Upcoming = std::array<const Id*, 5>;
+  virtual void prefetch(const Upcoming& /*groups*/) {}
   // In an ordered group: these would come now, and cannot be got any more.
   virtual void gap(const Id& /*group*/, const Missed& /*missed*/) {}
   // In a best-effort group: messages did not arrive. A count of 0 means that the number is unknown.

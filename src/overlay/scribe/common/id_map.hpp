@@ -12,6 +12,7 @@
 
 #include "base/assert.hpp"
 #include "base/id.hpp"
+#include "overlay/scribe/common/id_index.hpp"
 
 namespace canopy::scribe {
 
@@ -40,13 +41,20 @@ class IdMap {
 
   iterator find(const Id& id) {
     if (!index_) return entries_.find(id);
-    const auto found = index_->find(id);
-    return found == index_->end() ? entries_.end() : found->second;
+    const iterator* found = index_->find(id);
+    return found ? *found : entries_.end();
   }
   const_iterator find(const Id& id) const {
     if (!index_) return entries_.find(id);
-    const auto found = index_->find(id);
-    return found == index_->end() ? entries_.end() : const_iterator(found->second);
+    const iterator* found = index_->find(id);
+    return found ? const_iterator(*found) : entries_.end();
+  }
+  // As in IdIndex.
+  void prefetch_slot(const Id& id) const noexcept {
+    if (index_) index_->prefetch_slot(id);
+  }
+  void prefetch_entry(const Id& id) const noexcept {
+    if (index_) index_->prefetch_entry(id);
   }
   bool contains(const Id& id) const { return find(id) != end(); }
   T& at(const Id& id) {
@@ -61,10 +69,10 @@ class IdMap {
     if (const auto found = find(id); found != end()) return {found, false};
     const auto added = entries_.try_emplace(id, std::forward<Arguments>(arguments)...);
     if (index_) {
-      index_->emplace(id, added.first);
+      index_->insert(added.first);
     } else if (size() >= indexed_from) {
-      index_ = std::make_unique<IdHashMap<iterator>>();
-      for (auto entry = begin(); entry != end(); ++entry) index_->emplace(entry->first, entry);
+      index_ = std::make_unique<Index>();
+      for (auto entry = begin(); entry != end(); ++entry) index_->insert(entry);
     }
     return added;
   }
@@ -86,10 +94,14 @@ class IdMap {
   }
 
  private:
+  struct KeyOf {
+    const Id& operator()(iterator entry) const noexcept { return entry->first; }
+  };
+  using Index = IdIndex<iterator, KeyOf>;
   static constexpr std::size_t indexed_from = 32;
 
   std::map<Id, T> entries_;
-  std::unique_ptr<IdHashMap<iterator>> index_;
+  std::unique_ptr<Index> index_;
 };
 
 }  // namespace canopy::scribe

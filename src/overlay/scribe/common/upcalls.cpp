@@ -1,23 +1,33 @@
 #include "overlay/scribe/common/upcalls.hpp"
 
+#include <algorithm>
+
+#include "base/prefetch.hpp"
 #include "overlay/scribe/common/events.hpp"
 
 namespace canopy::scribe {
 
 void Upcalls::run(Events& events) {
+  constexpr std::size_t kept_multicasts_max = 64;
   if (running_) return;
   running_ = true;
   auto told = std::exchange(waiting_, {});
   std::size_t multicasts = 0;
-  if (told.size() > 2) {
-    std::array<Id, 32> groups;
-    for (const auto& upcall : told) {
-      const auto* message = std::get_if<wire::Multicast>(&upcall);
-      if (message && multicasts < groups.size()) groups[multicasts++] = message->group;
-    }
-    events.prefetch({groups.data(), multicasts});
-  }
+  Events::Upcoming upcoming{};
+  std::size_t ahead = 0;
+  const auto look_ahead = [&] {
+    std::shift_left(upcoming.begin(), upcoming.end(), 1);
+    const auto* message =
+        ahead < told.size() ? std::get_if<wire::Multicast>(&told[ahead++]) : nullptr;
+    if (message) prefetch_bytes(message->body.data(), 1);
+    upcoming.back() = message ? &message->group : nullptr;
+    if (message && multicasts < kept_multicasts_max) ++multicasts;
+    if (multicasts != 0) events.prefetch(upcoming);
+  };
+  const bool looks_ahead = told.size() > 2;
+  for (std::size_t step = 0; looks_ahead && step < upcoming.size(); ++step) look_ahead();
   for (const auto& upcall : told) {
+    if (looks_ahead) look_ahead();
     if (const auto* message = std::get_if<wire::Multicast>(&upcall)) {
       events.multicast(*message);
     } else if (const auto* gap = std::get_if<Gap>(&upcall)) {

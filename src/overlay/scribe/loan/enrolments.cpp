@@ -1,7 +1,5 @@
 #include "overlay/scribe/loan/enrolments.hpp"
 
-#include <boost/container/small_vector.hpp>
-
 #include "base/find.hpp"
 #include "base/prefetch.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
@@ -178,19 +176,27 @@ bool Enrolments::is_ahead_of_tree(const Group& group, const Enrolment& enrolment
   return same_reign(latest, batch.number) && latest < batch.number - batch.count;
 }
 
-void Enrolments::prefetch(PeerRef from, std::span<const std::uint32_t> serials) {
-  boost::container::small_vector<const Id*, 32> ids;
-  boost::container::small_vector<const Group*, 32> groups;
-  for (const std::uint32_t serial : serials) {
-    if (const Enrolment* enrolment = find({from, serial})) {
-      prefetch_objects(*enrolment);
-      ids.push_back(&enrolment->group);
-    }
+Id Enrolments::prefetch(const wire::LoanRef& loan) {
+  const Enrolment* enrolment = find(loan);
+  if (!enrolment) return {};
+  prefetch_objects(*enrolment);
+  return enrolment->group;
+}
+
+void Enrolments::prefetch(std::span<const Id> groups, std::ptrdiff_t next) const {
+  const auto ahead = [&](std::ptrdiff_t distance) {
+    const auto index = static_cast<std::size_t>(next + distance);
+    return index < groups.size() ? &groups[index] : nullptr;
+  };
+  if (const Id* id = ahead(prefetch_distance)) {
+    table_.groups.prefetch_slot(*id);
+    table_.last.prefetch_slot(*id);
   }
-  for (const Id* id : ids)
-    if (const Group* group = table_.find(*id)) prefetch_objects(*groups.emplace_back(group));
-  for (const Id* id : ids) table_.last.prefetch(*id);
-  for (const Group* group : groups) {
+  if (const Id* id = ahead(4)) {
+    table_.groups.prefetch_entry(*id);
+    table_.last.prefetch_entry(*id);
+  }
+  if (const Group* group = ahead(1) ? table_.find(*ahead(1)) : nullptr) {
     if (group->losses) prefetch_objects(*group->losses);
     if (group->inbox) prefetch_objects(*group->inbox);
   }
@@ -242,7 +248,7 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
                           .chain = batch.chain};
   message.chain.continues = batch.index != 0;
   group.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
-  table_.passed(message);
+  table_.passed(message, &group);
   losses_.recovery()->receiver().offer(group, std::move(message));
   if (std::exchange(enrolment.lacks_last, false)) finish_fetches();
 }

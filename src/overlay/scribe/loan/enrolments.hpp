@@ -34,7 +34,11 @@ class Enrolments {
 
   // --- From holders ---
 
-  void prefetch(PeerRef from, std::span<const std::uint32_t> serials);
+  // The loan's group, or zero. It prefetches the enrolment.
+  Id prefetch(const wire::LoanRef& loan);
+  // Call before each batch of a run, with the groups of all. `next` starts at -prefetch_distance.
+  static constexpr std::ptrdiff_t prefetch_distance = 6;
+  void prefetch(std::span<const Id> groups, std::ptrdiff_t next) const;
   void on_batch(PeerRef from, const Batch& batch, Buffer body);
   void on_sync(PeerRef from, const Sync& sync);
   void on_last(const wire::LoanCall& call);

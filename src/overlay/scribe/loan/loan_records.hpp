@@ -95,7 +95,8 @@ void for_each_serial(const Serials& serials, const auto& visit) {
 class BatchEncoder {
  public:
   const Buffer& encode(const Batch& batch) {
-    if (batch == std::exchange(latest_, batch)) return encoded_;
+    if (batch == latest_) return encoded_;
+    latest_ = batch;
     packer_.out.clear();
     packer_(Record(batch));
     const std::string_view bytes = packer_.out.view();

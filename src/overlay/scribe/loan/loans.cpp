@@ -1,6 +1,11 @@
 #include "overlay/scribe/loan/loans.hpp"
 
 namespace canopy::scribe {
+namespace {
+
+constexpr std::size_t slice_records = 64;
+
+}  // namespace
 
 void Loans::on_tree_news(Group& group, const Id& id, const wire::LoanRef& before,
                          std::uint64_t latest) {
@@ -85,7 +90,6 @@ void Loans::pass_up(const Group& group, wire::LoanCall call) {
 
 void Loans::on(PeerRef from, const wire::LoanData& data) {
   borrower_.heard_from(from);
-  constexpr std::size_t slice_records = 32;
   const auto collect = [&](const loan::Record& record, Buffer&& body) {
     records_.emplace_back(record, std::move(body));
     if (records_.size() < slice_records) return;
@@ -99,21 +103,26 @@ void Loans::on(PeerRef from, const wire::LoanData& data) {
 
 // With thousands of groups, most of the time would go to cache misses, one after the other.
 void Loans::handle_records(PeerRef from) {
+  boost::container::small_vector<Id, slice_records> groups;
+  boost::container::small_vector<std::uint32_t, slice_records> receipts;
   if (records_.size() > 2) {
-    boost::container::small_vector<std::uint32_t, 32> batches;
-    boost::container::small_vector<std::uint32_t, 32> receipts;
     for (const auto& [record, body] : records_) {
-      if (const auto* batch = std::get_if<loan::Batch>(&record)) batches.push_back(batch->serial);
+      if (const auto* batch = std::get_if<loan::Batch>(&record))
+        groups.push_back(enrolments_.prefetch({from, batch->serial}));
       if (const auto* receipt = std::get_if<loan::Receipt>(&record))
         receipts.push_back(receipt->serial);
     }
-    enrolments_.prefetch(from, {batches.data(), batches.size()});
-    borrower_.prefetch({receipts.data(), receipts.size()});
   }
+  const std::span<const Id> of_batches(groups.data(), groups.size());
+  std::span<const std::uint32_t> receipts_left(receipts.data(), receipts.size());
+  std::ptrdiff_t next_batch = groups.empty() ? 0 : -loan::Enrolments::prefetch_distance;
+  while (next_batch < 0) enrolments_.prefetch(of_batches, next_batch++);
   for (auto& [record, body] : records_) {
     if (const auto* batch = std::get_if<loan::Batch>(&record)) {
+      enrolments_.prefetch(of_batches, next_batch++);
       enrolments_.on_batch(from, *batch, std::move(body));
     } else if (const auto* receipt = std::get_if<loan::Receipt>(&record)) {
+      if (!receipts_left.empty()) borrower_.prefetch(receipts_left = receipts_left.subspan(1));
       borrower_.on_receipt(from, *receipt);
     } else if (const auto* sync = std::get_if<loan::Sync>(&record)) {
       enrolments_.on_sync(from, *sync);

@@ -58,6 +58,8 @@ class Publisher final : public loan::TreePublishes {
   // Returns the id of the last message; zero if it cannot be sent, which `done` is told.
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                           PublishCompletion done, const PublishTerms& terms);
+  // See Scribe::prefetch_publishes().
+  void prefetch(std::span<const std::string_view, 4> names);
   void break_chain(std::uint64_t chain) { chains_.break_at(chain); }
   bool is_broken(std::uint64_t chain) const { return chains_.is_broken(chain); }
   bool is_peer_missing() { return outages_ && outages_->is_peer_missing(); }

@@ -68,6 +68,21 @@ loan::Borrower::Loan* Publisher::ready_loan(const wire::GroupName& name, wire::A
   return is_ready ? loan : nullptr;
 }
 
+void Publisher::prefetch(std::span<const std::string_view, 4> names) {
+  if (!loans_.loans) return;
+  const loan::Borrower& borrower = loans_.loans->borrower();
+  const recovery::SendHistory& history = recovery_->source().history();
+  if (const auto* loan = borrower.guess(names[3])) prefetch_objects(*loan);
+  if (const auto* loan = borrower.guess(names[2])) {
+    history.streams().prefetch_slot(loan->group);
+    prefetch_target(loan->last.body.slab(), 1);
+    if (loan->kept.capacity() != 0)
+      prefetch_bytes(loan->kept.array_one().first, sizeof(loan::Sender::Kept));
+  }
+  if (const auto* loan = borrower.guess(names[1])) history.streams().prefetch_entry(loan->group);
+  if (const auto* loan = borrower.guess(names[0])) history.prefetch_end(loan->group);
+}
+
 void Publisher::send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& message) {
   static_assert(loan::Batch::in_filters == recovery::KeptBatch::in_filters &&
                 loan::Batch::in_routes == recovery::KeptBatch::in_routes);

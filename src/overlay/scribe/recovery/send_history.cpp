@@ -64,6 +64,15 @@ wire::Chain SendHistory::add(const Id& group, std::uint64_t last_id, std::uint32
   return chain;
 }
 
+void SendHistory::prefetch_end(const Id& group) const {
+  constexpr std::uint32_t small_batch_bytes = 192;
+  const Stream* stream = find_mapped(streams_, group);
+  if (stream == nullptr) return;
+  const Block& block = stream->newest;
+  prefetch_bytes(block.bytes.get() + block.used,
+                 std::min(block.capacity - block.used, small_batch_bytes));
+}
+
 // Blocks grow with their stream, so that neither their unused ends nor their number matter.
 void SendHistory::start_block(Stream& stream, std::size_t size) {
   Block& block = stream.newest;

@@ -44,6 +44,8 @@ class SendHistory {
   // `flags` are those of KeptBatch.
   wire::Chain add(const Id& group, std::uint64_t last_id, std::uint32_t count, std::uint16_t flags,
                   std::string_view body, MonoTime now);
+  // Prefetches the memory that add() will write to.
+  void prefetch_end(const Id& group) const;
   // The publish of that batch has failed, so members are to skip it.
   void withdraw(const Id& group, const wire::Chain& chain, std::uint32_t count);
   // The kept batches with indexes in (after, until], up to about `bytes_max`. Leaves Page::stream

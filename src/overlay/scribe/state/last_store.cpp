@@ -6,9 +6,8 @@
 #include <utility>
 
 #include "base/lazy.hpp"
-#include "base/prefetch.hpp"
 #include "overlay/scribe/common/access.hpp"
-#include "overlay/scribe/common/id_map.hpp"
+#include "overlay/scribe/common/id_index.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -28,6 +27,7 @@ struct Kept {
   wire::Position newest;  // known of, perhaps elsewhere
   MonoTime came{};
   bool settled = true;
+  bool busy = false;    // among many groups, it has had a further message since the last settling
   bool checked = true;  // against an access list
 };
 
@@ -59,16 +59,18 @@ wire::Position stamp_of(const wire::Multicast& message) noexcept {
 
 struct LastStore::State {
   using List = std::list<Kept>;
+  struct GroupOf {
+    const Id& operator()(List::iterator entry) const noexcept { return entry->message.group; }
+  };
 
   // A group without a message counts as the oldest.
   List::iterator entry(const Id& group) {
-    const auto [known, fresh] = by_group.try_emplace(group);
-    if (fresh) {
-      known->second = kept.emplace(kept.begin());
-      known->second->message.group = group;
-      bytes += bytes_kept(*known->second);
-    }
-    return known->second;
+    if (const auto* known = by_group.find(group)) return *known;
+    const auto added = kept.emplace(kept.begin());
+    added->message.group = group;
+    by_group.insert(added);
+    bytes += bytes_kept(*added);
+    return added;
   }
   void put(List::iterator to, wire::LastReply message) {
     bytes -= bytes_kept(*to);
@@ -76,8 +78,8 @@ struct LastStore::State {
     to->newest = to->message.stamp;
     bytes += bytes_kept(*to);
     // Among many groups, the order within one settling interval is not worth keeping.
-    if (std::exchange(to->settled, false) || kept.size() < many_groups)
-      kept.splice(kept.end(), kept, to);
+    to->busy = !std::exchange(to->settled, false) && kept.size() >= many_groups;
+    if (!to->busy) kept.splice(kept.end(), kept, to);
   }
   void drop(List::iterator which) {
     bytes -= bytes_kept(*which);
@@ -86,9 +88,10 @@ struct LastStore::State {
   }
 
   List kept;  // in the order in which their messages came
-  IdHashMap<List::iterator> by_group;
+  IdIndex<List::iterator, GroupOf> by_group;
   std::size_t bytes = 0;
   MonoTime settle_at = never;
+  Duration settle_interval{};
 };
 
 LastStore::LastStore() noexcept = default;
@@ -109,6 +112,7 @@ void LastStore::passed(const wire::Multicast& message, const Config& config, Mon
   all.put(kept, std::move(reply));
   kept->came = now;
   kept->checked = checked;
+  all.settle_interval = config.heartbeat_interval;
   if (all.settle_at == never) all.settle_at = now + config.heartbeat_interval;
   while (all.bytes > config.last_bytes_max && !all.kept.empty()) {
     ++counters.last_dropped;
@@ -130,7 +134,7 @@ bool LastStore::heard_of(const Id& group, const wire::Position& stamp) {
 }
 
 bool LastStore::forget_unchecked(const Id& group, const wire::Grant& publishers) {
-  if (!state_ || !state_->by_group.contains(group)) return false;
+  if (!state_ || !state_->by_group.find(group)) return false;
   const auto kept = state_->entry(group);
   if (std::exchange(kept->checked, true)) return false;
   if (!grants(publishers, kept->message.id.publisher)) state_->drop(kept);
@@ -138,49 +142,62 @@ bool LastStore::forget_unchecked(const Id& group, const wire::Grant& publishers)
 }
 
 void LastStore::disbelieve(const Id& group) {
-  if (!state_ || !state_->by_group.contains(group)) return;
+  if (!state_ || !state_->by_group.find(group)) return;
   Kept& kept = *state_->entry(group);
   kept.newest = kept.message.stamp;
 }
 
 std::optional<wire::LastReply> LastStore::find(const Id& group) const {
   if (!state_) return std::nullopt;
-  const auto found = state_->by_group.find(group);
-  if (found == state_->by_group.end()) return std::nullopt;
-  const Kept& kept = *found->second;
+  const auto* found = state_->by_group.find(group);
+  if (!found) return std::nullopt;
+  const Kept& kept = **found;
   if (!kept.message.found || later(kept.newest, kept.message.stamp)) return std::nullopt;
   return kept.message;
 }
 
 wire::Position LastStore::newest(const Id& group) const {
   if (!state_) return {};
-  const auto found = state_->by_group.find(group);
-  return found == state_->by_group.end() ? wire::Position{} : found->second->newest;
+  const auto* found = state_->by_group.find(group);
+  return found ? (*found)->newest : wire::Position{};
 }
 
-void LastStore::prefetch(const Id& group) const {
-  if (!state_) return;
-  const auto found = state_->by_group.find(group);
-  if (found != state_->by_group.end()) prefetch_objects(*found->second);
+void LastStore::prefetch_slot(const Id& group) const {
+  if (state_) state_->by_group.prefetch_slot(group);
+}
+
+void LastStore::prefetch_entry(const Id& group) const {
+  if (state_) state_->by_group.prefetch_entry(group);
 }
 
 void LastStore::forget(const Id& group) {
   if (!state_) return;
-  const auto found = state_->by_group.find(group);
-  if (found != state_->by_group.end()) state_->drop(found->second);
+  const auto* found = state_->by_group.find(group);
+  if (found) state_->drop(*found);
 }
 
 MonoTime LastStore::settle_at() const noexcept { return state_ ? state_->settle_at : never; }
 
-// Those that have come since are at the end of the list.
+// Those that have come since are at the end of the list. A busy group's message stays there for
+// another interval, because the next one would replace its copy at once.
 void LastStore::settle() {
   if (!state_) return;
-  state_->settle_at = never;
-  for (auto kept = state_->kept.rbegin(); kept != state_->kept.rend(); ++kept) {
-    if (std::exchange(kept->settled, true)) return;
+  const MonoTime due = std::exchange(state_->settle_at, never);
+  State::List& all = state_->kept;
+  State::List busy;
+  for (auto end = all.end(); end != all.begin() && !std::prev(end)->settled;) {
+    const auto kept = std::prev(end);
+    if (std::exchange(kept->busy, false)) {
+      busy.splice(busy.begin(), all, kept);
+      continue;
+    }
+    end = kept;
+    kept->settled = true;
     Buffer& body = kept->message.body;
     if (!body.empty() && body.size() < small_last_body) body = Buffer::copy_of(body.view());
   }
+  if (!busy.empty()) state_->settle_at = due + state_->settle_interval;
+  all.splice(all.end(), busy);
 }
 
 }  // namespace canopy::scribe

@@ -56,7 +56,9 @@ class LastStore {
   // The stamp of the latest one that is known of.
   wire::Position newest(const Id& group) const;
 
-  void prefetch(const Id& group) const;
+  // As in IdIndex.
+  void prefetch_slot(const Id& group) const;
+  void prefetch_entry(const Id& group) const;
   void forget(const Id& group);
   // Forgets a message that passed while the group had no access list, unless the grant names its
   // publisher. Returns whether there was such a message, whoever had published it.
