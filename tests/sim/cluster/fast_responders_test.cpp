@@ -100,7 +100,7 @@ TEST_F(FastResponders, NearRequestersAreServedDuringADistantStream) {
   }
   await_replies(15s);
   for (const SentRecord& request : sent())
-    EXPECT_LT(request.completed_at - request.sent_at, 1s) << request.node;
+    ASSERT_LT(request.completed_at - request.sent_at, 1s) << request.node;
 }
 
 TEST_F(FastResponders, SeveralRequestersGetEachReplyWithFewOffers) {
@@ -113,15 +113,14 @@ TEST_F(FastResponders, SeveralRequestersGetEachReplyWithFewOffers) {
   EXPECT_LT(cluster->simulation().peer(other).scribe().counters().anycast_offers, 2000U);
 }
 
-TEST_F(FastResponders, ARequesterOfAnOlderReleaseIsServedDuringABurst) {
-  // Such a peer makes no offers, and its searches deliver the requests.
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
-  const_cast<scribe::Config&>(cluster->simulation().peer(2).scribe().config()).balances_anycasts =
-      false;
-  ASSERT_TRUE(cluster->simulation().peer(requester).scribe().config().balances_anycasts);
+TEST_F(FastResponders, TheSearchesOfOlderReleasesKeepItsLimit) {
   const auto& responder = respond(1, quick);
   ask(2000, requester);
-  cluster->run_for(10 * round_trip);
+  await_replies(1s);
+  // From now on, requesters make no offers, and their searches deliver the requests.
+  const scribe::Config& shared = cluster->simulation().peer(2).scribe().config();
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
+  const_cast<scribe::Config&>(shared).balances_anycasts = false;
   ask(10, 2);
   await_replies(3s);
   EXPECT_EQ(numbers(responder).size(), 2010U);

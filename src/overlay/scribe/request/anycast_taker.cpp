@@ -74,7 +74,7 @@ bool AnycastTaker::invite(const wire::Anycast& search) {
   const AnycastRoom room = room_of(service, false);
   // A search looks for a responder that is free, unless it answers a call.
   const Waiter* known = find(service, search.origin, search.sender.line);
-  const bool may_hold = known && known->called && room_to_hold(service, room, search.origin) != 0;
+  const bool may_hold = known && known->called && room_to_hold(service, room, *known) != 0;
   const std::uint32_t free =
       search.sender.patient
           ? room_for(service, waiter_for(search), std::max(room.messages, may_hold ? 1U : 0U))
@@ -218,7 +218,7 @@ bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
     state_->held.note_offer(offer, room.messages <= (offer.next_sequence != 0 ? 1 : 0));
   const auto room_with = [&](std::uint32_t windows) {
     if (!offer.patient) return room.messages;
-    return room_for(service, waiter, room.messages + room_to_hold(service, room, from, windows));
+    return room_for(service, waiter, room.messages + room_to_hold(service, room, waiter, windows));
   };
   receipt.room = room_with(1);
   // The origin goes by an earlier window, which may have been somewhat larger.
@@ -283,16 +283,17 @@ std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
 
 // --- Held requests ---
 
-// The nearest origin that waits decides, or it would never find the responder free.
+// The nearest origin that has waited longer decides, or it would never find the responder free.
 std::uint32_t AnycastTaker::room_to_hold(const Service& service, const AnycastRoom& room,
-                                         PeerRef origin, std::uint32_t windows) const {
+                                         const Waiter& waiter, std::uint32_t windows) const {
   if (!room.holds_requests) return 0;
   const HeldRequests& held = state_->held;
-  std::uint32_t window = held.window(service.first, origin);
-  if (window == 0) return 0;
+  std::uint32_t window = held.window(service.first, waiter.origin);
   if (const auto* line = find_mapped(state_->waiting, service)) {
-    for (const Waiter& waiter : *line)
-      window = std::min(window, held.window(service.first, waiter.origin));
+    for (const Waiter& other : *line) {
+      if (window == 0 || other.since >= waiter.since) break;
+      window = std::min(window, held.window(service.first, other.origin));
+    }
   }
   const auto rest = [](std::uint32_t limit, std::size_t used) {
     return limit - static_cast<std::uint32_t>(std::min<std::size_t>(limit, used));
@@ -419,12 +420,14 @@ void AnycastTaker::call_waiters(const Service& service) {
   const auto found = state_->waiting.find(service);
   if (found == state_->waiting.end()) return;
   std::vector<Waiter>& line = found->second;
-  AnycastRoom room = room_of(service, true);
-  room.messages += room_to_hold(service, room, line.front().origin);
-  const auto served = static_cast<std::uint32_t>(std::min<std::size_t>(room.messages, line.size()));
-  for (std::uint32_t place = 0; place < served; ++place) {
+  const AnycastRoom room = room_of(service, true);
+  for (std::uint32_t place = 0; place < line.size(); ++place) {
     Waiter& waiter = line[place];
-    if (std::exchange(waiter.called, true)) continue;
+    if (waiter.called) continue;
+    const std::uint32_t free = room.messages + room_to_hold(service, room, waiter);
+    if (place >= free) return;
+    const auto served = static_cast<std::uint32_t>(std::min<std::size_t>(free, line.size()));
+    waiter.called = true;
     // An origin that hangs must not keep the member idle.
     waiter.expires = core_.now() + core_.config.request_retry_interval / call_wait_share +
                      2 * core_.pastry.round_trip(waiter.origin).value_or(Duration::zero());
@@ -433,7 +436,7 @@ void AnycastTaker::call_waiters(const Service& service) {
     const wire::AnycastInvitation call{.group = service.first,
                                        .line = waiter.line,
                                        .wants_reply = service.second,
-                                       .room = (room.messages - 1 - place) / served + 1,
+                                       .room = (free - 1 - place) / served + 1,
                                        .backlog = room.backlog,
                                        .metered = waiter.metered};
     if (waiter.origin == core_.self) {

@@ -90,7 +90,7 @@ class AnycastTaker {
   std::uint32_t take(PeerRef from, const wire::AnycastOffer& offer, std::uint32_t count);
   bool hand_to_subscriber(const wire::Anycast& message);
 
-  std::uint32_t room_to_hold(const Service& service, const AnycastRoom& room, PeerRef origin,
+  std::uint32_t room_to_hold(const Service& service, const AnycastRoom& room, const Waiter& waiter,
                              std::uint32_t windows = 1) const;
   void note_taken(const wire::MessageId& last, std::uint32_t count);
   void release_if_held(const wire::MessageId& id);
