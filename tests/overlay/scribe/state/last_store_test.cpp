@@ -132,6 +132,23 @@ TEST_F(LastStoreTest, ASmallBodyThatStaysLeavesItsBlock) {
   EXPECT_EQ(store.settle_at(), never);
 }
 
+TEST_F(LastStoreTest, AmongManyGroupsABusyOneLeavesItsBlockAnIntervalLater) {
+  const Buffer block = Buffer::copy_of(std::string(100'000, 'x'));
+  const auto pass_small = [&](int in, std::uint64_t count) {
+    wire::Multicast small = message(1, count, "", in);
+    small.body = block.slice(10, 100);
+    pass(small, now);
+  };
+  for (int in = 0; in < 300; ++in) pass_small(in, 1);
+  for (const int in : {0, 150, 299}) pass_small(in, 2);
+  store.settle();
+  EXPECT_EQ(block.slab().use_count(), 4);
+  EXPECT_EQ(store.settle_at(), now + 2 * config.heartbeat_interval);
+  store.settle();
+  EXPECT_EQ(block.slab().use_count(), 1);
+  EXPECT_EQ(store.settle_at(), never);
+}
+
 TEST_F(LastStoreTest, AForgottenGroupHasNone) {
   pass(message(1, 1), now);
   store.forget(group(0));
