@@ -27,9 +27,10 @@ class AcceptLoop {
   using Failed = std::function<void(const boost::system::error_code&)>;
 
   // An acceptor that listens already. What the callbacks use must outlive the loop.
-  AcceptLoop(Acceptor acceptor, Accepted accepted, Failed failed)
+  AcceptLoop(Acceptor acceptor, Accepted accepted, Failed failed, unsigned accepts_per_turn = 1)
       : state_(
             std::make_shared<State>(std::move(acceptor), std::move(accepted), std::move(failed))) {
+    state_->accepts_per_turn = accepts_per_turn;
     state_->acceptor.non_blocking(true);
     accept(state_);
   }
@@ -59,6 +60,7 @@ class AcceptLoop {
     boost::asio::steady_timer pause;
     Accepted accepted;
     Failed failed;
+    unsigned accepts_per_turn = 1;
     bool stopped = false;
   };
 
@@ -66,18 +68,19 @@ class AcceptLoop {
     // Asio's own accept does not set close-on-exec.
     state->acceptor.async_wait(Acceptor::wait_read, [state](boost::system::error_code error) {
       if (state->stopped) return;
-      Socket socket(state->acceptor.get_executor());
-      if (!error)
+      for (unsigned left = state->accepts_per_turn; left > 0 && !error; --left) {
+        Socket socket(state->acceptor.get_executor());
         adopt_socket(socket, state->protocol,
                      ::accept4(state->acceptor.native_handle(), nullptr, nullptr, SOCK_CLOEXEC),
                      error);
-      if (!error) {
-        state->accepted(std::move(socket));
-        if (!state->stopped) accept(state);
-      } else if (error == boost::asio::error::connection_aborted ||
-                 error == boost::asio::error::would_block ||
-                 error == boost::asio::error::interrupted || error.value() == EPROTO) {
-        accept(state);  // the caller has given up
+        if (!error) state->accepted(std::move(socket));
+        if (state->stopped) return;
+      }
+      // These errors mean that nobody is waiting, or that the caller has given up.
+      if (!error || error == boost::asio::error::connection_aborted ||
+          error == boost::asio::error::would_block || error == boost::asio::error::interrupted ||
+          error.value() == EPROTO) {
+        accept(state);
       } else {
         state->failed(error);
         wait(state);

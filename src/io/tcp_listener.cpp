@@ -52,7 +52,7 @@ std::string text_of(const Endpoint& where, std::string_view option, const error_
 }  // namespace
 
 TcpListener::TcpListener(asio::io_context& io, const Endpoint& where, const Accepted& accepted,
-                         std::string_view option)
+                         std::string_view option, unsigned accepts_per_turn)
     : endpoint_(where) {
   error_code first_error;
   for (Tcp::endpoint address : addresses_of(io, where, option)) {
@@ -71,9 +71,12 @@ TcpListener::TcpListener(asio::io_context& io, const Endpoint& where, const Acce
       continue;
     }
     endpoint_.port = acceptor.local_endpoint().port();
-    loops_.emplace_back(std::move(acceptor), accepted, [this](const error_code& failure) {
-      accept_errors_.add(failure, format_endpoint(endpoint_));
-    });
+    loops_.emplace_back(
+        std::move(acceptor), accepted,
+        [this](const error_code& failure) {
+          accept_errors_.add(failure, format_endpoint(endpoint_));
+        },
+        accepts_per_turn);
   }
   if (loops_.empty()) throw ListenError(text_of(endpoint_, option, first_error));
 }

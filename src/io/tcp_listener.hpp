@@ -25,9 +25,9 @@ class TcpListener {
 
   // Port 0 lets the system choose one. A name is resolved here and now, which
   // may take a moment: this is for start-up. `option`: where the address was given,
-  // for messages.
+  // for messages. One turn of the event loop takes up to `accepts_per_turn` waiting connections.
   TcpListener(boost::asio::io_context& io, const Endpoint& where, const Accepted& accepted,
-              std::string_view option = "--listen");
+              std::string_view option = "--listen", unsigned accepts_per_turn = 1);
 
   // The host as given, and the port in use.
   const Endpoint& endpoint() const noexcept { return endpoint_; }

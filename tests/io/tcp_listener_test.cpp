@@ -36,6 +36,20 @@ TEST(TcpListener, SaysThatAPortIsInUseAndWhatToDo) {
                 " is in use by another process: choose another --listen or stop it");
 }
 
+TEST(TcpListener, OneTurnTakesWaitingConnectionsUpToItsLimit) {
+  asio::io_context io;
+  int accepted = 0;
+  const TcpListener listener(
+      io, {"127.0.0.1", 0}, [&](Tcp::socket) { ++accepted; }, "--listen", 4);
+  std::list<Tcp::socket> callers;
+  while (callers.size() < 7)
+    callers.emplace_back(io).connect({asio::ip::address_v4::loopback(), listener.endpoint().port});
+  io.run_one();
+  EXPECT_EQ(accepted, 4);
+  while (accepted < 7) io.run_one();
+  EXPECT_EQ(listener.accept_errors(), 0U);
+}
+
 TEST(TcpListener, SaysThatAHostCannotBeListenedOn) {
   asio::io_context io;
   EXPECT_NE(failure_of(io, {"no-such-host.invalid", 0}).find("cannot be resolved"),

@@ -22,6 +22,8 @@ namespace {
 
 constexpr Duration sweep_interval_max = std::chrono::seconds(2);  // notices an outage in time
 constexpr Duration idle_before_eviction = std::chrono::seconds(1);
+// A busy peer's turns are long. If each took one connection, callers would time out and dial again.
+constexpr unsigned accepts_per_turn = 64;
 
 // Larger bulk messages are sent in fragments.
 std::size_t whole_bytes_max(const Link& link) {
@@ -84,7 +86,8 @@ Links::~Links() {
 
 Endpoint Links::listen(const Endpoint& where) {
   listener_ = std::make_unique<TcpListener>(
-      io_, where, [this](asio::ip::tcp::socket socket) { accepted(std::move(socket)); });
+      io_, where, [this](asio::ip::tcp::socket socket) { accepted(std::move(socket)); }, "--listen",
+      accepts_per_turn);
   return listener_->endpoint();
 }
 
