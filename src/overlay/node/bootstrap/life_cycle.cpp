@@ -12,6 +12,7 @@ namespace canopy::node {
 namespace {
 
 constexpr Duration majority_search_time = std::chrono::seconds(30);
+constexpr int slow_seed_patiences = 10;
 
 bool is_incompatibility(boost::system::error_code error) {
   return error == errc::wrong_cluster || error == errc::version;
@@ -99,6 +100,7 @@ bool LifeCycle::seed_offers(const std::string& seed, const Uuid& cluster, MonoTi
   }
   if (phase_ != Phase::choosing) return false;
   seeds_.offers(seed, cluster, now);
+  awaited_seeds_.insert(seed);
   const std::vector<Uuid> offered = seeds_.offered();
   if (offered.size() > 1 && seeds_.should_log(seed, "disagrees", now))
     host_.warn(
@@ -136,6 +138,7 @@ void LifeCycle::adopt(const Uuid& cluster, MonoTime now) {
   if (phase_ == Phase::choosing) {
     phase_ = Phase::joining;
     review_due_ = now + config_.patience;
+    seeds_awaited_until_ = now + slow_seed_patiences * config_.patience;
   }
   seeds_.hurry(now);
   host_.adopt_cluster(cluster);
@@ -177,6 +180,8 @@ void LifeCycle::patience_over(MonoTime now) {
   out_of_patience_ = true;
   review_due_ = now + config_.patience;
   if (step_without_seeds(facts_) != FoundingStep::resume) return;
+  // When many nodes start together, the seeds answer late. A second ring would add to their load.
+  if (!awaited_seeds_.empty() && now < seeds_awaited_until_) return;
   const bool must_wait = std::ranges::any_of(contacts_, [&](const Contact& contact) {
     const Duration delay = host_.join_delay(contact.peer);
     return !host_.smaller_id_than(contact.peer) ||
@@ -227,6 +232,10 @@ void LifeCycle::seed_joining(const std::string& seed, const wire::Candidates& ca
                              MonoTime now) {
   if (!running()) return;
   seeds_.joining(seed, candidates.front().id, now);
+  if (phase_ == Phase::choosing)
+    awaited_seeds_.insert(seed);
+  else
+    awaited_seeds_.erase(seed);
   election_.seed_announced(candidates, now);
   if (seeds_.should_log(seed, "joining", now))
     host_.info(described(seed) + " has no cluster yet; a majority of the seeds can create one");
@@ -236,6 +245,7 @@ void LifeCycle::seed_joining(const std::string& seed, const wire::Candidates& ca
 void LifeCycle::seed_answered(const std::string& seed, PeerRef peer, MonoTime now) {
   if (!running()) return;
   seeds_.connected(seed);
+  awaited_seeds_.erase(seed);
   if (!settled()) host_.info(described(seed) + " answers");
   add_contact({seed, peer, now});
   host_.join_by(peer);
@@ -245,6 +255,7 @@ void LifeCycle::seed_answered(const std::string& seed, PeerRef peer, MonoTime no
 void LifeCycle::seed_failed(const std::string& seed, boost::system::error_code error,
                             std::string_view text, MonoTime now) {
   if (!running()) return;
+  if (error != errc::timed_out) awaited_seeds_.erase(seed);
   if (error == errc::denied) {
     seeds_.is_self(seed);
     host_.info(described(seed) + " is this node itself and is not used");

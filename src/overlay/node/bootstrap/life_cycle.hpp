@@ -165,6 +165,9 @@ class LifeCycle {
   GonePeers gone_;
   Phase phase_ = Phase::created;
   std::vector<Contact> contacts_;
+  // Seeds that answered while this node chose its cluster, and have at most timed out since.
+  std::set<std::string> awaited_seeds_;
+  MonoTime seeds_awaited_until_{};
   std::set<Id> ready_callers_;  // may found the cluster with this node's vote
   bool provisional_ = false;    // its own cluster may still give way to a caller's
   bool out_of_patience_ = false;

@@ -141,6 +141,21 @@ TEST(LifeCycle, MeetsItsSeedAgainNowAndThenUnlessTheRingIsLarge) {
   EXPECT_EQ(node.ring.size(), 1U);
 }
 
+TEST(LifeCycle, ANewMemberWaitsForASeedThatHasBecomeSlowButNotForOneThatIsDown) {
+  for (const errc error : {errc::timed_out, errc::unreachable}) {
+    ScriptedMember node({"n", {"a", "b"}});
+    node.joins_succeed = false;
+    node.hosts["b"] = ScriptedMember::candidate();
+    node.run(100ms);
+    node.hosts["a"] = {staging};
+    node.hosts["b"] = {.error = error, .delay = 3s};
+    node.run(25s);
+    EXPECT_EQ(node.life.phase() == LifeCycle::Phase::joining, error == errc::timed_out);
+    node.run(10s);
+    EXPECT_EQ(node.life.phase(), LifeCycle::Phase::active);
+  }
+}
+
 TEST(LifeCycle, DoesNotResumeAloneWhileItJoinsThroughADistantSeed) {
   ScriptedMember node({.name = "n", .seeds = {"a"}, .has_cluster = true});
   node.hosts["a"] = {staging};
