@@ -29,7 +29,7 @@ Duration HopAcks::timeout(PeerRef to, unsigned tries) const {
   const Duration longer = state_.round_trips.for_answer(to);
   const Duration ceiling = config.hop_ack_timeout_max + longer;
   // An overloaded hop may send no acknowledgements at all.
-  if ((tries > 1 && pending_.size() >= hop_burst_min) || is_overloaded())
+  if ((tries > 1 && pending_.size() >= hop_burst_min) || state_.is_overloaded())
     return burst_timeout(config) + longer;
   const Duration first = state_.proximity.tight_timeout(to, config.hop_ack_timeout_min, ceiling);
   const unsigned doublings = std::min(tries - 1, 8U);
@@ -90,18 +90,14 @@ void HopAcks::add_again(Pending pending) {
 std::optional<Duration> HopAcks::acked(PeerRef from, std::uint32_t hop_id) {
   const auto at = pending_.find(hop_id);
   if (at == pending_.end() || at->second.to != from) {
-    // Few peers cannot overload each other, and each failure there affects many routes.
-    if (state_.leaves.full()) overload_.note_late_answer(from, state_.now());
-    if (pending_.size() >= hop_burst_min || is_overloaded())
+    state_.overload.note_late_answer(from, state_.now());
+    if (pending_.size() >= hop_burst_min || state_.is_overloaded())
       back_off_burst(pending_, state_.config);
     return std::nullopt;
   }
   const Pending& pending = at->second;
   std::optional<Duration> round_trip;
   if (pending.tries == 1) round_trip = state_.now() - pending.sent;
-  if (round_trip > state_.config.hop_ack_timeout_max + state_.round_trips.for_answer(from) &&
-      state_.leaves.full())
-    overload_.note_late_answer(from, state_.now());
   room_.give_back(wire::size_estimate(*pending.message.body));
   pending_.erase(at);
   if (pending_.empty()) deadline_ = never;

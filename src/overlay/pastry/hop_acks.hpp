@@ -16,7 +16,6 @@
 
 #include "base/quota.hpp"
 #include "overlay/pastry/node_state.hpp"
-#include "overlay/pastry/overload_sense.hpp"
 
 namespace canopy::pastry {
 
@@ -56,7 +55,6 @@ class HopAcks {
   // This process slept: every timeout starts anew.
   void start_over();
 
-  bool is_overloaded() const { return overload_.is_overloaded(state_.now()); }
   std::size_t size() const noexcept { return pending_.size(); }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -69,7 +67,6 @@ class HopAcks {
 
   NodeState& state_;
   Quota room_;
-  OverloadSense overload_;
   std::uint32_t last_hop_id_ = 0;
   std::map<std::uint32_t, Pending> pending_;  // by hop id
   MonoTime deadline_ = never;                 // the earliest of them, or earlier

@@ -16,10 +16,11 @@ class LocalHealth {
  public:
   static constexpr unsigned strain_max = 8;
 
-  // A single pause, however long, adds only one step.
-  void woke(Duration lateness, const Config& config, MonoTime now) noexcept {
-    if (lateness < config.probe_timeout / 10) return;
+  // A single pause, however long, adds only one step. Returns whether the node is late again.
+  bool woke(Duration lateness, const Config& config, MonoTime now) noexcept {
+    if (lateness < config.probe_timeout / 10) return false;
     recovered_at_ = std::min(std::max(recovered_at_, now) + step, now + (strain_max + 1) * step);
+    return strain(now) > 0;
   }
 
   // From 0, for a healthy node, to strain_max.

@@ -22,6 +22,16 @@ Duration quarantine_of(const Config& config) {
   return 2 * detection;
 }
 
+// Whether the length of the path cannot explain the time that an answer took.
+bool is_late_answer(const NodeState& state, PeerRef peer, Duration took) {
+  constexpr int trips_max = 4;  // enough for a new connection, or for a lost packet
+  const Duration excess = took - state.config.hop_ack_timeout_min;
+  if (excess <= 0s) return false;
+  const Duration path = state.proximity.round_trip(peer) ? Duration(state.proximity.distance(peer))
+                                                         : state.env.link_status(peer).round_trip;
+  return path > 0s && excess > trips_max * path;
+}
+
 }  // namespace
 
 NodeState::NodeState(const Config& configuration, PeerRef own_ref, wire::Env& environment)
@@ -132,7 +142,13 @@ wire::Peers NodeState::neighbors_for(PeerRef asker) const {
   return peers;
 }
 
+// Few peers cannot overload each other, and each failure there affects many routes.
+bool NodeState::is_overloaded() const {
+  return overload.is_overloaded(now()) && (leaves.full() || knows_beyond_leaves());
+}
+
 void NodeState::measured(PeerRef peer, Duration round_trip) {
+  if (is_late_answer(*this, peer, round_trip)) overload.note_late_answer(peer, now());
   // The first samples include the time to connect, and the average would take long to forget them.
   const Duration before = proximity.round_trip(peer).value_or(0s);
   if (std::min(before, config.round_trip_max) > RoundTrips::covered && round_trip < before / 2)

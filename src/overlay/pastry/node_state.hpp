@@ -12,6 +12,7 @@
 #include "overlay/pastry/counters.hpp"
 #include "overlay/pastry/departed.hpp"
 #include "overlay/pastry/local_health.hpp"
+#include "overlay/pastry/overload_sense.hpp"
 #include "overlay/pastry/proximity.hpp"
 #include "overlay/pastry/relays.hpp"
 #include "overlay/pastry/round_trips.hpp"
@@ -44,6 +45,9 @@ struct NodeState {
   MonoTime answer_due(PeerRef peer) const {
     return now() + config.probe_timeout + round_trips.for_answer(peer);
   }
+
+  // Whether answers or timers have been late just now, in a ring that is larger than the leaf set.
+  bool is_overloaded() const;
 
   // Whether any of the sets holds the peer.
   bool holds(PeerRef peer) const;
@@ -88,6 +92,7 @@ struct NodeState {
   Relays relays;
   SelfTuning tuning;
   LocalHealth health;
+  OverloadSense overload;
   Counters counters;
   bool active = false;
   bool has_left = false;

@@ -1,5 +1,5 @@
 // Tells an overloaded ring from a failed peer. A peer that has failed never answers, but in an
-// overloaded ring the answers of many peers come after their timeouts. No I/O.
+// overloaded ring the answers of many peers come late, and so do this node's timers. No I/O.
 #pragma once
 
 #include <chrono>
@@ -19,8 +19,9 @@ class OverloadSense {
     late_.emplace_front(from, now);
     if (std::ranges::distance(late_) < late_peers_min) return;
     late_.clear();
-    until_ = now + duration;
+    note_overload(now);
   }
+  void note_overload(MonoTime now) noexcept { until_ = now + duration; }
   bool is_overloaded(MonoTime now) const noexcept { return now < until_; }
 
  private:

@@ -181,7 +181,11 @@ void Pastry::met(PeerRef peer) {
     parts_.prober.probe(peer, goal::presence);
 }
 
-bool Pastry::is_overloaded() const { return parts_.acks.is_overloaded(); }
+bool Pastry::is_overloaded() const { return state_.is_overloaded(); }
+
+bool Pastry::is_only_slow(PeerRef peer) const {
+  return suspected(peer) ? parts_.prober.is_only_slow(peer) : is_overloaded();
+}
 
 bool Pastry::suspected(PeerRef peer) const { return parts_.prober.suspected(peer); }
 
@@ -245,7 +249,9 @@ void Pastry::collect_peers(std::vector<PeerRef>& in_use) const {
 // --- Time ---
 
 void Pastry::tick() {
-  if (wake_ != never) state_.health.woke(state_.now() - wake_, state_.config, state_.now());
+  const MonoTime now = state_.now();
+  if (wake_ != never && state_.health.woke(now - wake_, state_.config, now))
+    state_.overload.note_overload(now);
   const Turn turn(*this);
   wake_ = never;
   // Messages that were in flight at the departure are still retried.

@@ -94,8 +94,10 @@ class Pastry {
   void check_link(PeerRef peer);
   // Whether the peer is one of the latest that have left the ring with a goodbye.
   bool has_left(PeerRef peer) const { return state_.departed.has_left(peer); }
-  // Several peers have answered late just now, so repeating a request would probably only add load.
+  // Answers or timers have been late just now, so repeating a request would probably only add load.
   bool is_overloaded() const;
+  // Whether overload explains the peer's silence. If it has failed after all, probes will evict it.
+  bool is_only_slow(PeerRef peer) const;
   // Whether what is for the peer goes by way of another, as this node does not reach it.
   bool relayed(PeerRef peer) const { return state_.relays.contains(peer); }
   // Round trip measured or learned; nothing if not known.

@@ -277,6 +277,14 @@ bool Prober::suspected(PeerRef peer) const noexcept {
          ((found->goals & goal::life) != 0 || found->tries > 1);
 }
 
+// A joining node does not know the size of the ring yet.
+bool Prober::is_only_slow(PeerRef peer) const {
+  const Pending* found = find(peer);
+  if (found == nullptr || !found->accepted) return false;
+  return found->slow_waits > 0 ||
+         (state_.active ? state_.is_overloaded() : state_.overload.is_overloaded(state_.now()));
+}
+
 std::size_t Prober::outstanding(Goals goals) const noexcept {
   return static_cast<std::size_t>(
       std::count_if(pending_.begin(), pending_.end(),
@@ -303,7 +311,8 @@ unsigned Prober::tries_max(const Pending& pending) const {
 }
 
 // A full link delays the probe or its answer without saying anything about the peer. A starved
-// node cannot tell its own delays from the peer's, so it waits longer before its verdict.
+// node cannot tell its own delays from the peer's, so it waits longer before its verdict. So does
+// every node of an overloaded ring, unless the peer has crashed or is cut off.
 bool Prober::extend_deadline(Pending& pending) {
   const MonoTime now = state_.now();
   // A new connection may have shown since that the peer is far away.
@@ -318,10 +327,21 @@ bool Prober::extend_deadline(Pending& pending) {
   const bool queued = pending.bytes_delivered < std::min(link.delivered, pending.bytes_ahead) &&
                       link.delivered <= pending.bytes_ahead;
   pending.bytes_delivered = link.delivered;
-  const bool starved = pending.tries >= tries_max(pending) && !pending.heard &&
-                       pending.extensions < state_.health.strain(now);
-  if (!arriving && !queued && !starved) return false;
-  if (!arriving && !queued) ++pending.extensions;
+  // During its handshake, a connection has a round trip but no progress.
+  const wire::LinkStatus status = state_.env.link_status(pending.peer);
+  pending.accepted |=
+      link.committed == 0 ? status.round_trip > 0s : link.delivered > pending.bytes_ahead;
+  pending.accepted &= !status.refused;
+  if (!arriving && !queued) {
+    if (pending.tries < tries_max(pending) || pending.heard) return false;
+    if (pending.extensions < state_.health.strain(now)) {
+      ++pending.extensions;
+    } else if (pending.slow_waits < slow_waits_max && is_only_slow(pending.peer)) {
+      ++pending.slow_waits;
+    } else {
+      return false;
+    }
+  }
   ++state_.counters.probes_extended;
   pending.deadline = now + state_.config.probe_timeout;
   return true;

@@ -46,6 +46,8 @@ class Prober {
   // So many without an answer are enough where a mistake costs little: where others have
   // asked as well, or to lose an entry of the table.
   static constexpr unsigned sure_tries = 3;
+  // The additional timeouts for a peer that seems to be only slow.
+  static constexpr unsigned slow_waits_max = 16;
 
   // Probes the peer, or adds to what an outstanding probe is for.
   void probe(PeerRef peer, Goals goals);
@@ -71,6 +73,8 @@ class Prober {
   // Also of one that waits to be sent.
   bool pending(PeerRef peer, Goals goals) const noexcept;
   bool suspected(PeerRef peer) const noexcept;
+  // Whether the ring is overloaded, and the peer's machine has accepted the outstanding probe.
+  bool is_only_slow(PeerRef peer) const;
   // Probes outstanding that want one of these, those that wait included.
   std::size_t outstanding(Goals goals) const noexcept;
   // Peers whose leaf sets are being asked for.
@@ -106,6 +110,8 @@ class Prober {
     MonoTime deadline;
     MonoTime others_at = never;   // when it goes by others, too
     std::uint8_t extensions = 0;  // of the last try, because this node was starved
+    std::uint8_t slow_waits = 0;  // the same, because the peer seemed to be
+    bool accepted = false;        // the peer's machine has acknowledged a try, or a connection
     // On the link, as in wire::LinkProgress: what the latest try follows, and what had arrived.
     std::uint64_t bytes_ahead = 0;
     std::uint64_t bytes_delivered = 0;

@@ -21,6 +21,16 @@ class SaturationTest : public ::testing::Test, protected Part {
     return env.time - start;
   }
 
+  void three_peers_answer(Duration distance, Duration took) {
+    state.active = true;
+    for (const char* id : {"10", "20", "30"})
+      state.measured(entry(id, distance_of(distance)), took);
+  }
+  // Its machine acknowledges every byte.
+  Duration time_to_evict_hung_peer() {
+    return time_to_fail([&](Duration) { env.progress.delivered = ++env.progress.committed; });
+  }
+
   Prober prober{state};
   const PeerRef peer = env.peer("90");
 };
@@ -54,6 +64,22 @@ TEST_F(SaturationTest, AStarvedNodeWaitsLongerButNotForEver) {
   EXPECT_EQ(time_to_fail(starve), (3 + LocalHealth::strain_max) * config.probe_timeout);
   env.time += 20s;
   EXPECT_EQ(time_to_fail([](Duration) {}), 1500ms);
+}
+
+TEST_F(SaturationTest, LateAnswersDelayTheEvictionOfAHungPeerOnlyWhileTheyLast) {
+  three_peers_answer(1ms, 90ms);
+  EXPECT_EQ(time_to_evict_hung_peer(), (3 + Prober::slow_waits_max) * config.probe_timeout);
+  EXPECT_EQ(time_to_evict_hung_peer(), 1500ms);
+}
+
+TEST_F(SaturationTest, LateAnswersDoNotDelayTheEvictionOfAPeerThatIsCutOff) {
+  three_peers_answer(1ms, 90ms);
+  EXPECT_EQ(time_to_fail([&](Duration) { ++env.progress.committed; }), 1500ms);
+}
+
+TEST_F(SaturationTest, DistanceIsNotOverload) {
+  three_peers_answer(80ms, 200ms);
+  EXPECT_FALSE(state.is_overloaded());
 }
 
 TEST_F(SaturationTest, ALargeRoutedMessageIsNotRepeatedWhileItsLinkMoves) {
