@@ -19,6 +19,13 @@ namespace {
 
 // A child that has all at once answers long before.
 constexpr int ack_again_share = 2;  // of a heartbeat interval; doubles each time
+constexpr int overloaded_pauses = 4;
+
+// A silent child is usually just late, and another copy would delay it further.
+bool asks_before_repeating(const TrackedRound& round) {
+  constexpr std::size_t small_bytes_max = 256;
+  return round.message().body.size() > small_bytes_max;
+}
 
 // How long somebody above may still ask.
 Duration remembered(std::uint32_t within_ms) {
@@ -88,6 +95,8 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
   if (is_withheld || (has_it && core_.events.defers_ack(message))) begun.await(core_.self);
   if (begun.awaited().empty()) return finish(begun);
   begun.pause = core_.answer_time(core_.config.heartbeat_interval / ack_again_share);
+  if (core_.pastry.is_overloaded())
+    begun.pause = std::clamp(within / 2, begun.pause, overloaded_pauses * begun.pause);
   look_at(begun, now + begun.pause);
 }
 
@@ -133,20 +142,25 @@ void Tracking::forget(Rounds::iterator round) {
   rounds_.erase(round);
 }
 
+void Tracking::send_again(const TrackedRound& round, PeerRef child) {
+  wire::Multicast again = round.message();
+  again.tracking.within_ms = time_left(round.give_up_at(), core_.now());
+  // Behind a backlog, the first copy has probably not left yet.
+  if (table_.plan_carries(child, again) || core_.pastry.backlog(child) >= wire::batch_bytes_max)
+    return;
+  ++core_.counters.tracked_repeated;
+  table_.neighbors.sent_to(child, core_.now());
+  core_.send(child, std::move(again));
+}
+
 void Tracking::ask_again(TrackedRound& round) {
   const wire::Multicast& message = round.message();
-  wire::Multicast again = message;
-  again.tracking.within_ms = time_left(round.give_up_at(), core_.now());
   for (const PeerRef child : round.awaited()) {
     if (child == core_.self) continue;
-    if (round.has_it(child)) {
+    if (round.has_it(child) || asks_before_repeating(round)) {
       core_.send(child, wire::AckRequest{message.group, message.id, round.round()});
-    } else if (!table_.plan_carries(child, again) &&
-               core_.pastry.backlog(child) < wire::batch_bytes_max) {
-      // Behind a backlog, the first copy has probably not left yet.
-      ++core_.counters.tracked_repeated;
-      table_.neighbors.sent_to(child, core_.now());
-      core_.send(child, again);
+    } else {
+      send_again(round, child);
     }
   }
   round.pause *= 2;
@@ -243,7 +257,9 @@ void Tracking::on_ack(PeerRef from, const wire::MulticastAck& ack) {
   if (group && !group->order) group->tracked = std::max(group->tracked, ack.latest);
   switch (ack.state) {
     case wire::TrackState::under_way: return round->has_it(from, true);
-    case wire::TrackState::missing: return round->has_it(from, false);
+    case wire::TrackState::missing:
+      if (!round->has_it(from) && asks_before_repeating(*round)) send_again(*round, from);
+      return round->has_it(from, false);
     case wire::TrackState::stranger: {
       rare<"tracking: a child says that it is none">();
       // What it has answered for, if it has left, is among the lost by now.

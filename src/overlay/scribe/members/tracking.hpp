@@ -6,6 +6,7 @@
 // that stays silent is sent the message again, and asked again once it is known
 // to have that, until the time is up; each level waits for a little less than
 // the one above. A repetition is answered from what is remembered.
+// A large message is sent again only when the child has said that it lacks it.
 //
 // Complete means: every member that was in the tree when the root sent the
 // message, and still is, has got it. For that, each node of the tree always has
@@ -128,6 +129,7 @@ class Tracking {
   void finish(TrackedRound& round);
   void forget(Rounds::iterator round);
   void ask_again(TrackedRound& round);
+  void send_again(const TrackedRound& round, PeerRef child);
   void answer(const TrackedRound& round, PeerRef asker);
   void answer(PeerRef to, const wire::Multicast& message, wire::TrackState state,
               wire::Reach reach = {});

@@ -18,6 +18,9 @@ constexpr std::size_t sample_min = 16;        // children to choose the farthest
 constexpr unsigned rounds_to_measure = 3;     // so many rounds are waited for their distances
 constexpr std::size_t near_candidates = 12;
 constexpr std::size_t named_candidates = 16;  // the others are drawn
+// A move costs probes and links, and leaves the tracked multicasts that are under way incomplete.
+// It therefore waits for a burst of load to pass, but this node may also be the cause of the load.
+constexpr unsigned postponed_looks_max = 15;
 constexpr double look_jitter = 0.3;
 
 // How long one that did not go is left alone; also the longest pause.
@@ -47,7 +50,9 @@ void BottleneckRemover::tick() {
   if (look_at_ > core_.now()) return;
   look_at_ = never;
   review_drops();
-  if (overloaded()) {
+  if (overloaded() && core_.pastry.is_overloaded() && postponed_looks_ < postponed_looks_max) {
+    ++postponed_looks_;
+  } else if (overloaded()) {
     relieve();
   } else if (dropped_.empty()) {
     rest();
@@ -59,7 +64,7 @@ void BottleneckRemover::tick() {
 void BottleneckRemover::rest() {
   round_trips_us_.clear();
   stayed_.clear();
-  rounds_ = 0;
+  rounds_ = postponed_looks_ = 0;
   table_.overload_stays = false;
   pause_ = core_.config.heartbeat_interval;
 }

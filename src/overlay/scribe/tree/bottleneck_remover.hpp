@@ -65,7 +65,8 @@ class BottleneckRemover {
   std::map<Place, MonoTime> stayed_;                 // children that did not go: found then
   std::map<PeerRef, std::uint32_t> round_trips_us_;  // 0: asked for
   std::size_t measurements_ = 0;                     // begun in this round
-  unsigned rounds_ = 0;                              // since there are too many
+  unsigned postponed_looks_ = 0;
+  unsigned rounds_ = 0;  // since there are too many
 };
 
 }  // namespace canopy::scribe

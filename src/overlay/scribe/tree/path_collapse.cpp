@@ -51,8 +51,9 @@ void PathCollapse::schedule(const Id& id) {
 void PathCollapse::tick() {
   for (const Id& id : due_.take_due(core_.now())) {
     if (!superfluous(id) || core_.departing) continue;
-    // A relay plan does not follow the tree, so the move would be a risk without a gain.
-    if (!table_.find(id)->has_plans) {
+    // A relay plan does not follow the tree, so the move would be a risk without a gain. Under
+    // overload, it can wait.
+    if (!table_.find(id)->has_plans && !core_.pastry.is_overloaded()) {
       collapse(id);
       remember(id);
     }

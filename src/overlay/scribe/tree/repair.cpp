@@ -34,7 +34,7 @@ void Repair::tick() {
   for (const PeerRef peer : due.mute_parents) leave_early(peer);
   for (const PeerRef peer : due.doubtful_parents) doubt(peer);
   for (const PeerRef peer : due.silent_parents) {
-    if (core_.pastry.link_is_alive(peer)) {
+    if (core_.pastry.link_is_alive(peer) || core_.pastry.is_only_slow(peer)) {
       // Either its heartbeat waits behind other data, or it has dropped this node. In the second
       // case, it answers a heartbeat with the list of the groups that it still forwards.
       send_heartbeat(peer);
@@ -61,7 +61,7 @@ void Repair::ask(PeerRef parent) {
   const auto round_trip = core_.pastry.round_trip(parent);
   if (!round_trip || *round_trip * round_trips_min > for_answer) return;
   if (table_.neighbors.edges_from(parent) > early_edges_max) return;
-  if (is_beyond_site(core_, parent)) return;
+  if (is_beyond_site(core_, parent) || core_.pastry.is_overloaded()) return;
   if (groups_below(parent).empty()) return;
   ++core_.counters.quiet_parents_asked;
   core_.pastry.suspect(parent);
@@ -69,6 +69,7 @@ void Repair::ask(PeerRef parent) {
 
 void Repair::leave_early(PeerRef parent) {
   if (!core_.pastry.suspected(parent) || is_beyond_site(core_, parent)) return;
+  if (core_.pastry.is_overloaded()) return;
   // On a full link, the probe or its answer may take longer than this check allows.
   const Duration for_answer = core_.config.heartbeat_interval / TrafficWatch::patience_share;
   if (core_.pastry.link_progress(parent).received_at > core_.now() - for_answer) return;

@@ -99,7 +99,7 @@ class TrackingTest : public testing::TestWithParam<std::tuple<wire::GroupMode, s
 
   Tracked& track(PeerRef publisher, Duration within = 5s) {
     Tracked& tracked = *all.emplace_back(std::make_unique<Tracked>());
-    tracked.text = "tracked " + std::to_string(all.size());
+    tracked.text = "tracked " + std::to_string(all.size()) + padding;
     tracked.members = members;
     net[publisher].scribe().publish(
         prices, wire::AckMode::members, Buffer::copy_of(tracked.text),
@@ -151,6 +151,7 @@ class TrackingTest : public testing::TestWithParam<std::tuple<wire::GroupMode, s
   std::vector<PeerRef> refs;
   std::map<PeerRef, int> members;  // who has been told that it is one
   int joins = 0;
+  std::string padding;
   std::vector<std::unique_ptr<Tracked>> all;
 };
 
@@ -203,6 +204,26 @@ TEST_P(TrackingTest, AMessageThatIsLostIsSentAgain) {
   int left = 2;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
     return to == loser && std::holds_alternative<wire::Multicast>(message) && left-- > 0;
+  };
+  expect_complete();
+  EXPECT_GT(counted(&Counters::tracked_repeated), 0u);
+  expect_no_duplicates();
+}
+
+TEST_P(TrackingTest, ALargeMessageIsRepeatedIfItIsLostButNotIfAnswersAreLate) {
+  grow(40);
+  padding.assign(4000, 'x');
+  const PeerRef child = leaf();
+  net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
+    return from == child && std::holds_alternative<wire::MulticastAck>(message) ? 800ms : 0ms;
+  };
+  expect_complete();
+  EXPECT_EQ(counted(&Counters::tracked_repeated), 0u);
+  net.lag = nullptr;
+  net.run_for(2s);
+  int left = 1;
+  net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
+    return to == child && std::holds_alternative<wire::Multicast>(message) && left-- > 0;
   };
   expect_complete();
   EXPECT_GT(counted(&Counters::tracked_repeated), 0u);
