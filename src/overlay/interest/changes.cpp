@@ -11,6 +11,9 @@ constexpr std::size_t hastened_unconfirmed_max = 4096;
 constexpr std::size_t ended_filters_max = 64;
 constexpr unsigned reminders_after_doubt = 4;
 constexpr int ended_pause = 20;  // in heartbeats
+// Under overload, a change waits up to this many round intervals for the earlier ones'
+// confirmation.
+constexpr std::size_t overloaded_intervals = 120;
 constexpr std::size_t name_entry_bytes = 16;
 
 }  // namespace
@@ -104,7 +107,8 @@ void Changes::flush() {
   while (started_ && !unsent_.empty() &&
          unconfirmed_.size() < (hastens ? hastened_unconfirmed_max : unconfirmed_max)) {
     // Later changes can still join the last one, which saves a heading at every peer.
-    const MonoTime next = pace_.next(interval, unconfirmed_.empty() ? 0 : 1);
+    const std::size_t intervals = rounds_.slowness() > 1 ? overloaded_intervals : 1;
+    const MonoTime next = pace_.next(interval, unconfirmed_.empty() ? 0 : intervals);
     if (unsent_.size() == 1 && hastened_.empty() && next > now) {
       host_.env.wake_at(next);
       break;
@@ -345,7 +349,10 @@ void Changes::send_reminder() {
   const bool repeats = singles_.is_in_use() && table_.has_entries(host_.self());
   remind_at_ = repeats ? now + sign_interval * host_.heartbeat() : never;
   if (tells_ended_) remind_at_ = std::min(remind_at_, ended_due);
-  if (quick_reminders_ != 0 && --quick_reminders_ != 0) return remind();
+  if (quick_reminders_ != 0 && --quick_reminders_ != 0) {
+    remind_at_ = std::min(remind_at_, now + rounds_.slowness() * host_.heartbeat());
+    return;
+  }
   asks_doubts_ = false;
 }
 

@@ -241,7 +241,7 @@ Duration Replicator::fetch_pause() const {
   const Duration usual = host_.heartbeat() / 4;
   if (host_.is_small_ring() || fetches_ >= fetch_attempts) return usual;
   if (is_awaited_root()) return usual / 4 + host_.pastry.round_trips().for_answer();
-  return usual * (1 << std::min(fetches_, 3U));
+  return usual * (1 << std::min(fetches_ + (rounds_.slowness() > 1 ? 2 : 0), 3U));
 }
 
 bool Replicator::is_awaited_root() const {
@@ -251,10 +251,10 @@ bool Replicator::is_awaited_root() const {
 PeerRef Replicator::parent() const { return host_.scribe.parent(group_); }
 
 // In a large ring, only the root needs links to the owners. The others ask their parents, which
-// are catching up at the same time.
+// are catching up at the same time. A root without a table does not wait, because all wait for it.
 void Replicator::repair() {
-  const bool is_urgent =
-      std::exchange(repairs_from_owners_, false) || host_.is_small_ring() || singles_.is_in_use();
+  const bool is_urgent = std::exchange(repairs_from_owners_, false) || host_.is_small_ring() ||
+                         singles_.is_in_use() || is_awaited_root();
   const bool asks_owners = is_urgent || host_.scribe.is_root(group_);
   // Under load, an overtaken change takes long. Fetching it would cost every peer a copy of all
   // entries of its owner.

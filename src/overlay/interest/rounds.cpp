@@ -12,6 +12,7 @@ constexpr std::size_t waiting_bytes_max = std::size_t{8} << 20;
 // The root sends no faster than the peers apply updates, or flow control would skip the slow ones.
 constexpr std::size_t running_bytes_max = std::size_t{256} << 10;
 constexpr std::size_t request_bytes_max = std::size_t{16} << 10;
+constexpr std::size_t repeated_bytes_max = std::size_t{16} << 10;
 constexpr std::size_t item_bytes = 32;  // of a sign, a suspicion or a waiter
 constexpr std::uint32_t hops_max = 64;  // stale paths may form a loop
 constexpr int hops_per_round = 4;       // submissions go this much faster than rounds
@@ -118,7 +119,7 @@ std::size_t Rounds::untaken() const {
 void Rounds::flush() {
   while (!waiting_.empty()) {
     const PeerRef ancestor = choose_ancestor(waiting_.front());
-    const Duration interval = host_.round_interval() / (ancestor ? hops_per_round : 1);
+    const Duration interval = slowness() * host_.round_interval() / (ancestor ? hops_per_round : 1);
     const MonoTime next = pace_.next(interval, ancestor ? untaken() : running_.size());
     const bool stays_here = !ancestor && waiting_.front().has_only_signs();
     if (next > host_.env.now() && !departed_ && !suspended_ && !stays_here)
@@ -234,10 +235,19 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::F
   running_[number] = std::move(waiters);
   const Duration within = (is_request ? 2 : 1) * slowness() *
                           (host_.heartbeat() + host_.pastry.round_trips().for_answer());
-  const auto finished = [=, this, fate = std::move(fate),
+  // Overload may show only after the start. A second try with more time then costs less than the
+  // reminders of all owners would.
+  std::optional<pb::Round> repeat;
+  if (slowness() == 1 && !host_.is_small_ring() && ack == wire::AckMode::members &&
+      body.size() <= repeated_bytes_max)
+    repeat = round;
+  const auto finished = [=, this, repeat = std::move(repeat), fate = std::move(fate),
                          earlier = std::move(earlier)](const scribe::PublishOutcome& outcome) {
     running_bytes_ -= bytes;
     const Waiters all = std::move(running_.extract(number).mapped());
+    const bool timed_out = !outcome.reach.complete && host_.env.now() > started_at + within / 2;
+    if (repeat && timed_out && host_.pastry.is_overloaded() && !departed_ && !suspended_)
+      return start_round(*repeat, all, fate, earlier);
     if (!is_request && host_.env.now() > started_at + host_.heartbeat() && outcome.reach.complete)
       note_slow();
     Result result = outcome.reach.complete ? pb::Outcome::COMPLETE : pb::Outcome::INCOMPLETE;

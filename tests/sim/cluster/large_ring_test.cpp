@@ -248,7 +248,7 @@ TEST_F(LargeRing, SlowPeersDoNotMultiplyTheTrafficOfABurst) {
     return meter.bytes;
   };
   const std::size_t usual = burst("a", 0ms);
-  EXPECT_LT(burst("b", 290ms), 4 * usual);
+  EXPECT_LT(burst("b", 290ms), 5 * usual / 4);
   EXPECT_TRUE(all_have(std::uint64_t{20} * peers));
 }
 
