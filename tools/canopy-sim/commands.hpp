@@ -7,6 +7,7 @@
 #include "sim/experiments/churn_experiment.hpp"
 #include "sim/experiments/disaster_experiment.hpp"
 #include "sim/experiments/links_experiment.hpp"
+#include "sim/experiments/names_experiment.hpp"
 #include "sim/experiments/ring_experiment.hpp"
 #include "sim/experiments/scribe_experiment.hpp"
 #include "sim/experiments/subscriptions_experiment.hpp"
@@ -46,6 +47,12 @@ struct DisasterCommand {
   std::string what;  // the word for it
   std::string profile = "lan";
   std::string trace;
+  bool json = false;
+};
+
+struct NamesCommand {
+  sim::NamesOptions options;
+  bool mix = false;
   bool json = false;
 };
 
@@ -94,6 +101,7 @@ int run(const ScribeCommand& command);
 int run(const ChurnCommand& command);
 int run(const DisasterCommand& command);
 int run(const LinksCommand& command);
+int run(const NamesCommand& command);
 int run(const SubscriptionsCommand& command);
 int run(const FailuresCommand& command);
 int run(const FuzzCommand& command);

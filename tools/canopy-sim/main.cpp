@@ -327,6 +327,39 @@ void add_links_command(cli::Command program, int& status) {
   parser.action([command, &status] { status = run(*command); });
 }
 
+void add_names_command(cli::Command program, int& status) {
+  const auto command = std::make_shared<NamesCommand>();
+  cli::Command parser =
+      program.command("names", "Publish to many names at a steady pace over links of limited rate");
+  sim::NamesOptions& options = command->options;
+  add_setting(parser, "--peers", options.peers, {2, 1000}, "Peers, including the publishers");
+  add_setting(parser, "--names", options.names, {1, 10'000}, "Names that share the load");
+  add_setting(parser, "--publishers", options.publishers, {1, 1000}, "Peers that publish");
+  add_setting(parser, "--subscribers", options.subscribers, {0, 1000},
+              "Random peers that join each name; 0 means all but its publisher");
+  add_setting(parser, "--rate", options.rate_mbit, {0.1, 10'000},
+              "Mbit/s of each uplink and downlink");
+  add_setting(parser, "--load", options.load, {0.01, 100},
+              "What all publishers together offer, as a share of one link");
+  add_setting(parser, "--seconds", options.seconds, {8, 600}, "Publishing time");
+  add_setting(parser, "--message-bytes", options.message_bytes, {16, 1U << 20},
+              "Size of a message");
+  add_setting(parser, "--seed", options.seed, {0, UINT64_MAX}, "The same seed gives the same run");
+  parser.flag("--zipf", options.zipf, "Give the Nth name 1/N of the first one's rate");
+  parser.flag("--shared", options.shared, "Let every publisher use every name");
+  parser.flag("--routes", options.routes, "Subscribe and publish as NATS clients do");
+  parser.flag("--ordered", options.ordered, "Use ordered groups");
+  parser.flag("--mix", command->mix,
+              "Let the seed choose names, rates, publishers and subscribers");
+  parser.flag("--json", command->json, "Print one JSON object instead of text");
+  parser.footer(
+      "The share is the load that the slowest subscriber has kept up with. It and the\n"
+      "latency leave out the first 6 s.\n"
+      "Exit status: 0 if nothing was lost or reordered, 1 if so, 2 for wrong usage.\n\n"
+      "Example: canopy-sim names --names 40 --subscribers 6");
+  parser.action([command, &status] { status = run(*command); });
+}
+
 void add_subscriptions_command(cli::Command program, int& status) {
   const auto command = std::make_shared<SubscriptionsCommand>();
   cli::Command parser = program.command(
@@ -437,6 +470,7 @@ int main(int argc, char** argv) {
   canopy::tools::add_churn_command(program, status);
   canopy::tools::add_disaster_command(program, status);
   canopy::tools::add_links_command(program, status);
+  canopy::tools::add_names_command(program, status);
   canopy::tools::add_subscriptions_command(program, status);
   canopy::tools::add_failures_command(program, status);
   canopy::tools::add_fuzz_command(program, status);

@@ -9,9 +9,9 @@ namespace {
 
 constexpr std::size_t memberships_max = 1024;
 constexpr std::size_t held_frames_max = 65'536;  // of one channel
-// A tick is a heartbeat. A relay plan takes three to replace a silent relay.
-constexpr unsigned stalled_ticks_max = 5;
-constexpr unsigned load_ticks_max = 60;
+// A relay plan takes three heartbeats to replace a silent relay.
+constexpr unsigned stalled_ticks_max = 5 * carrier_reviews_per_heartbeat;
+constexpr unsigned load_ticks_max = 60 * carrier_reviews_per_heartbeat;
 
 // For a planted bug.
 void exchange_loads(interest::pb::Delivery& one, interest::pb::Delivery& other) {
@@ -25,22 +25,33 @@ void exchange_loads(interest::pb::Delivery& one, interest::pb::Delivery& other) 
 }  // namespace
 
 void CarriedFrames::start_ticks() {
-  if (tick_at_ == never) tick_at_ = host_.env.wake_after(host_.heartbeat());
+  if (tick_at_ == never)
+    tick_at_ = host_.env.wake_after(host_.heartbeat() / carrier_reviews_per_heartbeat);
 }
 
 void CarriedFrames::join(PeerRef publisher, std::uint64_t carrier) {
   if (memberships_.size() >= memberships_max) return;
-  const wire::GroupName name = carrier_group(carrier);
+  const wire::GroupName name = scribe::carrier_group(carrier);
   const Id group = scribe::group_id(name, Id::bits);
-  memberships_.try_emplace(group, Membership{publisher});
+  memberships_.try_emplace(group, Membership{publisher, carrier});
   start_ticks();
-  host_.scribe.join(name, [this, group, carrier](boost::system::error_code error) {
+  host_.scribe.join(name, [this, group](boost::system::error_code error) {
     const auto found = memberships_.find(group);
-    if (error || found == memberships_.end()) return;
-    interest::pb::Frame frame;
-    frame.set_carrying(carrier);
-    host_.send(found->second.publisher, frame);
+    if (!error && found != memberships_.end()) report(found->second);
   });
+}
+
+void CarriedFrames::leave(PeerRef publisher, std::uint64_t carrier) {
+  const auto found = memberships_.find(scribe::group_id(scribe::carrier_group(carrier), Id::bits));
+  if (found != memberships_.end() && found->second.publisher == publisher)
+    host_.scribe.leave(memberships_.extract(found).key());
+}
+
+void CarriedFrames::report(const Membership& membership) {
+  interest::pb::Frame frame;
+  frame.set_carrying(membership.carrier);
+  frame.set_next_load(membership.next_load);
+  host_.send(membership.publisher, frame);
 }
 
 bool CarriedFrames::on_multicast(const wire::Multicast& message) {
@@ -48,16 +59,18 @@ bool CarriedFrames::on_multicast(const wire::Multicast& message) {
   if (found == memberships_.end()) return false;
   found->second.idle_ticks = 0;
   const PeerRef publisher = found->second.publisher;
-  const Buffer& body = message.body;
-  if (body.size() < load_prefix_size || message.id.publisher != host_.env.peers().id(publisher))
+  const std::optional<Load> load = parse_load(message.body);
+  if (!load || message.id.publisher != host_.env.peers().id(publisher)) return true;
+  found->second.next_load = std::max(found->second.next_load, load->number + 1);
+  if (load->batch.count == 0) {
+    const auto end = loads_.lower_bound({publisher, load->oldest});
+    for (auto next = loads_.lower_bound({publisher, 0}); next != end; next = loads_.erase(next))
+      load_bytes_ -= next->second.batch.body.size();
+    if (!load->loans.header.empty()) host_.scribe.receive(publisher, load->loans);
     return true;
-  const SourceKey key(publisher, wire::load_big_endian<std::uint64_t>(body.data()));
-  const wire::Batch batch{body.slice(load_prefix_size, body.size() - load_prefix_size),
-                          wire::load_big_endian<std::uint32_t>(body.data() + sizeof(key.second))};
-  if (!wire::is_batch(batch.body.view(), batch.count) ||
-      !loads_.try_emplace(key, Load{batch}).second)
-    return true;
-  load_bytes_ += batch.body.size();
+  }
+  if (!loads_.try_emplace({publisher, load->number}, KeptLoad{load->batch}).second) return true;
+  load_bytes_ += load->batch.body.size();
   for (auto next = held_.lower_bound({publisher, 0});
        next != held_.end() && next->first.first == publisher;) {
     auto& [frames, stalled_ticks] = next->second;
@@ -105,9 +118,9 @@ bool CarriedFrames::pass(PeerRef from, const interest::pb::Delivery& delivery, c
   if (found == loads_.end()) return false;
   auto& [batch, used, age] = found->second;
   const std::uint32_t count = delivery.count();
-  if (count == 0 || count > batch.count || delivery.load_index() > batch.count - count) return true;
-  receiver_.on_delivery(from, delivery,
-                        wire::slice_batch(batch.body, batch.count, delivery.load_index(), count));
+  const auto selected = select_messages(batch, delivery.load_index(), count, delivery.load_mask());
+  if (!selected) return true;
+  receiver_.on_delivery(from, delivery, *selected);
   if ((used += count) >= batch.count)
     load_bytes_ -= loads_.extract(found).mapped().batch.body.size();
   return true;
@@ -118,11 +131,14 @@ bool CarriedFrames::has_stalled(PeerRef publisher, HeldFrames& held) {
   const auto later = loads_.upper_bound({publisher, held.frames.front().first.load()});
   const bool is_overtaken = later != loads_.end() && later->first.first == publisher;
   const bool is_moving = std::ranges::any_of(memberships_, [&](const auto& entry) {
-    return entry.second.publisher == publisher && entry.second.idle_ticks < stalled_ticks_max;
+    const Membership& carrier = entry.second;
+    return carrier.publisher == publisher && carrier.idle_ticks < stalled_ticks_max &&
+           carrier.next_load <= held.frames.front().first.load();
   });
-  ++held.stalled_ticks;
-  if (is_overtaken && later->second.age > 1) return held.stalled_ticks > 1;
-  return held.stalled_ticks > (is_moving ? 4 : 1) * stalled_ticks_max;
+  held.stalled_ticks = is_moving && !is_overtaken ? 0 : held.stalled_ticks + 1;
+  if (is_overtaken && later->second.age > carrier_reviews_per_heartbeat)
+    return held.stalled_ticks > carrier_reviews_per_heartbeat;
+  return held.stalled_ticks > stalled_ticks_max;
 }
 
 // The publisher's next probe finds the gap that dropped frames leave.
@@ -135,7 +151,9 @@ void CarriedFrames::tick() {
   for (auto next = held_.begin(); next != held_.end();)
     next = has_stalled(next->first.first, next->second) ? held_.erase(next) : std::next(next);
   for (auto next = memberships_.begin(); next != memberships_.end();) {
-    if (const auto entry = next++; ++entry->second.idle_ticks > 3 * carrier_lifetime)
+    const auto entry = next++;
+    if (entry->second.idle_ticks == 0 && entry->second.next_load > 1) report(entry->second);
+    if (++entry->second.idle_ticks > 3 * carrier_lifetime * carrier_reviews_per_heartbeat)
       host_.scribe.leave(memberships_.extract(entry).key());
   }
   tick_at_ = never;

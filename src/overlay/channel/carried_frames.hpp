@@ -1,10 +1,10 @@
-// The receiving side of carriers (carriers.hpp). It holds a channel's frames until their loads have
+// The receiving side of carriers (carrier.hpp). It holds a channel's frames until their loads have
 // come, and passes them to the Receiver in order. If a load does not come, the channel is refused,
-// and its publisher sends the messages themselves.
+// and its publisher sends the messages themselves. The records of loans go straight to Scribe.
 #pragma once
 
 #include "base/fifo.hpp"
-#include "overlay/channel/carriers.hpp"
+#include "overlay/channel/carrier.hpp"
 #include "overlay/channel/receiver.hpp"
 
 namespace canopy::channel {
@@ -15,6 +15,7 @@ class CarriedFrames {
       : host_(host), receiver_(receiver) {}
 
   void join(PeerRef publisher, std::uint64_t carrier);
+  void leave(PeerRef publisher, std::uint64_t carrier);
   // Returns whether the message was for this class.
   bool on_multicast(const wire::Multicast& message);
   // Takes every delivery, whether it is carried or not.
@@ -25,9 +26,11 @@ class CarriedFrames {
  private:
   struct Membership {
     PeerRef publisher;
+    std::uint64_t carrier = 0;
+    std::uint64_t next_load = 1;
     unsigned idle_ticks = 0;
   };
-  struct Load {
+  struct KeptLoad {
     wire::Batch batch;
     std::uint32_t used = 0;  // messages
     unsigned age = 0;        // in ticks
@@ -41,12 +44,13 @@ class CarriedFrames {
   // Returns false if the frame has to wait.
   bool pass(PeerRef from, const interest::pb::Delivery& delivery, const Buffer& body);
   bool has_stalled(PeerRef publisher, HeldFrames& held);
+  void report(const Membership& membership);
   void start_ticks();
 
   const interest::Host& host_;
   Receiver& receiver_;
   std::map<Id, Membership> memberships_;
-  std::map<SourceKey, Load> loads_;       // by publisher and number
+  std::map<SourceKey, KeptLoad> loads_;   // by publisher and number
   std::map<SourceKey, HeldFrames> held_;  // by publisher and sender; their windows bound them
   std::size_t load_bytes_ = 0;
   MonoTime tick_at_ = never;

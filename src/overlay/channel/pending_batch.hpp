@@ -51,6 +51,7 @@ struct PendingBatch {
 
   std::uint64_t number = 0;
   MonoTime started = {};
+  std::uint64_t first_load = 0;  // its copies refer to no earlier load of the carrier
   std::string creator;
   wire::AckMode ack = wire::AckMode::root;
   scribe::PublishTerms terms;

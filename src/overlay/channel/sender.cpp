@@ -148,12 +148,6 @@ bool Sender::has_copies(PeerRef peer, std::uint64_t member) const {
   return found != destinations_.end() && found->second->unconfirmed != 0;
 }
 
-std::size_t Sender::backlog(const Destination& destination, std::uint64_t sender) {
-  if (sender == 0) return destination.bytes;
-  const auto found = destination.receiver.channels.find({true, sender});
-  return found == destination.receiver.channels.end() ? 0 : found->second.bytes;
-}
-
 // --- Sending ---
 
 void Sender::schedule(Channel& channel) {
@@ -188,7 +182,7 @@ void Sender::take_turns(Channel& common) {
 }
 
 void Sender::flush() {
-  if (carriers_.flush())
+  if (carrier_.flush())
     for (auto& [peer, receiver] : receivers_) unblock(receiver);
   // NOLINTNEXTLINE(modernize-loop-convert): copies that are taken back make other channels due
   for (std::size_t index = 0; index < due_.size(); ++index) send(*due_[index]);
@@ -201,7 +195,7 @@ bool Sender::may_send(const Channel& channel) const {
 
 inline bool Sender::may_send(const Channel& channel, const Copy& next) const {
   return (channel.is_common() || next.destination->charged < next.destination->room) &&
-         (next.place.load == 0 || carriers_.has_left(next.place.load));
+         (next.place.load == 0 || carrier_.has_left(next.place.load));
 }
 
 void Sender::send(Channel& channel) {
@@ -228,33 +222,46 @@ interest::pb::Frame Sender::frame_of(const Channel& channel) {
   return frame;
 }
 
+// The peer may have failed to join the carrier, or may have left it, since the copy was added.
+void Sender::check_place(Channel& channel, Copy& copy) const {
+  if (copy.place.load == 0 || carrier_.reaches(channel.receiver.peer, copy.place.load)) return;
+  channel.bytes += copy.size - copy.cost();
+  copy.place = {};
+}
+
 void Sender::send_frame(Channel& channel) {
+  check_place(channel, channel.copies[channel.sent]);
   interest::pb::Frame frame = frame_of(channel);
   interest::pb::Delivery& delivery = *frame.mutable_delivery();
   delivery.set_handed_back(channel.copies[channel.sent].pending->terms.handed_back);
-  const Carriers::Place first = channel.copies[channel.sent].place;
+  const LoadPlace first = channel.copies[channel.sent].place;
   delivery.set_load(first.load);
   delivery.set_load_index(first.index);
   wire::BatchWriter writer;
   RunWriter runs(delivery);
   std::uint32_t count = 0;
+  std::string mask;
+  const bool may_skip = first.load != 0 && carrier_.takes_masks(channel.receiver.peer);
   bool unhurried = channel.shared && !channel.is_common() && channel.receiver.peer != host_.self();
   const Copy* previous = nullptr;
   const std::size_t end = std::min(channel.sent + frame_copies_max, channel.copies.size());
   if (first.load == 0) writer.reserve(channel.bytes - channel.sent_bytes, end - channel.sent);
   for (auto next = channel.copies.begin() + static_cast<std::ptrdiff_t>(channel.sent);
        channel.sent < end && may_send(channel, *next); ++channel.sent, ++next) {
-    const Copy& copy = *next;
+    Copy& copy = *next;
+    if (copy.place.load != first.load) check_place(channel, copy);
     if (destinations_.size() > cached_destinations_max && end > channel.sent + lookahead)
       __builtin_prefetch(next[lookahead].destination);
     if (copy.place.load != first.load) break;
     if (!channel.shared || !previous || previous->pending != copy.pending ||
         previous->item != copy.item || previous->place.index != copy.place.index) {
+      const int distance = previous ? copy.place.index - previous->place.index : 1;
       if (first.load == 0 ? !writer.has_room_for(copy.size)
-                          : copy.place.index != first.index + count)
+                          : distance < 1 || (distance > 1 && !may_skip))
         break;
       if (copy.pending->terms.handed_back != delivery.handed_back()) break;
       if (first.load == 0) append(copy, writer, delivery);
+      if (may_skip) add_to_mask(mask, copy.place.index - first.index);
       ++count;
       runs.end_message();
     }
@@ -269,6 +276,8 @@ void Sender::send_frame(Channel& channel) {
   runs.end_message();
   delivery.set_unhurried(unhurried && channel.sent_bytes < window_min / 16);
   delivery.set_count(count);
+  if (may_skip && previous->place.index >= first.index + count)
+    delivery.set_load_mask(std::move(mask));
   send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
   channel.frames.push({channel.oldest + channel.sent, {host_.env.now(), channel.sent_bytes}});
   if (check_at_ == never && channel.receiver.peer != host_.self())
@@ -367,7 +376,7 @@ void Sender::take_back(Channel& channel) {
   bool was_carried = false;
   for (std::size_t index = 0; index < channel.sent; ++index)
     was_carried |= std::exchange(copies[index].place, {}).load != 0;
-  if (was_carried) carriers_.doubt(channel.receiver.peer);
+  if (was_carried) carrier_.doubt(channel.receiver.peer);
   if (channel.is_common()) {
     channel.turns = {};
     for (auto& [id, destination] : channel.receiver.destinations) {

@@ -14,7 +14,7 @@
 
 #include "base/fifo.hpp"
 #include "base/transfer_window.hpp"
-#include "overlay/channel/carriers.hpp"
+#include "overlay/channel/carrier.hpp"
 #include "overlay/channel/pending_batch.hpp"
 #include "overlay/interest/table.hpp"
 
@@ -38,7 +38,7 @@ class Sender {
     bool owed = false;      // its queue group had a member for it
     bool kept = false;      // its publish has stopped waiting for it
     Destination* destination = nullptr;
-    Carriers::Place place = {};
+    LoadPlace place = {};
     std::size_t size = 0;
 
     const wire::NamedEntry& entry() const { return pending->items[item].entry; }
@@ -105,16 +105,13 @@ class Sender {
   Destination& destination_of(const interest::Entry& filter);
   void add(Destination& destination, Copy copy);
   void flush();
-  Carriers& carriers() noexcept { return carriers_; }
-  const Carriers& carriers() const noexcept { return carriers_; }
+  Carrier& carrier() noexcept { return carrier_; }
+  const Carrier& carrier() const noexcept { return carrier_; }
 
   bool is_window_open(const Destination& destination) const noexcept {
     return destination.bytes < within_budget(destination.receiver.window);
   }
   bool has_copies(PeerRef peer, std::uint64_t member) const;
-  // The unconfirmed bytes of a sender for the destination's peer. Without a sender, those of the
-  // destination.
-  static std::size_t backlog(const Destination& destination, std::uint64_t sender);
   std::size_t backlog() const noexcept { return bytes_; }
   bool is_machine_local() const noexcept { return !has_used_network_ && !receivers_.empty(); }
   std::size_t destinations() const noexcept { return destinations_.size(); }
@@ -197,6 +194,7 @@ class Sender {
   void take_turns(Channel& common);
   void send(Channel& channel);
   void send_frame(Channel& channel);
+  void check_place(Channel& channel, Copy& copy) const;
   bool may_send(const Channel& channel) const;
   bool may_send(const Channel& channel, const Copy& next) const;
   void unblock(Remote& receiver);
@@ -225,7 +223,7 @@ class Sender {
   Owner& owner_;
   const interest::SendFrame send_;
 
-  Carriers carriers_{host_};
+  Carrier carrier_{host_};
   std::map<PeerRef, Remote> receivers_;
   boost::unordered_flat_map<DestinationKey, Destination*> destinations_;
   std::vector<Channel*> due_;

@@ -197,7 +197,9 @@ bool Sender::review(Remote& receiver) {
       send_(receiver.peer, frame_of(channel), {});
   }
   if (awaits_answer) note_silence(receiver);
-  review_congestion(receiver, congested);
+  // The carrier's pace says nothing about one member, and it dismisses those that fall behind.
+  review_congestion(receiver, congested && !(carrier_.reaches(receiver.peer) &&
+                                             carrier_.takes_masks(receiver.peer)));
   measure(receiver);
   return !receiver.destinations.empty() ||
          std::ranges::any_of(receiver.channels, [](const auto& one) { return one.second.due; });
@@ -295,7 +297,7 @@ bool Sender::tick() {
 }
 
 void Sender::collect_peers(std::vector<PeerRef>& in_use) const {
-  carriers_.collect_peers(in_use);
+  carrier_.collect_peers(in_use);
   for (const auto& [peer, receiver] : receivers_) in_use.push_back(peer);
 }
 

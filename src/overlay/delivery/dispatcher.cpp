@@ -159,13 +159,12 @@ void Dispatcher::keep_for_silent_members(Copy& copy) {
 void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {
   const Copy whole{&pending, item};
   Copy carried = whole;
-  if (fan.carrier) {
-    carried.place = channels_.carriers().add(
-        *fan.carrier, {pending.items[item].sequence, whole.entry().name, whole.entry().content});
-  }
+  channel::Carrier& carrier = channels_.carrier();
+  if (fan.is_carried)
+    carried.place =
+        carrier.add({pending.items[item].sequence, whole.entry().name, whole.entry().content});
   for (Destination* destination : fan.destinations) {
-    const bool is_carried =
-        fan.carrier && destination->is_remote() && fan.carrier->reaches(destination->peer());
+    const bool is_carried = fan.is_carried && carrier.reaches(destination->peer());
     send_copy(*destination, is_carried ? carried : whole);
   }
 }

@@ -41,7 +41,7 @@ class Dispatcher final : private channel::Sender::Owner {
   // The routes of one text.
   struct Fan {
     std::span<channel::Sender::Destination* const> destinations;
-    channel::Carriers::Carrier* carrier = nullptr;
+    bool is_carried = false;
   };
   void fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan);
   // Sends what has been assigned.

@@ -82,6 +82,7 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   channel::PendingBatch& pending = batches_[++last_batch_];
   pending.number = last_batch_;
   pending.started = host_.env.now();
+  pending.first_load = dispatcher_.channels().carrier().next_load();
   pending.creator = name.creator;
   pending.name = name.name;
   pending.ack = ack;
@@ -231,8 +232,8 @@ void Distributor::send_direct_copies(channel::PendingBatch& pending) {
     const std::size_t bytes = (stretch.end - start.end) * pending.items[start.end].entry.size();
     fans_.clear();
     for (std::size_t text = start.taken_end; text < stretch.taken_end; ++text) {
-      fans_.push_back({destinations.first(taken_[text]->routes.size()),
-                       routes_.carrier_of(*taken_[text], bytes)});
+      const auto own = destinations.first(taken_[text]->routes.size());
+      fans_.push_back({own, routes_.is_carried(own, bytes, pending)});
       destinations = destinations.subspan(fans_.back().destinations.size());
     }
     if (fans_.empty() && !direct.empty())
@@ -524,6 +525,9 @@ void Distributor::tick() {
   const MonoTime now = host_.env.now();
   dispatcher_.tick();
   deleted_.tick();
+  channel::Carrier& carrier = dispatcher_.channels().carrier();
+  carrier.set_oldest_load(batches_.empty() ? carrier.next_load()
+                                           : batches_.begin()->second.first_load);
   for (; !partial_.empty() && partial_.begin()->first <= now; partial_.erase(partial_.begin())) {
     const auto found = batches_.find(partial_.begin()->second);
     if (found != batches_.end() && std::exchange(found->second.partial, false))

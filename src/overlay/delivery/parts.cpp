@@ -14,6 +14,7 @@ Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index,
 void Parts::depart() {
   constexpr std::size_t control_queue_share = std::size_t{1} << 20;
   farewell_bytes_left_ = control_queue_share;
+  carrier().close();
   missed_.depart();
   notices_.flush(true);
   for (const wire::GroupName& name : advertiser_.routed_names()) last_.leave_to_root(name);
@@ -298,8 +299,8 @@ void Parts::handle(PeerRef from, const interest::pb::Frame& frame, const Buffer&
   if (frame.has_question()) return early_start().on_question(from, frame.question());
   if (frame.has_answer()) return early_start().on_answer(from, frame.answer());
   if (frame.has_carry()) return carried_.join(from, frame.carry());
-  if (frame.has_carrying())
-    return distributor_.dispatcher().channels().carriers().on_joined(from, frame.carrying());
+  if (frame.has_carrying()) return carrier().on_report(from, frame);
+  if (frame.has_leave_carrier()) return carried_.leave(from, frame.leave_carrier());
   if (frame.has_missed()) return on_missed(from, frame.missed());
   if (frame.has_missed_receipt()) return missed_.on_receipt(from, frame.missed_receipt());
   if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
@@ -372,7 +373,7 @@ Counters Parts::counters() const {
           distributor_.routed(),
           distributor_.diverted(),
           routes_refused_,
-          distributor_.dispatcher().channels().carriers().carried(),
+          distributor_.dispatcher().channels().carrier().carried(),
           rounds_.started(),
           rounds_.incomplete()};
 }

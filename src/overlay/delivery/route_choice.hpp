@@ -1,8 +1,8 @@
 // Decides whether a publisher sends to the routes of a name or pattern, or leaves them to the tree.
 //
-// Routes cost the publisher's link one copy for each peer. So a text is "crowded" from when its
-// extra copies queue on the network until it has calmed down. It then uses a carrier, or the tree
-// if that gets a copy anyway. The first messages for the tree wait until the routes have drained.
+// Routes cost the publisher's link one copy for each peer, so a crowded publisher uses its carrier.
+// If the tree gets a copy anyway and even those two overload the link, the routes are *diverted* to
+// the tree. The first messages for the tree wait until the routes have drained.
 #pragma once
 
 #include "overlay/channel/sender.hpp"
@@ -19,8 +19,9 @@ class RouteChoice {
   // batch and the channels do.
   bool takes_routes(const interest::Targets& targets, bool with_tree,
                     const channel::PendingBatch& pending);
-  // For messages that take the routes: the carrier for the remote ones, if any.
-  channel::Carriers::Carrier* carrier_of(const interest::Targets& targets, std::size_t bytes);
+  // Counts bytes that take these routes. Returns whether they are to be added to the carrier.
+  bool is_carried(std::span<channel::Sender::Destination* const> routes, std::size_t bytes,
+                  const channel::PendingBatch& pending);
   // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
   // Call completed() for the publish, with the count, if this returns true.
   bool divert(const interest::Targets& targets, const wire::GroupName& tree, std::size_t bytes,
@@ -32,27 +33,26 @@ class RouteChoice {
   std::uint64_t diverted() const noexcept { return diverted_; }
 
  private:
-  struct Crowding {
+  struct Diversion {
     MonoTime busy_at = {};
     MonoTime used_at = {};
     MonoTime counted_from = {};
     MonoTime told_until = {};
     std::size_t bytes = 0;
     std::uint64_t unsent = 0;  // diverted messages that the root has yet to acknowledge
-    bool in_tree = false;
   };
 
-  Crowding* note_use(const interest::Targets& targets, std::size_t bytes);
-  void tell_diverted(const interest::Targets& targets, Crowding& crowding);
-  channel::Carriers::Carrier* find_carrier(const interest::Targets& targets);
+  Diversion* note_use(const interest::Targets& targets, std::size_t bytes);
+  void tell_diverted(const interest::Targets& targets, Diversion& diversion);
   // Of the copies beyond the first.
   std::size_t backlog_max() const noexcept { return host_.config.plan_burst_bytes; }
-  bool has_calmed(const Crowding& crowding, MonoTime now) const;
+  bool has_calmed(const Diversion& diversion, MonoTime now) const;
 
   const interest::Host& host_;
   const interest::Index& index_;
   channel::Sender& channels_;
-  std::map<std::uint64_t, Crowding> crowded_;  // by Targets::hash
+  std::map<std::uint64_t, Diversion> diversions_;  // by Targets::hash
+  wire::Peers remote_peers_;
   MonoTime swept_at_ = {};
   std::map<Id, std::vector<std::pair<PeerRef, std::uint64_t>>> draining_;  // routes, by tree
   std::uint64_t diverted_ = 0;

@@ -34,7 +34,8 @@ void Peer::depart(const std::function<void()>& leaving) {
 void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
   if (host_.now() < deadline &&
-      (!scribe().are_roots_drained() || scribe().is_resending() || interest_.has_kept_copies())) {
+      (!scribe().are_roots_drained() || scribe().is_resending() || interest_.has_kept_copies() ||
+       !interest_.carrier().is_drained())) {
     host_.after(std::chrono::milliseconds(5),
                 [this, leaving, deadline] { leave_when_drained(leaving, deadline); });
   } else {

@@ -80,6 +80,7 @@ class Peer final : private scribe::Events {
   void gateway_data(PeerRef from, const wire::GatewayData& data) override;
   void became_joinable(const Id& group) override { interest_.announce_again(group); }
   bool allows_loans() override { return interest_.index().uses_routes(); }
+  scribe::LoanCarrier* carrier() override { return &interest_.carrier(); }
   bool expects_loans() override { return true; }
   void doubted(const Id& group, std::uint64_t count, LossCause cause) override;
   void request_end_of_turn() override;

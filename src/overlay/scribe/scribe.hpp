@@ -202,6 +202,7 @@ class Scribe final : public pastry::Application {
   void flush();
   // See Events::request_end_of_turn().
   void end_turn();
+  Crowding& crowding();
 
   // --- For the runner of worked examples (maintenance off), who tells about a
   // failure in an order of his own: peer_failed does nothing then. ---

@@ -1,6 +1,7 @@
 // The parts of a Scribe node, and the connections between them. Only Scribe's own files use it.
 #pragma once
 
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 #include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/members/member_counts.hpp"
@@ -262,6 +263,7 @@ struct Scribe::Parts final : Tree::Listener,
     const auto each = [&](auto&... part) { (visit(part), ...); };
     each(core.chores, repair, relocations);
     if (remover) each(*remover);
+    if (core.crowding) each(*core.crowding);
     if (loans) each(*loans);
     if (collapse) each(*collapse);
     each(tree, counts, last, table.kept, catch_up, search, states, keeping, roots, changes,

@@ -31,6 +31,7 @@ struct Environment {
   Chores chores{};
   AccessControl access{config, env, self};
   StallClock clock{pastry.config().probe_timeout};
+  std::shared_ptr<Crowding> crowding{};  // see Crowding::of()
   bool departing = false;
   std::uint64_t last_sequence = 0;  // of the message ids that this node has assigned
 

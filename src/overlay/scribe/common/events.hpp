@@ -21,6 +21,9 @@
 
 namespace canopy::scribe {
 
+class Crowding;
+class LoanCarrier;
+
 // The members of a group, as those who watch it are told.
 struct Presence {
   std::uint32_t members = 0;
@@ -93,6 +96,8 @@ class Events {
   virtual bool allows_loans() { return false; }
   // Whether other peers may hold loans. One that is starting cannot rule that out.
   virtual bool expects_loans() { return false; }
+  // Null if the host has none.
+  virtual LoanCarrier* carrier() { return nullptr; }
   // Asks for a call of Scribe::end_turn() once the work that is ready now has been done.
   virtual void request_end_of_turn() {}
 

@@ -20,6 +20,14 @@ inline bool is_recoverable(const wire::GroupName& name) noexcept {
   return is_internal(name) && name.name.starts_with(announcements_prefix);
 }
 
+// A crowded peer's messages to many names share one of these (overlay/channel/carrier.hpp).
+inline wire::GroupName carrier_group(std::uint64_t carrier) {
+  return internal_group("carrier:" + std::to_string(carrier));
+}
+inline bool is_carrier(const wire::GroupName& name) noexcept {
+  return is_internal(name) && name.name.starts_with("carrier:");
+}
+
 // Every peer is a member of this group, which carries the changes to the interest table.
 inline wire::GroupName table_group() { return internal_group("interest-table"); }
 inline const Id& table_group_id() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/find.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/wire/codec.hpp"
 
 namespace canopy::scribe {
@@ -96,6 +97,7 @@ void FlowControl::charge(Group& group, const wire::Multicast& message) {
 }
 
 void FlowControl::drain(Group& group, const Id& id) {
+  if (is_carrier(*group.name())) return;  // no other root could take its loads
   group.draining = true;
   if (group.unmarked_bytes == 0 && !streams_.contains(id)) return;
   add_mark(group, id, activate(group, id), {.bytes = std::exchange(group.unmarked_bytes, 0)});

@@ -1,6 +1,8 @@
 #include "overlay/scribe/loan/borrower.hpp"
 
 #include "base/prefetch.hpp"
+#include "overlay/scribe/common/crowding.hpp"
+#include "overlay/scribe/common/loan_carrier.hpp"
 
 namespace canopy::scribe::loan {
 namespace {
@@ -9,9 +11,11 @@ constexpr std::size_t starting_max = 4096;
 constexpr std::size_t starting_remote_max = 1024;  // their reports must pass a slow link in time
 constexpr std::size_t routed_calls_per_review = 2048;
 constexpr std::size_t tree_peers_max = 256;
+constexpr std::size_t carried_groups_min = 8;
 // In heartbeat intervals:
 constexpr int start_heartbeats = 2;
 constexpr int idle_heartbeats = 10;
+constexpr int crowded_idle_heartbeats = 60;
 constexpr int claim_heartbeats = 10;  // longer than a failed root takes to be replaced
 constexpr int pause_heartbeats_max = 16;
 constexpr unsigned merge_heartbeats = 8;  // until routes lead to the other side of a partition
@@ -91,7 +95,9 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
   loan.awaited = {root};
   by_serial_[loan.serial] = by_name_[name_hash(name)] = by_group_[group] = &loan;
   ++starting_;
-  post_.send(root, call_of(loan, step::ask));
+  wire::LoanCall call = call_of(loan, step::ask);
+  call.count = prefers_carrier() ? 1 : 0;
+  post_.send(root, std::move(call));
 }
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
@@ -109,7 +115,7 @@ void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
   for (const PeerRef child : call.children)
     if (!loan.reported.contains(child)) loan.awaited.insert(child);
   if (!loan.awaited.empty()) return;
-  if (loan.feeds.empty() || (remote > 1 && needs_relays(loan, tree_.backlog(loan.group))))
+  if (loan.feeds.empty() || (remote > 1 && needs_plan(loan, tree_.backlog(loan.group))))
     return end(loan);
   enter(loan, Phase::taking);
   take(loan);
@@ -145,7 +151,8 @@ std::size_t Borrower::review_audience(Loan& loan) {
     const std::string& zone = peers[feed.contact->peer].zone;
     if (zone != peers[core_.self].zone) audience.share_zones |= !zones.insert(zone).second;
   }
-  if (audience.receivers < 2) {
+  loan.is_wide = audience.receivers > 1;
+  if (!loan.is_wide) {
     loan.load.reset();
   } else {
     if (!loan.load) loan.load = std::make_unique<GroupLoad>(core_.now());
@@ -154,18 +161,22 @@ std::size_t Borrower::review_audience(Loan& loan) {
   return audience.receivers;
 }
 
-// Whether the copies cost this node's link too much, also together with those of other groups.
-bool Borrower::needs_relays(Loan& loan, std::size_t bytes) {
-  if (loan.load->is_busy(core_.config, bytes, core_.now())) return true;
-  std::size_t least = SIZE_MAX;
-  std::size_t copies = 0;
-  for (const Sender::Feed& feed : loan.feeds) {
-    if (!feed.contact->remote || feed.contact->overdue) continue;
-    least = std::min(least, core_.pastry.backlog(feed.contact->peer));
-    if (least == 0) return false;
-    ++copies;
-  }
-  return copies > 1 && least * (copies - 1) > core_.config.plan_burst_bytes;
+bool Borrower::prefers_carrier() const {
+  const LoanCarrier* carrier = core_.events.carrier();
+  return carrier && (carrier->is_active() || loans_.size() + pauses_.size() >= carried_groups_min);
+}
+
+// Whether the group must return to its root for a relay plan. Members of version 0.4.0 and earlier
+// take no batches from a carrier.
+bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
+  const bool is_burst = loan.load->is_burst(core_.config, bytes, core_.now());
+  const auto is_older = [](const Sender::Feed& feed) {
+    return feed.contact->remote && !feed.contact->takes_chains;
+  };
+  if ((is_burst || is_crowded(core_)) && std::ranges::any_of(loan.feeds, is_older)) return true;
+  if (is_burst && prefers_carrier()) Crowding::of(core_).expect_burst();
+  return !(is_crowded(core_) && prefers_carrier()) &&
+         loan.load->is_busy(core_.config, bytes, core_.now());
 }
 
 // The root may revoke such a loan and admit new members. If this node then failed, no peer could
@@ -189,7 +200,7 @@ Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
     const bool was_paused =
         core_.now() > reviewed_at_ + post_.review_interval() + core_.config.heartbeat_interval;
     if (needs_root || was_paused || !core_.events.allows_loans() ||
-        (loan.load && needs_relays(loan, bytes))) {
+        (loan.load && needs_plan(loan, bytes))) {
       end(loan);
     } else if (!follows_tree && !is_cut_off(loan) && sender_.has_room(loan)) {
       return Way::direct;
@@ -468,8 +479,9 @@ void Borrower::review(Loan& loan) {
       core_.now() >
           loan.claimed_at + core_.operation_time(claim_heartbeats * config.heartbeat_interval))
     return end(loan);
+  const int idle = is_crowded(core_) ? crowded_idle_heartbeats : idle_heartbeats;
   // The tree knows how to leave a slow link behind.
-  if (has_lasted(idle_heartbeats * config.heartbeat_interval) || Sender::has_slow_minority(loan))
+  if (has_lasted(idle * config.heartbeat_interval) || Sender::has_slow_minority(loan))
     return end(loan);
   proceed(loan);
 }

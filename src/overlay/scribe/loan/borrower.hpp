@@ -55,6 +55,9 @@ class Borrower {
   void ask(const Id& group, const wire::GroupName& name, PeerRef root);
   std::size_t size() const noexcept { return loans_.size(); }
 
+  // Whether busy groups are to share the carrier, instead of getting a relay plan each.
+  bool prefers_carrier() const;
+
   // A loan stays valid across the next two functions, unless the way is the tree.
   Loan* find(const Id& group);
   Loan* find(const wire::GroupName& name);  // may miss one
@@ -109,7 +112,7 @@ class Borrower {
   void claim(Loan& loan);
   void remove_member(Loan& loan, PeerRef peer);
   std::size_t review_audience(Loan& loan);
-  bool needs_relays(Loan& loan, std::size_t bytes);
+  bool needs_plan(Loan& loan, std::size_t bytes);
   void pause(const Id& group);
   bool is_cut_off(const Loan& loan) const;
   void end(Loan& loan);

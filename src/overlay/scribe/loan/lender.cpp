@@ -58,8 +58,8 @@ void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_
 void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
   const bool is_current = group.loan == call.loan();
   switch (call.step) {
-    case step::ask:
-      if ((!group.member && group.children.empty()) || group.has_plans ||
+    case step::ask:  // with a count, the holder has a carrier to take the place of a plan
+      if ((!group.member && group.children.empty()) || (group.has_plans && call.count == 0) ||
           flow_.has_lagging_child(call.group) ||
           tally_of(group, core_.now()).members > core_.config.loan_members_max ||
           !may_lend(group, call))

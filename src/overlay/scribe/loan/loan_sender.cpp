@@ -1,6 +1,7 @@
 #include "overlay/scribe/loan/loan_sender.hpp"
 
 #include "base/prefetch.hpp"
+#include "overlay/scribe/common/loan_carrier.hpp"
 #include "overlay/scribe/common/receiver_rules.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
 
@@ -45,7 +46,12 @@ void Sender::sync(const Stream& stream, const Feed& feed, bool probe) {
     const Kept& next = stream.kept[feed.confirmed - stream.first];
     number = next.number - next.message.count;
   }
-  post_.add(feed.contact->peer, Sync{stream.serial, feed.confirmed, feed.sent, number,
+  // A probe asks only about the batches that cannot be on their way through the carrier.
+  std::uint64_t end = probe ? feed.confirmed : feed.sent;
+  while (end < feed.sent && !is_on_carrier(stream.kept[end - stream.first].load, *feed.contact))
+    ++end;
+  if (probe && end == feed.confirmed && !feed.full && !feed.skipped) return;
+  post_.add(feed.contact->peer, Sync{stream.serial, feed.confirmed, end, number,
                                      probe ? feed.probe : 0, stream.closed});
 }
 
@@ -58,6 +64,9 @@ bool Sender::has_room(const Stream& stream) const {
     if (member.silent) return true;
     const std::size_t in_flight = stream.cost_from(feed.confirmed);
     if (feed.full || in_flight * busy_streams_ >= config.window_budget / 2) return false;
+    // While the carrier is the limit, its groups take turns.
+    if (in_flight != 0 && stream.kept.back().load != 0 && core_.events.carrier()->is_backlogged())
+      return false;
     if (in_flight < config.window_usual / 2) return true;
     const auto trip = static_cast<std::size_t>(member.round_trip.count());
     return in_flight < std::min(trip * window_bytes_per_microsecond, config.window_max) &&
@@ -103,6 +112,7 @@ void Sender::send(Stream& stream, Outgoing&& message) {
        size <= bundled_body_max && bundled_.empty() ? choose_witness(stream) : PeerRef{}});
   stream.cost += cost;
   kept_cost_ += cost;
+  if (stream.is_wide) offer_to_carrier(stream);
   for (Feed& feed : stream.feeds) {
     if (feed.contact->batches++ == 0) feed.contact->advanced_at = core_.now();
     feed.contact->bytes += size;
@@ -112,22 +122,46 @@ void Sender::send(Stream& stream, Outgoing&& message) {
   settle(stream);
 }
 
+Batch Sender::batch_of(const Stream& stream, std::uint64_t index, std::uint32_t flags) {
+  const Kept& kept = stream.kept[index - stream.first];
+  const Outgoing& message = kept.message;
+  return {.serial = stream.serial,
+          .index = index,
+          .number = kept.number,
+          .reign = kept.reign,
+          .last_id = message.last_id,
+          .count = message.count,
+          .flags = stream.flags | message.flags | flags,
+          .size = message.body.size(),
+          .chain = message.chain};
+}
+
+// For the newest batch.
+void Sender::offer_to_carrier(Stream& stream) {
+  boost::container::small_vector<PeerRef, 32> peers;
+  for (const Feed& feed : stream.feeds)
+    if (feed.contact->remote) peers.push_back(feed.contact->peer);
+  Kept& kept = stream.kept.back();
+  LoanCarrier* carrier = core_.events.carrier();
+  if (!carrier || !carrier->takes({peers.data(), peers.size()}, kept.message.body.size())) return;
+  const Buffer& record = encoder_.encode(batch_of(stream, stream.end() - 1, Batch::chained));
+  kept.load = carrier->add_record(record.view(), kept.message.body.view());
+}
+
+bool Sender::is_on_carrier(std::uint64_t load, const Contact& member) const {
+  const LoanCarrier* carrier = load != 0 && member.takes_chains ? core_.events.carrier() : nullptr;
+  return carrier && carrier->will_bring(member.peer, load);
+}
+
 void Sender::transmit(const Stream& stream, Feed& feed) {
   Contact& member = *feed.contact;
   for (; feed.sent < stream.end(); ++feed.sent) {
     const Kept& kept = stream.kept[feed.sent - stream.first];
     const Outgoing& message = kept.message;
-    const bool is_awaited = awaits(kept, member);
-    const Batch batch{.serial = stream.serial,
-                      .index = feed.sent,
-                      .number = kept.number,
-                      .reign = kept.reign,
-                      .last_id = message.last_id,
-                      .count = message.count,
-                      .flags = stream.flags | message.flags | (is_awaited ? 0 : Batch::unhurried) |
-                               (member.takes_chains ? Batch::chained : 0),
-                      .size = message.body.size(),
-                      .chain = message.chain};
+    if (is_on_carrier(kept.load, member)) continue;
+    const Batch batch = batch_of(
+        stream, feed.sent,
+        (awaits(kept, member) ? 0 : Batch::unhurried) | (member.takes_chains ? Batch::chained : 0));
     const Buffer& record = encoder_.encode(batch);
     if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
     // A full link takes turns among groups, and all bundles together would get one group's share.
@@ -314,7 +348,8 @@ bool Sender::check_receipts() {
   for (auto& [peer, contact] : contacts_) {
     if (contact.batches == 0 || contact.overdue) continue;
     const MonoTime due = contact.advanced_at + receipt_time(contact.round_trip, contact.bytes);
-    any |= contact.overdue = now >= due;
+    // Carried batches may not even have left this node.
+    any |= contact.overdue = now >= due && !is_on_carrier(UINT64_MAX, contact);
     if (!contact.overdue) check_at_ = now + receipt_time_min / 2;
   }
   return any;
@@ -341,7 +376,8 @@ bool Sender::review_contacts() {
 
 void Sender::review_rate(Contact& contact) {
   const FlowOptions& flow = core_.config.flow;
-  if (contact.bytes < flow.min_bytes / 2 || contact.silent) {
+  // The carrier's pace says nothing about one member, and it dismisses those that fall behind.
+  if (contact.bytes < flow.min_bytes / 2 || contact.silent || is_on_carrier(UINT64_MAX, contact)) {
     contact.congested_reviews = 0;
     contact.slow = false;
     return;

@@ -69,6 +69,7 @@ class Sender {
     std::uint64_t cost_before = 0;
     // If set, this member's receipt stands for those of all members on this machine.
     PeerRef witness = {};
+    std::uint64_t load = 0;  // of the carrier, if that has taken it
   };
 
   struct Stream {
@@ -87,6 +88,7 @@ class Sender {
     wire::Chain last_chain;
     std::uint32_t flags = 0;  // of every Batch
     bool closed = false;
+    bool is_wide = false;  // several members are on other machines
 
     std::uint64_t end() const noexcept { return first + kept.size(); }
     std::uint64_t cost_from(std::uint64_t index) const {
@@ -139,6 +141,9 @@ class Sender {
 
   PeerRef choose_witness(const Stream& stream) const;
   bool awaits(const Kept& batch, const Contact& contact) const noexcept;
+  static Batch batch_of(const Stream& stream, std::uint64_t index, std::uint32_t flags);
+  void offer_to_carrier(Stream& stream);
+  bool is_on_carrier(std::uint64_t load, const Contact& member) const;
   void transmit(const Stream& stream, Feed& feed);
   void send_bundle(Contact& contact);
   void sync(const Stream& stream, const Feed& feed, bool probe);

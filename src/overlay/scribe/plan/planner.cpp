@@ -2,8 +2,11 @@
 
 #include <algorithm>
 
+#include <boost/container/small_vector.hpp>
+
 #include "base/boot_mark.hpp"
 #include "base/rare.hpp"
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/receiver_rules.hpp"
 #include "overlay/scribe/plan/sites.hpp"
@@ -14,6 +17,8 @@ namespace {
 // In a larger plan, peers report only every few rounds.
 constexpr std::size_t reports_per_round = 256;
 constexpr int missed_reports_max = 4;
+// Each plan has its own signalling, so a hundred of them would fill a slow link.
+constexpr std::size_t heavy_groups_max = 32;
 
 // Small chunks cost processor time, and large ones delay each hop. A chunk takes about 4 ms at the
 // stream's rate, or up to 10 ms on an uplink that the stream shares with others.
@@ -59,12 +64,11 @@ GroupLoad& Planner::load_of(const Id& id) {
 }
 
 // Within one machine, relaying would only add work for the same processors.
-GroupLoad::Audience Planner::audience_of(const Group& group, const Id& id) const {
+GroupLoad::Audience Planner::audience_of(const Group& group, const wire::Publish& publish) {
   const PeerTable& peers = groups_.peers();
   GroupLoad::Audience audience;
   std::map<std::string_view, std::size_t> zones;
   std::size_t links = 0;
-  std::size_t backlogged = 0;
   for (const Child& child : group.children) {
     const std::string& zone = peers[child.peer].zone;
     const bool foreign = zone != peers[core_.self].zone;
@@ -75,11 +79,18 @@ GroupLoad::Audience Planner::audience_of(const Group& group, const Id& id) const
     audience.receivers += receivers;
     if (foreign) audience.share_zones |= (zones[zone] += receivers) > 1;
     ++links;
-    backlogged +=
-        core_.pastry.group_backlog(child.peer, id) > core_.config.plan_chunk_bytes ? 1 : 0;
   }
-  audience.backlogged = 2 * backlogged > links;
+  const std::uint64_t rate =
+      loads_.at(publish.group).average_rate(core_.now()) + publish.body.size() / 2;
+  audience.is_heavy = is_carrier(publish.name) || is_heavy(publish.group, rate * links);
   return audience;
+}
+
+bool Planner::is_heavy(const Id& id, std::uint64_t copy_rate) const {
+  if (!is_crowded(core_)) return false;
+  const std::uint64_t fair_share = core_.crowding->copy_rate() / heavy_groups_max;
+  const bool has_room = plans_.size() < heavy_groups_max || plans_.contains(id);
+  return copy_rate > (has_room ? fair_share / 8 : 2 * fair_share);
 }
 
 // A new access list ends the plan at once, because the relays know nothing of rights.
@@ -101,8 +112,8 @@ bool Planner::admits(const Group& group, const wire::Publish& publish) {
   if (publish.group == table_group_id()) return true;
   const MonoTime now = core_.now();
   GroupLoad& load = load_of(publish.group);
-  if (load.wants_audience(publish.body.size(), now))
-    load.set_audience(audience_of(group, publish.group), now);
+  if (load.wants_audience(is_carrier(publish.name) ? config.body_max : publish.body.size(), now))
+    load.set_audience(audience_of(group, publish), now);
   if (!current_plan(publish.group) && load.is_busy(config, publish.body.size(), now))
     start(group, publish);
   const auto plan = plans_.find(publish.group);
@@ -168,6 +179,11 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
   const auto load = loads_.find(message.group);
   if (load == loads_.end()) return;
   load->second.add(config, message.body.size(), core_.now());
+  if (load->second.is_wide() && !is_carrier(publish.name)) {
+    boost::container::small_vector<PeerRef, 64> children;
+    for (const Child& child : group.children) children.push_back(child.peer);
+    Crowding::of(core_).count({children.data(), children.size()}, message.body.size());
+  }
   Plan* plan = current_plan(message.group);
   if (!plan || plan->surveying) return;
   PlanStream& stream = *table_.find(message.group, plan->stream);

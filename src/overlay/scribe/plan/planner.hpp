@@ -50,7 +50,8 @@ class Planner {
   };
 
   GroupLoad& load_of(const Id& id);
-  GroupLoad::Audience audience_of(const Group& group, const Id& id) const;
+  GroupLoad::Audience audience_of(const Group& group, const wire::Publish& publish);
+  bool is_heavy(const Id& id, std::uint64_t copy_rate) const;
   Plan* current_plan(const Id& id);
   void start(const Group& group, const wire::Publish& publish);
   bool review(const Id& id, Plan& plan, PlanStream& stream);

@@ -1,5 +1,6 @@
 // The part of Publisher that asks for loans, and hands publishes to them.
 #include "base/text/daemon_groups.hpp"
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/publish/publisher.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
@@ -38,7 +39,9 @@ void Publisher::ask_for_loan(const PendingPublish& publish, const CachedRoot* ca
   PeerRef root = core_.self;
   if (is_local_root(message.group)) {
     const Group& group = *table_.find(message.group);
-    const bool has_many = loans_.loans && loans_.loans->borrower().size() >= many_loans;
+    const bool has_many =
+        loans_.loans && (loans_.loans->borrower().size() >= many_loans ||
+                         (is_crowded(core_) && loans_.loans->borrower().prefers_carrier()));
     const auto gains = [&](const Child& child) {
       return has_many || child.below.members > child.below.itself;
     };

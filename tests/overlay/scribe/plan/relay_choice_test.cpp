@@ -88,11 +88,10 @@ TEST_F(GroupLoadTest, OneLargeBatchForManyPeersIsABurst) {
   EXPECT_FALSE(load.is_busy(config, 1'000'000, now));
 }
 
-TEST_F(GroupLoadTest, ASteadyRateIsBusyOnceItHasCausedABacklog) {
+TEST_F(GroupLoadTest, ASteadyRateIsBusyWhileItIsHeavyOnACrowdedRoot) {
   EXPECT_FALSE(busy_at(200'000, {15}));
-  EXPECT_TRUE(busy_at(200'000, {.receivers = 15, .backlogged = true}));
-  EXPECT_TRUE(busy_at(200'000, {15}));
-  EXPECT_FALSE(busy_at(20'000, {15}));
+  EXPECT_TRUE(busy_at(200'000, {.receivers = 15, .is_heavy = true}));
+  EXPECT_FALSE(busy_at(200'000, {15}));
 }
 
 TEST_F(GroupLoadTest, AModestRateIsBusyIfAPlanSavesTrafficBetweenZones) {

@@ -1,0 +1,287 @@
+#include "overlay/channel/carrier.hpp"
+
+#include <algorithm>
+
+#include "base/find.hpp"
+#include "overlay/scribe/common/crowding.hpp"
+
+namespace canopy::channel {
+namespace {
+
+// A ring of N peers takes about N tries. With another root, a carrier still works.
+constexpr int name_tries_max = 4096;
+// A peer is invited if it wants one part in so many of the bytes, and dismissed below the other.
+constexpr std::uint64_t invited_share = 16;
+constexpr std::uint64_t dismissed_share = 64;
+
+constexpr std::size_t small_message_bytes = 512;
+constexpr std::size_t frame_overhead = 150;  // on the network
+constexpr std::size_t load_overhead_max = 256;
+constexpr Duration load_delay_min = std::chrono::milliseconds(5);
+constexpr Duration load_delay_max = std::chrono::milliseconds(100);
+
+// A relay plan takes three heartbeats to replace a silent relay.
+constexpr int late_reviews_max = 5 * carrier_reviews_per_heartbeat;
+constexpr int stalled_reviews_max = 20 * carrier_reviews_per_heartbeat;
+constexpr int wasteful_reviews_max = 3 * carrier_reviews_per_heartbeat;
+constexpr int bar_heartbeats_max = 64;
+
+}  // namespace
+
+// --- Messages ---
+
+bool Carrier::takes(std::span<const PeerRef> peers, std::size_t bytes) {
+  if (peers.size() < 2) return false;
+  const MonoTime now = host_.env.now();
+  host_.scribe.crowding().count(peers, bytes);
+  offered_.add(bytes, now);
+  copies_.add(bytes * peers.size(), now);
+  if (bytes <= small_message_bytes) small_copies_.add((bytes + frame_overhead) * peers.size(), now);
+  if (review_at_ == never)
+    review_at_ = host_.env.wake_after(host_.heartbeat() / carrier_reviews_per_heartbeat);
+  const bool is_wanted = is_worthwhile(bytes);
+  if (is_wanted && phase_ == Phase::idle) start();
+  std::size_t reached = 0;
+  for (const PeerRef peer : peers) {
+    Recipient& recipient = recipients_[peer];
+    recipient.wanted.add(bytes, now);
+    if (is_wanted && recipient.standing == Standing::outside) invite(peer, recipient);
+    reached += recipient.first_load ? 1 : 0;
+  }
+  return is_wanted && reached > 1;
+}
+
+bool Carrier::is_worthwhile(std::size_t bytes) const {
+  const scribe::Crowding& crowding = host_.scribe.crowding();
+  const MonoTime now = host_.env.now();
+  if (!crowding.is_crowded() || phase_ == Phase::closed || now < barred_until_ ||
+      bytes + load_overhead_max > host_.config.body_max)
+    return false;
+  // While they cost little, small messages need not queue behind a stream.
+  const std::uint64_t small = small_copies_.rate(now);
+  if (bytes <= small_message_bytes && small < crowding.copy_rate() / 8 &&
+      (small < crowding.link_rate() / 8 || !is_active()))
+    return false;
+  // Otherwise the groups whose root this peer is are the load.
+  return is_active() || copies_.rate(now) > crowding.copy_rate() / 16;
+}
+
+LoadPlace Carrier::add(const wire::NamedEntry& entry) {
+  const LoadPlace place = writer_.add(entry);
+  note_added(place.load);
+  return place;
+}
+
+std::uint64_t Carrier::add_record(std::string_view record, std::string_view body) {
+  const std::uint64_t load = writer_.add_record(record, body);
+  note_added(load);
+  return load;
+}
+
+void Carrier::note_added(std::uint64_t load) {
+  ++carried_;
+  idle_reviews_ = 0;
+  if (load <= used_up_to_) return;
+  used_up_to_ = load;
+  if (writer_.has_sealed()) host_.env.wake_after({});
+  if (seal_at_ == never || writer_.has_sealed()) seal_at_ = host_.env.wake_after(load_delay());
+}
+
+// Each load costs two frames for every member. It waits for more messages until those take an
+// eighth of the link's spare rate.
+Duration Carrier::load_delay() const {
+  const scribe::Crowding& crowding = host_.scribe.crowding();
+  const std::uint64_t cost = 2 * frame_overhead * members_;
+  if (writer_.open_bytes() > 16 * cost) return load_delay_min;
+  const std::uint64_t spare =
+      crowding.link_rate() - std::min(crowding.link_rate(), crowding.send_rate());
+  const Duration delay(static_cast<Duration::rep>(8 * cost * 1'000'000 / (spare + 1)));
+  return std::clamp(delay, load_delay_min, load_delay_max);
+}
+
+bool Carrier::flush() {
+  if (review_at_ == never) return false;
+  const MonoTime now = host_.env.now();
+  const std::uint64_t sent_before = sent_up_to_;
+  if (now >= review_at_) review();
+  if (now >= seal_at_) {
+    writer_.seal();
+    seal_at_ = never;
+  }
+  host_.env.wake_at(std::min(review_at_, seal_at_));
+  const auto is_awaited = [](const auto& one) { return one.second.standing == Standing::invited; };
+  if (phase_ == Phase::forming) {
+    if (now < starts_by_ && std::ranges::any_of(recipients_, is_awaited)) return false;
+    for (auto& one : recipients_)
+      if (is_awaited(one)) one.second.first_load.reset();
+    phase_ = Phase::running;
+  }
+  sent_up_to_ = writer_.sealed_up_to();
+  for (Buffer& load : writer_.take_sealed()) {
+    if (phase_ != Phase::running) break;
+    const std::size_t size = load.size();
+    unadmitted_bytes_ += size;
+    host_.scribe.publish(
+        scribe::carrier_group(id_), wire::AckMode::root, std::move(load),
+        [this, size](const scribe::PublishOutcome&) { unadmitted_bytes_ -= size; });
+  }
+  return sent_up_to_ != sent_before;
+}
+
+// --- Members ---
+
+bool Carrier::reaches(PeerRef peer, std::uint64_t load) const {
+  const Recipient* recipient = find_mapped(recipients_, peer);
+  return recipient != nullptr && recipient->first_load && load >= *recipient->first_load;
+}
+
+bool Carrier::will_bring(PeerRef peer, std::uint64_t load) const {
+  return reaches(peer, load) && load >= recipients_.at(peer).next_load;
+}
+
+bool Carrier::takes_masks(PeerRef peer) const { return recipients_.at(peer).next_load != 0; }
+
+bool Carrier::is_drained() const {
+  return has_left(used_up_to_) && std::ranges::none_of(recipients_, [this](const auto& one) {
+           return one.second.next_load != 0 && will_bring(one.first, used_up_to_);
+         });
+}
+
+void Carrier::invite(PeerRef peer, Recipient& recipient) {
+  const MonoTime now = host_.env.now();
+  if (now < recipient.barred_until ||
+      recipient.wanted.rate(now) < offered_.rate(now) / invited_share)
+    return;
+  if (recipient.standing == Standing::outside) ++members_;
+  recipient.standing = Standing::invited;
+  if (phase_ == Phase::forming && !recipient.first_load) recipient.first_load = next_load();
+  interest::pb::Frame frame;
+  frame.set_carry(id_);
+  host_.send(peer, frame);
+}
+
+void Carrier::dismiss(PeerRef peer, Recipient& recipient) const {
+  recipient.first_load.reset();
+  recipient.standing = Standing::outside;
+  interest::pb::Frame frame;
+  frame.set_leave_carrier(id_);
+  host_.send(peer, frame, {}, true);
+}
+
+void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
+  if (!is_active() || frame.carrying() != id_) return;
+  Recipient& recipient = recipients_[from];
+  if (recipient.standing == Standing::outside) return dismiss(from, recipient);
+  if (std::exchange(recipient.standing, Standing::member) == Standing::invited)
+    recipient.due_load = 0;
+  if (!recipient.first_load) recipient.first_load = next_load();
+  recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
+  if (recipient.next_load <= fastest_next_) return;
+  fastest_next_ = recipient.next_load;
+  stalled_reviews_ = 0;
+}
+
+void Carrier::doubt(PeerRef peer) {
+  Recipient* recipient = find_mapped(recipients_, peer);
+  if (recipient == nullptr || recipient->standing != Standing::member) return;
+  recipient->standing = Standing::invited;
+  recipient->first_load.reset();
+  invite(peer, *recipient);
+}
+
+// --- Its life ---
+
+void Carrier::start() {
+  const auto is_own = [this] {
+    return host_.pastry.is_root(scribe::group_id(scribe::carrier_group(id_), Id::bits));
+  };
+  id_ = host_.env.random().next();
+  for (int tries = 0; tries < name_tries_max && !is_own(); ++tries) ++id_;
+  phase_ = Phase::forming;
+  starts_by_ = host_.env.now() + 2 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
+  members_ = 0;
+  idle_reviews_ = stalled_reviews_ = wasteful_reviews_ = 0;
+  for (auto& [peer, recipient] : recipients_) invite(peer, recipient);
+}
+
+// Channels and loans send directly what is then missing.
+void Carrier::stop() {
+  for (auto& [peer, recipient] : recipients_)
+    if (recipient.standing != Standing::outside) dismiss(peer, recipient);
+  writer_.seal();
+  phase_ = Phase::idle;
+}
+
+// Its members stay, because relays may still have loads for them.
+void Carrier::close() {
+  recipients_.clear();
+  writer_.seal();
+  phase_ = Phase::closed;
+}
+
+// If many peers send streams that few want, relaying them all costs more than direct copies.
+bool Carrier::is_wasteful() const {
+  const MonoTime now = host_.env.now();
+  const std::uint64_t copies = copies_.rate(now);
+  return unadmitted_bytes_ != 0 && 3 * copies < 2 * members_ * offered_.rate(now) &&
+         4 * copies < 3 * host_.scribe.crowding().send_rate();
+}
+
+void Carrier::review() {
+  const MonoTime now = host_.env.now();
+  reviews_ = (reviews_ + 1) % carrier_reviews_per_heartbeat;
+  if (phase_ == Phase::running) {
+    review_members();
+    wasteful_reviews_ = is_wasteful() ? wasteful_reviews_ + 1 : 0;
+    const bool is_busy = !is_drained();
+    stalled_reviews_ = is_busy ? stalled_reviews_ + 1 : 0;
+    idle_reviews_ = is_busy || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
+    if (wasteful_reviews_ > wasteful_reviews_max)
+      barred_until_ = now + bar_heartbeats_max * host_.heartbeat();
+    if (stalled_reviews_ > stalled_reviews_max ||
+        idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
+      stop();
+    } else if (reviews_ == 0) {
+      // This keeps the plan, frees old loads, and shows the members that a last load was lost.
+      writer_.add_record({}, {});
+      seal_at_ = std::min(seal_at_, now + load_delay_max);
+    }
+  }
+  std::erase_if(recipients_, [&](const auto& one) {
+    return one.second.standing == Standing::outside && one.second.wanted.rate(now) == 0;
+  });
+  const bool rests = recipients_.empty() && !is_active();
+  review_at_ = rests ? never : now + host_.heartbeat() / carrier_reviews_per_heartbeat;
+}
+
+void Carrier::review_members() {
+  const MonoTime now = host_.env.now();
+  members_ = 0;
+  for (auto& [peer, recipient] : recipients_) {
+    if (recipient.standing == Standing::outside) continue;
+    ++members_;
+    if (recipient.standing == Standing::invited || recipient.next_load == 0 ||
+        recipient.next_load >= recipient.due_load || recipient.first_load >= recipient.due_load) {
+      recipient.due_load = fastest_next_;
+      recipient.late_reviews = 0;
+    }
+    if (++recipient.late_reviews > late_reviews_max) {
+      const Duration longest = bar_heartbeats_max * host_.heartbeat();
+      if (now > recipient.barred_until + longest) recipient.bar = {};
+      recipient.bar = std::clamp(4 * recipient.bar, host_.heartbeat(), longest);
+      recipient.barred_until = now + recipient.bar;
+      dismiss(peer, recipient);
+    } else if (recipient.wanted.rate(now) < offered_.rate(now) / dismissed_share &&
+               unadmitted_bytes_ == 0) {
+      dismiss(peer, recipient);
+    } else if (recipient.standing == Standing::invited && reviews_ == 0) {
+      invite(peer, recipient);
+    }
+  }
+}
+
+void Carrier::collect_peers(std::vector<PeerRef>& in_use) const {
+  for (const auto& [peer, recipient] : recipients_) in_use.push_back(peer);
+}
+
+}  // namespace canopy::channel

@@ -1,0 +1,110 @@
+// Lets the receivers of a crowded peer share its sending, whatever names they want.
+//
+// The carrier is an internal group whose name is chosen so that this peer is its root, and its
+// relay plan starts here. It multicasts loads (loads.hpp) to the peers that want a fair part of
+// them. Channels and loans stay in charge of order, receipts and retries. carried_frames.hpp is the
+// receiving side, and ../README.md has the rules.
+#pragma once
+
+#include <map>
+
+#include "overlay/channel/loads.hpp"
+#include "overlay/interest/host.hpp"
+#include "overlay/scribe/common/loan_carrier.hpp"
+#include "overlay/scribe/common/recent_bytes.hpp"
+
+namespace canopy::channel {
+
+inline constexpr int carrier_lifetime = 10;  // heartbeats without a message
+inline constexpr int carrier_reviews_per_heartbeat = 4;
+
+class Carrier final : public scribe::LoanCarrier {
+ public:
+  explicit Carrier(const interest::Host& host) : host_(host) {}
+
+  bool is_active() const override { return phase_ == Phase::forming || phase_ == Phase::running; }
+  bool is_backlogged() const override { return unadmitted_bytes_ > host_.config.window_min; }
+  bool takes(std::span<const PeerRef> peers, std::size_t bytes) override;
+  std::uint64_t add_record(std::string_view record, std::string_view body) override;
+  bool will_bring(PeerRef peer, std::uint64_t load) const override;
+
+  // --- For channels ---
+  LoadPlace add(const wire::NamedEntry& entry);
+  // Whether the peer is among the receivers of the load.
+  bool reaches(PeerRef peer, std::uint64_t load = UINT64_MAX) const;
+  // Whether it knows Delivery::load_mask.
+  bool takes_masks(PeerRef peer) const;
+  bool has_left(std::uint64_t load) const noexcept { return load <= sent_up_to_; }
+  std::uint64_t next_load() const noexcept { return writer_.sealed_up_to() + 1; }
+  void set_oldest_load(std::uint64_t load) noexcept { writer_.set_oldest(load); }
+
+  void on_report(PeerRef from, const interest::pb::Frame& frame);
+  // The peer may have dropped out. It gets direct copies until it has joined again.
+  void doubt(PeerRef peer);
+  // Multicasts the loads that are due. Returns whether there were any.
+  bool flush();
+  // Whether its members have reported all loads that have messages.
+  bool is_drained() const;
+  // For good, because this peer departs.
+  void close();
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+  std::uint64_t carried() const noexcept { return carried_; }
+
+ private:
+  enum class Phase : std::uint8_t {
+    idle,
+    forming,  // loads wait until the invited peers have joined
+    running,
+    closed
+  };
+  enum class Standing : std::uint8_t { outside, invited, member };
+
+  // A peer that has lately had messages from this one.
+  struct Recipient {
+    scribe::RecentBytes wanted;
+    Standing standing = Standing::outside;
+    std::optional<std::uint64_t> first_load;
+    std::uint64_t next_load = 0;  // as it has reported; always 0 up to version 0.4.0
+    std::uint64_t due_load = 0;   // where the fastest member was, `late_reviews` ago
+    int late_reviews = 0;
+    MonoTime barred_until = MonoTime::min();
+    Duration bar = {};
+  };
+
+  bool is_worthwhile(std::size_t bytes) const;
+  void start();
+  void stop();
+  void invite(PeerRef peer, Recipient& recipient);
+  void dismiss(PeerRef peer, Recipient& recipient) const;
+  void note_added(std::uint64_t load);
+  Duration load_delay() const;
+  void review();
+  void review_members();
+  bool is_wasteful() const;
+
+  const interest::Host& host_;
+  Phase phase_ = Phase::idle;
+  std::uint64_t id_ = 0;
+  std::map<PeerRef, Recipient> recipients_;
+  std::size_t members_ = 0;
+  scribe::RecentBytes offered_;
+  scribe::RecentBytes copies_;
+  scribe::RecentBytes small_copies_;
+  LoadWriter writer_;
+  std::uint64_t used_up_to_ = 0;  // the latest load with a message
+  std::uint64_t sent_up_to_ = 0;
+  std::uint64_t fastest_next_ = 0;    // the highest Recipient::next_load
+  std::size_t unadmitted_bytes_ = 0;  // that wait for the group's window
+  MonoTime seal_at_ = never;
+  MonoTime review_at_ = never;
+  MonoTime barred_until_ = MonoTime::min();
+  MonoTime starts_by_ = never;
+  int reviews_ = 0;  // in the current heartbeat
+  int idle_reviews_ = 0;
+  int stalled_reviews_ = 0;
+  int wasteful_reviews_ = 0;
+  std::uint64_t carried_ = 0;
+};
+
+}  // namespace canopy::channel

@@ -1,0 +1,63 @@
+// Collects the messages for a carrier into loads, which are numbered in the order of sending.
+//
+//     for channels:  u64 number | u32 count | named batch
+//     for loans:     u64 number | u32 0 | u64 oldest | u32 size | header of a LoanData | its body
+//
+// No channel will refer to a load before `oldest` again. Releases up to 0.4.0 ignore the second
+// form, which may also be empty. No I/O.
+#pragma once
+
+#include <optional>
+
+#include "overlay/wire/loan_messages.hpp"
+#include "overlay/wire/named_batch.hpp"
+
+namespace canopy::channel {
+
+struct LoadPlace {
+  std::uint64_t load = 0;  // 0 if the message is not carried
+  std::uint16_t index = 0;
+};
+
+struct Load {
+  std::uint64_t number = 0;
+  wire::Batch batch = {};
+  std::uint64_t oldest = 0;
+  wire::LoanData loans = {};
+};
+
+// Returns nothing if it is malformed.
+std::optional<Load> parse_load(const Buffer& body);
+
+// A mask has a bit for each message of a load from some first one on. Add them in order.
+void add_to_mask(std::string& mask, std::size_t offset);
+// An empty mask selects consecutive messages. Returns nothing unless there are `count` of them.
+std::optional<Buffer> select_messages(const wire::Batch& load, std::uint32_t first,
+                                      std::uint32_t count, std::string_view mask);
+
+class LoadWriter {
+ public:
+  LoadPlace add(const wire::NamedEntry& entry);
+  std::uint64_t add_record(std::string_view record, std::string_view body);
+  void set_oldest(std::uint64_t load) noexcept { oldest_ = load; }
+
+  bool is_open() const noexcept { return sealed_up_to_ != last_; }
+  std::size_t open_bytes() const noexcept { return entries_.size() + bodies_.size(); }
+  std::uint64_t sealed_up_to() const noexcept { return sealed_up_to_; }
+  bool has_sealed() const noexcept { return !sealed_.empty(); }
+  void seal();
+  std::vector<Buffer> take_sealed() { return std::exchange(sealed_, {}); }
+
+ private:
+  wire::BatchWriter entries_;
+  std::string records_;
+  std::string bodies_;
+  std::uint64_t entries_load_ = 0;
+  std::uint64_t records_load_ = 0;
+  std::uint64_t last_ = 0;
+  std::uint64_t sealed_up_to_ = 0;
+  std::uint64_t oldest_ = 0;
+  std::vector<Buffer> sealed_;
+};
+
+}  // namespace canopy::channel

@@ -1,0 +1,66 @@
+// Decides, once for the whole peer, whether sending a copy to each receiver overloads its link.
+//
+// Trees, loans and routes count their copies here, as if they sent all of them directly. The peer
+// becomes *crowded* when several links that carry most of those copies have queued for 50 ms, or
+// hold a burst. It calms down when its traffic would have fitted half of the link for ten
+// heartbeats. No I/O. Not thread-safe.
+#pragma once
+
+#include <boost/container/flat_map.hpp>
+
+#include "overlay/scribe/common/environment.hpp"
+#include "overlay/scribe/common/recent_bytes.hpp"
+
+namespace canopy::scribe {
+
+class Crowding {
+ public:
+  // The node's instance, which is made at its first use.
+  static Crowding& of(Environment& core);
+  explicit Crowding(Environment& core) : core_(core) {}
+
+  // Call it before the message is sent, if it has several receivers on other machines.
+  void count(std::span<const PeerRef> receivers, std::size_t bytes);
+  // Copies that have been queued cannot be recalled, so a burst must not wait for a backlog.
+  void expect_burst();
+
+  bool is_crowded() const { return core_.now() < crowded_until_; }
+
+  // All in bytes per second. The link's rate is the highest that it has reached while crowded.
+  std::uint64_t link_rate() const noexcept { return link_rate_; }
+  std::uint64_t copy_rate() const { return copies_.rate(core_.now()); }
+  std::uint64_t send_rate() const { return sent_.rate(core_.now()); }
+
+  void collect_peers(std::vector<PeerRef>& in_use) const;
+
+ private:
+  struct Link {
+    RecentBytes copies;
+    std::uint64_t bytes_sent = UINT64_MAX;
+  };
+  struct Period {
+    MonoTime since = never;
+    std::uint64_t sent = 0;
+    std::uint64_t copies = 0;
+  };
+
+  void sample();
+  void stay_crowded();
+
+  Environment& core_;
+  boost::container::flat_map<PeerRef, Link> links_;
+  RecentBytes copies_;
+  RecentBytes sent_;
+  MonoTime sampled_at_ = MonoTime::min();
+  std::uint64_t unsampled_bytes_ = 0;
+  Period queueing_;
+  Period measuring_;
+  std::uint64_t link_rate_ = 0;
+  MonoTime crowded_until_ = MonoTime::min();
+};
+
+inline bool is_crowded(const Environment& core) {
+  return core.crowding && core.crowding->is_crowded();
+}
+
+}  // namespace canopy::scribe

@@ -1,0 +1,26 @@
+// What loans need from their peer's carrier (overlay/channel/carrier.hpp).
+#pragma once
+
+#include <span>
+#include <string_view>
+
+#include "overlay/wire/env.hpp"
+
+namespace canopy::scribe {
+
+class LoanCarrier {
+ public:
+  virtual bool is_active() const = 0;
+  virtual bool is_backlogged() const = 0;
+  // Counts a message for these peers on other machines. Returns whether it is to be added.
+  virtual bool takes(std::span<const PeerRef> peers, std::size_t bytes) = 0;
+  // Adds a record of a wire::LoanData, and returns the number of its load.
+  virtual std::uint64_t add_record(std::string_view record, std::string_view body) = 0;
+  // Whether the load is still on its way to the peer. UINT64_MAX stands for future loads.
+  virtual bool will_bring(PeerRef peer, std::uint64_t load) const = 0;
+
+ protected:
+  ~LoanCarrier() = default;
+};
+
+}  // namespace canopy::scribe
