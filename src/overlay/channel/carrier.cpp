@@ -18,13 +18,13 @@ constexpr std::size_t small_message_bytes = 512;
 constexpr std::size_t frame_overhead = 150;  // on the network
 constexpr std::size_t load_overhead_max = 256;
 constexpr Duration load_delay_min = std::chrono::milliseconds(5);
-constexpr Duration load_delay_max = std::chrono::milliseconds(100);
+constexpr Duration load_delay_max = std::chrono::milliseconds(50);
 
 // A relay plan takes three heartbeats to replace a silent relay.
 constexpr int late_reviews_max = 5 * carrier_reviews_per_heartbeat;
-constexpr int stalled_reviews_max = 20 * carrier_reviews_per_heartbeat;
+constexpr int quiet_reviews_max = 20 * carrier_reviews_per_heartbeat;
 constexpr int wasteful_reviews_max = 3 * carrier_reviews_per_heartbeat;
-constexpr int bar_heartbeats_max = 64;
+constexpr int barred_heartbeats = 60;
 
 }  // namespace
 
@@ -139,6 +139,11 @@ bool Carrier::will_bring(PeerRef peer, std::uint64_t load) const {
   return reaches(peer, load) && load >= recipients_.at(peer).next_load;
 }
 
+bool Carrier::paces(PeerRef peer) const {
+  return reaches(peer) && takes_masks(peer) &&
+         recipients_.at(peer).late_reviews <= late_reviews_max;
+}
+
 bool Carrier::takes_masks(PeerRef peer) const { return recipients_.at(peer).next_load != 0; }
 
 bool Carrier::is_drained() const {
@@ -149,9 +154,7 @@ bool Carrier::is_drained() const {
 
 void Carrier::invite(PeerRef peer, Recipient& recipient) {
   const MonoTime now = host_.env.now();
-  if (now < recipient.barred_until ||
-      recipient.wanted.rate(now) < offered_.rate(now) / invited_share)
-    return;
+  if (recipient.wanted.rate(now) < offered_.rate(now) / invited_share) return;
   if (recipient.standing == Standing::outside) ++members_;
   recipient.standing = Standing::invited;
   if (phase_ == Phase::forming && !recipient.first_load) recipient.first_load = next_load();
@@ -163,6 +166,7 @@ void Carrier::invite(PeerRef peer, Recipient& recipient) {
 void Carrier::dismiss(PeerRef peer, Recipient& recipient) const {
   recipient.first_load.reset();
   recipient.standing = Standing::outside;
+  recipient.quiet_reviews = 0;
   interest::pb::Frame frame;
   frame.set_leave_carrier(id_);
   host_.send(peer, frame, {}, true);
@@ -176,9 +180,8 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
     recipient.due_load = 0;
   if (!recipient.first_load) recipient.first_load = next_load();
   recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
-  if (recipient.next_load <= fastest_next_) return;
-  fastest_next_ = recipient.next_load;
-  stalled_reviews_ = 0;
+  recipient.quiet_reviews = 0;
+  fastest_next_ = std::max(fastest_next_, recipient.next_load);
 }
 
 void Carrier::doubt(PeerRef peer) {
@@ -200,7 +203,7 @@ void Carrier::start() {
   phase_ = Phase::forming;
   starts_by_ = host_.env.now() + 2 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
   members_ = 0;
-  idle_reviews_ = stalled_reviews_ = wasteful_reviews_ = 0;
+  idle_reviews_ = wasteful_reviews_ = 0;
   for (auto& [peer, recipient] : recipients_) invite(peer, recipient);
 }
 
@@ -233,13 +236,10 @@ void Carrier::review() {
   if (phase_ == Phase::running) {
     review_members();
     wasteful_reviews_ = is_wasteful() ? wasteful_reviews_ + 1 : 0;
-    const bool is_busy = !is_drained();
-    stalled_reviews_ = is_busy ? stalled_reviews_ + 1 : 0;
-    idle_reviews_ = is_busy || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
+    idle_reviews_ = !is_drained() || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
     if (wasteful_reviews_ > wasteful_reviews_max)
-      barred_until_ = now + bar_heartbeats_max * host_.heartbeat();
-    if (stalled_reviews_ > stalled_reviews_max ||
-        idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
+      barred_until_ = now + barred_heartbeats * host_.heartbeat();
+    if (idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
       stop();
     } else if (reviews_ == 0) {
       // This keeps the plan, frees old loads, and shows the members that a last load was lost.
@@ -265,14 +265,12 @@ void Carrier::review_members() {
       recipient.due_load = fastest_next_;
       recipient.late_reviews = 0;
     }
-    if (++recipient.late_reviews > late_reviews_max) {
-      const Duration longest = bar_heartbeats_max * host_.heartbeat();
-      if (now > recipient.barred_until + longest) recipient.bar = {};
-      recipient.bar = std::clamp(4 * recipient.bar, host_.heartbeat(), longest);
-      recipient.barred_until = now + recipient.bar;
-      dismiss(peer, recipient);
-    } else if (recipient.wanted.rate(now) < offered_.rate(now) / dismissed_share &&
-               unadmitted_bytes_ == 0) {
+    // While loads wait for credit, the group's tree has not found this member too slow.
+    if (unadmitted_bytes_ == 0) ++recipient.late_reviews;
+    const bool is_silent =
+        recipient.next_load != 0 && ++recipient.quiet_reviews > quiet_reviews_max;
+    if (is_silent || (recipient.wanted.rate(now) < offered_.rate(now) / dismissed_share &&
+                      unadmitted_bytes_ == 0)) {
       dismiss(peer, recipient);
     } else if (recipient.standing == Standing::invited && reviews_ == 0) {
       invite(peer, recipient);

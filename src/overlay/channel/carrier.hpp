@@ -27,6 +27,7 @@ class Carrier final : public scribe::LoanCarrier {
   bool takes(std::span<const PeerRef> peers, std::size_t bytes) override;
   std::uint64_t add_record(std::string_view record, std::string_view body) override;
   bool will_bring(PeerRef peer, std::uint64_t load) const override;
+  bool paces(PeerRef peer) const override;
 
   // --- For channels ---
   LoadPlace add(const wire::NamedEntry& entry);
@@ -68,8 +69,7 @@ class Carrier final : public scribe::LoanCarrier {
     std::uint64_t next_load = 0;  // as it has reported; always 0 up to version 0.4.0
     std::uint64_t due_load = 0;   // where the fastest member was, `late_reviews` ago
     int late_reviews = 0;
-    MonoTime barred_until = MonoTime::min();
-    Duration bar = {};
+    int quiet_reviews = 0;
   };
 
   bool is_worthwhile(std::size_t bytes) const;
@@ -102,7 +102,6 @@ class Carrier final : public scribe::LoanCarrier {
   MonoTime starts_by_ = never;
   int reviews_ = 0;  // in the current heartbeat
   int idle_reviews_ = 0;
-  int stalled_reviews_ = 0;
   int wasteful_reviews_ = 0;
   std::uint64_t carried_ = 0;
 };

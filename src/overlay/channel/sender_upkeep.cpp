@@ -197,9 +197,7 @@ bool Sender::review(Remote& receiver) {
       send_(receiver.peer, frame_of(channel), {});
   }
   if (awaits_answer) note_silence(receiver);
-  // The carrier's pace says nothing about one member, and it dismisses those that fall behind.
-  review_congestion(receiver, congested && !(carrier_.reaches(receiver.peer) &&
-                                             carrier_.takes_masks(receiver.peer)));
+  review_congestion(receiver, congested && !carrier_.paces(receiver.peer));
   measure(receiver);
   return !receiver.destinations.empty() ||
          std::ranges::any_of(receiver.channels, [](const auto& one) { return one.second.due; });

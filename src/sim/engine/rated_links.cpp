@@ -90,7 +90,12 @@ RatedLinks::Step RatedLinks::transmit(NodeIndex from, MonoTime now) {
   connection.sent_at = now;
   connection.open_at = passed - downstream_queue_max;
   if (bulk) connection.lane_bytes[wire::lane_of(oldest.flight.message)] -= bytes;
-  if (connection.backlog != 0) host.turns.push_back(to);
+  // TCP sends the small messages that have queued together.
+  if (connection.backlog != 0 && !bulk && bytes < segment_bytes_max) {
+    host.turns.push_front(to);
+  } else if (connection.backlog != 0) {
+    host.turns.push_back(to);
+  }
   if (oldest.bytes_left != 0) return {};
   Step step{std::move(oldest.flight), passed - now};
   queue.pop_front();

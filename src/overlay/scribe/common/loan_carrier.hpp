@@ -18,6 +18,8 @@ class LoanCarrier {
   virtual std::uint64_t add_record(std::string_view record, std::string_view body) = 0;
   // Whether the load is still on its way to the peer. UINT64_MAX stands for future loads.
   virtual bool will_bring(PeerRef peer, std::uint64_t load) const = 0;
+  // Whether the peer keeps up with the other members. Its rate then says nothing about its link.
+  virtual bool paces(PeerRef peer) const = 0;
 
  protected:
   ~LoanCarrier() = default;

@@ -376,8 +376,9 @@ bool Sender::review_contacts() {
 
 void Sender::review_rate(Contact& contact) {
   const FlowOptions& flow = core_.config.flow;
-  // The carrier's pace says nothing about one member, and it dismisses those that fall behind.
-  if (contact.bytes < flow.min_bytes / 2 || contact.silent || is_on_carrier(UINT64_MAX, contact)) {
+  const LoanCarrier* carrier = core_.events.carrier();
+  if (contact.bytes < flow.min_bytes / 2 || contact.silent ||
+      (carrier && carrier->paces(contact.peer))) {
     contact.congested_reviews = 0;
     contact.slow = false;
     return;
