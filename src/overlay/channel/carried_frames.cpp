@@ -47,10 +47,11 @@ void CarriedFrames::leave(PeerRef publisher, std::uint64_t carrier) {
     host_.scribe.leave(memberships_.extract(found).key());
 }
 
-void CarriedFrames::report(const Membership& membership) {
+void CarriedFrames::report(Membership& membership) {
   interest::pb::Frame frame;
   frame.set_carrying(membership.carrier);
   frame.set_next_load(membership.next_load);
+  frame.set_missed_loads(std::exchange(membership.missed_loads, false));
   host_.send(membership.publisher, frame);
 }
 
@@ -61,6 +62,7 @@ bool CarriedFrames::on_multicast(const wire::Multicast& message) {
   const PeerRef publisher = found->second.publisher;
   const std::optional<Load> load = parse_load(message.body);
   if (!load || message.id.publisher != host_.env.peers().id(publisher)) return true;
+  found->second.missed_loads |= load->number > found->second.next_load;
   found->second.next_load = std::max(found->second.next_load, load->number + 1);
   if (load->batch.count == 0) {
     const auto end = loads_.lower_bound({publisher, load->oldest});

@@ -28,6 +28,7 @@ class CarriedFrames {
     PeerRef publisher;
     std::uint64_t carrier = 0;
     std::uint64_t next_load = 1;
+    bool missed_loads = false;
     unsigned idle_ticks = 0;
   };
   struct KeptLoad {
@@ -44,7 +45,7 @@ class CarriedFrames {
   // Returns false if the frame has to wait.
   bool pass(PeerRef from, const interest::pb::Delivery& delivery, const Buffer& body);
   bool has_stalled(PeerRef publisher, HeldFrames& held);
-  void report(const Membership& membership);
+  void report(Membership& membership);
   void start_ticks();
 
   const interest::Host& host_;

@@ -20,8 +20,6 @@ constexpr std::size_t load_overhead_max = 256;
 constexpr Duration load_delay_min = std::chrono::milliseconds(5);
 constexpr Duration load_delay_max = std::chrono::milliseconds(50);
 
-// A relay plan takes three heartbeats to replace a silent relay.
-constexpr int late_reviews_max = 5 * carrier_reviews_per_heartbeat;
 constexpr int quiet_reviews_max = 20 * carrier_reviews_per_heartbeat;
 constexpr int wasteful_reviews_max = 3 * carrier_reviews_per_heartbeat;
 constexpr int barred_heartbeats = 60;
@@ -140,8 +138,7 @@ bool Carrier::will_bring(PeerRef peer, std::uint64_t load) const {
 }
 
 bool Carrier::paces(PeerRef peer) const {
-  return reaches(peer) && takes_masks(peer) &&
-         recipients_.at(peer).late_reviews <= late_reviews_max;
+  return reaches(peer) && takes_masks(peer) && !recipients_.at(peer).missed_loads;
 }
 
 bool Carrier::takes_masks(PeerRef peer) const { return recipients_.at(peer).next_load != 0; }
@@ -176,12 +173,11 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   if (!is_active() || frame.carrying() != id_) return;
   Recipient& recipient = recipients_[from];
   if (recipient.standing == Standing::outside) return dismiss(from, recipient);
-  if (std::exchange(recipient.standing, Standing::member) == Standing::invited)
-    recipient.due_load = 0;
+  recipient.standing = Standing::member;
   if (!recipient.first_load) recipient.first_load = next_load();
   recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
   recipient.quiet_reviews = 0;
-  fastest_next_ = std::max(fastest_next_, recipient.next_load);
+  recipient.missed_loads = frame.missed_loads();
 }
 
 void Carrier::doubt(PeerRef peer) {
@@ -260,13 +256,6 @@ void Carrier::review_members() {
   for (auto& [peer, recipient] : recipients_) {
     if (recipient.standing == Standing::outside) continue;
     ++members_;
-    if (recipient.standing == Standing::invited || recipient.next_load == 0 ||
-        recipient.next_load >= recipient.due_load || recipient.first_load >= recipient.due_load) {
-      recipient.due_load = fastest_next_;
-      recipient.late_reviews = 0;
-    }
-    // While loads wait for credit, the group's tree has not found this member too slow.
-    if (unadmitted_bytes_ == 0) ++recipient.late_reviews;
     const bool is_silent =
         recipient.next_load != 0 && ++recipient.quiet_reviews > quiet_reviews_max;
     if (is_silent || (recipient.wanted.rate(now) < offered_.rate(now) / dismissed_share &&

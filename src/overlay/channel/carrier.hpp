@@ -67,9 +67,8 @@ class Carrier final : public scribe::LoanCarrier {
     Standing standing = Standing::outside;
     std::optional<std::uint64_t> first_load;
     std::uint64_t next_load = 0;  // as it has reported; always 0 up to version 0.4.0
-    std::uint64_t due_load = 0;   // where the fastest member was, `late_reviews` ago
-    int late_reviews = 0;
     int quiet_reviews = 0;
+    bool missed_loads = false;
   };
 
   bool is_worthwhile(std::size_t bytes) const;
@@ -94,7 +93,6 @@ class Carrier final : public scribe::LoanCarrier {
   LoadWriter writer_;
   std::uint64_t used_up_to_ = 0;  // the latest load with a message
   std::uint64_t sent_up_to_ = 0;
-  std::uint64_t fastest_next_ = 0;    // the highest Recipient::next_load
   std::size_t unadmitted_bytes_ = 0;  // that wait for the group's window
   MonoTime seal_at_ = never;
   MonoTime review_at_ = never;

@@ -12,6 +12,7 @@ namespace {
 constexpr std::size_t marks_max = 4096;  // unreturned, per group; far more than a window holds
 // On a crowded link, a group is busy from this many bytes on.
 constexpr std::size_t quiet_bytes_max = std::size_t{8} << 10;
+constexpr std::size_t empty_load_bytes = 24;
 // Asks for the smallest window. The next ordinary credit replaces it.
 constexpr std::uint32_t offered_window = 1;
 
@@ -322,6 +323,8 @@ bool FlowControl::is_congested(PeerRef child, bool paced) const {
 void FlowControl::forward(const Group& group, PeerRef child, const wire::Multicast& message) {
   const ChildCredit* credit = find(message.group, child);
   const bool lagging = credit && credit->lagging;
+  // A carrier's users resend what the child has missed. The empty loads show them that.
+  if (lagging && message.body.size() > empty_load_bytes && is_carrier(*group.name())) return;
   if (is_congested(child, false) &&
       is_congested(child, !lagging && core_.pastry.link_status(child).flow_control)) {
     ChildCredit& behind = activate(group, message.group).children[child];
@@ -412,7 +415,18 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
   } else {
     child.waiting_since = now;
   }
-  if (now >= child.behind_at + flow.recovery_time) set_lagging(group, peer, child, false);
+  if (!child.lagging) return;
+  bool has_recovered = now >= child.behind_at + flow.recovery_time;
+  // Outside a carrier's plan, the child costs a crowded link a second copy. So it returns as soon
+  // as it answers, unless it has lagged again.
+  if (is_carrier(*group.name())) {
+    has_recovered =
+        child.returned == child.sent && (now > child.recovered_at + 2 * flow.recovery_time ||
+                                         (has_recovered && core_.pastry.backlog(peer) == 0));
+  }
+  if (!has_recovered) return;
+  child.recovered_at = now;
+  set_lagging(group, peer, child, false);
 }
 
 // Returns whether the stream is still needed.

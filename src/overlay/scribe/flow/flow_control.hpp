@@ -108,6 +108,7 @@ class FlowControl {
     MonoTime asked_at{};
     MonoTime waiting_since{};
     MonoTime behind_at{};  // when it was last silent or congested
+    MonoTime recovered_at = MonoTime::min();
     bool lagging = false;
     bool slow = false;  // it receives below the minimum rate, and has not been faster since
     std::uint64_t delivered = 0;  // as in wire::LinkProgress

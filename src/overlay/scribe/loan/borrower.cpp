@@ -82,7 +82,7 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
       by_group_.contains(group))
     return;
   if (starting_ >= starting_remote_max &&
-      (root == core_.self || core_.pastry.link_status(root).remote))
+      (!root || root == core_.self || core_.pastry.link_status(root).remote))
     return;
   if (const Pause* pause = find_mapped(pauses_, group); pause && core_.now() < pause->until) return;
   if (loans_.empty()) reviewed_at_ = core_.now();
@@ -92,12 +92,13 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
   loan.group = group;
   loan.name = name;
   loan.root = root;
-  loan.awaited = {root};
+  if (root) loan.awaited = {root};
   by_serial_[loan.serial] = by_name_[name_hash(name)] = by_group_[group] = &loan;
   ++starting_;
   wire::LoanCall call = call_of(loan, step::ask);
-  call.count = prefers_carrier() ? 1 : 0;
-  post_.send(root, std::move(call));
+  call.count =
+      (prefers_carrier() ? ask_flag::replaces_plan : 0) | (root ? 0 : ask_flag::seeks_root);
+  root ? post_.send(root, std::move(call)) : post_.route(group, std::move(call));
 }
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
@@ -105,7 +106,7 @@ void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
     sender_.contact(from).takes_chains = call.takes_chains;
     sender_.add_member(loan, from);
   }
-  const std::size_t remote = review_audience(loan);
+  review_audience(loan);
   if (loan.feeds.size() > core_.config.loan_members_max ||
       loan.reported.size() + loan.awaited.size() > tree_peers_max)
     return end(loan);
@@ -114,8 +115,18 @@ void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
   loan.awaited.erase(from);
   for (const PeerRef child : call.children)
     if (!loan.reported.contains(child)) loan.awaited.insert(child);
-  if (!loan.awaited.empty()) return;
-  if (loan.feeds.empty() || (remote > 1 && needs_plan(loan, tree_.backlog(loan.group))))
+  take_if_complete(loan);
+}
+
+void Borrower::on_root_found(Loan& loan, PeerRef root) {
+  loan.root = root;
+  if (!loan.reported.contains(root)) loan.awaited.insert(root);
+  take_if_complete(loan);
+}
+
+void Borrower::take_if_complete(Loan& loan) {
+  if (!loan.root || !loan.awaited.empty()) return;
+  if (loan.feeds.empty() || (loan.is_wide && needs_plan(loan, tree_.backlog(loan.group))))
     return end(loan);
   enter(loan, Phase::taking);
   take(loan);
@@ -140,8 +151,7 @@ void Borrower::on_grant(Loan& loan, const wire::LoanCall& call) {
 
 // --- Publishing ---
 
-// Returns the number of members on other machines.
-std::size_t Borrower::review_audience(Loan& loan) {
+void Borrower::review_audience(Loan& loan) {
   const PeerTable& peers = core_.env.peers();
   GroupLoad::Audience audience;
   std::set<std::string_view> zones;
@@ -158,12 +168,16 @@ std::size_t Borrower::review_audience(Loan& loan) {
     if (!loan.load) loan.load = std::make_unique<GroupLoad>(core_.now());
     loan.load->set_audience(audience, core_.now());
   }
-  return audience.receivers;
 }
 
 bool Borrower::prefers_carrier() const {
   const LoanCarrier* carrier = core_.events.carrier();
   return carrier && (carrier->is_active() || loans_.size() + pauses_.size() >= carried_groups_min);
+}
+
+bool Borrower::is_eager() const {
+  return core_.now() < offered_at_ + start_heartbeats * core_.config.heartbeat_interval ||
+         (is_crowded(core_) && prefers_carrier());
 }
 
 // Whether the group must return to its root for a relay plan. Members of version 0.4.0 and earlier
@@ -190,8 +204,9 @@ bool Borrower::is_cut_off(const Loan& loan) const {
 
 Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
   if (loan.phase == Phase::asking) {
+    const bool waits = loan.waited_for = !needs_root && is_eager();
     if (needs_root) end(loan);
-    return Way::tree;
+    return waits ? Way::wait : Way::tree;
   }
   const bool follows_tree = loan.end() == 0 && tree_.last_in_flight(loan.group) != 0;
   if (loan.phase == Phase::taking && loan.takes_early && !follows_tree) take(loan);
@@ -228,6 +243,7 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
       if (loan->phase == Phase::taking && from == loan->root) on_grant(*loan, call);
       return;
     case step::adopt:
+      if (!loan->root) return on_root_found(*loan, from);
       if (!loan->claiming || call.count != loan->claims) return;
       loan->claiming = false;
       loan->call_at = never;
@@ -236,7 +252,7 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
       loan->reign = call.reign;
       return;
     case step::recall:
-      if (loan->phase >= Phase::numbering) loan->root = from;
+      if (loan->phase >= Phase::numbering || !loan->root) loan->root = from;
       return end(*loan);
     case step::settled:
       if (loan->phase != Phase::returning) return;
@@ -256,6 +272,7 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
 void Borrower::on_unknown(PeerRef from, const wire::LoanCall& call) {
   if (call.step == step::report || call.step == step::adopt)
     post_.send(from, loan::call_of(call.group, call.loan(), step::withdraw));
+  if (call.step == step::grant && call.serial == 0) offered_at_ = core_.now();
   if (call.step == step::settled && is_from_root(call)) unsettled_.erase(call.serial);
 }
 
@@ -347,7 +364,8 @@ void Borrower::end(Loan& loan) {
   pause(loan.group);
   if (loan.phase == Phase::asking) {
     sender_.close(loan, {});
-    post_.send(loan.root, call_of(loan, step::withdraw));
+    const wire::LoanCall call = call_of(loan, step::withdraw);
+    loan.root ? post_.send(loan.root, call) : post_.route(loan.group, call);
     return erase(loan);
   }
   enter(loan, Phase::draining);
@@ -504,7 +522,7 @@ void Borrower::send_beats() {
     if (++count % serials_per_beat_max == 0) post_.add(peer, std::exchange(beat, {}));
   };
   for (const auto& [serial, loan] : loans_) {
-    add(loan.root, &Beat::as_root, serial);
+    if (loan.root) add(loan.root, &Beat::as_root, serial);
     for (const Sender::Feed& feed : loan.feeds) add(feed.contact->peer, &Beat::as_member, serial);
   }
   for (const auto& [peer, beat] : beats) post_.add(peer, beat.first);
@@ -513,7 +531,7 @@ void Borrower::send_beats() {
 void Borrower::collect_peers(std::vector<PeerRef>& in_use) const {
   sender_.collect_peers(in_use);
   for (const auto& [serial, loan] : loans_) {
-    in_use.push_back(loan.root);
+    if (loan.root) in_use.push_back(loan.root);
     in_use.insert(in_use.end(), loan.awaited.begin(), loan.awaited.end());
     in_use.insert(in_use.end(), loan.reported.begin(), loan.reported.end());
   }

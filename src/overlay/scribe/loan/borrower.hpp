@@ -51,12 +51,14 @@ class Borrower {
   Borrower(Environment& core, Post& post, TreePublishes& tree)
       : core_(core), post_(post), tree_(tree) {}
 
-  // This node keeps publishing to the group.
+  // This node keeps publishing to the group. Without a `root`, the request is routed.
   void ask(const Id& group, const wire::GroupName& name, PeerRef root);
   std::size_t size() const noexcept { return loans_.size(); }
 
   // Whether busy groups are to share the carrier, instead of getting a relay plan each.
   bool prefers_carrier() const;
+  // Whether even a group's first message is to wait for a loan, because trees would overload links.
+  bool is_eager() const;
 
   // A loan stays valid across the next two functions, unless the way is the tree.
   Loan* find(const Id& group);
@@ -106,12 +108,14 @@ class Borrower {
   wire::LoanCall call_of(const Loan& loan, std::uint32_t step) const;
   void enter(Loan& loan, Phase phase);
   void on_report(Loan& loan, PeerRef from, const wire::LoanCall& call);
+  void take_if_complete(Loan& loan);
+  void on_root_found(Loan& loan, PeerRef root);
   void on_grant(Loan& loan, const wire::LoanCall& call);
   void on_unknown(PeerRef from, const wire::LoanCall& call);
   void take(Loan& loan);
   void claim(Loan& loan);
   void remove_member(Loan& loan, PeerRef peer);
-  std::size_t review_audience(Loan& loan);
+  void review_audience(Loan& loan);
   bool needs_plan(Loan& loan, std::size_t bytes);
   void pause(const Id& group);
   bool is_cut_off(const Loan& loan) const;
@@ -141,6 +145,7 @@ class Borrower {
   std::size_t calls_left_ = 0;  // to be routed before the next review
   unsigned reviews_ = 0;
   MonoTime reviewed_at_ = {};
+  MonoTime offered_at_ = MonoTime::min();  // by a crowded root
 };
 
 }  // namespace canopy::scribe::loan

@@ -58,12 +58,14 @@ void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_
 void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
   const bool is_current = group.loan == call.loan();
   switch (call.step) {
-    case step::ask:  // with a count, the holder has a carrier to take the place of a plan
-      if ((!group.member && group.children.empty()) || (group.has_plans && call.count == 0) ||
+    case step::ask:
+      if ((!group.member && group.children.empty()) ||
+          (group.has_plans && (call.count & ask_flag::replaces_plan) == 0) ||
           flow_.has_lagging_child(call.group) ||
           tally_of(group, core_.now()).members > core_.config.loan_members_max ||
           !may_lend(group, call))
         return answer(group, call, step::recall);
+      if ((call.count & ask_flag::seeks_root) != 0) answer(group, call, step::adopt);
       return losses_.set_loan(group, call.group, call.loan());
     case step::take: {
       const PeerDescriptor& holder = table_.peers()[call.origin];
@@ -156,6 +158,14 @@ void Lender::on_publish(Group& group, const wire::Publish& publish) {
     }
   }
   if (group.lent || group.loan.holder != publish.origin) recall(group, publish.group);
+}
+
+// When a publisher starts on hundreds of names, their first messages alone overload some roots. A
+// grant without a serial makes it borrow its next groups at once.
+void Lender::offer(const Group& group, const wire::Publish& publish) {
+  const bool is_first = publish.chain && publish.chain.index == publish.count;
+  if (is_first && is_lendable(group) && !contests_.contains(publish.group))
+    post_.send(publish.origin, call_of(publish.group, {publish.origin, 0}, step::grant));
 }
 
 void Lender::recall(Group& group, const Id& id) {

@@ -23,6 +23,8 @@ class Lender {
   // Group::loan has been set, also by a handover.
   void watch(const Group& group, const Id& id);
   void on_publish(Group& group, const wire::Publish& publish);
+  // This root is crowded.
+  void offer(const Group& group, const wire::Publish& publish);
   // Starts to end the loan, if any. Group::lent is false once that is done.
   void recall(Group& group, const Id& id);
   void expire_positions_afterwards(Group& group, const Id& id);

@@ -11,6 +11,12 @@ namespace canopy::scribe::loan {
 
 namespace step = wire::loan_step;
 
+// In the count of an `ask`. Roots of version 0.4.0 and earlier ignore them.
+namespace ask_flag {
+inline constexpr std::uint32_t replaces_plan = 1;  // the holder's carrier does
+inline constexpr std::uint32_t seeks_root = 2;     // which is to answer with `adopt`
+}  // namespace ask_flag
+
 inline std::uint64_t key_of(const wire::LoanRef& loan) noexcept {
   return std::uint64_t{loan.holder.index()} << 32 | loan.serial;
 }

@@ -6,6 +6,7 @@
 
 #include <canopy/error.hpp>
 
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
@@ -62,6 +63,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   if (!may_publish(publish, way)) return;
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
+  if (is_crowded(core_)) loans_.make_loans().lender().offer(*group, publish);
   if (loans_.loans && !is_retry) loans_.loans->lender().on_publish(*group, publish);
   if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&
                    can_admit(*group, publish))) {

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/error_cause.hpp"
-#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/common/reach.hpp"
@@ -615,10 +614,8 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
     recovery_->source().sent_through(pending->message.group, ack.root);
   if (ack.root && ack.error == 0 && ack.root != core_.self) {
     roots_known_.set(pending->message.group, ack.root, core_.now(), ack.ordered, ack.window);
-    if (CachedRoot* cached = roots_known_.use(pending->message.group)) {
+    if (CachedRoot* cached = roots_known_.use(pending->message.group))
       cached->has_members = !ack.no_members;
-      if (is_crowded(core_)) ask_for_loan(*pending, cached);
-    }
   }
   if (pending->in_window && ack.retry_after_ms == 0 && !core_.clock.is_stale(core_.now())) {
     Lane& lane = lanes_.at(pending->message.group);

@@ -1,6 +1,5 @@
 // The part of Publisher that asks for loans, and hands publishes to them.
 #include "base/text/daemon_groups.hpp"
-#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/publish/publisher.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
@@ -36,20 +35,22 @@ void Publisher::ask_for_loan(const PendingPublish& publish, const CachedRoot* ca
   if (!core_.config.borrows || !core_.events.allows_loans() || needs_root(publish) ||
       is_housekeeping(message.name) || message.name.name == placement_group_name)
     return;
+  const bool is_eager = loans_.loans && loans_.loans->borrower().is_eager();
   PeerRef root = core_.self;
   if (is_local_root(message.group)) {
     const Group& group = *table_.find(message.group);
     const bool has_many =
-        loans_.loans && (loans_.loans->borrower().size() >= many_loans ||
-                         (is_crowded(core_) && loans_.loans->borrower().prefers_carrier()));
+        is_eager || (loans_.loans && loans_.loans->borrower().size() >= many_loans);
     const auto gains = [&](const Child& child) {
       return has_many || child.below.members > child.below.itself;
     };
     if (!loan::is_lendable(group) || std::ranges::none_of(group.children, gains)) return;
   } else if (cached && !cached->ordered && cached->has_members && cached->window != 0 &&
-             core_.now() <
-                 cached->confirmed + regular_heartbeats * core_.config.heartbeat_interval) {
+             (is_eager || core_.now() < cached->confirmed +
+                                            regular_heartbeats * core_.config.heartbeat_interval)) {
     root = cached->root;
+  } else if (!cached && is_eager) {
+    root = {};
   } else {
     return;
   }
@@ -100,8 +101,10 @@ void Publisher::send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& mes
 loan::Borrower::Way Publisher::send_on_loan(const Id& group, Lane& lane) {
   using LoanWay = loan::Borrower::Way;
   lane.waits_for_loan = false;
-  loan::Borrower::Loan* loan = loans_.loans ? loans_.loans->borrower().find(group) : nullptr;
   const PendingPublish& next = lane.queued.front();
+  if (loans_.loans && loans_.loans->borrower().is_eager() && !core_.departing)
+    ask_for_loan(next, roots_known_.use(group));
+  loan::Borrower::Loan* loan = loans_.loans ? loans_.loans->borrower().find(group) : nullptr;
   if (!loan || loan->name != next.message.name) return LoanWay::tree;
   const LoanWay way =
       loans_.loans->borrower().way_of(*loan, next.message.body.size(), needs_root(next));
