@@ -43,8 +43,9 @@ void CarriedFrames::join(PeerRef publisher, std::uint64_t carrier) {
 
 void CarriedFrames::leave(PeerRef publisher, std::uint64_t carrier) {
   const auto found = memberships_.find(scribe::group_id(scribe::carrier_group(carrier), Id::bits));
-  if (found != memberships_.end() && found->second.publisher == publisher)
-    host_.scribe.leave(memberships_.extract(found).key());
+  if (found == memberships_.end() || found->second.publisher != publisher) return;
+  host_.scribe.leave(memberships_.extract(found).key());
+  held_.erase(held_.lower_bound({publisher, 0}), held_.upper_bound({publisher, UINT64_MAX}));
 }
 
 void CarriedFrames::report(Membership& membership) {

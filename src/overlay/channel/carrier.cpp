@@ -21,7 +21,7 @@ constexpr Duration load_delay_min = std::chrono::milliseconds(5);
 constexpr Duration load_delay_max = std::chrono::milliseconds(50);
 
 constexpr int quiet_reviews_max = 20 * carrier_reviews_per_heartbeat;
-constexpr int wasteful_reviews_max = 3 * carrier_reviews_per_heartbeat;
+constexpr int wasteful_reviews_max = 2 * carrier_reviews_per_heartbeat;
 constexpr int barred_heartbeats = 60;
 
 }  // namespace
@@ -114,11 +114,12 @@ bool Carrier::flush() {
       if (is_awaited(one)) one.second.first_load.reset();
     phase_ = Phase::running;
   }
-  sent_up_to_ = writer_.sealed_up_to();
   for (Buffer& load : writer_.take_sealed()) {
-    if (phase_ != Phase::running) break;
+    ++sent_up_to_;
+    if (phase_ != Phase::running) continue;
     const std::size_t size = load.size();
     unadmitted_bytes_ += size;
+    unreported_.push_back({sent_up_to_, size, now});
     host_.scribe.publish(
         scribe::carrier_group(id_), wire::AckMode::root, std::move(load),
         [this, size](const scribe::PublishOutcome&) { unadmitted_bytes_ -= size; });
@@ -178,6 +179,9 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
   recipient.quiet_reviews = 0;
   recipient.missed_loads = frame.missed_loads();
+  for (; !unreported_.empty() && unreported_.front().number < recipient.next_load;
+       unreported_.pop_front())
+    delivered_.add(unreported_.front().bytes, host_.env.now());
 }
 
 void Carrier::doubt(PeerRef peer) {
@@ -208,6 +212,7 @@ void Carrier::stop() {
   for (auto& [peer, recipient] : recipients_)
     if (recipient.standing != Standing::outside) dismiss(peer, recipient);
   writer_.seal();
+  unreported_.clear();
   phase_ = Phase::idle;
 }
 
@@ -222,8 +227,13 @@ void Carrier::close() {
 bool Carrier::is_wasteful() const {
   const MonoTime now = host_.env.now();
   const std::uint64_t copies = copies_.rate(now);
-  return unadmitted_bytes_ != 0 && 3 * copies < 2 * members_ * offered_.rate(now) &&
-         4 * copies < 3 * host_.scribe.crowding().send_rate();
+  const std::uint64_t offered = offered_.rate(now);
+  if (unreported_.empty() || now < unreported_.front().at + host_.heartbeat() ||
+      3 * copies >= 2 * members_ * offered)
+    return false;
+  const double fan_out = static_cast<double>(copies) / static_cast<double>(offered);
+  return fan_out * static_cast<double>(delivered_.rate(now)) <
+         0.6 * static_cast<double>(host_.scribe.crowding().send_rate());
 }
 
 void Carrier::review() {
@@ -231,11 +241,12 @@ void Carrier::review() {
   reviews_ = (reviews_ + 1) % carrier_reviews_per_heartbeat;
   if (phase_ == Phase::running) {
     review_members();
+    if (is_drained()) unreported_.clear();  // older members never report
     wasteful_reviews_ = is_wasteful() ? wasteful_reviews_ + 1 : 0;
     idle_reviews_ = !is_drained() || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
     if (wasteful_reviews_ > wasteful_reviews_max)
       barred_until_ = now + barred_heartbeats * host_.heartbeat();
-    if (idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
+    if (now < barred_until_ || idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
       stop();
     } else if (reviews_ == 0) {
       // This keeps the plan, frees old loads, and shows the members that a last load was lost.

@@ -6,6 +6,7 @@
 // receiving side, and ../README.md has the rules.
 #pragma once
 
+#include <deque>
 #include <map>
 
 #include "overlay/channel/loads.hpp"
@@ -71,6 +72,12 @@ class Carrier final : public scribe::LoanCarrier {
     bool missed_loads = false;
   };
 
+  struct SentLoad {
+    std::uint64_t number = 0;
+    std::size_t bytes = 0;
+    MonoTime at = {};
+  };
+
   bool is_worthwhile(std::size_t bytes) const;
   void start();
   void stop();
@@ -90,6 +97,8 @@ class Carrier final : public scribe::LoanCarrier {
   scribe::RecentBytes offered_;
   scribe::RecentBytes copies_;
   scribe::RecentBytes small_copies_;
+  scribe::RecentBytes delivered_;
+  std::deque<SentLoad> unreported_;  // by any member
   LoadWriter writer_;
   std::uint64_t used_up_to_ = 0;  // the latest load with a message
   std::uint64_t sent_up_to_ = 0;

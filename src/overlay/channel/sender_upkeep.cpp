@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "overlay/channel/sender.hpp"
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/receiver_rules.hpp"
 
 namespace canopy::channel {
@@ -197,7 +198,8 @@ bool Sender::review(Remote& receiver) {
       send_(receiver.peer, frame_of(channel), {});
   }
   if (awaits_answer) note_silence(receiver);
-  review_congestion(receiver, congested && !carrier_.paces(receiver.peer));
+  review_congestion(receiver, congested && !carrier_.paces(receiver.peer) &&
+                                  !host_.scribe.crowding().excuses(receiver.peer));
   measure(receiver);
   return !receiver.destinations.empty() ||
          std::ranges::any_of(receiver.channels, [](const auto& one) { return one.second.due; });

@@ -358,6 +358,10 @@ void Scribe::receive(PeerRef from, wire::Message message) {
       (multicast->omitted > multicast->sequence || !parts_->table.kept.restore(*multicast)))
     return;
   if (multicast) parts_->flow.on_data(from, multicast->group, multicast->body.size());
+  if (const auto* data = std::get_if<wire::LoanData>(&message); data && !data->body.empty())
+    parts_->flow.on_data(from, {}, data->body.size());
+  if (const auto* data = std::get_if<wire::InterestData>(&message); data && !data->body.empty())
+    parts_->flow.on_data(from, {}, data->body.size());
   if (!parts_->plans.receive(from, message)) parts_->handle(from, message);
   flush();
 }

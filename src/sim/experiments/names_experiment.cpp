@@ -28,7 +28,8 @@ class NamesRun {
   NamesResult run() {
     form_ring();
     for (std::uint32_t name = 0; name < options_.names; ++name) subscribe(name);
-    cluster_.run_for(5s);
+    for (int waits = 0; waits < 60 && !is_settled(); ++waits) cluster_.run_for(5s);
+    cluster_.run_for(2s);
     began_ = cluster_.now();
     const std::uint64_t sent = publish();
     for (std::size_t before = SIZE_MAX; std::exchange(before, deliveries()) != deliveries();)
@@ -71,6 +72,13 @@ class NamesRun {
           name, &cluster_.subscribe(node, text_of(name), {.positions = !options_.routes}));
     weights_.push_back((name == 0 ? 0 : weights_.back()) + 1.0 / (name + 1));
     cluster_.run_for(options_.peers * 1ms);
+  }
+
+  bool is_settled() {
+    for (NodeIndex from = 0; from < options_.peers; ++from)
+      for (NodeIndex to = 0; to < options_.peers; ++to)
+        if (cluster_.simulation().links().backlog(from, to) > 1000) return false;
+    return std::ranges::all_of(readers_, [](const auto& one) { return one.second->is_reading(); });
   }
 
   // Returns the most bytes that a peer has sent after the warm-up.

@@ -43,6 +43,18 @@ void Crowding::expect_burst() {
   link_rate_ = std::max(link_rate_, 2 * core_.config.plan_burst_bytes);
 }
 
+void Crowding::note_shared_downlink(PeerRef peer) {
+  links_[peer].shared_until = core_.now() + core_.config.flow.period;
+}
+
+bool Crowding::excuses(PeerRef peer) {
+  const MonoTime now = core_.now();
+  if (now >= sampled_at_ + link_rate_time) sample();
+  const auto link = links_.find(peer);
+  return now < queued_at_ + core_.config.flow.period ||
+         (link != links_.end() && now < link->second.shared_until);
+}
+
 void Crowding::sample() {
   const MonoTime now = sampled_at_ = core_.now();
   const PeerTable& peers = core_.env.peers();
@@ -51,6 +63,7 @@ void Crowding::sample() {
   std::uint64_t queued_copies = 0;
   std::size_t backlog = 0;
   std::size_t longest = 0;
+  std::size_t queued_links = 0;
   Duration distance{};
   for (auto next = links_.begin(); next != links_.end();) {
     auto& [peer, link] = *next;
@@ -62,13 +75,16 @@ void Crowding::sample() {
       copies += rate;
       if (const std::size_t own = core_.pastry.backlog(peer); own >= queued_bytes_min) {
         queued_copies += rate;
+        ++queued_links;
         backlog += own;
         longest = std::max(longest, own);
         if (status.round_trip >= wire::distant_round_trip)
           distance = std::max(distance, status.round_trip);
       }
     }
-    next = rate == 0 ? links_.erase(next) : next + 1;
+    next = rate == 0 && now >= link.shared_until && core_.pastry.backlog(peer) == 0
+               ? links_.erase(next)
+               : next + 1;
   }
   sent_.add(sent, now);
   measuring_.sent += sent;
@@ -76,7 +92,8 @@ void Crowding::sample() {
   queueing_.copies += std::exchange(unsampled_bytes_, 0);
 
   // A queue on one link, or on a few, may be the fault of their receivers.
-  if (backlog == longest || 2 * queued_copies <= copies) {
+  if (queued_links > 1 && 2 * queued_links > links_.size()) queued_at_ = now;
+  if (queued_links < 2 || 2 * queued_copies <= copies) {
     queueing_ = {};
   } else if (queueing_.since == never) {
     queueing_ = {now};

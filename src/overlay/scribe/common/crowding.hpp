@@ -26,6 +26,11 @@ class Crowding {
 
   bool is_crowded() const { return core_.now() < crowded_until_; }
 
+  // The peer has said that its downlink is busy with other senders.
+  void note_shared_downlink(PeerRef peer);
+  // Whether a low rate towards the peer comes from sharing a full link, at either end.
+  bool excuses(PeerRef peer);
+
   // All in bytes per second. The link's rate is the highest that it has reached while crowded.
   std::uint64_t link_rate() const noexcept { return link_rate_; }
   std::uint64_t copy_rate() const { return copies_.rate(core_.now()); }
@@ -37,6 +42,7 @@ class Crowding {
   struct Link {
     RecentBytes copies;
     std::uint64_t bytes_sent = UINT64_MAX;
+    MonoTime shared_until = MonoTime::min();
   };
   struct Period {
     MonoTime since = never;
@@ -54,6 +60,7 @@ class Crowding {
   MonoTime sampled_at_ = MonoTime::min();
   std::uint64_t unsampled_bytes_ = 0;
   Period queueing_;
+  MonoTime queued_at_ = MonoTime::min();
   Period measuring_;
   std::uint64_t link_rate_ = 0;
   MonoTime crowded_until_ = MonoTime::min();

@@ -1,6 +1,7 @@
 #include "overlay/scribe/loan/loan_sender.hpp"
 
 #include "base/prefetch.hpp"
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/loan_carrier.hpp"
 #include "overlay/scribe/common/receiver_rules.hpp"
 #include "overlay/scribe/flow/flow_control.hpp"
@@ -378,7 +379,7 @@ void Sender::review_rate(Contact& contact) {
   const FlowOptions& flow = core_.config.flow;
   const LoanCarrier* carrier = core_.events.carrier();
   if (contact.bytes < flow.min_bytes / 2 || contact.silent ||
-      (carrier && carrier->paces(contact.peer))) {
+      (carrier && carrier->paces(contact.peer)) || Crowding::of(core_).excuses(contact.peer)) {
     contact.congested_reviews = 0;
     contact.slow = false;
     return;

@@ -132,12 +132,15 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   PlanStream* stream = table_.add(publish.group, id, stripes);
   if (!stream) return;
   stream->own = true;
-  Plan& plan = plans_
-                   .emplace(publish.group, Plan{id, Chunker(id, stripes),
-                                                Roster(core_.self, stripes, config.plan_peers_max),
-                                                access_mark_of(group), now,
-                                                now + table_.times().survey + 3 * distance})
-                   .first->second;
+  // A carrier's members have just joined, so they are only late. Each that is left out costs a
+  // copy.
+  const Duration survey = is_carrier(publish.name) ? table_.times().quiet : table_.times().survey;
+  Plan& plan =
+      plans_
+          .emplace(publish.group, Plan{id, Chunker(id, stripes),
+                                       Roster(core_.self, stripes, config.plan_peers_max),
+                                       access_mark_of(group), now, now + survey + 3 * distance})
+          .first->second;
   plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
                      distance);
   plan.roster.count_published(publish.origin, 1);
