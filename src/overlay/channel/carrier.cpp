@@ -22,7 +22,7 @@ constexpr Duration load_delay_max = std::chrono::milliseconds(50);
 
 constexpr int quiet_reviews_max = 20 * carrier_reviews_per_heartbeat;
 constexpr int wasteful_reviews_max = 2 * carrier_reviews_per_heartbeat;
-constexpr int barred_heartbeats = 60;
+constexpr int barred_heartbeats_max = 160;
 
 }  // namespace
 
@@ -37,8 +37,8 @@ bool Carrier::takes(std::span<const PeerRef> peers, std::size_t bytes) {
   if (bytes <= small_message_bytes) small_copies_.add((bytes + frame_overhead) * peers.size(), now);
   if (review_at_ == never)
     review_at_ = host_.env.wake_after(host_.heartbeat() / carrier_reviews_per_heartbeat);
-  const bool is_wanted = is_worthwhile(bytes);
-  if (is_wanted && phase_ == Phase::idle) start();
+  if (phase_ == Phase::idle && is_worthwhile(bytes)) would_overload() ? give_way() : start();
+  const bool is_wanted = is_active() && is_worthwhile(bytes);
   std::size_t reached = 0;
   for (const PeerRef peer : peers) {
     Recipient& recipient = recipients_[peer];
@@ -113,6 +113,7 @@ bool Carrier::flush() {
     for (auto& one : recipients_)
       if (is_awaited(one)) one.second.first_load.reset();
     phase_ = Phase::running;
+    if (would_overload()) give_way();  // other peers have started at the same time
   }
   for (Buffer& load : writer_.take_sealed()) {
     ++sent_up_to_;
@@ -156,8 +157,13 @@ void Carrier::invite(PeerRef peer, Recipient& recipient) {
   if (recipient.standing == Standing::outside) ++members_;
   recipient.standing = Standing::invited;
   if (phase_ == Phase::forming && !recipient.first_load) recipient.first_load = next_load();
+  send_invitation(peer);
+}
+
+void Carrier::send_invitation(PeerRef peer) const {
   interest::pb::Frame frame;
   frame.set_carry(id_);
+  frame.set_offered_rate(offered_.current_rate(host_.env.now()));
   host_.send(peer, frame);
 }
 
@@ -176,6 +182,7 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   if (recipient.standing == Standing::outside) return dismiss(from, recipient);
   recipient.standing = Standing::member;
   if (!recipient.first_load) recipient.first_load = next_load();
+  if (frame.next_load() <= recipient.next_load) return;
   recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
   recipient.quiet_reviews = 0;
   recipient.missed_loads = frame.missed_loads();
@@ -216,6 +223,15 @@ void Carrier::stop() {
   phase_ = Phase::idle;
 }
 
+// Each new attempt costs all of its members something, so they are rare and not simultaneous.
+void Carrier::give_way() {
+  stop();
+  const Duration longest = barred_heartbeats_max * host_.heartbeat();
+  if (host_.env.now() > barred_until_ + longest) bar_ = {};
+  bar_ = std::clamp(4 * bar_, longest / 16, longest);
+  barred_until_ = host_.env.now() + host_.env.random().jittered(bar_, 0.5);
+}
+
 // Its members stay, because relays may still have loads for them.
 void Carrier::close() {
   recipients_.clear();
@@ -223,17 +239,39 @@ void Carrier::close() {
   phase_ = Phase::closed;
 }
 
-// If many peers send streams that few want, relaying them all costs more than direct copies.
+void Carrier::on_invitation(PeerRef from, std::uint64_t rate) {
+  const MonoTime now = host_.env.now();
+  std::erase_if(other_rates_, [&](const auto& one) { return one.second.second < now; });
+  other_rates_[from] = {rate, now + 2 * host_.heartbeat()};
+}
+
+// The receivers of an average message, if a third of the recipients or more do not want it.
+std::optional<double> Carrier::sparse_fan_out() const {
+  const std::uint64_t copies = copies_.rate(host_.env.now());
+  const std::uint64_t offered = offered_.rate(host_.env.now());
+  if (3 * copies >= 2 * recipients_.size() * offered) return std::nullopt;
+  return static_cast<double>(copies) / static_cast<double>(offered);
+}
+
+// A peer relays all carriers that it is in. If they exceed its link together, and exceed its own
+// copies, then those are the cheaper way.
+bool Carrier::would_overload() const {
+  const MonoTime now = host_.env.now();
+  const std::uint64_t own = offered_.current_rate(now);
+  std::uint64_t all = own;
+  for (const auto& [peer, other] : other_rates_) all += now <= other.second ? other.first : 0;
+  const scribe::Crowding& crowding = host_.scribe.crowding();
+  return sparse_fan_out() && all > copies_.current_rate(now) &&
+         all > std::max(crowding.link_rate(), crowding.send_rate()) * 5 / 4;
+}
+
+// Whether the carrier is behind, and delivers clearly less than direct copies would.
 bool Carrier::is_wasteful() const {
   const MonoTime now = host_.env.now();
-  const std::uint64_t copies = copies_.rate(now);
-  const std::uint64_t offered = offered_.rate(now);
-  if (unreported_.empty() || now < unreported_.front().at + host_.heartbeat() ||
-      3 * copies >= 2 * members_ * offered)
-    return false;
-  const double fan_out = static_cast<double>(copies) / static_cast<double>(offered);
-  return fan_out * static_cast<double>(delivered_.rate(now)) <
-         0.6 * static_cast<double>(host_.scribe.crowding().send_rate());
+  const std::optional<double> fan_out = sparse_fan_out();
+  return fan_out && !unreported_.empty() && now > unreported_.front().at + host_.heartbeat() &&
+         *fan_out * static_cast<double>(delivered_.current_rate(now)) <
+             0.6 * static_cast<double>(host_.scribe.crowding().send_rate());
 }
 
 void Carrier::review() {
@@ -244,9 +282,9 @@ void Carrier::review() {
     if (is_drained()) unreported_.clear();  // older members never report
     wasteful_reviews_ = is_wasteful() ? wasteful_reviews_ + 1 : 0;
     idle_reviews_ = !is_drained() || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
-    if (wasteful_reviews_ > wasteful_reviews_max)
-      barred_until_ = now + barred_heartbeats * host_.heartbeat();
-    if (now < barred_until_ || idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
+    if (wasteful_reviews_ > wasteful_reviews_max) {
+      give_way();
+    } else if (idle_reviews_ > carrier_lifetime * carrier_reviews_per_heartbeat) {
       stop();
     } else if (reviews_ == 0) {
       // This keeps the plan, frees old loads, and shows the members that a last load was lost.
@@ -272,14 +310,15 @@ void Carrier::review_members() {
     if (is_silent || (recipient.wanted.rate(now) < offered_.rate(now) / dismissed_share &&
                       unadmitted_bytes_ == 0)) {
       dismiss(peer, recipient);
-    } else if (recipient.standing == Standing::invited && reviews_ == 0) {
-      invite(peer, recipient);
+    } else if (reviews_ == 0) {
+      send_invitation(peer);
     }
   }
 }
 
 void Carrier::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [peer, recipient] : recipients_) in_use.push_back(peer);
+  for (const auto& [peer, rate] : other_rates_) in_use.push_back(peer);
 }
 
 }  // namespace canopy::channel

@@ -40,6 +40,8 @@ class Carrier final : public scribe::LoanCarrier {
   std::uint64_t next_load() const noexcept { return writer_.sealed_up_to() + 1; }
   void set_oldest_load(std::uint64_t load) noexcept { writer_.set_oldest(load); }
 
+  // Another peer has invited this one to its own carrier.
+  void on_invitation(PeerRef from, std::uint64_t rate);
   void on_report(PeerRef from, const interest::pb::Frame& frame);
   // The peer may have dropped out. It gets direct copies until it has joined again.
   void doubt(PeerRef peer);
@@ -81,18 +83,23 @@ class Carrier final : public scribe::LoanCarrier {
   bool is_worthwhile(std::size_t bytes) const;
   void start();
   void stop();
+  void give_way();
   void invite(PeerRef peer, Recipient& recipient);
   void dismiss(PeerRef peer, Recipient& recipient) const;
   void note_added(std::uint64_t load);
   Duration load_delay() const;
   void review();
   void review_members();
+  std::optional<double> sparse_fan_out() const;
+  bool would_overload() const;
   bool is_wasteful() const;
+  void send_invitation(PeerRef peer) const;
 
   const interest::Host& host_;
   Phase phase_ = Phase::idle;
   std::uint64_t id_ = 0;
   std::map<PeerRef, Recipient> recipients_;
+  std::map<PeerRef, std::pair<std::uint64_t, MonoTime>> other_rates_;  // and when they expire
   std::size_t members_ = 0;
   scribe::RecentBytes offered_;
   scribe::RecentBytes copies_;
@@ -106,6 +113,7 @@ class Carrier final : public scribe::LoanCarrier {
   MonoTime seal_at_ = never;
   MonoTime review_at_ = never;
   MonoTime barred_until_ = MonoTime::min();
+  Duration bar_ = {};
   MonoTime starts_by_ = never;
   int reviews_ = 0;  // in the current heartbeat
   int idle_reviews_ = 0;

@@ -298,7 +298,10 @@ void Parts::handle(PeerRef from, const interest::pb::Frame& frame, const Buffer&
   if (frame.has_outcome()) return rounds_.on_outcome(from, frame.outcome());
   if (frame.has_question()) return early_start().on_question(from, frame.question());
   if (frame.has_answer()) return early_start().on_answer(from, frame.answer());
-  if (frame.has_carry()) return carried_.join(from, frame.carry());
+  if (frame.has_carry()) {
+    carrier().on_invitation(from, frame.offered_rate());
+    return carried_.join(from, frame.carry());
+  }
   if (frame.has_carrying()) return carrier().on_report(from, frame);
   if (frame.has_leave_carrier()) return carried_.leave(from, frame.leave_carrier());
   if (frame.has_missed()) return on_missed(from, frame.missed());

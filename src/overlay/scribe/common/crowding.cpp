@@ -108,7 +108,8 @@ void Crowding::sample() {
   const auto microseconds = static_cast<std::uint64_t>((now - measuring_.since).count());
   link_rate_ = std::max(link_rate_, measuring_.sent * 1'000'000 / microseconds);
   measuring_ = {now};
-  if (copy_rate() + send_rate() > link_rate_ / 2 && copy_rate() > send_rate() / 8) stay_crowded();
+  if (copy_rate() + send_rate() > link_rate_ / 2 && copy_rate() > sent_.rate(now) / 8)
+    stay_crowded();
 }
 
 void Crowding::collect_peers(std::vector<PeerRef>& in_use) const {

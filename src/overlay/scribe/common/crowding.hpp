@@ -34,7 +34,7 @@ class Crowding {
   // All in bytes per second. The link's rate is the highest that it has reached while crowded.
   std::uint64_t link_rate() const noexcept { return link_rate_; }
   std::uint64_t copy_rate() const { return copies_.rate(core_.now()); }
-  std::uint64_t send_rate() const { return sent_.rate(core_.now()); }
+  std::uint64_t send_rate() const { return sent_.current_rate(core_.now()); }
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 

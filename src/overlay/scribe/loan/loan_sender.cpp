@@ -156,10 +156,17 @@ bool Sender::is_on_carrier(std::uint64_t load, const Contact& member) const {
 
 void Sender::transmit(const Stream& stream, Feed& feed) {
   Contact& member = *feed.contact;
+  if (feed.carried && !is_on_carrier(UINT64_MAX, member)) {
+    feed.carried = false;
+    feed.sent = feed.confirmed;
+  }
   for (; feed.sent < stream.end(); ++feed.sent) {
     const Kept& kept = stream.kept[feed.sent - stream.first];
     const Outgoing& message = kept.message;
-    if (is_on_carrier(kept.load, member)) continue;
+    if (is_on_carrier(kept.load, member)) {
+      feed.carried = true;
+      continue;
+    }
     const Batch batch = batch_of(
         stream, feed.sent,
         (awaits(kept, member) ? 0 : Batch::unhurried) | (member.takes_chains ? Batch::chained : 0));

@@ -59,6 +59,7 @@ class Sender {
     std::uint64_t reviewed = 0;  // `sent` at the last review
     std::uint32_t probe = 1;
     bool full = false;
+    bool carried = false;  // batches have been left to the carrier
     bool skipped = false;  // it may not know that the batches before `confirmed` have gone
   };
 

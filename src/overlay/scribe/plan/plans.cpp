@@ -228,8 +228,8 @@ void Plans::tick() {
   }
   planner_.tick();
   for (auto& [id, plans] : table_.plans) {
-    if (!table_.find(id)) continue;
-    for (PlanStream& stream : plans.streams) signalling_.send_due_reports(stream);
+    for (PlanStream& stream : plans.streams)
+      if (stream.report_at != never && table_.find(id)) signalling_.send_due_reports(stream);
   }
   if (!table_.plans.empty()) table_.wake_at(review_at_);
 }
