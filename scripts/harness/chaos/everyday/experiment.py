@@ -14,6 +14,7 @@ from harness.chaos.everyday.counters import check_counters
 from harness.chaos.everyday.ledger import Violation, check
 from harness.chaos.everyday.operations import OPERATIONS, Operator
 from harness.chaos.everyday.pipelines import STALL_S, Pipelines
+from harness.chaos.everyday.publishers import CALM_PAUSE_S
 from harness.chaos.everyday.testbed import Host, Testbed, now
 from harness.clients.sqs import Json
 from harness.errors import Failure
@@ -22,7 +23,9 @@ from harness.waiting import poll
 STORES = ("embedded", "postgresql")
 PIPELINES = 3
 REPLACEMENT_PAUSE_S = 10
-# Under light traffic, the default write buffers and cache would take hours to fill.
+# Under light traffic, even the smallest storage cache takes most of an hour to fill. A long run
+# therefore publishes faster in its first sixth.
+WARM_UP_PAUSE_S = 0.02
 LONG_RUN_ARGUMENTS = ["--limit-storage-memory", "8MiB"]
 
 
@@ -78,6 +81,9 @@ class Experiment:
 
     def _replace_hosts(self) -> None:
         while now() < 60 * self.options.minutes:
+            warms_up = now() < 10 * self.options.minutes
+            for publisher in self.pipelines.publishers:
+                publisher.calm_pause_s = WARM_UP_PAUSE_S if warms_up else CALM_PAUSE_S
             for _ in range(REPLACEMENT_PAUSE_S):
                 time.sleep(1)
                 for host in self.testbed.hosts[:self.operator.staying]:

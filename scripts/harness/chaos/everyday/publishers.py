@@ -47,6 +47,7 @@ class Publisher:
         self.succeeded_at = 0.0  # the start of the latest acknowledged publish
         self.error = ""
         self.hurried = 0
+        self.calm_pause_s = CALM_PAUSE_S
         self.burst_left = 0
         self.burst_bytes = 0
         self.wake = threading.Event()
@@ -92,7 +93,7 @@ class Publisher:
             kind = "text" if self.error else self.random.choices(self.payload_kinds, weights)[0]
             self._publish(kind, 1, USUAL_BYTES)
             self.hurried = HURRIED_MESSAGES if self.error else max(0, self.hurried - 1)
-            pause_s = HURRIED_PAUSE_S if self.hurried else CALM_PAUSE_S
+            pause_s = HURRIED_PAUSE_S if self.hurried else self.calm_pause_s
             self.wake.wait(self.retry_s if self.error else self.random.uniform(0, 2 * pause_s))
             self.wake.clear()
         self.disconnect()
