@@ -16,6 +16,7 @@ namespace {
 
 // In a larger plan, peers report only every few rounds.
 constexpr std::size_t reports_per_round = 256;
+constexpr std::size_t shared_rounds_max = 8;
 constexpr int missed_reports_max = 4;
 // Each plan has its own signalling, so a hundred of them would fill a slow link.
 constexpr std::size_t heavy_groups_max = 32;
@@ -152,7 +153,13 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
 
 void Planner::announce(Plan& plan, PlanStream& stream) {
   const MonoTime now = core_.now();
-  const auto spacing = static_cast<std::int64_t>(1 + plan.roster.size() / reports_per_round);
+  // The plans that this peer takes part in stand for those of its members.
+  const std::size_t plans = std::min(table_.plans.size(), shared_rounds_max);
+  const std::size_t size = plan.roster.size();
+  const std::size_t wanted =
+      1 + std::max(size, std::min(size, reports_per_round) * plans) / reports_per_round;
+  const std::int64_t spacing = plan.spacing =
+      std::max(plan.spacing, static_cast<std::int64_t>(wanted));
   plan.announce_at = now + table_.times().round;
   plan.roster.update_shares();
   if (!core_.clock.is_stale(now))

@@ -47,6 +47,7 @@ class Planner {
     // for the Scribe children cannot be taken back.
     bool surveying = true;
     std::int64_t unanswered = 0;
+    std::int64_t spacing = 1;  // rounds between reports
   };
 
   GroupLoad& load_of(const Id& id);

@@ -145,6 +145,12 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
       *std::ranges::find(nodes, starts_at_holder_ ? holder_ : root_, &PlanShape::Node::peer);
   std::erase_if(nodes,
                 [this](const auto& node) { return node.peer == root_ || node.peer == holder_; });
+  // Otherwise the plans of all roots would give the same peers the same stripes and extra sinks.
+  if (!distant) {
+    std::ranges::stable_sort(nodes, {}, [&](const PlanShape::Node& node) {
+      return peers.id(node.peer).high64() - peers.id(root_).high64();
+    });
+  }
   auto shape = shape_.update(root, nodes, busy_zones, stripes_);
   if (distant) relieve_relays(shape, nodes, inferred ? nullptr : &root.zone);
   if (holder_) shape[holder_].assign(stripes_, root_);
