@@ -91,10 +91,12 @@ RatedLinks::Step RatedLinks::transmit(NodeIndex from, MonoTime now) {
   connection.open_at = passed - downstream_queue_max;
   if (bulk) connection.lane_bytes[wire::lane_of(oldest.flight.message)] -= bytes;
   // TCP sends the small messages that have queued together.
-  if (connection.backlog != 0 && !bulk && bytes < segment_bytes_max) {
+  connection.turn_bytes += with_headers(bytes);
+  if (!bulk && queue.size() > 1 && connection.turn_bytes < segment_bytes_max) {
     host.turns.push_front(to);
-  } else if (connection.backlog != 0) {
-    host.turns.push_back(to);
+  } else {
+    connection.turn_bytes = 0;
+    if (connection.backlog != 0) host.turns.push_back(to);
   }
   if (oldest.bytes_left != 0) return {};
   Step step{std::move(oldest.flight), passed - now};

@@ -58,6 +58,7 @@ class RatedLinks {
     std::map<Id, std::size_t> lane_bytes;
     std::size_t backlog = 0;
     std::uint64_t bytes_sent = 0;
+    std::size_t turn_bytes = 0;
     MonoTime sent_at = MonoTime::min();
     MonoTime open_at{};  // until then, enough is under way
   };

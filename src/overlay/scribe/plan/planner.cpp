@@ -48,6 +48,13 @@ bool spans_sites(const Environment& core, const Group& group) {
   return farthest >= wire::distant_round_trip && (foreign || farthest > 4 * nearest);
 }
 
+// A carrier's members have just joined, so they are only late. Each that is left out costs a copy.
+bool lacks_carrier_members(const Group& group, const Roster& roster) {
+  return is_carrier(*group.name()) && std::ranges::any_of(group.children, [&](const Child& child) {
+           return !roster.contains(child.peer);
+         });
+}
+
 std::uint64_t access_mark_of(const Group& group) { return mark_of(group.list()) + group.life(); }
 
 }  // namespace
@@ -133,15 +140,12 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   PlanStream* stream = table_.add(publish.group, id, stripes);
   if (!stream) return;
   stream->own = true;
-  // A carrier's members have just joined, so they are only late. Each that is left out costs a
-  // copy.
-  const Duration survey = is_carrier(publish.name) ? table_.times().quiet : table_.times().survey;
-  Plan& plan =
-      plans_
-          .emplace(publish.group, Plan{id, Chunker(id, stripes),
-                                       Roster(core_.self, stripes, config.plan_peers_max),
-                                       access_mark_of(group), now, now + survey + 3 * distance})
-          .first->second;
+  Plan& plan = plans_
+                   .emplace(publish.group, Plan{id, Chunker(id, stripes),
+                                                Roster(core_.self, stripes, config.plan_peers_max),
+                                                access_mark_of(group), now,
+                                                now + table_.times().survey + 3 * distance})
+                   .first->second;
   plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
                      distance);
   plan.roster.count_published(publish.origin, 1);
@@ -227,6 +231,9 @@ bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   if (now >= plan.announce_at) announce(plan, stream);
   if (now < plan.update_at) return true;
   plan.update_at = now + table_.times().review;
+  if (plan.surveying && plan.unanswered > 0 && now < plan.began + table_.times().quiet &&
+      lacks_carrier_members(*groups_.find(id), plan.roster))
+    return true;
   const auto places = plan.roster.update(groups_.peers(), table_.uplink.estimate(now),
                                          plan.chunker.next_number(), now);
   if (!places || (plan.surveying && plan.roster.size() < 2)) {

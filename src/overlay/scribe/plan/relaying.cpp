@@ -217,7 +217,7 @@ bool Relaying::has_backlog(const PlanStream& stream) const {
 
 // A backlog on a few links may be the fault of their receivers.
 void Relaying::measure_uplink() {
-  std::map<PeerRef, LinkSample> samples;
+  decltype(samples_) samples;
   std::uint64_t bytes = 0;
   std::size_t backlogged = 0;
   Duration distance{};

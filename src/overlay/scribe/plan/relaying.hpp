@@ -6,7 +6,7 @@
 // Not thread-safe.
 #pragma once
 
-#include <map>
+#include <boost/container/flat_map.hpp>
 
 #include "overlay/scribe/plan/plan_table.hpp"
 
@@ -46,7 +46,7 @@ class Relaying {
 
   Environment& core_;
   PlanTable& table_;
-  std::map<PeerRef, LinkSample> samples_;
+  boost::container::flat_map<PeerRef, LinkSample> samples_;
   MonoTime sampled_at_{};
 };
 

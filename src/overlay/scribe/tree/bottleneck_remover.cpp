@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "overlay/pastry/proximity.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 #include "overlay/scribe/tree/relocations.hpp"
 
 namespace canopy::scribe {
@@ -143,7 +144,8 @@ std::size_t BottleneckRemover::drops_now() const {
 std::vector<BottleneckRemover::Load> BottleneckRemover::groups_by_load() const {
   std::vector<Load> loads;
   for (const auto& [id, group] : table_.groups) {
-    if (!group.in_tree()) continue;
+    // A carrier's data follows its plan, which a move would only disturb.
+    if (!group.in_tree() || is_carrier(*group.name())) continue;
     std::size_t children = 0;
     for (const Child& child : group.children) {
       if (child.acknowledged && !on_its_way(id, child.peer)) ++children;
