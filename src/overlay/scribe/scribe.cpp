@@ -420,7 +420,7 @@ void Scribe::flush() {
   parts_->operation()->core.upcalls.run(parts_->core.events);
 }
 
-Crowding& Scribe::crowding() { return Crowding::of(parts_->core); }
+Crowding& Scribe::crowding() { return crowding_of(parts_->core); }
 
 void Scribe::end_turn() {
   if (parts_->loans) parts_->loans->borrower().end_turn();

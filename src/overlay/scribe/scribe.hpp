@@ -29,6 +29,8 @@
 
 namespace canopy::scribe {
 
+class Crowding;
+
 // This node's place in one group's tree.
 struct GroupView {
   Id group;

@@ -14,50 +14,45 @@ constexpr std::size_t queued_bytes_min = 1024;
 
 }  // namespace
 
-Crowding& Crowding::of(Environment& core) {
-  if (!core.crowding) core.crowding = std::make_shared<Crowding>(core);
-  return *core.crowding;
-}
-
 void Crowding::count(std::span<const PeerRef> receivers, std::size_t bytes) {
-  const MonoTime now = core_.now();
+  const MonoTime now = env_.now();
   for (const PeerRef peer : receivers) links_[peer].copies.add(bytes, now);
   copies_.add(bytes * receivers.size(), now);
   unsampled_bytes_ += bytes * receivers.size();
   if (now >= sampled_at_ + link_sample_interval ||
-      (unsampled_bytes_ > core_.config.plan_burst_bytes / 4 && !is_crowded()))
+      (unsampled_bytes_ > config_.plan_burst_bytes / 4 && !is_crowded()))
     sample();
 }
 
 void Crowding::stay_crowded() {
   if (!is_crowded()) {
-    measuring_ = {core_.now()};
+    measuring_ = {env_.now()};
     link_rate_ = 0;
   }
-  crowded_until_ = core_.now() + crowded_heartbeats * core_.config.heartbeat_interval;
+  crowded_until_ = env_.now() + crowded_heartbeats * config_.heartbeat_interval;
 }
 
 // The link may be too fast for the burst to show its rate.
 void Crowding::expect_burst() {
   stay_crowded();
-  link_rate_ = std::max(link_rate_, 2 * core_.config.plan_burst_bytes);
+  link_rate_ = std::max(link_rate_, 2 * config_.plan_burst_bytes);
 }
 
 void Crowding::note_shared_downlink(PeerRef peer) {
-  links_[peer].shared_until = core_.now() + core_.config.flow.period;
+  links_[peer].shared_until = env_.now() + config_.flow.period;
 }
 
 bool Crowding::excuses(PeerRef peer) {
-  const MonoTime now = core_.now();
+  const MonoTime now = env_.now();
   if (now >= sampled_at_ + link_rate_time) sample();
   const auto link = links_.find(peer);
-  return now < queued_at_ + core_.config.flow.period ||
+  return now < queued_at_ + config_.flow.period ||
          (link != links_.end() && now < link->second.shared_until);
 }
 
 void Crowding::sample() {
-  const MonoTime now = sampled_at_ = core_.now();
-  const PeerTable& peers = core_.env.peers();
+  const MonoTime now = sampled_at_ = env_.now();
+  const PeerTable& peers = env_.peers();
   std::uint64_t sent = 0;
   std::uint64_t copies = 0;
   std::uint64_t queued_copies = 0;
@@ -68,12 +63,12 @@ void Crowding::sample() {
   for (auto next = links_.begin(); next != links_.end();) {
     auto& [peer, link] = *next;
     const std::uint64_t rate = link.copies.rate(now);
-    const wire::LinkStatus status = core_.pastry.link_status(peer);
-    if (is_remote(core_.config, status, peers[core_.self], peers[peer])) {
+    const wire::LinkStatus status = pastry_.link_status(peer);
+    if (is_remote(config_, status, peers[pastry_.self()], peers[peer])) {
       sent += status.bytes_sent - std::min(status.bytes_sent, link.bytes_sent);
       link.bytes_sent = status.bytes_sent;
       copies += rate;
-      if (const std::size_t own = core_.pastry.backlog(peer); own >= queued_bytes_min) {
+      if (const std::size_t own = pastry_.backlog(peer); own >= queued_bytes_min) {
         queued_copies += rate;
         ++queued_links;
         backlog += own;
@@ -82,9 +77,8 @@ void Crowding::sample() {
           distance = std::max(distance, status.round_trip);
       }
     }
-    next = rate == 0 && now >= link.shared_until && core_.pastry.backlog(peer) == 0
-               ? links_.erase(next)
-               : next + 1;
+    next = rate == 0 && now >= link.shared_until && pastry_.backlog(peer) == 0 ? links_.erase(next)
+                                                                               : next + 1;
   }
   sent_.add(sent, now);
   measuring_.sent += sent;
@@ -98,7 +92,7 @@ void Crowding::sample() {
   } else if (queueing_.since == never) {
     queueing_ = {now};
   } else if (4 * queueing_.copies >= queueing_.sent) {  // otherwise other traffic fills the link
-    if (backlog - longest > core_.config.plan_burst_bytes) expect_burst();
+    if (backlog - longest > config_.plan_burst_bytes) expect_burst();
     if (queueing_.sent != 0 &&
         now >= queueing_.since + queueing_time_max + slow_start_round_trips * distance)
       stay_crowded();

@@ -8,23 +8,23 @@
 
 #include <boost/container/flat_map.hpp>
 
-#include "overlay/scribe/common/environment.hpp"
+#include "overlay/pastry/pastry.hpp"
+#include "overlay/scribe/common/config.hpp"
 #include "overlay/scribe/common/recent_bytes.hpp"
 
 namespace canopy::scribe {
 
 class Crowding {
  public:
-  // The node's instance, which is made at its first use.
-  static Crowding& of(Environment& core);
-  explicit Crowding(Environment& core) : core_(core) {}
+  Crowding(const Config& config, pastry::Pastry& pastry, wire::Env& env)
+      : config_(config), pastry_(pastry), env_(env) {}
 
   // Call it before the message is sent, if it has several receivers on other machines.
   void count(std::span<const PeerRef> receivers, std::size_t bytes);
   // Copies that have been queued cannot be recalled, so a burst must not wait for a backlog.
   void expect_burst();
 
-  bool is_crowded() const { return core_.now() < crowded_until_; }
+  bool is_crowded() const { return env_.now() < crowded_until_; }
 
   // The peer has said that its downlink is busy with other senders.
   void note_shared_downlink(PeerRef peer);
@@ -33,8 +33,8 @@ class Crowding {
 
   // All in bytes per second. The link's rate is the highest that it has reached while crowded.
   std::uint64_t link_rate() const noexcept { return link_rate_; }
-  std::uint64_t copy_rate() const { return copies_.rate(core_.now()); }
-  std::uint64_t send_rate() const { return sent_.current_rate(core_.now()); }
+  std::uint64_t copy_rate() const { return copies_.rate(env_.now()); }
+  std::uint64_t send_rate() const { return sent_.current_rate(env_.now()); }
 
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -53,7 +53,9 @@ class Crowding {
   void sample();
   void stay_crowded();
 
-  Environment& core_;
+  const Config& config_;
+  pastry::Pastry& pastry_;
+  wire::Env& env_;
   boost::container::flat_map<PeerRef, Link> links_;
   RecentBytes copies_;
   RecentBytes sent_;
@@ -65,9 +67,5 @@ class Crowding {
   std::uint64_t link_rate_ = 0;
   MonoTime crowded_until_ = MonoTime::min();
 };
-
-inline bool is_crowded(const Environment& core) {
-  return core.crowding && core.crowding->is_crowded();
-}
 
 }  // namespace canopy::scribe

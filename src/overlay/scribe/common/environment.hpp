@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "base/lazy.hpp"
 #include "overlay/pastry/pastry.hpp"
 #include "overlay/scribe/common/access_control.hpp"
 #include "overlay/scribe/common/chores.hpp"
 #include "overlay/scribe/common/config.hpp"
 #include "overlay/scribe/common/counters.hpp"
+#include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/events.hpp"
 #include "overlay/scribe/common/stall_clock.hpp"
@@ -31,7 +33,7 @@ struct Environment {
   Chores chores{};
   AccessControl access{config, env, self};
   StallClock clock{pastry.config().probe_timeout};
-  std::shared_ptr<Crowding> crowding{};  // see Crowding::of()
+  std::unique_ptr<Crowding> crowding{};  // from its first use on
   bool departing = false;
   std::uint64_t last_sequence = 0;  // of the message ids that this node has assigned
 
@@ -116,5 +118,12 @@ struct Environment {
     return true;
   }
 };
+
+inline Crowding& crowding_of(Environment& core) {
+  return get_or_make(core.crowding, core.config, core.pastry, core.env);
+}
+inline bool is_crowded(const Environment& core) {
+  return core.crowding && core.crowding->is_crowded();
+}
 
 }  // namespace canopy::scribe

@@ -21,7 +21,6 @@
 
 namespace canopy::scribe {
 
-class Crowding;
 class LoanCarrier;
 
 // The members of a group, as those who watch it are told.

@@ -227,7 +227,7 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   const Group* group = table_.find(credit.group);
   if (const auto link = links_.find(from); link != links_.end() && !credit.slow)
     link->second.at = core_.now();
-  if (credit.group == Id{}) Crowding::of(core_).note_shared_downlink(from);
+  if (credit.group == Id{}) crowding_of(core_).note_shared_downlink(from);
   if (!group) return;
   if (credit.window == offered_window && group->children.contains(from)) {
     Stream& stream = activate(*group, credit.group);

@@ -188,7 +188,7 @@ bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
     return feed.contact->remote && !feed.contact->takes_chains;
   };
   if ((is_burst || is_crowded(core_)) && std::ranges::any_of(loan.feeds, is_older)) return true;
-  if (is_burst && prefers_carrier()) Crowding::of(core_).expect_burst();
+  if (is_burst && prefers_carrier()) crowding_of(core_).expect_burst();
   return !(is_crowded(core_) && prefers_carrier()) &&
          loan.load->is_busy(core_.config, bytes, core_.now());
 }

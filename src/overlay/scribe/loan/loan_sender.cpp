@@ -386,7 +386,7 @@ void Sender::review_rate(Contact& contact) {
   const FlowOptions& flow = core_.config.flow;
   const LoanCarrier* carrier = core_.events.carrier();
   if (contact.bytes < flow.min_bytes / 2 || contact.silent ||
-      (carrier && carrier->paces(contact.peer)) || Crowding::of(core_).excuses(contact.peer)) {
+      (carrier && carrier->paces(contact.peer)) || crowding_of(core_).excuses(contact.peer)) {
     contact.congested_reviews = 0;
     contact.slow = false;
     return;

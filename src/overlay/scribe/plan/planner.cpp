@@ -196,7 +196,7 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
   if (load->second.is_wide() && !is_carrier(publish.name)) {
     boost::container::small_vector<PeerRef, 64> children;
     for (const Child& child : group.children) children.push_back(child.peer);
-    Crowding::of(core_).count({children.data(), children.size()}, message.body.size());
+    crowding_of(core_).count({children.data(), children.size()}, message.body.size());
   }
   Plan* plan = current_plan(message.group);
   if (!plan || plan->surveying) return;
