@@ -94,15 +94,23 @@ void FlowControl::charge(Group& group, const wire::Multicast& message) {
       group.unmarked_bytes >= quiet_bytes_max &&
       std::ranges::any_of(crowded_, [&](PeerRef child) { return group.children.contains(child); });
   if (group.unmarked_bytes < std::min(window, usual) / 2 && !crowded) return;
-  add_mark(group, message.group, activate(group, message.group),
-           {.bytes = std::exchange(group.unmarked_bytes, 0)});
+  mark(group, message.group);
+}
+
+std::uint64_t FlowControl::mark(Group& group, const Id& id) {
+  add_mark(group, id, activate(group, id), {.bytes = std::exchange(group.unmarked_bytes, 0)});
+  return last_mark_;
+}
+
+bool FlowControl::has_returned(const Id& id, std::uint64_t mark) const {
+  const Stream* stream = find_mapped(streams_, id);
+  return !stream || stream->marks.empty() || stream->marks.front().number > mark;
 }
 
 void FlowControl::drain(Group& group, const Id& id) {
   if (is_carrier(*group.name())) return;  // no other root could take its loads
   group.draining = true;
-  if (group.unmarked_bytes == 0 && !streams_.contains(id)) return;
-  add_mark(group, id, activate(group, id), {.bytes = std::exchange(group.unmarked_bytes, 0)});
+  if (group.unmarked_bytes != 0 || streams_.contains(id)) mark(group, id);
 }
 
 bool FlowControl::is_drained(const Id& id) const {

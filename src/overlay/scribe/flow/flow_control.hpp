@@ -58,6 +58,9 @@ class FlowControl {
   std::size_t in_flight(const Id& id) const;
   // Called after the message has been sent to the children.
   void charge(Group& group, const wire::Multicast& message);
+  // Sends a mark behind all multicasts so far, and returns its number.
+  std::uint64_t mark(Group& group, const Id& id);
+  bool has_returned(const Id& id, std::uint64_t mark) const;
   // Stops admitting publishes, and sends a last mark. The caller resets Group::draining.
   void drain(Group& group, const Id& id);
   // Whether every child that is not lagging has everything that was sent before drain().

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/find.hpp"
 #include "base/rare.hpp"
 
 namespace canopy::scribe {
@@ -59,10 +60,15 @@ void Feeds::end(PlanStream& stream, PeerRef child, bool detach) {
 }
 
 void Feeds::on_fetch(PeerRef child, const wire::ChunkRequest& request, bool lagging) {
-  if (request.missing.empty() ||
-      core_.pastry.group_backlog(child, request.group) > core_.config.child_backlog_max)
-    return;
-  const PlanStream* stream = table_.find(request.group, request.stream);
+  const std::size_t backlog = core_.pastry.group_backlog(child, request.group);
+  if (request.missing.empty() || backlog > core_.config.child_backlog_max) return;
+  PlanStream* stream = table_.find(request.group, request.stream);
+  if (stream) stream->active_at = core_.now();
+  if (PlanStream::Feed* feed = stream ? find_mapped(stream->feeds, child) : nullptr) {
+    // The previous answer may still wait for the link.
+    if (backlog != 0 && request.missing.front() <= feed->fetched) return;
+    feed->fetched = request.missing.back();
+  }
   std::uint64_t lost = 0;
   for (const std::uint64_t number : request.missing) {
     if (const ChunkStore::Stored* stored = stream ? stream->chunks.find(number) : nullptr) {

@@ -241,8 +241,13 @@ void Merging::review(GroupPlans& plans) {
   const MonoTime now = core_.now();
   for (PlanStream& stream : plans.streams) {
     if (plans.held.empty() || core_.clock.is_stale(now)) stream.chunk_at = now;
-    if (now >= stream.chunk_at + table_.times().abandonment + 12 * stream.distance +
-                   8 * table_.turn_time) {
+    // A parent answers each fetch, with the chunks or with their loss, unless its link is full.
+    const Group& group = *groups_.find(stream.group);
+    const bool is_delayed =
+        group.in_tree() && plans.held.size() == 1 && plans.held.contains(group.parent());
+    if (now >= stream.chunk_at +
+                   (is_delayed ? table_.times().overload : table_.times().abandonment) +
+                   12 * stream.distance + 8 * table_.turn_time) {
       give_up(plans, stream);
     } else if (stream.fetched_last == 0 || now >= std::max(stream.fetched_at, stream.chunk_at) +
                                                       table_.times().round + 2 * stream.distance) {

@@ -26,6 +26,7 @@ struct PlanTimes {
   Duration starvation = 3 * round;   // for a missing chunk, before the Scribe parent is asked
   Duration expiry = 5 * round;       // without any message, before a stream is forgotten
   Duration abandonment = 9 * round;  // without any chunk, before the missing ones count as lost
+  Duration overload = 300 * round;   // the same, while the parent that has them is alive
   Duration probation = 10 * round;   // a peer that failed as a relay stays a leaf
 };
 
@@ -37,7 +38,8 @@ struct PlanStream {
 
   const Id group;
   const std::uint64_t id;
-  bool own = false;  // this node has started it as the root
+  bool own = false;             // this node has started it as the root
+  std::uint64_t last_mark = 0;  // of flow control, which the root has sent when its plan ended
   MonoTime active_at{};
   ChunkStore chunks;
 
@@ -81,7 +83,8 @@ struct PlanStream {
     std::uint64_t from = 0;   // the child gets chunks from this one on
     std::uint64_t first = 0;  // the first and last that this node has relied on; 0 before that
     std::uint64_t last = 0;
-    std::uint64_t told = 0;  // `last` of the latest barrier
+    std::uint64_t told = 0;     // `last` of the latest barrier
+    std::uint64_t fetched = 0;  // the latest chunk that the child has fetched
   };
   std::map<PeerRef, Feed> feeds;
   std::uint64_t known_complete = 0;  // the first chunk of a multicast that is stored whole

@@ -48,10 +48,10 @@ bool spans_sites(const Environment& core, const Group& group) {
   return farthest >= wire::distant_round_trip && (foreign || farthest > 4 * nearest);
 }
 
-// A carrier's members have just joined, so they are only late. Each that is left out costs a copy.
-bool lacks_carrier_members(const Group& group, const Roster& roster) {
-  return is_carrier(*group.name()) && std::ranges::any_of(group.children, [&](const Child& child) {
-           return !roster.contains(child.peer);
+// On a crowded link the announcement is merely late, and each child that is left out costs a copy.
+bool awaits_children(const Environment& core, const Group& group, const Roster& roster) {
+  return is_crowded(core) && std::ranges::any_of(group.children, [&](const Child& child) {
+           return !roster.contains(child.peer) && !core.pastry.suspected(child.peer);
          });
 }
 
@@ -227,12 +227,15 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
 bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   const MonoTime now = core_.now();
   const MonoTime busy_at = plan.surveying ? now : std::max(load_of(id).busy_at(), plan.began);
-  if (now >= busy_at + table_.times().quiet && flow_.in_flight(id) == 0) return false;
+  if (now >= busy_at + table_.times().quiet && flow_.in_flight(id) == 0) {
+    stream.last_mark = flow_.mark(*groups_.find(id), id);
+    return false;
+  }
   if (now >= plan.announce_at) announce(plan, stream);
   if (now < plan.update_at) return true;
   plan.update_at = now + table_.times().review;
   if (plan.surveying && plan.unanswered > 0 && now < plan.began + table_.times().quiet &&
-      lacks_carrier_members(*groups_.find(id), plan.roster))
+      awaits_children(core_, *groups_.find(id), plan.roster))
     return true;
   const auto places = plan.roster.update(groups_.peers(), table_.uplink.estimate(now),
                                          plan.chunker.next_number(), now);

@@ -13,7 +13,7 @@ namespace canopy::scribe {
 
 class Planner {
  public:
-  Planner(Environment& core, GroupTable& groups, PlanTable& table, const FlowControl& flow,
+  Planner(Environment& core, GroupTable& groups, PlanTable& table, FlowControl& flow,
           Signalling& signalling, Relaying& relaying)
       : core_(core),
         groups_(groups),
@@ -61,7 +61,7 @@ class Planner {
   Environment& core_;
   GroupTable& groups_;
   PlanTable& table_;
-  const FlowControl& flow_;
+  FlowControl& flow_;
   Signalling& signalling_;
   Relaying& relaying_;
   IdHashMap<GroupLoad> loads_;

@@ -161,6 +161,10 @@ void Signalling::review(PlanStream& stream) {
       report(stream, {child, wire::PlanStatus::gone});
     }
   }
+  // Nobody may forget an ended stream while its last chunks wait for a full link.
+  if (!flow_.has_returned(stream.group, stream.last_mark) &&
+      core_.now() >= stream.announced_at + table_.times().round)
+    announce(stream, false);
   const Uplink uplink = table_.uplink.estimate(core_.now());
   const bool changed =
       uplink.saturated != stream.reported.saturated || uplink.rate > 2 * stream.reported.rate;
