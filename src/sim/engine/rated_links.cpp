@@ -92,7 +92,7 @@ RatedLinks::Step RatedLinks::transmit(NodeIndex from, MonoTime now) {
   if (bulk) connection.lane_bytes[wire::lane_of(oldest.flight.message)] -= bytes;
   // TCP sends the small messages that have queued together.
   connection.turn_bytes += with_headers(bytes);
-  if (!bulk && queue.size() > 1 && connection.turn_bytes < segment_bytes_max) {
+  if (queue.size() > 1 && connection.turn_bytes + queue[1].bytes_left < segment_bytes_max) {
     host.turns.push_front(to);
   } else {
     connection.turn_bytes = 0;

@@ -56,6 +56,27 @@ TEST_P(ManyNames, ManyPublishersWithFewSubscribersAreNotLimitedToOneLink) {
   EXPECT_GE(run_without_loss(options).share, 2);
 }
 
+// Queues then last longer than every timeout of plans and recovery.
+TEST_P(ManyNames, NothingIsLostWhenAllLinksAreOverloaded) {
+  for (const std::uint32_t subscribers : {4U, 11U})
+    run_without_loss({.names = 120, .publishers = 12, .subscribers = subscribers, .load = 6});
+}
+
+TEST_P(ManyNames, RepeatedFetchesDoNotFillASlowLink) {
+  NamesOptions options = with_fault([](PeerCluster& cluster) { cluster.cut({5}, 8s); });
+  options.peers = 8;
+  options.names = 200;
+  options.rate_mbit = 4;
+  options.seconds = 50;
+  EXPECT_GE(run_without_loss(options).share, 0.5);
+}
+
+TEST_P(ManyNames, SmallMessagesAreCarriedWhenTheyAreTheLoad) {
+  NamesOptions options{.names = 20, .load = 0.4, .seconds = 10};
+  options.message_bytes = 300;
+  expect_carried(options);
+}
+
 TEST_P(ManyNames, ARelayMayDieOrStop) {
   expect_carried(with_fault([](PeerCluster& cluster) { cluster.kill_and_reset(5); }));
   expect_carried(with_fault([](PeerCluster& cluster) { cluster.stop(5); }));

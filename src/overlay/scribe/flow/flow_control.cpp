@@ -408,7 +408,8 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
   const bool behind = child.dropped || is_catching_up(group, peer);
   if (behind) child.behind_at = now;
   if (child.returned < child.sent || behind) {
-    if (bottleneck && is_moving(child)) child.excused_at = now;
+    if (is_moving(child) && (bottleneck || crowding_of(core_).excuses(peer)))
+      child.excused_at = now;
     // TCP needs several round trips to reach any rate.
     const Duration patience =
         flow.period + 4 * if_distant(core_.pastry.link_status(peer).round_trip);

@@ -85,7 +85,8 @@ struct Context {
 // A question is repeated while its answer waits for a slow link, which needs no second answer.
 inline bool is_being_answered(const Context& context, PeerRef asker, const Fetch& fetch) {
   return fetch.repeated && asker != context.core.self &&
-         context.core.pastry.group_backlog(asker, fetch.group) > (std::size_t{64} << 10);
+         context.core.pastry.group_backlog(asker, fetch.group) != 0 &&
+         context.core.pastry.backlog(asker) > (std::size_t{64} << 10);
 }
 
 inline constexpr std::size_t witnesses_max = 256;

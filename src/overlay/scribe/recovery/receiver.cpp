@@ -11,11 +11,20 @@ constexpr int survey_delay_share = 5;
 // A member that holds this much back makes publishers wait, as long as its holes are shrinking.
 constexpr std::size_t catching_up_bytes = std::size_t{4} << 20;
 constexpr int catching_up_heartbeats = 3;
+constexpr int delayed_heartbeats_max = 300;
 constexpr int former_root_heartbeats = 4;
 
 bool has_open_numbers(const Group& group) {
   if (group.order) return group.order->stream.hole().has_value();
   return group.losses && !group.losses->is_settled();
+}
+
+// The root still hears the holder of its loan. So that publisher has not failed, and its earlier
+// messages or its answers are waiting for a full link.
+bool is_delayed(const Context& context, const Group& group, const Inbox::Stream& stream) {
+  return stream.hole && group.loan && group.in_tree() &&
+         context.table.peers().id(group.loan.holder) == stream.id.publisher &&
+         context.now() < stream.hole->progress_at + delayed_heartbeats_max * context.heartbeat();
 }
 
 }  // namespace
@@ -276,7 +285,8 @@ void Receiver::review_holes(Group& group, const Id& id) {
     if (!stream.hole) continue;
     Inbox::Hole& hole = *stream.hole;
     if (waits && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
-    if (now >= hole.progress_at + context_.core.config.outage_max()) {
+    if (now >= hole.progress_at + context_.core.config.outage_max() &&
+        !is_delayed(context_, group, stream)) {
       inbox.give_up(stream, now, held);
       continue;
     }
@@ -375,9 +385,13 @@ void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
     gap_at = std::max(gap_at, inbox->gap_at);
     needed_from = std::max(needed_from, inbox->warned_at);
   }
+  if (inbox != nullptr && std::ranges::any_of(group.inbox->streams(), [&](const auto& stream) {
+        return is_delayed(context_, group, stream);
+      }))
+    incident.delayed_at = now;
   const bool is_surveyed = incident.survey_at == never;
-  const bool is_overdue =
-      now >= incident.doubted_at + (is_surveyed ? 2 * config.retention : config.outage_max());
+  const bool is_overdue = now >= std::max(incident.doubted_at, incident.delayed_at) +
+                                     (is_surveyed ? 2 * config.retention : config.outage_max());
   const bool has_gap = gap_at > needed_from || is_overdue;
   const bool is_recent = inbox != nullptr && now < inbox->calm_at + config.retention * 3 / 2;
   if (has_gap) incident.root_changed = false;

@@ -59,6 +59,7 @@ class Receiver {
     MonoTime survey_at = never;
     std::uint64_t survey = 0;  // only the answer to this one or a later one counts
     // While Group::in_doubt:
+    MonoTime delayed_at = {};  // when a hole was last known to be a delay
     MonoTime doubted_at = {};
     std::uint64_t missing = 0;
     LossCause missing_cause = LossCause::peer_failure;

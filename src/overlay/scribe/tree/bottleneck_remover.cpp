@@ -22,6 +22,8 @@ constexpr std::size_t named_candidates = 16;  // the others are drawn
 // A move costs probes and links, and leaves the tracked multicasts that are under way incomplete.
 // It therefore waits for a burst of load to pass, but this node may also be the cause of the load.
 constexpr unsigned postponed_looks_max = 15;
+// Behind a longer queue, a child would hear its new parent long before the rest from this node.
+constexpr std::size_t movable_backlog_max = std::size_t{64} << 10;
 constexpr double look_jitter = 0.3;
 
 // How long one that did not go is left alone; also the longest pause.
@@ -144,8 +146,8 @@ std::size_t BottleneckRemover::drops_now() const {
 std::vector<BottleneckRemover::Load> BottleneckRemover::groups_by_load() const {
   std::vector<Load> loads;
   for (const auto& [id, group] : table_.groups) {
-    // A carrier's data follows its plan, which a move would only disturb.
-    if (!group.in_tree() || is_carrier(*group.name())) continue;
+    // The data of these groups follows their plans, which a move would only disturb.
+    if (!group.in_tree() || group.has_plans || is_carrier(*group.name())) continue;
     std::size_t children = 0;
     for (const Child& child : group.children) {
       if (child.acknowledged && !on_its_way(id, child.peer)) ++children;
@@ -174,7 +176,9 @@ std::optional<PeerRef> BottleneckRemover::farthest_child(const Id& id, const Gro
   std::size_t known = 0;
   bool measuring = false;
   for (const Child& child : group.children) {
-    if (!child.acknowledged || on_its_way(id, child.peer)) continue;
+    if (!child.acknowledged || on_its_way(id, child.peer) ||
+        core_.pastry.backlog(child.peer) > movable_backlog_max)
+      continue;
     auto entry = round_trips_us_.find(child.peer);
     if (entry == round_trips_us_.end()) {
       const auto round_trip = core_.pastry.round_trip(child.peer);
