@@ -102,6 +102,7 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
 }
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
+  loan.has_older_peer |= !call.takes_chains;
   if (call.count != 0) {
     sender_.contact(from).takes_chains = call.takes_chains;
     sender_.add_member(loan, from);
@@ -180,14 +181,12 @@ bool Borrower::is_eager() const {
          (is_crowded(core_) && prefers_carrier());
 }
 
-// Whether the group must return to its root for a relay plan. Members of version 0.4.0 and earlier
-// take no batches from a carrier.
+// Whether the group must return to its root for a relay plan. Peers of version 0.4.0 and earlier
+// take no batches from a carrier. Nor can they restore the order if a loan overtakes its tree,
+// which happens when many groups fill their roots' links.
 bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
   const bool is_burst = loan.load->is_burst(core_.config, bytes, core_.now());
-  const auto is_older = [](const Sender::Feed& feed) {
-    return feed.contact->remote && !feed.contact->takes_chains;
-  };
-  if ((is_burst || is_crowded(core_)) && std::ranges::any_of(loan.feeds, is_older)) return true;
+  if (loan.has_older_peer && (is_burst || is_crowded(core_) || prefers_carrier())) return true;
   if (is_burst && prefers_carrier()) crowding_of(core_).expect_burst();
   return !(is_crowded(core_) && prefers_carrier()) &&
          loan.load->is_busy(core_.config, bytes, core_.now());

@@ -40,6 +40,13 @@ bool Plans::awaits_chunks(const Id& group) {
          });
 }
 
+bool Plans::is_stalled(const Id& group) {
+  const GroupPlans* plans = table_.find(group);
+  return plans && std::ranges::any_of(plans->held, [this](const auto& queue) {
+           return core_.now() >= queue.second.front().since + table_.times().round;
+         });
+}
+
 bool Plans::is_draining(const Id& group) {
   const GroupPlans* plans = table_.find(group);
   const MonoTime now = core_.now();

@@ -31,6 +31,7 @@ class Plans final : public PlanHooks {
   }
   bool receives_slowly(const Id& group) override;
   bool awaits_chunks(const Id& group) override;
+  bool is_stalled(const Id& group) override;
   bool is_draining(const Id& group) override;
   void describe(wire::TreeReply& reply) override;
 

@@ -416,7 +416,9 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
   if (asks) tracking_.begin(*group, message, from, false, group->member);
   // A retry that another root has numbered again goes on, or the subtree would miss that number.
   const bool renumbered = !fresh && !received && group->losses->has_received(message.sequence);
-  if (fresh || asks || renumbered) spread(message, *group, from, fresh && !overdue);
+  if (fresh || asks || renumbered)
+    spread(message, *group, from,
+           fresh && (!overdue || recovery::Receiver::reclaim(*group, message)));
 }
 
 // A later round goes the same way; who was a member then has had the message.

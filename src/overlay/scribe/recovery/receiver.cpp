@@ -19,12 +19,15 @@ bool has_open_numbers(const Group& group) {
   return group.losses && !group.losses->is_settled();
 }
 
-// The root still hears the holder of its loan. So that publisher has not failed, and its earlier
-// messages or its answers are waiting for a full link.
-bool is_delayed(const Context& context, const Group& group, const Inbox::Stream& stream) {
-  return stream.hole && group.loan && group.in_tree() &&
-         context.table.peers().id(group.loan.holder) == stream.id.publisher &&
-         context.now() < stream.hole->progress_at + delayed_heartbeats_max * context.heartbeat();
+// Whether the missing messages, or the answer to their fetch, may be waiting for a full link. A
+// publisher that still holds the group's loan has not failed.
+bool is_delayed(const Context& context, const Group& group, const Id& id,
+                const Inbox::Stream& stream) {
+  if (!stream.hole || !group.in_tree() ||
+      context.now() >= stream.hole->progress_at + delayed_heartbeats_max * context.heartbeat())
+    return false;
+  return (group.loan && context.table.peers().id(group.loan.holder) == stream.id.publisher) ||
+         (group.has_plans && context.table.plans->is_stalled(id));
 }
 
 }  // namespace
@@ -137,6 +140,14 @@ bool Receiver::follows_outage(const Id& id) const {
 bool Receiver::may_start(const Group& group, const wire::Multicast& message) const {
   return is_loose(*group.inbox) ||
          (message.chain.continues && !group.in_doubt && !has_open_numbers(group));
+}
+
+bool Receiver::reclaim(Group& group, const wire::Multicast& message) {
+  if (!group.in_doubt || !group.inbox || !message.chain) return false;
+  const Inbox::Stream* stream = group.inbox->find(stream_of(message));
+  if (stream == nullptr || stream->loose || message.chain.index <= stream->index) return false;
+  group.inbox->accounted += message.count;
+  return true;
 }
 
 bool Receiver::withholds(Group& group, const wire::Multicast& message) {
@@ -286,7 +297,7 @@ void Receiver::review_holes(Group& group, const Id& id) {
     Inbox::Hole& hole = *stream.hole;
     if (waits && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
     if (now >= hole.progress_at + context_.core.config.outage_max() &&
-        !is_delayed(context_, group, stream)) {
+        !is_delayed(context_, group, id, stream)) {
       inbox.give_up(stream, now, held);
       continue;
     }
@@ -386,7 +397,7 @@ void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
     needed_from = std::max(needed_from, inbox->warned_at);
   }
   if (inbox != nullptr && std::ranges::any_of(group.inbox->streams(), [&](const auto& stream) {
-        return is_delayed(context_, group, stream);
+        return is_delayed(context_, group, id, stream);
       }))
     incident.delayed_at = now;
   const bool is_surveyed = incident.survey_at == never;

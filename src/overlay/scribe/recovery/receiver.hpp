@@ -22,6 +22,9 @@ class Receiver {
   }
   // The same for one that a pattern's tree has brought behind a later one, perhaps a second time.
   void offer_overtaken(Group& group, const wire::Multicast& message);
+  // For a message whose number has been counted as missing. If the member has not been told of that
+  // yet, this accounts for it and returns true, and the caller must offer it.
+  static bool reclaim(Group& group, const wire::Multicast& message);
   // Whether the member will still lack this message after offer().
   bool withholds(Group& group, const wire::Multicast& message);
   // Each stream goes on from its next batch, whatever lies before that.

@@ -25,6 +25,8 @@ class PlanHooks {
   virtual bool receives_slowly(const Id& group) = 0;
   // Whether a plan has yet to deliver multicasts that are known to exist.
   virtual bool awaits_chunks(const Id& group) = 0;
+  // Whether messages from the parent have been waiting for chunks for a heartbeat interval.
+  virtual bool is_stalled(const Id& group) = 0;
   // Whether the relays of a plan that has ended are still delivering it.
   virtual bool is_draining(const Id& group) = 0;
   // Adds the plan and this node's sources to the reply.
