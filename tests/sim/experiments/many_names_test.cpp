@@ -71,6 +71,16 @@ TEST_P(ManyNames, RepeatedFetchesDoNotFillASlowLink) {
   EXPECT_GE(run_without_loss(options).share, 0.5);
 }
 
+TEST_P(ManyNames, CatchingUpMayTakeLongerThanTheOutage) {
+  NamesOptions options = with_fault([](PeerCluster& cluster) { cluster.cut({5}, 19s); });
+  options.peers = 8;
+  options.names = 200;
+  options.rate_mbit = 4;
+  options.message_bytes = 1000;
+  options.seconds = 60;
+  run_without_loss(options);
+}
+
 TEST_P(ManyNames, SmallMessagesAreCarriedWhenTheyAreTheLoad) {
   NamesOptions options{.names = 20, .load = 0.4, .seconds = 10};
   options.message_bytes = 300;

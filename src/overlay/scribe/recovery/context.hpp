@@ -89,6 +89,9 @@ inline bool is_being_answered(const Context& context, PeerRef asker, const Fetch
          context.core.pastry.backlog(asker) > (std::size_t{64} << 10);
 }
 
+// A member counts as catching up for this long after a page.
+inline constexpr int fetching_heartbeats = 10;
+
 inline constexpr std::size_t witnesses_max = 256;
 
 // Returns false if the list is full.

@@ -19,17 +19,6 @@ bool has_open_numbers(const Group& group) {
   return group.losses && !group.losses->is_settled();
 }
 
-// Whether the missing messages, or the answer to their fetch, may be waiting for a full link. A
-// publisher that still holds the group's loan has not failed.
-bool is_delayed(const Context& context, const Group& group, const Id& id,
-                const Inbox::Stream& stream) {
-  if (!stream.hole || !group.in_tree() ||
-      context.now() >= stream.hole->progress_at + delayed_heartbeats_max * context.heartbeat())
-    return false;
-  return (group.loan && context.table.peers().id(group.loan.holder) == stream.id.publisher) ||
-         (group.has_plans && context.table.plans->is_stalled(id));
-}
-
 }  // namespace
 
 // Gives the member what its Inbox releases. The messages take the group's present position, because
@@ -262,6 +251,22 @@ bool Receiver::may_still_arrive(const Group& group, const Id& id) const {
          (group.has_plans && context_.table.plans->is_draining(id));
 }
 
+// The answers for all groups share this node's link, and those of its publishers.
+bool Receiver::is_fetching() const {
+  return context_.now() < fetched_at_ + fetching_heartbeats * context_.heartbeat();
+}
+
+// Whether the missing messages, or the answer to their fetch, may be waiting for a full link. A
+// publisher that still holds the group's loan has not failed.
+bool Receiver::is_delayed(const Group& group, const Id& id, const Inbox::Stream& stream) const {
+  if (!stream.hole || !group.in_tree() ||
+      context_.now() >= stream.hole->progress_at + delayed_heartbeats_max * context_.heartbeat())
+    return false;
+  return is_fetching() ||
+         (group.loan && context_.table.peers().id(group.loan.holder) == stream.id.publisher) ||
+         (group.has_plans && context_.table.plans->is_stalled(id));
+}
+
 void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime made_at) {
   Inbox::Stream* stream =
       group.inbox && applies_to(group) ? group.inbox->find(page.stream) : nullptr;
@@ -269,6 +274,7 @@ void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime ma
   const MonoTime now = context_.now();
   if (page.dropped > stream->index && stream->started && may_still_arrive(group, id)) return;
   incident_of(id).fetched_at = now;
+  if (!page.batches.empty()) fetched_at_ = now;
   Delivery fetched(*this, group, id);
   group.inbox->fill(*stream, page, made_at, group.joined_at, now, fetched);
   // The next page is due as soon as the subscribers have taken this one.
@@ -297,7 +303,7 @@ void Receiver::review_holes(Group& group, const Id& id) {
     Inbox::Hole& hole = *stream.hole;
     if (waits && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
     if (now >= hole.progress_at + context_.core.config.outage_max() &&
-        !is_delayed(context_, group, id, stream)) {
+        !is_delayed(group, id, stream)) {
       inbox.give_up(stream, now, held);
       continue;
     }
@@ -396,9 +402,9 @@ void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
     gap_at = std::max(gap_at, inbox->gap_at);
     needed_from = std::max(needed_from, inbox->warned_at);
   }
-  if (inbox != nullptr && std::ranges::any_of(group.inbox->streams(), [&](const auto& stream) {
-        return is_delayed(context_, group, id, stream);
-      }))
+  const auto waits = [&](const Inbox::Stream& stream) { return is_delayed(group, id, stream); };
+  if (now < incident.doubted_at + delayed_heartbeats_max * context_.heartbeat() &&
+      (is_fetching() || (inbox != nullptr && std::ranges::any_of(group.inbox->streams(), waits))))
     incident.delayed_at = now;
   const bool is_surveyed = incident.survey_at == never;
   const bool is_overdue = now >= std::max(incident.doubted_at, incident.delayed_at) +

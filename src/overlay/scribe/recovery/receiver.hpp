@@ -76,6 +76,8 @@ class Receiver {
   bool is_loose(const Inbox& inbox) const;
   bool follows_outage(const Id& id) const;
   bool may_start(const Group& group, const wire::Multicast& message) const;
+  bool is_fetching() const;
+  bool is_delayed(const Group& group, const Id& id, const Inbox::Stream& stream) const;
   bool may_still_arrive(const Group& group, const Id& id) const;
   void offer_chained(Group& group, wire::Multicast&& message);
   void offer_unchained(Group& group, wire::Multicast&& message);
@@ -95,6 +97,7 @@ class Receiver {
   IdMap<Incident> incidents_;
   DeadlineSet<Id> reviews_;
   std::uint64_t surveys_ = 0;
+  MonoTime fetched_at_ = MonoTime::min();  // for any group
   MonoTime stalled_at_ = MonoTime::min();
   MonoTime long_stall_at_ = MonoTime::min();
 };

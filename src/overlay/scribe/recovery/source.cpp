@@ -76,6 +76,7 @@ void Source::on_fetch(PeerRef from, const Fetch& fetch) {
     needed_until_ = context_.now() + context_.retry_time(0);
   }
   if (page.end <= page.after) return;
+  if (!page.batches.empty()) fetched_at_ = context_.now();
   for (const KeptBatch& batch : page.batches) core.counters.messages_resent += batch.count;
   wire::RecoveryData data{fetch.group, encode(page), core.self};
   if (stream != nullptr) data.proof = stream->proof;
@@ -147,7 +148,12 @@ void Source::tick() {
   for (const Id& group : reminders_.take_due(now)) remind(group);
   if (now < review_at_) return;
   review_roots();
-  history_.expire(now);
+  // On a slow link, catching up can take longer than the outage. The history's budget still holds.
+  if (now >= fetched_at_ + fetching_heartbeats * context_.heartbeat() ||
+      now >= expired_at_ + context_.core.config.retention) {
+    expired_at_ = now;
+    history_.expire(now);
+  }
   review_at_ = history_.streams().empty() && watched_.empty() ? never : now + context_.heartbeat();
 }
 

@@ -46,6 +46,8 @@ class Source {
   boost::container::flat_map<PeerRef, unsigned> watched_;
   DeadlineSet<Id> reminders_;
   MonoTime review_at_ = never;
+  MonoTime fetched_at_ = MonoTime::min();
+  MonoTime expired_at_ = {};
   MonoTime needed_until_ = MonoTime::min();
 };
 
