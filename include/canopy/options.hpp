@@ -55,6 +55,18 @@ struct TlsOptions {
   TlsMode mode = TlsMode::required;
 };
 
+// Makes a node the client of a daemon instead of a peer. Set either `control` or `servers`.
+struct ClientOptions {
+  std::string control = {};  // the socket of a daemon on this machine
+  // The --http listeners of daemons, as http[s]://HOST[:PORT][/PATH]. They are tried in turn.
+  std::vector<std::string> servers = {};
+  std::string token = {};
+  std::string token_file = {};  // it is read again if a daemon refuses the token
+  std::string ca_file = {};     // empty selects the system's authorities
+
+  bool is_set() const noexcept { return !control.empty() || !servers.empty(); }
+};
+
 struct NodeOptions {
   // The peer's name, unique in its cluster: its SHA-1 is the place on the ring.
   // With TLS, it defaults to the name in the certificate.
@@ -149,6 +161,8 @@ struct NodeOptions {
   // Memory for the messages that this node has published lately, which subscribers fetch after an
   // outage (docs/failures.md). With 0, they are told of a loss instead.
   std::size_t retention_bytes_max = 64U << 20;
+
+  ClientOptions client = {};
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

@@ -114,6 +114,12 @@ struct JoinOptions {
   // For a member of a queue group: a message that its node may have received is not given to
   // another member when the node stops answering. It then arrives late, or not at all.
   bool at_most_once = false;
+  // The most jobs (anycasts, or a queue member's messages) that the subscriber has at once. Those
+  // that it has received count until it asks for more. With 0, only the queue's bounds apply.
+  std::uint32_t prefetch = 0;
+  // Only for durable groups: the last position, or the first time that is left out. The
+  // subscription then ends as with `until_end`.
+  std::optional<ReplayStart> until = {};
 };
 
 class Subscription {
