@@ -71,9 +71,35 @@ void leave_defaults_to_seed(NodeOptions& chosen, const Options& given) {
   unset("scribe-root-replicas", tuning.root_replicas);
 }
 
+// A client has no place in the ring, so it takes none of the options that describe one.
+NodeOptions client_options_from(Options options) {
+  for (const char* name : {"join", "listen"})
+    if (options.has(name)) Options::refuse(name, "only a peer takes it: omit server and control");
+  NodeOptions chosen;
+  ClientOptions& client = chosen.client;
+  const auto control = options.text("control");
+  client.control = control.value_or("");
+  client.servers = options.all("server");
+  if (control && !client.servers.empty()) Options::refuse("control", "give either it or server");
+  if (control && control->find('/') == control->npos && !std::filesystem::exists(*control))
+    Options::refuse("control", "'" + *control + "' is not the path of a daemon's socket");
+  client.token = options.text("server-token").value_or("");
+  client.token_file = options.text("server-token-file").value_or("");
+  if (!client.token.empty() && !client.token_file.empty())
+    Options::refuse("server-token-file", "give either it or server-token");
+  client.ca_file = options.text("server-ca").value_or("");
+  chosen.data_directory = options.text("data").value_or("");
+  chosen.name = options.text("name").value_or("");
+  options.finish();
+  return chosen;
+}
+
 NodeOptions node_options_from(const Options& options) {
-  for (const char* name : {"auto-reload", "check-config", "check-store", "config", "control",
-                           "control-group", "json", "limit-clients", "log-level"})
+  for (const char* name : {"server-token", "server-token-file", "server-ca"})
+    if (options.has(name) && !options.has("server")) Options::refuse(name, "it needs server");
+  if (options.has("server") || options.has("control")) return client_options_from(options);
+  for (const char* name : {"auto-reload", "check-config", "check-store", "config", "control-group",
+                           "json", "limit-clients", "log-level"})
     if (options.has(name)) Options::refuse(name, "only canopyd takes it");
   node::DaemonSettings settings;
   OptionTable table("canopyd");
@@ -134,7 +160,7 @@ void join_cluster(NodeState& state, const NodeOptions& options, const Deadline& 
   const auto error =
       state.await<>(deadline, [](Node& node, auto done) { node.async_start(std::move(done)); })
           .error;
-  if (error == errc::timed_out)
+  if (error == errc::timed_out && !options.client.is_set())
     throw CallError(
         CANOPY_TIMED_OUT,
         fmt::format("the node has not joined its cluster in time: check that a peer is "

@@ -64,7 +64,7 @@ class Node:
         self._handle = interruptible(start)
         status = self.status()
         self.name: str = status["name"]
-        self.address: str = status["addresses"][0]
+        self.address: str = status["addresses"][0] if status["addresses"] else ""
         """HOST:PORT, which other peers can `join`."""
 
     def __enter__(self) -> Node:
