@@ -79,6 +79,11 @@ Ack to_public(wire::AckMode ack) {
 }
 
 wire::LabelsRef labels_of(const control::Publish& request) {
+  if (const std::string& ids = request.id_hashes(); !ids.empty()) {
+    const auto count = std::min<std::size_t>(request.count(), ids.size() / sizeof(wire::IdHash));
+    return std::make_shared<wire::LogLabels>(
+        wire::LogLabels{ids.substr(0, count * sizeof(wire::IdHash))});
+  }
   if (request.id().empty()) return nullptr;
   const auto labels = std::make_shared<wire::LogLabels>();
   labels->set_id(0, wire::hash_publish_id(request.id()));
@@ -209,7 +214,9 @@ void ControlSession::execute(RequestId id, const control::RequestEnvelope& reque
   const auto found = operations_.find(id);
   const bool sends = sends_messages(request.header);
   const bool deletes = request.header.queue_call().action().starts_with("DeleteMessage");
-  if (found == operations_.end() || !(sends || deletes)) return;
+  // A request to one member has one reply, so many of them need no more room than a few to all.
+  const bool asks_one = request.header.has_ask() && !request.header.ask().to_all();
+  if (found == operations_.end() || !(sends || deletes || asks_one)) return;
   found->second.sends = sends;
   found->second.write_bytes = request.body.size();
   ++writes_;

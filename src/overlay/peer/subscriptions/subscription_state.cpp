@@ -74,9 +74,9 @@ void SubscriptionState::on_end(std::function<void()> ended) {
 
 void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive> operation) {
   std::lock_guard lock(*this);
-  if (waiting_ && !waiting_->claimed()) {
-    operation->fail(errc::busy);
-  } else if (deliverable()) {
+  if (waiting_ && !waiting_->claimed()) return operation->fail(errc::busy);
+  on_asked_for_more();
+  if (deliverable()) {
     if (operation->claim()) operation->finish({}, take(max_events));
   } else if (over_) {
     operation->fail(errc::not_joined);
@@ -103,6 +103,7 @@ void SubscriptionState::prefetch_receive() const noexcept {
 SubscriptionState::Polled SubscriptionState::poll(std::size_t max_events,
                                                   std::function<void()> ready) {
   const std::lock_guard lock(*this);
+  if (max_events != 0) on_asked_for_more();
   Polled polled;
   if (max_events != 0 && deliverable()) polled.events = take(max_events);
   polled.has_more = deliverable();
@@ -546,6 +547,7 @@ void SubscriptionState::take_part(Fifo<Queued>& queue, std::uint32_t count,
 // `loss_number` belongs to the last of these messages, or is 0.
 void SubscriptionState::advance_position(const Message& first, std::uint32_t count,
                                          std::uint64_t loss_number) noexcept {
+  on_taken(first, count);
   if (first.epoch != 0 && !first.last) position_ = {first.epoch, first.position + count - 1};
   // A best-effort subscriber whose group has become durable resumes in the log.
   if (loss_number != 0 && options_.positions && !durable::is_log_epoch(position_.epoch))

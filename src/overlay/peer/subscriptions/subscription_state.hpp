@@ -132,7 +132,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // --- The subscriber ---
   void receive(std::size_t max_events, std::shared_ptr<Receive> operation);
   void leave();
-  void drain();
+  virtual void drain();
   StreamPosition position();
   // The number of queued events, with every message of a run.
   std::size_t queued_events();
@@ -262,6 +262,12 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
  protected:
   // Completes a claimed receive with the messages of a run.
   virtual void finish_with_run(Receive& operation, Message&& run, std::uint32_t count);
+  // For a queue that reports to a daemon. These three run under the lock.
+  virtual void on_asked_for_more() noexcept {}
+  virtual void on_taken(const Message& /*first*/, std::uint32_t /*count*/) noexcept {}
+  bool deliverable();
+  void unseal() noexcept { sealed_ = false; }
+  void count_lost(std::uint64_t count) noexcept;
 
  private:
   using Lock = std::unique_lock<SubscriptionState>;
@@ -288,7 +294,6 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
 
   void copy_if_it_waits(Message& message) const;
   std::uint64_t next_number();
-  bool deliverable();
   void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
                const StreamPosition& position = {}, Keys keys = {});
   void push_notice(Fifo<Queued>& queue, Event event, const StreamPosition& rewound_to = {});
@@ -307,7 +312,6 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void hand_over(Lock& lock);
   bool give_at_once(Lock& lock, Message& run, std::uint32_t count, std::uint64_t loss_number);
   void shed();
-  void count_lost(std::uint64_t count) noexcept;
 
   std::vector<Event> take(std::size_t max_events);
 
