@@ -54,6 +54,7 @@ void Messaging::join(const GroupName& group, JoinOptions options,
                        options.resume_after.value_or(StreamPosition{}) != StreamPosition{};
   // Patterns take no anycasts. The room of a direct subscription is measured as for anycasts.
   if (options.pattern) options.accept_anycast = false;
+  if (options.until) options.accept_anycast = false;  // they have no position
   if (const auto* direct = std::get_if<peer::DirectJoin>(&*kind)) {
     options.accept_anycast = true;
     queue_members_.join(direct->filter, options, std::move(done));

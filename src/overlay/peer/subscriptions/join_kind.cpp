@@ -34,6 +34,15 @@ std::string option_needing_group(const JoinOptions& options) {
   return options.resume_after ? "`resume_after`" : "";
 }
 
+// Empty if nothing is wrong with JoinOptions::until.
+std::string until_problem(const JoinOptions& options) {
+  if (!options.until) return {};
+  if (options.until->kind == ReplayStart::Kind::earliest) return "must be a position or a time";
+  if (options.last) return "cannot be combined with `last`";
+  if (!options.positions) return "needs `positions`";
+  return ends_before_start(options) ? "lies before `from`" : "";
+}
+
 }  // namespace
 
 DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options) {
@@ -53,13 +62,15 @@ boost::system::result<JoinKind> classify_join(const wire::GroupName& name,
                                               const JoinOptions& options) {
   const auto conflict = std::bind_front(explained, errc::bad_name, ErrorCause::option_conflict);
   if (!options.consumer.empty() && !is_valid_name(options.consumer)) return errc::bad_name;
-  const bool needs_log =
-      options.from || !options.consumer.empty() || options.until_end || !options.filter.empty();
+  const bool needs_log = options.from || !options.consumer.empty() || options.until_end ||
+                         options.until || !options.filter.empty();
   if (const std::string first = option_without_group(options); !first.empty()) {
     if (needs_log) return explained(errc::unsupported, ErrorCause::live_only);
     if (const std::string second = option_needing_group(options); !second.empty())
       return conflict(first + " cannot be combined with " + second);
   }
+  if (const std::string problem = until_problem(options); !problem.empty())
+    return conflict("`until` " + problem);
   if (!is_valid_filter(name.name, options) ||
       (!options.filter.empty() && !pattern_error(options.filter).empty()) ||
       (!options.queue_group.empty() && !is_valid_name(options.queue_group)))

@@ -23,6 +23,12 @@ struct DirectJoin {
 };
 using JoinKind = std::variant<GroupJoin, PatternJoin, DirectJoin>;
 
+// Whether `until` lies before `from`. A consumer that exists ignores `from`.
+inline bool ends_before_start(const JoinOptions& options) {
+  return options.from && options.until && options.consumer.empty() &&
+         options.from->kind == options.until->kind && options.from->value > options.until->value;
+}
+
 DirectJoin direct_join(const wire::GroupName& name, const JoinOptions& options);
 boost::system::result<JoinKind> classify_join(const wire::GroupName& name,
                                               const JoinOptions& options);

@@ -18,6 +18,23 @@ constexpr std::size_t busy_run_bytes = std::size_t{4} << 10;
 constexpr Duration tick_interval = std::chrono::seconds(1);
 constexpr int patient_ticks_max = 2;
 constexpr std::size_t early_run_overhead = 1024;
+// A message gets its time before it is written, and the log finds it only afterwards.
+constexpr std::uint64_t log_write_time_ms = 500;
+constexpr std::uint64_t clock_drift_ms = 1000;
+
+// Shortens a run of `count` messages to the first `kept`.
+void cut_run(Message& run, std::uint32_t count, std::uint32_t kept) {
+  if (kept == 1) {
+    std::vector<Event> first;
+    take_from_run(run, count, 1, &first);
+    run = std::get<Message>(std::move(first.front()));
+    return;
+  }
+  const std::string_view batch = run.payload.view();
+  wire::BatchReader reader(batch, count);
+  for (std::uint32_t index = 0; index < kept; ++index) reader.next();
+  run.payload = Payload(run.payload.owner(), batch.substr(0, batch.size() - reader.rest().size()));
+}
 
 boost::system::error_code filter_conflict(const std::string& stored) {
   return explained(errc::bad_name, ErrorCause::option_conflict,
@@ -136,7 +153,7 @@ void LogReader::on_opened(const durable::Answer& answer) {
   ahead_->resume(answer);
   if (join_) subscription_->set_has_subjects(answer.has_subjects());
   if (answer.new_consumer()) subscription_->set_new_consumer_at(next);
-  if (options_.until_end) end_ = head.last();
+  set_end(head);
   first_at_open_ = head.first();
   if (multicast_while_opening_) progress_->poll();
   if (options_.last && next == head.last()) marked_last_ = next;
@@ -215,7 +232,42 @@ void LogReader::deliver_early_runs() {
   }
 }
 
-// Batches are stored whole, so the end never lies within a run.
+void LogReader::set_end(const durable::Head& head) {
+  end_ = options_.until_end ? std::optional(head.last()) : std::nullopt;
+  if (!options_.until) return;
+  if (options_.until->kind == ReplayStart::Kind::time)
+    end_search_ = EndSearch{options_.until->value};
+  else
+    end_ = std::min(options_.until->value, end_.value_or(UINT64_MAX));
+}
+
+// Multicasts do not say when they were stored, so near the time only the log can tell the end.
+bool LogReader::awaits_end() const { return end_search_ && now_ms() >= end_search_->safe_until_ms; }
+
+void LogReader::seek_end() {
+  if (reading_ || !end_search_ || !std::exchange(end_search_->is_due, false)) return;
+  reading_ = true;
+  end_search_->asked_at_ms = now_ms();
+  durable::Call call = durable::make_call(durable::Call::SEEK, name_, proof_);
+  call.set_time(end_search_->time_ms);
+  ask(std::move(call), &LogReader::on_end_found);
+}
+
+void LogReader::on_end_found(const durable::Answer& answer) {
+  if (!end_search_) return;
+  const std::uint64_t wanted = end_search_->time_ms;
+  const std::uint64_t asked_at = end_search_->asked_at_ms;
+  const std::uint64_t now = answer.time() != 0 ? answer.time() : asked_at;  // an earlier gateway
+  if (answer.position() <= answer.head().last() ||
+      (now > wanted && now - wanted >= log_write_time_ms)) {
+    end_ = std::min(answer.position() - 1, end_.value_or(UINT64_MAX));
+    end_search_.reset();
+  } else if (wanted > now + clock_drift_ms) {
+    end_search_->safe_until_ms = asked_at + std::min(wanted - now - clock_drift_ms, UINT64_MAX / 2);
+  }
+  on_drained();
+}
+
 bool LogReader::at_end() const { return end_ && progress_->next() > *end_; }
 
 void LogReader::read() {
@@ -231,6 +283,7 @@ void LogReader::read() {
     if (subscription_->detach({}, last)) ended_();
     return;
   }
+  if (awaits_end()) return seek_end();
   if (!progress_ || reading_ || !page_.empty()) return;
   const std::uint64_t kept_from = early_.empty() ? UINT64_MAX : early_.front().first().sequence;
   if (kept_from <= progress_->next()) return;
@@ -259,7 +312,7 @@ void LogReader::on_page(const durable::Answer& answer) {
     ahead_->clear();
     while (!early_.empty()) early_.pop();
     marked_last_ = last_heard_ = 0;
-    if (end_) end_ = head.last();
+    set_end(head);
     subscription_->push(Lost{lost, true, LossCause::restored},
                         durable::position_in(head, progress_->next() - 1));
     return read();
@@ -351,11 +404,17 @@ void LogReader::on_drained() {
   read();
 }
 
-// The run must not start after the next position. Returns false if the queue is full.
+// The run must not start after the next position. Returns false if it has to wait.
 bool LogReader::deliver(Run& run) {
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
   if (known >= run.count || at_end()) return true;
+  if (awaits_end()) return false;
+  if (end_ && *end_ - run.message.position < run.count - 1) {
+    const auto kept = static_cast<std::uint32_t>(*end_ - run.message.position + 1);
+    if (!run.skipped) cut_run(run.message, run.count, kept);
+    run.count = kept;
+  }
   if (run.skipped) {
     progress_->advance_to(run.message.position + run.count);
     skipped_ = true;
@@ -380,6 +439,7 @@ void LogReader::later(Duration delay, void (LogReader::*step)()) {
 
 void LogReader::tick() {
   lost_since_tick_ = false;
+  if (end_search_) end_search_->is_due = true;
   // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
   const std::uint64_t version = client_.host().scribe.access_version(group_);
   if (std::exchange(access_version_, version) != version) access_checks_left_ = 4;
@@ -423,8 +483,9 @@ void LogReader::report_unread() {
   if (!progress_ && taken_over_at_) subscription_->push(Lost{0, true, LossCause::expired});
   if (!progress_) return;
   const std::uint64_t next = progress_->next();
-  const std::uint64_t last = end_.value_or(std::max(last_heard_, progress_->head().last()));
-  const bool end_unknown = lost_since_tick_ && !end_;
+  const std::uint64_t last =
+      std::min(end_.value_or(UINT64_MAX), std::max(last_heard_, progress_->head().last()));
+  const bool end_unknown = lost_since_tick_ && end_ != last;
   if (next > last && !end_unknown) return;
   if (next <= last) subscription_->count_expired(last + 1 - next);
   subscription_->push(Gap{durable::position_in(progress_->head(), next).epoch, next,

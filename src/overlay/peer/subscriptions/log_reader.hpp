@@ -69,6 +69,10 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
   bool deliver(Run& run);
+  void set_end(const durable::Head& head);
+  bool awaits_end() const;
+  void seek_end();
+  void on_end_found(const durable::Answer& answer);
   bool at_end() const;
   void later(Duration delay, void (LogReader::*step)());
   void tick();
@@ -85,8 +89,17 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
   std::shared_ptr<durable::ReadAhead> ahead_;        // likewise
   std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
-  std::optional<std::uint64_t> end_;                 // with JoinOptions::until_end
-  std::uint64_t first_at_open_ = 0;                  // the log's oldest position at that time
+  std::optional<std::uint64_t> end_;                 // the last position to deliver
+  std::uint64_t first_at_open_ = 0;                  // the log's oldest position at the start
+  // Set while the position of a time in JoinOptions::until is unknown.
+  struct EndSearch {
+    std::uint64_t time_ms = 0;
+    std::uint64_t asked_at_ms = 0;
+    std::uint64_t safe_until_ms =
+        0;  // by this peer's clock; what arrives earlier is before the end
+    bool is_due = true;
+  };
+  std::optional<EndSearch> end_search_;
   std::optional<std::uint64_t> taken_over_at_;
   EarlyRuns early_;
   bool kept_any_ = false;  // since the last tick

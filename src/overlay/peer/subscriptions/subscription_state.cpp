@@ -88,7 +88,7 @@ void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive>
 }
 
 void SubscriptionState::prefetch() const noexcept {
-  constexpr std::size_t hot_bytes = 352;  // including the mutex of a subclass
+  constexpr std::size_t hot_bytes = 368;  // including the mutex of a subclass
   prefetch_bytes(this, 1);
   prefetch_objects(options_.queue_bytes_max, options_.shared_room, options_.positions);
   prefetch_bytes(&client_, hot_bytes);
@@ -105,11 +105,40 @@ SubscriptionState::Polled SubscriptionState::poll(std::size_t max_events,
   const std::lock_guard lock(*this);
   if (max_events != 0) on_asked_for_more();
   Polled polled;
+  if (max_events != 0) release_jobs(jobs_taken_);
   if (max_events != 0 && deliverable()) polled.events = take(max_events);
   polled.has_more = deliverable();
   polled.is_over = over_ && !polled.has_more;
   if (!polled.has_more && !over_) ready_ = std::move(ready);
+  polled.has_more |= jobs_taken_ != 0 && !over_ && (options_.prefetch != 0 || jobs_finished_);
   return polled;
+}
+
+void SubscriptionState::finish_jobs(std::uint64_t count) {
+  const std::lock_guard lock(*this);
+  release_jobs(std::min(count, jobs_taken_));
+}
+
+void SubscriptionState::release_jobs(std::uint64_t count) {
+  if (count == 0) return;
+  jobs_taken_ -= count;
+  if (options_.prefetch != 0 && room_signal_) room_signal_->raise();
+  if (jobs_finished_) jobs_finished_(count);
+}
+
+// How many more jobs the subscriber wants now, whether or not they fit in the queue.
+std::uint64_t SubscriptionState::job_room() const noexcept {
+  const std::uint64_t shared = client_ ? client_->anycast_room() : UINT64_MAX;
+  const std::uint64_t limit = options_.prefetch;
+  return limit == 0 ? shared
+                    : std::min(shared, limit - std::min(limit, jobs_queued_ + jobs_taken_));
+}
+
+std::uint32_t SubscriptionState::unprocessed_jobs() const noexcept {
+  if (client_) return client_->anycasts;
+  // A daemon's client takes its jobs long before it runs them.
+  const bool counts_taken = options_.prefetch != 0 || options_.shared_room;
+  return static_cast<std::uint32_t>(kept_.size() + (counts_taken ? jobs_taken_ : 0));
 }
 
 void SubscriptionState::leave() {
@@ -245,9 +274,8 @@ node::QueueSample SubscriptionState::sample() {
 
 std::optional<std::uint32_t> SubscriptionState::anycast_backlog() {
   std::lock_guard lock(*this);
-  if (over_ || !accepts_anycast() || full() || (client_ && client_->anycast_room() == 0))
-    return std::nullopt;
-  return client_ ? client_->anycasts.load() : static_cast<std::uint32_t>(kept_.size());
+  if (over_ || !accepts_anycast() || full() || job_room() == 0) return std::nullopt;
+  return unprocessed_jobs();
 }
 
 void SubscriptionState::on_room(std::function<void()> notify) {
@@ -260,19 +288,15 @@ SubscriptionState::Room SubscriptionState::anycast_room(bool wants_reply, bool n
   if (over_ || sealed_ || !(wants_reply ? replies() : accepts_anycast())) return {};
   if (notify) room_signal_->arm();
   if (notify && client_ && !wants_reply) client_->watch(room_signal_);
-  std::uint64_t wanted = UINT64_MAX;
-  if (wants_reply) {
-    wanted = options_.requests - std::min<std::size_t>(options_.requests, requests_);
-  } else if (client_) {
-    wanted = client_->anycast_room();
-  }
+  const std::uint64_t wanted =
+      wants_reply ? options_.requests - std::min<std::size_t>(options_.requests, requests_)
+                  : job_room();
   const std::size_t free =
       options_.queue_messages_max - std::min(options_.queue_messages_max, size());
   const std::size_t fitting = empty() ? std::max<std::size_t>(free, 1) : full() ? 0 : free;
   if (notify && (fitting < wanted || fitting == 0)) queue_limits_room_ = true;
-  const auto unprocessed =
-      client_ ? client_->anycasts.load() : static_cast<std::uint32_t>(kept_.size());
-  return {std::min<std::uint64_t>(wanted, fitting), wants_reply ? 0 : unprocessed, fitting != 0};
+  return {std::min<std::uint64_t>(wanted, fitting), wants_reply ? 0 : unprocessed_jobs(),
+          fitting != 0};
 }
 
 std::pair<std::uint64_t, std::size_t> SubscriptionState::member_room() {
@@ -365,14 +389,14 @@ bool SubscriptionState::take(Message& message) {
 std::uint32_t SubscriptionState::take(Message run, std::uint32_t count, std::uint32_t wanted) {
   std::unique_lock lock(*this);
   if (over_ || sealed_) return 0;
-  if (count > 1 && wanted == count && fits(bytes_of(run), count) &&
+  if (count > 1 && wanted == count && count <= job_room() && fits(bytes_of(run), count) &&
       give_at_once(lock, run, count, 0))
     return count;
   copy_if_it_waits(run);
   const Payload batch = std::exchange(run.payload, {});
   wire::BatchReader reader(batch.view(), count);
   std::uint32_t taken = 0;
-  for (; taken < wanted && (!client_ || client_->anycast_room() != 0); ++taken) {
+  for (; taken < wanted && job_room() != 0; ++taken) {
     Message message = run;
     message.id.sequence += taken;
     message.payload = Payload(batch.owner(), reader.next_payload(message.headers));
@@ -392,7 +416,7 @@ bool SubscriptionState::take_share(Message& run, std::uint32_t count, const Keys
   if (give_at_once(lock, run, count, 0)) return true;
   copy_if_it_waits(run);
   const std::size_t bytes = bytes_of(run);
-  if (has_prefetch()) client_->anycasts += count;
+  if (has_client_prefetch()) client_->anycasts += count;
   if (handed_back && extra_bytes_ < extra_bytes_max) {
     enqueue_extra({std::move(run), count, {}, keys});
     hand_over(lock);
@@ -401,7 +425,8 @@ bool SubscriptionState::take_share(Message& run, std::uint32_t count, const Keys
   enqueue(queue_, std::move(run), bytes, count, {}, keys);
   const std::uint64_t lost_before = lost_here_;
   shed();
-  if (has_prefetch()) client_->anycasts -= static_cast<std::uint32_t>(lost_here_ - lost_before);
+  if (has_client_prefetch())
+    client_->anycasts -= static_cast<std::uint32_t>(lost_here_ - lost_before);
   hand_over(lock);
   return true;
 }
@@ -501,6 +526,7 @@ void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t by
                                 std::uint32_t count, const StreamPosition& position, Keys keys) {
   occupy(bytes);
   events_ += count;
+  if (is_work(event)) jobs_queued_ += count;
   if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
   queue.push({std::move(event), bytes, next_number(), count, position, std::move(keys)});
 }
@@ -508,12 +534,14 @@ void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t by
 void SubscriptionState::enqueue_extra(Delivery run) {
   const std::size_t bytes = bytes_of(std::get<Message>(run.event));
   extra_bytes_ += bytes;
+  if (is_work(run.event)) jobs_queued_ += run.count;
   if (client_) client_->messages += run.count;
   kept_.push(
       {std::move(run.event), bytes, next_number(), run.count, {}, std::move(run.keys), true});
 }
 
 void SubscriptionState::vacate(const Queued& queued, std::size_t bytes, std::uint32_t count) {
+  if (is_work(queued.event)) jobs_queued_ -= count;
   if (queued.extra) {
     extra_bytes_ -= bytes;
   } else {
@@ -535,6 +563,7 @@ void SubscriptionState::take_part(Fifo<Queued>& queue, std::uint32_t count,
   const std::size_t bytes = run.bytes * count / run.count;
   if (events) {
     advance_position(run, count);
+    if (is_work(run.event)) jobs_taken_ += count;
     consumed_ += wire::flow_bytes(bytes, count);
   }
   node::take_from_run(std::get<Message>(run.event), run.count, count, events);
@@ -602,6 +631,7 @@ bool SubscriptionState::give_at_once(Lock& lock, Message& run, std::uint32_t cou
   const std::size_t bytes = bytes_of(run);
   if (!accepts(bytes, count) || !waiting_->claim()) return false;
   advance_position(run, count, loss_number);
+  if (is_job(run)) jobs_taken_ += count;
   consumed_ += wire::flow_bytes(bytes - sizeof(Message), count);
   const auto operation = std::exchange(waiting_, nullptr);
   lock.unlock();
@@ -679,6 +709,7 @@ std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool fir
   Queued oldest = dequeue(next_queue());
   if (!first && is_idle(oldest.event)) return std::nullopt;
   advance_position(oldest, oldest.count);
+  if (is_work(oldest.event)) jobs_taken_ += oldest.count;
   const auto* message = std::get_if<Message>(&oldest.event);
   consumed_ += wire::flow_bytes(
       message ? oldest.bytes - std::min(oldest.bytes, sizeof(Message)) : 0, oldest.count);

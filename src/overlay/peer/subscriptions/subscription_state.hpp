@@ -141,7 +141,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // as in take_runs().
   struct Polled {
     std::vector<Event> events;
-    bool has_more = false;
+    bool has_more = false;  // or more work comes only after the next call
     bool is_over = false;
   };
   Polled poll(std::size_t max_events, std::function<void()> ready);
@@ -157,7 +157,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // --- Work ---
   bool is_work(const Event& event) const noexcept {
     const auto* message = std::get_if<Message>(&event);
-    return message && (message->anycast ? !message->request : !options_.queue_group.empty());
+    return message && is_job(*message);
   }
   // Whether it is a queue member that publishers wait for without a limit, and that drops nothing.
   bool keeps_jobs() const noexcept {
@@ -174,6 +174,14 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   void offer_work(const std::function<void()>& then);
   // Set once, before the subscriber has it.
   void on_hand_back(HandBack hook) { hand_back_ = std::move(hook); }
+  // Work counts towards JoinOptions::prefetch until the subscriber has finished it. receive() and
+  // poll() finish all that was taken before. A caller of take_runs() reports it here.
+  void finish_jobs(std::uint64_t count);
+  // Set once, before the subscriber has it. It is told how many more jobs have been finished, and
+  // must not block or call back.
+  void on_jobs_finished(std::function<void(std::uint64_t)> hook) {
+    jobs_finished_ = std::move(hook);
+  }
 
   // --- The overlay ---
   // These load what a message needs into the cache: of this object, and then the waiting receive.
@@ -212,10 +220,10 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::pair<std::uint64_t, std::size_t> member_room();
   // Whether it could take this many messages at once.
   bool has_capacity(std::size_t messages) const noexcept {
-    return options_.queue_messages_max >= messages && !has_prefetch() &&
-           (!client_ || client_->messages_max == 0);
+    return options_.queue_messages_max >= messages && options_.prefetch == 0 &&
+           !has_client_prefetch() && (!client_ || client_->messages_max == 0);
   }
-  bool has_prefetch() const noexcept { return client_ && client_->prefetch != 0; }
+  bool has_client_prefetch() const noexcept { return client_ && client_->prefetch != 0; }
   // Set once, before the subscriber has it. Must not block or call back.
   void on_room(std::function<void()> notify);
 
@@ -291,6 +299,12 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   bool fits_shared_room(std::size_t bytes) const noexcept;
   void occupy(std::size_t bytes);
   void release(std::size_t bytes);
+  bool is_job(const Message& message) const noexcept {
+    return message.anycast ? !message.request : is_queue_member_;
+  }
+  std::uint64_t job_room() const noexcept;
+  std::uint32_t unprocessed_jobs() const noexcept;
+  void release_jobs(std::uint64_t count);
 
   void copy_if_it_waits(Message& message) const;
   std::uint64_t next_number();
@@ -325,6 +339,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::atomic<bool> sealed_ = false;  // by withdraw_work()
   std::atomic<bool> holds_requests_ = false;
   HandBack hand_back_;
+  std::function<void(std::uint64_t)> jobs_finished_;
 
   std::atomic<bool> became_direct_ = false;
   // These three are guarded by lock().
@@ -340,6 +355,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::atomic<std::uint64_t> access_version_ = 0;
   std::atomic<const void*> latest_receive_ = nullptr;  // may dangle; it is only prefetched
   GroupMode mode_ = GroupMode::best_effort;
+  const bool is_queue_member_ = !options_.queue_group.empty();
 
   // Guarded by lock().
   bool refused_ = false;            // has had no room since drained_ was called
@@ -353,6 +369,8 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   StreamPosition position_;
   std::uint64_t consumed_ = 0;
   std::size_t events_ = 0;  // queued, with every message of a run
+  std::uint64_t jobs_queued_ = 0;
+  std::uint64_t jobs_taken_ = 0;  // by the subscriber, and not yet finished
   Fifo<Queued> queue_;
   Fifo<Queued> kept_;  // what is never dropped
   std::uint64_t arrivals_ = 0;
