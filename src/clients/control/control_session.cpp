@@ -11,7 +11,6 @@
 
 #include <canopy/error.hpp>
 
-#include "base/mix.hpp"
 #include "clients/control/control_backups.hpp"
 #include "clients/control/control_values.hpp"
 #include "clients/control/request_rights.hpp"
@@ -56,7 +55,7 @@ clients::Content content_in(const control::RequestEnvelope& request) {
   return {std::move(content.headers), std::move(payload)};
 }
 
-control::Version version_answer(const clients::Hub& hub) {
+control::Version version_answer(const clients::Hub& hub, const ControlLimits& limits) {
   control::Version version;
   version.set_version(CANOPY_VERSION);
   version.set_pid(static_cast<std::uint32_t>(::getpid()));
@@ -65,6 +64,8 @@ control::Version version_answer(const clients::Hub& hub) {
   version.set_anycast_streams(true);
   version.set_log_labels(true);
   version.set_bridge_keys(true);
+  version.set_library_options(true);
+  version.set_requests_max(static_cast<std::uint32_t>(limits.requests_max));
   version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
   return version;
 }
@@ -84,6 +85,8 @@ wire::LabelsRef labels_of(const control::Publish& request) {
     return std::make_shared<wire::LogLabels>(
         wire::LogLabels{ids.substr(0, count * sizeof(wire::IdHash))});
   }
+  if (!request.id_hashes().empty())
+    return std::make_shared<wire::LogLabels>(wire::LogLabels{.ids = request.id_hashes()});
   if (request.id().empty()) return nullptr;
   const auto labels = std::make_shared<wire::LogLabels>();
   labels->set_id(0, wire::hash_publish_id(request.id()));
@@ -95,6 +98,7 @@ control::Failure publish_failure(const error_code& error, const PublishResult& r
                                  const clients::Hub& hub) {
   control::Failure failure = request_failure(error, hub);
   if (result.retry_after > std::chrono::milliseconds(0)) {
+    failure.set_retry_after_ms(static_cast<std::uint32_t>(result.retry_after.count()));
     failure.set_text(fmt::format(
         "this peer exceeds the publish rate limit of the group's root: try again in {} ms",
         result.retry_after.count()));
@@ -238,7 +242,7 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kCall: return on_call(id, header.call());
     case control::Request::kQueueCall: return on_queue_call(id, header.queue_call(), request.body);
     case control::Request::kBackup: return on_backup(id, header.backup());
-    case control::Request::kVersion: return send(id, version_answer(host_->hub));
+    case control::Request::kVersion: return send(id, version_answer(host_->hub, host_->limits));
     case control::Request::kShutdown:
       send(id, done_answer());
       return asio::post(host_->io, [host = host_] { host->shutdown(); });
@@ -277,8 +281,14 @@ PublishOptions ControlSession::options_of(const control::Publish& request) const
   options.members_time = std::chrono::milliseconds(request.members_time_ms());
   options.token = request.token();
   options.key = request.key();
-  // Clients choose their numbers each for itself.
-  if (request.chain() != 0) options.chain = mix64(mix64(number_) + request.chain());
+  options.chain = scoped_to_client(number_, request.chain());
+  options.origin = scoped_to_client(number_, request.origin());
+  options.sender = scoped_to_client(number_, request.sender());
+  options.require_storage = request.require_storage();
+  options.long_name = request.long_name();
+  options.only_queue_group = request.only_queue_group();
+  options.expects_reply = request.expects_reply();
+  options.unhurried = request.unhurried();
   return options;
 }
 
@@ -339,6 +349,12 @@ void ControlSession::on_ask(RequestId id, const control::Ask& request, clients::
   options.to = request.to_all() ? Audience::all : Audience::one;
   options.within = std::chrono::milliseconds(request.within_ms());
   options.replies = request.replies();
+  options.wait_for_member = !request.no_wait_for_member();
+  if (request.has_replies_max())
+    options.replies_max = std::min<std::size_t>(options.replies_max, request.replies_max());
+  if (request.has_replies_bytes_max())
+    options.replies_bytes_max =
+        std::min<std::size_t>(options.replies_bytes_max, request.replies_bytes_max());
   options.token = request.token();
   const auto done =
       bound(id, [id](ControlSession& self, error_code error, const RequestResult& result) {

@@ -28,6 +28,7 @@ class ControlSink final : public clients::Sink {
         named_batches_(request.named_batches()),
         pattern_(request.pattern()),
         queue_group_(!request.queue_group().empty()),
+        window_(request.window()),
         work_window_(std::min<std::size_t>(request.work_window(), work_window_max)) {}
 
  private:
@@ -94,6 +95,7 @@ class ControlSink final : public clients::Sink {
     send(std::move(answer), position);
   }
 
+  std::size_t window() const override { return window_; }
   std::size_t work_window() const override { return work_window_; }
 
   void on_recall() override {
@@ -113,6 +115,9 @@ class ControlSink final : public clients::Sink {
 
   void send(control::AnswerEnvelope event, const StreamPosition& position,
             const Message* source = nullptr) {
+    if (event.header.has_message() || event.header.has_message_batch())
+      uncredited_bytes +=
+          wire::flow_bytes(event.body.size(), std::max(event.header.message_batch().count(), 1U));
     if (!pattern_) {
       event.header.mutable_position()->set_epoch(position.epoch);
       event.header.mutable_position()->set_sequence(position.sequence);
@@ -128,6 +133,7 @@ class ControlSink final : public clients::Sink {
   const bool named_batches_;
   const bool pattern_;
   const bool queue_group_;
+  const std::size_t window_;
   const std::size_t work_window_;
   std::string name_;  // of the group
 };
@@ -135,7 +141,7 @@ class ControlSink final : public clients::Sink {
 }  // namespace
 
 void ControlSubscriptions::join(std::uint64_t id, const control::Join& request) {
-  if (request.batches() && !progress_) {
+  if (request.batches() && request.window() == 0 && !progress_) {
     progress_ = std::make_shared<clients::ReportedProgress>();
     progress_->messages_max = request.messages_max();
     progress_->prefetch = request.prefetch();
@@ -152,8 +158,17 @@ void ControlSubscriptions::join(std::uint64_t id, const control::Join& request) 
 
 JoinOptions ControlSubscriptions::options_of(const control::Join& request) const {
   JoinOptions options;
-  options.queue_messages_max = limits_.subscription_messages_max;
-  options.queue_bytes_max = limits_.subscription_bytes_max;
+  const auto lowered = [](std::size_t limit, std::size_t wanted) {
+    return wanted == 0 ? limit : std::min(limit, wanted);
+  };
+  options.queue_messages_max =
+      lowered(limits_.subscription_messages_max, request.queue_messages_max());
+  options.queue_bytes_max = lowered(limits_.subscription_bytes_max, request.queue_bytes_max());
+  options.prefetch = request.job_prefetch();
+  options.at_most_once = request.at_most_once();
+  options.direct = request.direct();
+  options.origin = scoped_to_client(client_, request.origin());
+  options.token_only = request.token_only();
   options.token = request.token();
   options.presence = request.presence();
   options.last = request.last();
@@ -181,6 +196,9 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   if (request.from_kind() != 0)
     options.from =
         ReplayStart{static_cast<ReplayStart::Kind>(request.from_kind()), request.from_value()};
+  if (request.until_kind() != 0)
+    options.until =
+        ReplayStart{static_cast<ReplayStart::Kind>(request.until_kind()), request.until_value()};
   if (request.has_resume_after())
     options.resume_after =
         StreamPosition{request.resume_after().epoch(), request.resume_after().sequence()};
@@ -191,6 +209,8 @@ void ControlSubscriptions::on_progress(const control::Progress& report) {
   for (const control::WorkDone& work : report.work()) {
     const std::string id = std::to_string(work.join());
     session_.confirm(id, work.count());
+    if (work.credit() != 0) session_.credit(id, work.credit());
+    if (work.drain()) session_.drain(id);
     if (work.hand_back()) session_.hand_back(id, work.may_keep());
   }
   if (report.has_hold()) session_.hold(report.hold());

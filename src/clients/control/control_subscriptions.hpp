@@ -2,12 +2,18 @@
 // One thread, the one of the host's loop.
 #pragma once
 
+#include "base/mix.hpp"
 #include "clients/control/control_outbox.hpp"
 #include "clients/control/control_server.hpp"
 #include "clients/control/reported_progress.hpp"
 #include "clients/session/session.hpp"
 
 namespace canopy::node {
+
+// Each client chooses its own numbers for chains, origins and senders. 0 stays 0.
+inline std::uint64_t scoped_to_client(std::uint64_t client, std::uint64_t number) {
+  return number == 0 ? 0 : mix64(mix64(client) + number);
+}
 
 class ControlSubscriptions {
  public:

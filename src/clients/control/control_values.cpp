@@ -161,6 +161,7 @@ control::Published to_answer(const PublishResult& result) {
   *out.mutable_id() = to_answer(result.id);
   if (result.root) *out.mutable_root() = to_answer(*result.root);
   COPY(result, epoch, position, persisted, duplicate, stored_in, no_subscribers);
+  COPY(result, without_group, bypassed_root);
   if (result.members_reached) out.set_members(*result.members_reached);
   out.set_complete(result.complete);
   for (const UnreachableSubtree& subtree : result.unreachable)
@@ -201,6 +202,7 @@ control::Access to_answer(const GroupDefinition& group) {
   out.set_group_id(to_answer(group.id));
   out.set_mode(static_cast<std::uint32_t>(group.mode));
   out.set_created(group.created);
+  out.set_created_by(group.created_by);
   if (group.access) *out.mutable_access() = to_rights(*group.access);
   out.set_version(group.access_version);
   return out;
@@ -283,6 +285,7 @@ std::vector<control::AnswerEnvelope> to_answers(const RequestResult& result,
   if (error) {
     end.set_error(static_cast<std::uint16_t>(error.value()));
     end.set_text(error.message());
+    end.set_cause(static_cast<std::uint32_t>(error_cause(error)));
   }
   answers.push_back(with_content(std::move(end), {}, {}));
   return answers;

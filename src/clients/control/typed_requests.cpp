@@ -15,6 +15,7 @@ using boost::system::error_code;
 
 control::Failure create_failure(const error_code& error, const CreateResult& result) {
   control::Failure failure = to_answer(error);
+  failure.set_mode(static_cast<std::uint32_t>(result.mode));
   if (error == errc::denied)
     failure.set_text(
         "access denied: the group's root restricts group creation (--group-creators): give an "

@@ -151,7 +151,9 @@ void Feed::pump() {
     awaits_client_ = unconfirmed_.bytes() > sink_->work_window() || is_held();
     if (awaits_client_) return;
     State& state = State::of(subscription_);
-    if (taken_.empty()) taken_ = state.take_runs(session_.limits_.turn_bytes, pump_poster());
+    const std::size_t room = recalled_ ? SIZE_MAX : window_room();
+    if (taken_.empty())
+      taken_ = state.take_runs(std::min(session_.limits_.turn_bytes, room), pump_poster());
     flushing_ &= !taken_.empty();
     if (!pass_taken(state)) return;
   }
@@ -159,7 +161,18 @@ void Feed::pump() {
 
 // What is queued when the daemon stops would be lost, unless a log has it.
 bool Feed::is_held() const {
-  return session_.held_ && (!recalled_ || subscription_.mode() == GroupMode::durable);
+  return (session_.held_ || window_room() == 0) &&
+         (!recalled_ || subscription_.mode() == GroupMode::durable);
+}
+
+std::size_t Feed::window_room() const {
+  const std::size_t window = sink_->window();
+  return window == 0 ? SIZE_MAX : window - std::min(window, sink_->uncredited_bytes);
+}
+
+void Feed::credit(std::size_t bytes) {
+  sink_->uncredited_bytes -= std::min(sink_->uncredited_bytes, bytes);
+  resume();
 }
 
 void Feed::resume() {
@@ -203,6 +216,7 @@ bool Feed::pass_taken(State& state) {
 
 void Feed::track_work(State& state, State::Delivery&& run) {
   if (sink_->work_window() != 0) return unconfirmed_.add(std::move(run));
+  state.finish_jobs(run.count);
   if (const std::uint32_t refused = sink_->take_refused(); refused != 0) {
     UnconfirmedWork::drop_front(run, run.count - refused);
     state.hand_back({{std::move(run)}});
@@ -210,7 +224,9 @@ void Feed::track_work(State& state, State::Delivery&& run) {
 }
 
 void Feed::confirm(std::uint64_t count) {
+  const std::uint64_t before = unconfirmed_.messages();
   unconfirmed_.confirm(count);
+  if (subscription_) State::of(subscription_).finish_jobs(before - unconfirmed_.messages());
   if (outlives_group_ && unconfirmed_.messages() == 0) return close();
   resume();
 }

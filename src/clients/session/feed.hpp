@@ -22,6 +22,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void drain();
   // See the functions of Session.
   void confirm(std::uint64_t count);
+  void credit(std::size_t bytes);
   void hand_back(bool may_keep);
   bool recall_work(bool overdue);
   void report_losses();
@@ -50,6 +51,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void joined(error_code error, Subscription subscription);
   void pump();
   bool is_held() const;
+  std::size_t window_room() const;
   bool pass_taken(State& state);
   std::function<void()> pump_poster();
   void check_again(std::uint64_t version);

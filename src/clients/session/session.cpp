@@ -185,7 +185,7 @@ bool Session::subscribe(const std::string& id, GroupName group, JoinOptions opti
     merger_ = std::make_shared<FeedMerger>(hub_.node.get_executor(), limits_.queue_bytes_max,
                                            limits_.turn_bytes);
   }
-  options.shared_room = room_;
+  options.shared_room = tracked_room_ && sink->window() == 0 ? tracked_room_ : room_;
   const auto feed = feeds_[id] =
       std::make_shared<Feed>(*this, id, std::move(group), std::move(options), std::move(sink));
   feed->start();
@@ -203,6 +203,10 @@ void Session::drain(const std::string& id) {
 void Session::confirm(const std::string& id, std::uint64_t count) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end())
     std::shared_ptr(feed->second)->confirm(count);
+}
+
+void Session::credit(const std::string& id, std::size_t bytes) {
+  if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->credit(bytes);
 }
 
 void Session::hand_back(const std::string& id, bool may_keep) {
@@ -235,10 +239,9 @@ void Session::set_client(const Client& client) {
     std::shared_ptr((next++)->second)->review_rights();  // it may remove itself
 }
 
-// The overlay's thread may be reading the present room.
 void Session::track_progress(std::shared_ptr<detail::ClientProgress> progress) {
-  room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
-  detail::SubscriptionState::attach(*room_, std::move(progress));
+  tracked_room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
+  detail::SubscriptionState::attach(*tracked_room_, std::move(progress));
 }
 
 void Session::reply(const std::string& id, const MessageId& request, Content content,

@@ -47,6 +47,9 @@ class Sink {
   virtual bool congested() const = 0;
   // Called while congested. Waiting subscriptions should take turns.
   virtual void when_writable(std::function<void()> resume) = 0;
+  // If not 0, events wait while this many bytes that the sink has sent lack the client's credit.
+  virtual std::size_t window() const { return 0; }
+  std::size_t uncredited_bytes = 0;
 
   // Called once. Events follow unless there is an error.
   virtual void on_started(error_code error, const Subscription& subscription) = 0;
@@ -156,6 +159,8 @@ class Session {
   void drain(const std::string& id);
   // The client has processed `count` messages of work since the subscription began.
   void confirm(const std::string& id, std::uint64_t count);
+  // Frees a part of Sink::window().
+  void credit(const std::string& id, std::size_t bytes);
   // The subscription takes no more work, and the rest goes to other members. If none takes any and
   // `may_keep` is set, the client keeps what it was sent. Sink::on_handed_back() follows.
   void hand_back(const std::string& id, bool may_keep);
@@ -168,7 +173,7 @@ class Session {
   void report_losses();
   // Whether a subscription is in a queue group, and must not lose jobs by being slow.
   bool keeps_jobs() const;
-  // Later subscriptions are judged by the client's reports, instead of by their queues.
+  // Later subscriptions without a window are judged by the client's reports, not by their queues.
   void track_progress(std::shared_ptr<detail::ClientProgress> progress);
 
   // Both concern a request that a subscription has delivered. The error is otherwise not_awaited.
@@ -204,6 +209,7 @@ class Session {
   };
   const std::shared_ptr<std::deque<Sender>> senders_ = std::make_shared<std::deque<Sender>>();
   std::shared_ptr<QueueRoom> room_;
+  std::shared_ptr<QueueRoom> tracked_room_;  // see track_progress()
   std::shared_ptr<FeedMerger> merger_;
   std::map<std::string, std::shared_ptr<Feed>> feeds_;
   std::string address_;

@@ -4,6 +4,7 @@
 
 #include <canopy/error.hpp>
 
+#include "overlay/wire/log_labels.hpp"
 #include "overlay/wire/named_batch.hpp"
 #include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/proto_frame.hpp"
@@ -31,6 +32,11 @@ bool has_named_contents(const Buffer& body, std::uint32_t count) {
       return false;
   }
   return true;
+}
+
+bool has_valid_ids(const Publish& batch) {
+  const std::size_t size = batch.id_hashes().size();
+  return size % sizeof(wire::IdHash) == 0 && size / sizeof(wire::IdHash) <= batch.count();
 }
 
 bool is_valid(const MessageId& id) { return is_id(id.publisher()); }
@@ -67,13 +73,15 @@ bool is_valid(const Request& in, const Buffer& body) {
   switch (in.what_case()) {
     case Request::kRoute: return is_id(in.route());
     case Request::kCreate: return is_mode(in.create().mode()) && is_valid(in.create().access());
-    case Request::kJoin: return in.join().from_kind() <= 3;  // ReplayStart::Kind
+    case Request::kJoin:
+      return std::max(in.join().from_kind(), in.join().until_kind()) <= 3;  // ReplayStart::Kind
     case Request::kSetAccess: return is_valid(in.set_access().access());
     case Request::kPublish:
     case Request::kAnycast:
     case Request::kAsk: return has_contents(body, 1);
     case Request::kReply: return is_valid(in.reply().request()) && has_contents(body, 1);
-    case Request::kPublishBatch: return has_contents(body, in.publish_batch().count());
+    case Request::kPublishBatch:
+      return has_valid_ids(in.publish_batch()) && has_contents(body, in.publish_batch().count());
     default: return true;
   }
 }
