@@ -55,7 +55,7 @@ clients::Content content_in(const control::RequestEnvelope& request) {
   return {std::move(content.headers), std::move(payload)};
 }
 
-control::Version version_answer(const clients::Hub& hub, const ControlLimits& limits) {
+control::Version version_answer(const clients::Hub& hub) {
   control::Version version;
   version.set_version(CANOPY_VERSION);
   version.set_pid(static_cast<std::uint32_t>(::getpid()));
@@ -65,7 +65,6 @@ control::Version version_answer(const clients::Hub& hub, const ControlLimits& li
   version.set_log_labels(true);
   version.set_bridge_keys(true);
   version.set_library_options(true);
-  version.set_requests_max(static_cast<std::uint32_t>(limits.requests_max));
   version.set_payload_bytes_max(static_cast<std::uint32_t>(hub.payload_bytes_max));
   return version;
 }
@@ -85,8 +84,6 @@ wire::LabelsRef labels_of(const control::Publish& request) {
     return std::make_shared<wire::LogLabels>(
         wire::LogLabels{ids.substr(0, count * sizeof(wire::IdHash))});
   }
-  if (!request.id_hashes().empty())
-    return std::make_shared<wire::LogLabels>(wire::LogLabels{.ids = request.id_hashes()});
   if (request.id().empty()) return nullptr;
   const auto labels = std::make_shared<wire::LogLabels>();
   labels->set_id(0, wire::hash_publish_id(request.id()));
@@ -242,7 +239,7 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
     case control::Request::kCall: return on_call(id, header.call());
     case control::Request::kQueueCall: return on_queue_call(id, header.queue_call(), request.body);
     case control::Request::kBackup: return on_backup(id, header.backup());
-    case control::Request::kVersion: return send(id, version_answer(host_->hub, host_->limits));
+    case control::Request::kVersion: return send(id, version_answer(host_->hub));
     case control::Request::kShutdown:
       send(id, done_answer());
       return asio::post(host_->io, [host = host_] { host->shutdown(); });

@@ -210,7 +210,6 @@ void ControlSubscriptions::on_progress(const control::Progress& report) {
     const std::string id = std::to_string(work.join());
     session_.confirm(id, work.count());
     if (work.credit() != 0) session_.credit(id, work.credit());
-    if (work.drain()) session_.drain(id);
     if (work.hand_back()) session_.hand_back(id, work.may_keep());
   }
   if (report.has_hold()) session_.hold(report.hold());

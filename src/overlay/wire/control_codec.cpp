@@ -4,7 +4,6 @@
 
 #include <canopy/error.hpp>
 
-#include "overlay/wire/log_labels.hpp"
 #include "overlay/wire/named_batch.hpp"
 #include "overlay/wire/plan_messages.hpp"
 #include "overlay/wire/proto_frame.hpp"
@@ -32,11 +31,6 @@ bool has_named_contents(const Buffer& body, std::uint32_t count) {
       return false;
   }
   return true;
-}
-
-bool has_valid_ids(const Publish& batch) {
-  const std::size_t size = batch.id_hashes().size();
-  return size % sizeof(wire::IdHash) == 0 && size / sizeof(wire::IdHash) <= batch.count();
 }
 
 bool is_valid(const MessageId& id) { return is_id(id.publisher()); }
@@ -80,8 +74,7 @@ bool is_valid(const Request& in, const Buffer& body) {
     case Request::kAnycast:
     case Request::kAsk: return has_contents(body, 1);
     case Request::kReply: return is_valid(in.reply().request()) && has_contents(body, 1);
-    case Request::kPublishBatch:
-      return has_valid_ids(in.publish_batch()) && has_contents(body, in.publish_batch().count());
+    case Request::kPublishBatch: return has_contents(body, in.publish_batch().count());
     default: return true;
   }
 }

@@ -76,6 +76,7 @@ void SubscriptionState::receive(std::size_t max_events, std::shared_ptr<Receive>
   std::lock_guard lock(*this);
   if (waiting_ && !waiting_->claimed()) return operation->fail(errc::busy);
   on_asked_for_more();
+  release_jobs(jobs_taken_);
   if (deliverable()) {
     if (operation->claim()) operation->finish({}, take(max_events));
   } else if (over_) {
@@ -110,7 +111,7 @@ SubscriptionState::Polled SubscriptionState::poll(std::size_t max_events,
   polled.has_more = deliverable();
   polled.is_over = over_ && !polled.has_more;
   if (!polled.has_more && !over_) ready_ = std::move(ready);
-  polled.has_more |= jobs_taken_ != 0 && !over_ && (options_.prefetch != 0 || jobs_finished_);
+  polled.has_more |= jobs_taken_ != 0 && !over_;
   return polled;
 }
 
@@ -123,7 +124,6 @@ void SubscriptionState::release_jobs(std::uint64_t count) {
   if (count == 0) return;
   jobs_taken_ -= count;
   if (options_.prefetch != 0 && room_signal_) room_signal_->raise();
-  if (jobs_finished_) jobs_finished_(count);
 }
 
 // How many more jobs the subscriber wants now, whether or not they fit in the queue.

@@ -141,7 +141,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // as in take_runs().
   struct Polled {
     std::vector<Event> events;
-    bool has_more = false;  // or more work comes only after the next call
+    bool has_more = false;  // or the next call finishes jobs
     bool is_over = false;
   };
   Polled poll(std::size_t max_events, std::function<void()> ready);
@@ -177,11 +177,6 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // Work counts towards JoinOptions::prefetch until the subscriber has finished it. receive() and
   // poll() finish all that was taken before. A caller of take_runs() reports it here.
   void finish_jobs(std::uint64_t count);
-  // Set once, before the subscriber has it. It is told how many more jobs have been finished, and
-  // must not block or call back.
-  void on_jobs_finished(std::function<void(std::uint64_t)> hook) {
-    jobs_finished_ = std::move(hook);
-  }
 
   // --- The overlay ---
   // These load what a message needs into the cache: of this object, and then the waiting receive.
@@ -339,7 +334,6 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::atomic<bool> sealed_ = false;  // by withdraw_work()
   std::atomic<bool> holds_requests_ = false;
   HandBack hand_back_;
-  std::function<void(std::uint64_t)> jobs_finished_;
 
   std::atomic<bool> became_direct_ = false;
   // These three are guarded by lock().
