@@ -24,6 +24,7 @@
 #include "clients/session/health.hpp"
 #include "clients/session/session.hpp"
 #include "daemon/daemon_log.hpp"
+#include "daemon/heap_trimmer.hpp"
 #include "daemon/reloader.hpp"
 #include "daemon/service_notifier.hpp"
 #include "daemon/startup_code.hpp"
@@ -86,7 +87,10 @@ std::string describe(Beginning beginning, const DaemonSettings& settings) {
 
 ControlLimits control_limits(const DaemonSettings& settings) {
   ControlLimits limits;
-  limits.clients_max = settings.clients_max;
+  // The default gives way to the descriptors that peers and the store need.
+  limits.clients_max = settings.clients_max == limits.clients_max
+                           ? std::min(limits.clients_max, client_descriptors_max())
+                           : settings.clients_max;
   limits.flow = settings.overlay.scribe.flow.policy;
   if (!settings.control_group.empty()) limits.group = net::find_user_group(settings.control_group);
   return limits;
@@ -174,6 +178,7 @@ class Daemon {
     counter_timer_.expires_after(CounterWatch::interval);
     counter_timer_.async_wait([this](error_code error) {
       if (error || stopping_) return;
+      heap_.tick();
       if (settings_.auto_reload) config_.log_finding(false);
       std::vector<Counter> counters = clients::listener_counters(hub_);
       // The node's thread is woken only for news.
@@ -288,6 +293,7 @@ class Daemon {
   boost::asio::steady_timer counter_timer_{io_};
   boost::asio::steady_timer settle_timer_{io_};
   std::vector<Counter> observed_counters_;
+  HeapTrimmer heap_;
   ServiceNotifier notifier_{io_};
   Reloader reloader_{io_, settings_, modules_};
   Node node_;

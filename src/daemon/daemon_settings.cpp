@@ -270,7 +270,7 @@ void declare_limits(OptionTable& table, DaemonSettings& settings) {
       .range(std::size_t{1} << 20, std::size_t{1} << 32);
   table
       .add("limit.clients", settings.clients_max,
-           "maximum number of canopy commands that are connected at once")
+           "maximum number of commands and applications on the control socket")
       .range(1, 10'000);
   auto& scribe = settings.overlay.scribe;
   table

@@ -43,7 +43,7 @@ struct DaemonSettings {
   scribe::OverlayConfig overlay{pastry::Config::lan(), scribe::Config::lan()};
   std::size_t payload_max = std::size_t{1} << 20;
   std::size_t mailbox_max = std::size_t{64} << 20;
-  std::size_t clients_max = 64;
+  std::size_t clients_max = 2048;
   Duration departure_time_max = std::chrono::seconds(5);
   std::vector<std::string> group_creators;   // empty: anyone
   std::vector<std::string> group_operators;  // empty: nobody

@@ -41,6 +41,12 @@ std::size_t peer_links_max() {
 
 std::size_t reserved_files() { return usual_reserved_files + peer_links_max() - usual_links_max; }
 
+std::size_t client_descriptors_max() {
+  rlimit files{RLIM_INFINITY, RLIM_INFINITY};
+  ::getrlimit(RLIMIT_NOFILE, &files);
+  return files.rlim_cur - std::min<rlim_t>(reserved_files(), files.rlim_cur / 2);
+}
+
 std::size_t fit_connection_limit(std::size_t wanted, unsigned gateway_threads) {
   rlimit files{};
   if (::getrlimit(RLIMIT_NOFILE, &files) != 0) return wanted;

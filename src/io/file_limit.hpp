@@ -14,6 +14,9 @@ void raise_file_limit();
 std::size_t peer_links_max();
 // The descriptors that clients must leave for the store, peers and the control socket.
 std::size_t reserved_files();
+// How many files may be open before a listener refuses clients. The rest is kept for the store, the
+// peers and the control socket.
+std::size_t client_descriptors_max();
 
 // Returns how many of the wanted gateway connections can be open while the store, peers and the
 // control socket still get their descriptors. Logs a warning if that is fewer than wanted.

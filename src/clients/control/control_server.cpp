@@ -119,13 +119,12 @@ std::size_t ControlServer::clients() const noexcept {
 }
 
 void ControlServer::accept(std::shared_ptr<net::FrameChannel> channel) {
-  if (clients() >= host_->limits.clients_max) {
+  if (sessions_.size() >= host_->limits.clients_max && clients() >= host_->limits.clients_max) {
     ++host_->counters.clients_over_limit;
-    return turn_away(
-        *channel, errc::limit,
-        fmt::format(
-            "this daemon has reached its limit of {} clients: close one, or try again later",
-            host_->limits.clients_max));
+    return turn_away(*channel, errc::limit,
+                     fmt::format("this daemon has reached its limit of {} clients: close one, or "
+                                 "raise --limit-clients and the limit on open files",
+                                 host_->limits.clients_max));
   }
   serve(std::make_shared<SocketChannel>(std::move(channel)),
         {.rights = clients::Rights::admin, .is_local = true});

@@ -30,7 +30,7 @@
 namespace canopy::node {
 
 struct ControlLimits {
-  std::size_t clients_max = 64;
+  std::size_t clients_max = 2048;
   std::size_t requests_max = 64;   // under way per client, joined groups not counted
   std::size_t joins_max = 16'384;  // per client
   // Requests that send or delete messages have short answers, and these limits instead.

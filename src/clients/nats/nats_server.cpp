@@ -4,6 +4,7 @@
 #include "base/text/ip_range.hpp"
 #include "clients/nats/client_connection.hpp"
 #include "clients/nats/shutdown_schedule.hpp"
+#include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
@@ -40,7 +41,7 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
     : context_{hub, settings, configured_tokens(settings)},
       listener_({&io},
                 {*settings.listen, "--nats", settings.connections_max + refusals_max,
-                 net::client_descriptors_max(), settings.certificate_file, settings.key_file},
+                 node::client_descriptors_max(), settings.certificate_file, settings.key_file},
                 {[this](std::size_t /*loop*/, const std::shared_ptr<net::Connection>& connection) {
                    return std::make_shared<ClientConnection>(context_, connection);
                  },

@@ -4,6 +4,7 @@
 
 #include "base/options/option_value.hpp"
 #include "clients/web/routes/router.hpp"
+#include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
 #include "overlay/node/bootstrap/advertise.hpp"
@@ -85,7 +86,7 @@ struct Server::Parts {
 
   const Settings settings;
   const net::HttpProtocolOptions protocol = protocol_options(settings);
-  const std::size_t descriptors = net::client_descriptors_max();
+  const std::size_t descriptors = node::client_descriptors_max();
   Backend backend;
   Router router;
   net::LogLimit log_limit;

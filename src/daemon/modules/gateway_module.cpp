@@ -2,7 +2,6 @@
 #include <thread>
 
 #include <boost/asio/post.hpp>
-#include <boost/asio/steady_timer.hpp>
 #include <malloc.h>
 
 #include "clients/queues/gateway_queues.hpp"
@@ -66,19 +65,7 @@ class GatewayModule final : public Module {
           "queues are kept in memory and will be lost on exit: use --data to store them on disk");
     if (settings_.values.allow_anonymous)
       log::warn("the gateway accepts unauthenticated requests (--allow-anonymous)");
-    trim_timer_.emplace(host.io);
-    trim_heap_later();
     return "queues at " + gateway_->url() + '\n';
-  }
-
-  // Otherwise each of the allocator's arenas would keep the most memory that it has ever needed.
-  void trim_heap_later() {
-    trim_timer_->expires_after(std::chrono::seconds(20));
-    trim_timer_->async_wait([this](const boost::system::error_code& error) {
-      if (error || !trim_timer_) return;
-      ::malloc_trim(0);
-      trim_heap_later();
-    });
   }
 
   std::vector<std::string> reloaded_files() const override {
@@ -124,7 +111,6 @@ class GatewayModule final : public Module {
 
   // Draining and closing block, and signals must be handled meanwhile.
   void drain(const std::function<void()>& done) override {
-    trim_timer_.reset();
     const auto deadline = std::chrono::steady_clock::now() + host_->settings.departure_time_max;
     in_background(
         [this, deadline] {
@@ -151,7 +137,6 @@ class GatewayModule final : public Module {
 
   void close() override {
     closing_ = true;
-    trim_timer_.reset();
     if (worker_.joinable()) worker_.join();
     if (host_) host_->hub.certificates.erase(certificate_option);
     if (host_) host_->hub.queues = queues_ = nullptr;
@@ -164,7 +149,6 @@ class GatewayModule final : public Module {
   std::optional<Host> host_;
   std::optional<Gateway> gateway_;
   std::shared_ptr<clients::GatewayQueues> queues_;
-  std::optional<boost::asio::steady_timer> trim_timer_;
   std::thread worker_;
   std::atomic<bool> closing_ = false;
 };

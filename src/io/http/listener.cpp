@@ -1,13 +1,11 @@
 #include "io/http/listener.hpp"
 
 #include <algorithm>
-#include <sys/resource.h>
 #include <utility>
 
 #include <boost/asio/post.hpp>
 
 #include "io/clock.hpp"
-#include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
 
@@ -32,12 +30,6 @@ std::unique_ptr<gateway::TlsContext> load_tls(const std::string& certificate_fil
                                               const std::string& key_file) {
   if (certificate_file.empty() && key_file.empty()) return nullptr;
   return std::make_unique<gateway::TlsContext>(certificate_file, key_file);
-}
-
-std::size_t client_descriptors_max() {
-  rlimit files{RLIM_INFINITY, RLIM_INFINITY};
-  ::getrlimit(RLIMIT_NOFILE, &files);
-  return files.rlim_cur - std::min<rlim_t>(node::reserved_files(), files.rlim_cur / 2);
 }
 
 void reload_file(const std::string& path, std::string_view option,

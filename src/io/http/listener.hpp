@@ -85,10 +85,6 @@ class Listener {
 std::unique_ptr<gateway::TlsContext> load_tls(const std::string& certificate_file,
                                               const std::string& key_file);
 
-// How many files may be open before a listener refuses clients. The rest is kept for the store, the
-// peers and the control socket.
-std::size_t client_descriptors_max();
-
 // Calls `load` unless the path is empty, and logs the outcome. `option` names the listener.
 // A failure is also added to `problems`.
 void reload_file(const std::string& path, std::string_view option,

@@ -87,6 +87,7 @@ class ControlSocket final : public net::Protocol,
       } else if (const auto& malformed = parser_.error()) {
         return handlers->closed(malformed->reason);
       } else if (unparsed_.empty()) {
+        std::string().swap(input_);  // an idle client keeps no buffer
         return reader_->read();
       } else {
         const std::span<char> room = parser_.prepare();
