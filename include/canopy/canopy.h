@@ -111,7 +111,7 @@ int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* fa
 /* Ignore kinds that you do not know. */
 enum {
   CANOPY_EVENT_MESSAGE = 1,
-  CANOPY_EVENT_LOST = 2,     /* `count` messages, or 0 if unknown; `text` is the cause */
+  CANOPY_EVENT_LOST = 2,     /* `count` messages, or 0 if unknown; `text`: cause; `data`: advice */
   CANOPY_EVENT_NO_LAST = 3,  /* the option "last" has found no message */
   CANOPY_EVENT_PRESENCE = 4, /* the group has `count` members */
   CANOPY_EVENT_END = 5,      /* the last event; `code` is 0 or an error, which `text` explains */

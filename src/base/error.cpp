@@ -1,3 +1,5 @@
+#include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <string>
@@ -7,6 +9,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/dialability.hpp"
 #include "base/error_cause.hpp"
 #include "base/process.hpp"
 
@@ -155,12 +158,16 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
 
 class Category final : public boost::system::error_category {
  public:
-  explicit Category(ErrorCause cause = ErrorCause::none, std::string detail = {})
-      : error_category(shared_id), cause_(cause), detail_(std::move(detail)) {}
+  explicit Category(ErrorCause cause = ErrorCause::none, std::string detail = {},
+                    std::string suffix = {})
+      : error_category(shared_id),
+        cause_(cause),
+        detail_(std::move(detail)),
+        suffix_(std::move(suffix)) {}
 
   const char* name() const noexcept override { return "canopy"; }
   std::string message(int value) const override {
-    return text_of(static_cast<errc>(value), cause_, detail_);
+    return text_of(static_cast<errc>(value), cause_, detail_) + suffix_;
   }
   ErrorCause cause() const noexcept { return cause_; }
   bool is(ErrorCause cause, std::string_view detail) const noexcept {
@@ -172,6 +179,7 @@ class Category final : public boost::system::error_category {
 
   const ErrorCause cause_;
   const std::string detail_;
+  const std::string suffix_;
 };
 
 }  // namespace
@@ -202,6 +210,18 @@ boost::system::error_code explained(errc error, ErrorCause cause, std::string_vi
   while (!newest.compare_exchange_weak(added->next, added)) {
   }
   return {static_cast<int>(error), added->category};
+}
+
+boost::system::error_code Dialability::explain(const boost::system::error_code& error) const {
+  constexpr std::array symptoms{errc::timed_out,   errc::no_such_group, errc::no_member,
+                                errc::unreachable, errc::lost_root,     errc::lost_member};
+  if (!error || &error.category() != &error_category()) return error;
+  const std::string_view text = advice();
+  if (text.empty() || std::ranges::count(symptoms, static_cast<errc>(error.value())) == 0)
+    return error;
+  static const Category& advised = *immortal(
+      std::make_unique<Category>(ErrorCause::none, "", fmt::format(". Note that {}", text)));
+  return {error.value(), advised};
 }
 
 ErrorCause error_cause(const boost::system::error_code& error) noexcept {

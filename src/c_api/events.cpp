@@ -46,6 +46,7 @@ canopy_event& EventBatch::add(std::int32_t kind, const GroupName& group, const P
 }
 
 void EventBatch::add_event(const GroupName& group, const Event& event) {
+  const auto advice = [this] { return Payload(node, node->dialability->advice()); };
   if (const auto* message = std::get_if<Message>(&event)) {
     canopy_event& added =
         add(CANOPY_EVENT_MESSAGE, message->group, message->payload, message->headers);
@@ -56,13 +57,13 @@ void EventBatch::add_event(const GroupName& group, const Event& event) {
     added.position = message->position;
     messages_.back() = message;
   } else if (const auto* gap = std::get_if<Gap>(&event)) {
-    canopy_event& added = add(CANOPY_EVENT_LOST, group);
+    canopy_event& added = add(CANOPY_EVENT_LOST, group, advice());
     added.epoch = gap->epoch;
     added.position = gap->first;
     added.count = gap->last == 0 ? 0 : gap->last - gap->first + 1;
     added.text = cause_name(gap->cause);
   } else if (const auto* lost = std::get_if<Lost>(&event)) {
-    canopy_event& added = add(CANOPY_EVENT_LOST, group);
+    canopy_event& added = add(CANOPY_EVENT_LOST, group, advice());
     added.count = lost->count;
     added.text = cause_name(lost->cause);
   } else if (const auto* presence = std::get_if<Presence>(&event)) {

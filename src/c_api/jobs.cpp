@@ -89,6 +89,8 @@ class FileJob final : public Part, public std::enable_shared_from_this<FileJob> 
                           {"dropped_events", std::exchange(dropped_, 0)}};
       if (progress_) object["progress"] = result_json(*progress_);
       if (error_) object["result"] = result_;
+      if (const auto advice = state_.dialability->advice(); !advice.empty())
+        object["advice"] = advice;
       *text = c_text(object);
     }
     if (!error_) return fail(CANOPY_BUSY, "the job is still running");

@@ -2,6 +2,7 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
+#include "overlay/node/publish_intake.hpp"
 
 namespace canopy::c_api {
 namespace {
@@ -17,6 +18,7 @@ NodeState::NodeState(const NodeOptions& options)
       payload_bytes_max(options.payload_bytes_max),
       window(std::min(window_bytes_max, options.mailbox_bytes_max / 4)),
       node_(std::make_unique<Node>(loop_.context().get_executor(), options)) {
+  dialability = node::PublishIntake::of(*node_).dialability;
   loop_.start();
 }
 

@@ -10,6 +10,7 @@
 
 #include <canopy/node.hpp>
 
+#include "base/dialability.hpp"
 #include "base/process.hpp"
 #include "c_api/publish_window.hpp"
 #include "io/event_loop.hpp"
@@ -67,6 +68,7 @@ class NodeState {
   const std::string cluster;
   std::size_t payload_bytes_max;  // constant once the node has joined
   PublishWindow window;
+  std::shared_ptr<const Dialability> dialability;
   std::mutex gateway_mutex;
   std::weak_ptr<Part> gateway;
 
@@ -96,7 +98,7 @@ class NodeState {
     if (deadline.wait(call->changed, lock, [&] { return call->outcome.has_value(); }))
       return std::move(*call->outcome);
     post([call] { call->signal.emit(boost::asio::cancellation_type::terminal); });
-    return {errc::timed_out, {}};
+    return {dialability->explain(errc::timed_out), {}};
   }
 
   node::EventLoop loop_{"canopy-calls"};

@@ -160,6 +160,9 @@ void join_cluster(NodeState& state, const NodeOptions& options, const Deadline& 
   const auto error =
       state.await<>(deadline, [](Node& node, auto done) { node.async_start(std::move(done)); })
           .error;
+  if (const auto advice = state.dialability->advice(); error == errc::timed_out && !advice.empty())
+    throw CallError(CANOPY_TIMED_OUT,
+                    fmt::format("the node has not joined its cluster in time: {}", advice));
   if (error == errc::timed_out && !options.client.is_set())
     throw CallError(
         CANOPY_TIMED_OUT,

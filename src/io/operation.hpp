@@ -27,6 +27,7 @@
 #include <canopy/detail/initiate.hpp>
 #include <canopy/error.hpp>
 
+#include "base/dialability.hpp"
 #include "base/prefetch.hpp"
 #include "base/promise.hpp"
 #include "io/completion_scope.hpp"
@@ -64,6 +65,9 @@ class Operation final : public Promise<Results...>,
     if (this->claim()) Operation::finish(errc::shutting_down, Results{}...);
   }
 
+  // Set before the operation is handed to another thread.
+  void explain_with(std::shared_ptr<const Dialability> node) { dialability_ = std::move(node); }
+
   // Only after claim().
   void finish(Error error, Results... results) override {
     finish_with(error, [values = std::tuple<Results...>(std::move(results)...)]() mutable {
@@ -73,6 +77,7 @@ class Operation final : public Promise<Results...>,
   // The same, but `make` returns the results as a tuple, on the handler's executor.
   template <class Make>
   void finish_with(Error error, Make&& make) {
+    if (error && dialability_) error = dialability_->explain(error);
     Call<Make> call{std::move(handler_), error, std::forward<Make>(make)};
     if (handler_executor_) {
       auto pass_on = [executor = std::move(*handler_executor_), call = std::move(call)]() mutable {
@@ -128,6 +133,7 @@ class Operation final : public Promise<Results...>,
   std::optional<boost::asio::any_io_executor> executor_;
   std::optional<boost::asio::any_completion_executor> handler_executor_;  // if it is another
   Handler handler_;
+  std::shared_ptr<const Dialability> dialability_;
 };
 
 // Fails an operation that cannot start. In the child of a fork(), no thread may be running the

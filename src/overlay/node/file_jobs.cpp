@@ -17,6 +17,7 @@
 #include "overlay/files/receiver.hpp"
 #include "overlay/files/status_query.hpp"
 #include "overlay/files/version_jobs.hpp"
+#include "overlay/node/publish_intake.hpp"
 
 namespace canopy::files {
 namespace {
@@ -32,6 +33,13 @@ error_code error_from(const Problem& problem) {
   if (problem.text.empty() || problem.text == make_error_code(problem.code).message())
     return problem.code;
   return explained(problem.code, ErrorCause::file_transfer, abridged(problem.text));
+}
+
+void add_advice(Problem& problem, const Dialability& dialability) {
+  const std::string_view advice = dialability.advice();
+  if (problem && problem.text.find(advice) == std::string::npos &&
+      dialability.explain(problem.code).message().ends_with(advice))
+    problem.text.append(". Note that ").append(advice);
 }
 
 Payload payload_of(const Buffer& bytes) { return {bytes.slab(), bytes.view()}; }
@@ -223,7 +231,8 @@ void start_job(Node* host, const GroupName& group, const std::string& token, con
     const auto thread = std::make_shared<std::promise<std::thread>>();
     const node::SignalGuard guard;
     thread->set_value(std::thread([=] {
-      const JobResult result = run_job(*host, here, token, make, *cancelled);
+      JobResult result = run_job(*host, here, token, make, *cancelled);
+      add_advice(result.problem, *node::PublishIntake::of(*host).dialability);
       boost::asio::post(host->get_executor(), [=] {
         thread->get_future().get().join();
         operation->complete(error_from(result.problem), present(result));

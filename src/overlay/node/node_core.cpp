@@ -162,6 +162,7 @@ node::OverlayHooks NodeCore::hooks() {
     payload_bytes_max_ = options.payload_bytes_max;
     intake_->limit_payload(options.payload_bytes_max);
   };
+  hooks.dialled = [this](bool succeeded) { intake_->dialability->set(succeeded); };
   return hooks;
 }
 

@@ -60,8 +60,9 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
       name_guard_(peer_.overlay(), peers_, links_, *this),
       neighbors_(peer_.pastry(), peers_, links_, timers_, bootstrap_.life().gone(),
                  [this](PeerRef found) { peer_.pastry().meet(found); }),
-      doctor_(options_, shared_settings(options_), links_, neighbors_.gone(),
-              [this] { monitor_.suspect(); }),
+      doctor_(
+          options_, shared_settings(options_), links_, neighbors_.gone(),
+          [this] { monitor_.suspect(); }, hooks_.dialled),
       monitor_({options_, state_, peers_, peer_.pastry(), peer_.durable().client, neighbors_.gone(),
                 doctor_, timers_, mailbox_, [this] { after_input(); },
                 [this] { return counters(links_.counters()); }}),

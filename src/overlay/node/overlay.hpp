@@ -59,6 +59,8 @@ struct OverlayHooks {
   std::function<void(const std::string& text)> failed;
   // The node has taken settings from its seed.
   std::function<void(const NodeOptions&)> reconfigured;
+  // Another peer has tried to connect to the advertised address.
+  std::function<void(bool succeeded)> dialled;
 };
 
 class Overlay final : private peer::Host, private net::LinkEvents, private BootstrapHost {

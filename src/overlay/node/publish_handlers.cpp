@@ -75,6 +75,8 @@ bool PublishHandlers::commit(std::uint32_t index) {
 void PublishHandlers::report(BatchOutcome&& outcome) {
   const std::size_t end = outcome.offset + outcome.count;
   if (outcome.count == 0 || end > handlers_.size()) return;
+  if (const auto owner = outcome.error ? intake.lock() : nullptr)
+    outcome.error = owner->dialability->explain(outcome.error);
   if (!operations_.empty()) outcome.fill_root();
   for (std::size_t i = outcome.offset; i < std::min(end, operations_.size()); ++i)
     if (operations_[i])

@@ -20,6 +20,7 @@
 
 #include <canopy/node.hpp>
 
+#include "base/dialability.hpp"
 #include "base/fifo.hpp"
 #include "io/mailbox.hpp"
 #include "io/timer_queue.hpp"
@@ -75,6 +76,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void close();
   // For PublishHandlers.
   void completed(std::size_t messages, std::uint64_t wide_round);
+
+  const std::shared_ptr<Dialability> dialability = std::make_shared<Dialability>();
 
  private:
   std::function<void()> on_executor(std::function<void()> done) const;

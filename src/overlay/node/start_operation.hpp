@@ -22,6 +22,7 @@ node::Mailbox::Posted start_on(const std::weak_ptr<NodeCore>& node,
   }
   auto operation =
       node::Operation<Results...>::start(executor, std::move(done), std::move(cancelled));
+  operation->explain_with(core->intake().dialability);
   core->intake().seal();
   // The mailbox is closed before the core goes.
   const auto posted = core->mailbox().post(

@@ -136,7 +136,8 @@ struct Assessment {
 
 inline constexpr const char* inbound_remedy =
     "Set --listen and --advertise to an address that other peers can reach, and open its port in "
-    "the firewall.";
+    "the firewall. An application that cannot be dialled, as behind NAT, can use the client mode "
+    "(the option `server`) instead.";
 
 std::vector<Finding> assess_certificate(const TlsFacts& tls, WallTime now);
 Assessment assess(const NodeFacts& facts);

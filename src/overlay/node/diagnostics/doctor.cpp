@@ -61,12 +61,17 @@ TlsFacts tls_facts(const NodeOptions& options, const net::Links& links) {
 
 void Doctor::check(const PeerDescriptor& peer, wire::Check kind, Checked done) {
   const auto answer = std::make_shared<std::optional<wire::HelloReject>>();
-  auto ended = [this, answer, name = peer.name, done = std::move(done)](
+  auto ended = [this, answer, kind, name = peer.name, done = std::move(done)](
                    boost::system::error_code error, PeerRef, std::string_view text) {
     if (*answer && (*answer)->code == wire::RejectCode::checked)
       for (const wire::Candidate& dead : (*answer)->candidates)
         gone_.forget(dead.id, net::mono_now() - std::chrono::milliseconds(dead.age_ms));
-    if (*answer) return done(facts_of_answer(**answer, name), (*answer)->name);
+    if (*answer) {
+      PeerFacts answered = facts_of_answer(**answer, name);
+      if (kind == wire::Check::both_ways && answered.outcome == PeerFacts::Outcome::answered)
+        dialled_(answered.error.empty());
+      return done(std::move(answered), (*answer)->name);
+    }
     PeerFacts facts{.error = std::string(text)};
     // The kernel accepts connections for a process that is paused or hangs.
     if (error.category() == error_category() && error != errc::timed_out)
@@ -119,6 +124,7 @@ void Doctor::verify_advertised(const wire::Hello& linked_peer) {
   const bool loopback = std::ranges::all_of(own, is_loopback);
   if (loopback && !std::ranges::all_of(peer.addresses, is_loopback)) {
     advertised_verified_ = true;
+    dialled_(false);
     return log::warn(
         "{}: advertises the loopback address {}, which peers on other hosts cannot connect to. {}",
         options_.name, address, inbound_remedy);

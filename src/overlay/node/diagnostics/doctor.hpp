@@ -20,14 +20,16 @@ TlsFacts tls_facts(const NodeOptions& options, const net::Links& links);
 
 class Doctor {
  public:
-  // `suspect` is called if another peer cannot use this node's address.
+  // `suspect` is called if another peer cannot use this node's address, and `dialled` with the
+  // result of every check of that address.
   Doctor(const NodeOptions& options, SharedSettings settings, net::Links& links, GonePeers& gone,
-         std::function<void()> suspect)
+         std::function<void()> suspect, std::function<void(bool)> dialled)
       : options_(options),
         settings_(std::move(settings)),
         links_(links),
         gone_(gone),
-        suspect_(std::move(suspect)) {}
+        suspect_(std::move(suspect)),
+        dialled_(std::move(dialled)) {}
 
   const SharedSettings& settings() const noexcept { return settings_; }
   void set_settings(SharedSettings settings) { settings_ = std::move(settings); }
@@ -51,6 +53,7 @@ class Doctor {
   net::Links& links_;
   GonePeers& gone_;
   const std::function<void()> suspect_;
+  const std::function<void(bool)> dialled_;
   std::size_t answering_ = 0;
   bool advertised_verified_ = false;
 };
