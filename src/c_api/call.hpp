@@ -78,6 +78,8 @@ class Deadline {
     return static_cast<int>(std::max<std::int64_t>(left.count(), 0));
   }
 
+  bool is_before(const Deadline& other) const { return at_ && (!other.at_ || *at_ < *other.at_); }
+
   // Returns whether the condition holds.
   template <class Variable, class Lock, class Condition>
   bool wait(Variable& changed, Lock& lock, const Condition& condition) const {

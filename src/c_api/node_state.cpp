@@ -23,7 +23,8 @@ NodeState::NodeState(const NodeOptions& options)
 }
 
 NodeState::~NodeState() {
-  if (!closed_) close(Deadline(0));
+  Publisher nobody;
+  if (!closed_) close(Deadline(0), nobody);
 }
 
 void NodeState::require_open() const {
@@ -40,7 +41,7 @@ void NodeState::attach(const std::shared_ptr<Part>& part, bool is_owned) {
   if (is_owned) owned_parts_.push_back(part);
 }
 
-int NodeState::close(const Deadline& deadline) {
+FailureCount NodeState::close(const Deadline& deadline, Publisher& closer) {
   if (home.is_parent()) require_open();
   const std::lock_guard closing(closing_);
   require_open();
@@ -51,17 +52,20 @@ int NodeState::close(const Deadline& deadline) {
   for (const auto& part : std::exchange(parts_, {}))
     if (auto alive = part.lock()) parts.push_back(std::move(alive));
   for (const auto& part : parts) part->interrupt();
-  const int flushed = window.flush(deadline, nullptr, nullptr);
+  const std::size_t unacknowledged = window.flush(deadline, nullptr);
+  FailureCount failed = failures_.close(closer);
+  failed.add({unacknowledged, CANOPY_TIMED_OUT, "it was not acknowledged in time"});
   for (const auto& part : parts) part->finish(deadline);
   owned_parts_.clear();
 
-  const auto stopped = std::make_shared<Waiting<>>();
-  node_->async_stop(handler_for(stopped));
   const int left_ms = deadline.left_ms();
-  wait_for(stopped, Deadline(left_ms < 0 ? left_ms : std::max(left_ms, handover_ms_min)));
+  const Deadline handover(left_ms < 0 ? left_ms : std::max(left_ms, handover_ms_min));
+  const auto stopped = std::make_shared<OperationWith<>>(context(), handover);
+  node_->async_stop(stopped->handler());
+  stopped->wait(handover);
   node_.reset();
   loop_.drain();
-  return flushed;
+  return failed;
 }
 
 GroupName group_named(const char* text) {
@@ -72,3 +76,13 @@ GroupName group_named(const char* text) {
 }
 
 }  // namespace canopy::c_api
+
+const std::shared_ptr<canopy::c_api::Publisher>& canopy_node::publisher() const {
+  using namespace canopy::c_api;
+  if (own_publisher) return own_publisher->publisher;
+  auto& by_node =
+      canopy::per_thread<std::map<std::weak_ptr<NodeState>, PublisherOwner, std::owner_less<>>>();
+  if (const auto found = by_node.find(node); found != by_node.end()) return found->second.publisher;
+  std::erase_if(by_node, [](const auto& entry) { return entry.first.expired(); });
+  return by_node[node].publisher;
+}

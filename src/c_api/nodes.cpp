@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "base/user_file.hpp"
-#include "c_api/node_state.hpp"
 #include "c_api/options.hpp"
+#include "c_api/started_call.hpp"
 #include "daemon/daemon_settings.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
@@ -116,14 +116,12 @@ NodeOptions node_options_from(const Options& options) {
   return chosen;
 }
 
-json::object status_json(NodeState& state, const Deadline& deadline) {
-  std::string listen;
-  const auto [error, values] = state.await<NodeStatus>(deadline, [&](Node& node, auto done) {
-    listen = node.listen_address();
-    node.async_status(std::move(done));
-  });
-  if (error) throw CallError(error);
-  const NodeStatus& status = std::get<0>(values);
+json::object self_json(const PeerInfo& self) {
+  return {{"name", self.name},
+          {"addresses", json::array(self.addresses.begin(), self.addresses.end())}};
+}
+
+json::object status_json(const NodeStatus& status, const std::string& listen) {
   json::array neighbors;
   for (const PeerInfo& peer : status.leaves) neighbors.emplace_back(printable(peer.name));
   json::object counters;
@@ -141,29 +139,53 @@ json::object status_json(NodeState& state, const Deadline& deadline) {
           {"counters", std::move(counters)}};
 }
 
-json::object doctor_json(NodeState& state, const Deadline& deadline) {
-  const auto [error, values] = state.await<std::vector<Finding>>(
-      deadline, [](Node& node, auto done) { node.async_diagnose(std::move(done)); });
-  if (error) throw CallError(error);
+json::object doctor_json(const std::vector<Finding>& found) {
   json::array findings;
-  for (const Finding& finding : std::get<0>(values))
+  for (const Finding& finding : found)
     findings.push_back(json::object{{"check", finding.check},
                                     {"severity", to_string(finding.severity)},
                                     {"message", printable(finding.message)},
                                     {"remedy", printable(finding.remedy)}});
-  return {{"ok", std::ranges::count(std::get<0>(values), Finding::Severity::error,
-                                    &Finding::severity) == 0},
+  return {{"ok", std::ranges::count(found, Finding::Severity::error, &Finding::severity) == 0},
           {"findings", std::move(findings)}};
 }
 
-void join_cluster(NodeState& state, const NodeOptions& options, const Deadline& deadline) {
-  const auto error =
-      state.await<>(deadline, [](Node& node, auto done) { node.async_start(std::move(done)); })
-          .error;
+// Passes the result of start(node, handler) to `describe`.
+template <class Result, class Start, class Describe>
+void inspect(const canopy_node& handle, int timeout_ms, char*& text, canopy_call** call,
+             const Start& start, const Describe& describe) {
+  start_call<Result>(
+      handle.node, Deadline(timeout_ms), call, start,
+      [&text, describe](const boost::system::error_code& error, const Result& result) {
+        if (error) throw CallError(error);
+        text = c_text(describe(result));
+      });
+}
+
+// A client learns the name of its cluster from its daemon.
+template <class Done>
+void start_client(NodeState& state, Node& node, const Done& done) {
+  const auto on_status = [&state, done](boost::system::error_code error, const NodeStatus& status) {
+    if (!error) state.cluster = status.cluster;
+    done(error);
+  };
+  node.async_start([&state, done, on_status](boost::system::error_code error) {
+    const auto ask = [&](Node& started) { started.async_status(on_status); };
+    if (!error && guarded([&] { state.with_node(ask); }) != CANOPY_OK) error = errc::shutting_down;
+    if (error) done(error);
+  });
+}
+
+void check_started(NodeState& state, const NodeOptions& options,
+                   const boost::system::error_code& error) {
+  if (error == errc::timed_out && options.client.is_set())
+    throw CallError(CANOPY_TIMED_OUT,
+                    fmt::format("no daemon has answered in time at {}{}", options.client.control,
+                                fmt::join(options.client.servers, ", ")));
   if (const auto advice = state.dialability->advice(); error == errc::timed_out && !advice.empty())
     throw CallError(CANOPY_TIMED_OUT,
                     fmt::format("the node has not joined its cluster in time: {}", advice));
-  if (error == errc::timed_out && !options.client.is_set())
+  if (error == errc::timed_out)
     throw CallError(
         CANOPY_TIMED_OUT,
         fmt::format("the node has not joined its cluster in time: check that a peer is "
@@ -179,41 +201,75 @@ void join_cluster(NodeState& state, const NodeOptions& options, const Deadline& 
 }  // namespace
 }  // namespace canopy::c_api
 
-int canopy_open(const char* const* options, int timeout_ms, canopy_node** node) {
+int canopy_start_open(const char* const* options, int timeout_ms, canopy_node** node,
+                      canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     const Deadline deadline(timeout_ms);
     canopy_node*& result = result_place(node, "node");
     const canopy::NodeOptions chosen = node_options_from(Options(options));
-    auto state = std::make_shared<NodeState>(chosen);
-    join_cluster(*state, chosen, deadline);
-    state->with_node(
-        [&](canopy::Node& joined) { state->payload_bytes_max = joined.payload_bytes_max(); });
-    result = new canopy_node{std::move(state)};
+    const auto state = std::make_shared<NodeState>(chosen);
+    const auto finish = [state, chosen, &result](const boost::system::error_code& error) {
+      check_started(*state, chosen, error);
+      state->with_node(
+          [&](canopy::Node& joined) { state->payload_bytes_max = joined.payload_bytes_max(); });
+      result = new canopy_node{state};
+    };
+    const auto start = [&](canopy::Node& fresh, auto done) {
+      if (chosen.client.is_set()) return start_client(*state, fresh, done);
+      fresh.async_start(std::move(done));
+    };
+    start_call<>(state, deadline, call, start, finish);
   });
 }
 
-int canopy_close(canopy_node* node, int timeout_ms) {
+int canopy_start_close(canopy_node* node, int timeout_ms, canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] { return required(node, "node")->node->close(Deadline(timeout_ms)); });
+  return guarded_start(call, [&] {
+    const auto close = [state = required(node, "node")->node, closer = node->publisher(),
+                        timeout_ms] {
+      const FailureCount failed = state->close(Deadline(timeout_ms), *closer);
+      if (failed.count != 0) throw failed.error();
+      return std::string();
+    };
+    start_blocking_call(node->node, call, nullptr, close);
+  });
 }
 
 void canopy_node_free(canopy_node* node) {
   using namespace canopy::c_api;
-  if (node != nullptr && node->node->is_open() &&
+  if (node != nullptr && !node->own_publisher && node->node->is_open() &&
       canopy_close(node, implicit_close_ms) != CANOPY_OK)
     canopy::log::warn("a node was freed without being closed: {}", canopy_error_message());
   free_handle(node);
 }
 
-int canopy_inspect(canopy_node* node, const char* what, int timeout_ms, char** json) {
+int canopy_start_inspect(canopy_node* node, const char* what, int timeout_ms, char** json,
+                         canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     char*& result = result_place(json, "json");
     NodeState& state = *required(node, "node")->node;
     const std::string_view wanted = required(what, "what");
-    if (wanted != "status" && wanted != "doctor")
-      throw CallError(CANOPY_INVALID, "`what` must be status or doctor");
-    result = c_text((wanted == "status" ? status_json : doctor_json)(state, Deadline(timeout_ms)));
+    if (wanted == "status") {
+      std::string listen;
+      state.with_node([&](canopy::Node& peer) { listen = peer.listen_address(); });
+      inspect<canopy::NodeStatus>(
+          *node, timeout_ms, result, call,
+          [](canopy::Node& peer, auto done) { peer.async_status(std::move(done)); },
+          [listen](const canopy::NodeStatus& status) { return status_json(status, listen); });
+    } else if (wanted == "doctor") {
+      inspect<std::vector<canopy::Finding>>(
+          *node, timeout_ms, result, call,
+          [](canopy::Node& peer, auto done) { peer.async_diagnose(std::move(done)); },
+          &doctor_json);
+    } else if (wanted == "self") {
+      inspect<canopy::PeerInfo>(
+          *node, timeout_ms, result, call,
+          [](canopy::Node& peer, auto done) { done(boost::system::error_code(), peer.self()); },
+          &self_json);
+    } else {
+      throw CallError(CANOPY_INVALID, "`what` must be status, doctor or self");
+    }
   });
 }

@@ -1,7 +1,5 @@
 #include "c_api/publish_window.hpp"
 
-#include <fmt/format.h>
-
 #include <canopy/error.hpp>
 
 namespace canopy::c_api {
@@ -18,6 +16,15 @@ std::optional<PublishWindow::Ticket> PublishWindow::enter(std::size_t bytes, int
            (messages_ < window_messages_max && bytes_ + bytes <= bytes_max_);
   };
   if (!may_go_on() && !Deadline(timeout_ms).wait(changed_, lock, may_go_on)) return std::nullopt;
+  return add(bytes);
+}
+
+PublishWindow::Ticket PublishWindow::enter_at_once() {
+  const std::lock_guard lock(mutex_);
+  return add(0);
+}
+
+PublishWindow::Ticket PublishWindow::add(std::size_t bytes) {
   if (closed_) throw CallError(errc::shutting_down);
   ++messages_;
   bytes_ += bytes;
@@ -25,10 +32,8 @@ std::optional<PublishWindow::Ticket> PublishWindow::enter(std::size_t bytes, int
   return Ticket{round_, bytes};
 }
 
-void PublishWindow::leave(const Ticket& ticket, const boost::system::error_code& error,
-                          std::string_view group) {
+void PublishWindow::leave(const Ticket& ticket) {
   const std::lock_guard lock(mutex_);
-  if (error && failures_++ == 0) first_failure_.emplace(error, std::string(group));
   const bool ends_round = --rounds_[ticket.round] == 0;
   if (ends_round) rounds_.erase(ticket.round);
   --messages_;
@@ -38,23 +43,13 @@ void PublishWindow::leave(const Ticket& ticket, const boost::system::error_code&
     changed_.notify_all();
 }
 
-int PublishWindow::flush(const Deadline& deadline, std::uint64_t* mark, std::uint64_t* failures) {
+std::size_t PublishWindow::flush(const Deadline& deadline, std::uint64_t* mark) {
   std::unique_lock lock(mutex_);
   const std::uint64_t last = mark != nullptr && *mark != 0 ? *mark : round_++;
   if (mark != nullptr) *mark = last;
   const bool is_flushed = deadline.wait(
       changed_, lock, [&] { return rounds_.empty() || rounds_.begin()->first > last; });
-  // While the flush goes on, its failures stay for the next attempt.
-  if (!is_flushed && !closed_)
-    return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", messages_));
-  const std::uint64_t count = std::exchange(failures_, 0) + (is_flushed ? 0 : messages_);
-  if (failures != nullptr) *failures = count;
-  if (count == 0) return CANOPY_OK;
-  const CallError first =
-      std::exchange(first_failure_, std::nullopt)
-          .value_or(CallError(CANOPY_TIMED_OUT, "it was not acknowledged in time"));
-  return fail(first.code, fmt::format("{} {} failed; the first: {}", count,
-                                      count == 1 ? "publish has" : "publishes have", first.what()));
+  return is_flushed ? 0 : messages_;
 }
 
 void PublishWindow::close() {

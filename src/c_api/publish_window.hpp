@@ -1,4 +1,4 @@
-// Counts a node's unacknowledged publishes, and remembers their failures for a flush. Thread-safe.
+// Counts a node's unacknowledged publishes. Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -20,12 +20,17 @@ class PublishWindow {
 
   // Waits for room. Returns nothing at the timeout, and throws once it is closed.
   std::optional<Ticket> enter(std::size_t bytes, int timeout_ms);
-  void leave(const Ticket& ticket, const boost::system::error_code& error, std::string_view group);
-  // Returns the code for canopy_flush().
-  int flush(const Deadline& deadline, std::uint64_t* mark, std::uint64_t* failures);
+  // For a caller who waits for the message itself, and so needs no limit.
+  Ticket enter_at_once();
+  void leave(const Ticket& ticket);
+  // Returns 0 once all earlier messages have left, and else the number in the window. `mark` is
+  // that of canopy_flush().
+  std::size_t flush(const Deadline& deadline, std::uint64_t* mark);
   void close();
 
  private:
+  Ticket add(std::size_t bytes);
+
   const std::size_t bytes_max_;
   std::mutex mutex_;
   std::condition_variable changed_;
@@ -33,8 +38,6 @@ class PublishWindow {
   std::uint64_t round_ = 1;
   std::size_t messages_ = 0;
   std::size_t bytes_ = 0;
-  std::uint64_t failures_ = 0;
-  std::optional<CallError> first_failure_;
   bool closed_ = false;
 };
 

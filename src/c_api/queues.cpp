@@ -1,19 +1,21 @@
 // A node's gateway and its bridges. A build for groups only has neither.
 #include <sys/resource.h>
 
-#include "c_api/node_state.hpp"
 #include "c_api/options.hpp"
+#include "c_api/started_call.hpp"
 
 #ifdef CANOPY_GROUPS_ONLY
 
-int canopy_gateway_open(canopy_node* /*node*/, const char* const* /*options*/, char** url) {
+int canopy_start_gateway_open(canopy_node* /*node*/, const char* const* /*options*/, char** url,
+                              canopy_call** call) {
+  if (call != nullptr) *call = nullptr;
   if (url != nullptr) *url = nullptr;
   return canopy::c_api::fail(CANOPY_UNSUPPORTED, "this library was built without queues");
 }
 
-int canopy_bridge_add(canopy_node* node, const char* /*group*/, const char* /*queue*/,
-                      const char* const* options, int /*timeout_ms*/) {
-  return canopy_gateway_open(node, options, nullptr);
+int canopy_start_bridge_add(canopy_node* node, const char* /*group*/, const char* /*queue*/,
+                            const char* const* options, int /*timeout_ms*/, canopy_call** call) {
+  return canopy_start_gateway_open(node, options, nullptr, call);
 }
 
 #else
@@ -54,34 +56,42 @@ GatewayOptions gateway_options_from(const Options& options) {
   return chosen;
 }
 
+// Returns its URL.
+std::string open_gateway(NodeState& state, const GatewayOptions& chosen) {
+  std::string url;
+  state.with_node([&](Node& peer) {
+    const std::lock_guard lock(state.gateway_mutex);
+    if (!state.gateway.expired()) throw CallError(CANOPY_BUSY, "this node already has a gateway");
+    const auto opened = std::make_shared<OpenGateway>();
+    opened->gateway.emplace(peer, chosen);
+    if (!opened->gateway->durable())
+      log::warn("queues are kept in memory and will be lost on exit: open the node with `data`");
+    state.attach(opened, true);
+    state.gateway = opened;
+    url = opened->gateway->url();
+  });
+  return url;
+}
+
 }  // namespace
 }  // namespace canopy::c_api
 
-int canopy_gateway_open(canopy_node* node, const char* const* options, char** url) {
+int canopy_start_gateway_open(canopy_node* node, const char* const* options, char** url,
+                              canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     if (url != nullptr) *url = nullptr;
     NodeState& state = *required(node, "node")->node;
     const canopy::GatewayOptions chosen = gateway_options_from(Options(options));
-    state.with_node([&](canopy::Node& peer) {
-      const std::lock_guard lock(state.gateway_mutex);
-      if (!state.gateway.expired()) throw CallError(CANOPY_BUSY, "this node already has a gateway");
-      const auto opened = std::make_shared<OpenGateway>();
-      opened->gateway.emplace(peer, chosen);
-      if (!opened->gateway->durable())
-        canopy::log::warn(
-            "queues are kept in memory and will be lost on exit: open the node with `data`");
-      state.attach(opened, true);
-      state.gateway = opened;
-      if (url != nullptr) *url = c_text(opened->gateway->url());
-    });
+    start_blocking_call(node->node, call, url,
+                        [&state, chosen] { return open_gateway(state, chosen); });
   });
 }
 
-int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
-                      const char* const* options, int timeout_ms) {
+int canopy_start_bridge_add(canopy_node* node, const char* group, const char* queue,
+                            const char* const* options, int timeout_ms, canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     NodeState& state = *required(node, "node")->node;
     const canopy::GroupName name = group_named(group);
     const std::string target = required(queue, "queue");
@@ -90,17 +100,21 @@ int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
     const auto groups =
         given.flag("by-key") ? canopy::MessageGroups::by_key : canopy::MessageGroups::by_publisher;
     given.finish();
-    const auto [error, values] =
-        state.await<canopy::BridgeInfo>(Deadline(timeout_ms), [&](canopy::Node&, auto done) {
-          const std::lock_guard lock(state.gateway_mutex);
-          const auto opened = std::static_pointer_cast<OpenGateway>(state.gateway.lock());
-          if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
-          opened->gateway->async_add_bridge(name, target, filter, groups, std::move(done));
-        });
-    if (error) throw CallError(error, printable(target));
-    if (const canopy::BridgeInfo& bridge = std::get<0>(values); !bridge.joined)
-      canopy::log::warn("the bridge from {} is stored, but has not joined it yet: {}", group,
-                        bridge.problem);
+    const auto start = [&](canopy::Node&, auto done) {
+      const std::lock_guard lock(state.gateway_mutex);
+      const auto opened = std::static_pointer_cast<OpenGateway>(state.gateway.lock());
+      if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
+      opened->gateway->async_add_bridge(name, target, filter, groups, std::move(done));
+    };
+    const auto finish = [target, source = std::string(group)](
+                            const boost::system::error_code& error,
+                            const canopy::BridgeInfo& bridge) {
+      if (error) throw CallError(error, printable(target));
+      if (!bridge.joined)
+        canopy::log::warn("the bridge from {} is stored, but has not joined it yet: {}", source,
+                          bridge.problem);
+    };
+    start_call<canopy::BridgeInfo>(node->node, Deadline(timeout_ms), call, start, finish);
   });
 }
 

@@ -1,40 +1,16 @@
 // Subscriptions. Events stay in the node's queue until the application takes them, so that those of
 // a queue group can still go to another member.
-#include <sys/eventfd.h>
-
 #include <poll.h>
-#include <unistd.h>
 
 #include "c_api/events.hpp"
 #include "c_api/options.hpp"
+#include "c_api/ready_flag.hpp"
+#include "c_api/started_call.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::c_api {
 namespace {
-
-// A descriptor that is readable while a flag is set. Thread-safe.
-class ReadyFlag {
- public:
-  ReadyFlag() : fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-    if (fd_ < 0)
-      throw CallError(CANOPY_LIMIT,
-                      "a subscription needs a descriptor: raise the limit on open files");
-  }
-  ~ReadyFlag() { ::close(fd_); }
-  ReadyFlag(const ReadyFlag&) = delete;
-  ReadyFlag& operator=(const ReadyFlag&) = delete;
-
-  int fd() const noexcept { return fd_; }
-  void set() const noexcept { ::eventfd_write(fd_, 1); }
-  void clear() const noexcept {
-    eventfd_t count = 0;
-    ::eventfd_read(fd_, &count);
-  }
-
- private:
-  const int fd_;
-};
 
 struct Inbox final : Part {
   void interrupt() override {
@@ -93,24 +69,29 @@ struct canopy_subscription {
   std::shared_ptr<canopy::c_api::Inbox> inbox;
 };
 
-int canopy_subscribe(canopy_node* node, const char* group, const char* const* options,
-                     int timeout_ms, canopy_subscription** subscription) {
+int canopy_start_subscribe(canopy_node* node, const char* group, const char* const* options,
+                           int timeout_ms, canopy_subscription** subscription, canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     canopy_subscription*& result = result_place(subscription, "subscription");
-    NodeState& state = *required(node, "node")->node;
-    const auto inbox = std::make_shared<Inbox>();
-    inbox->group = canopy::GroupName::parse(required(group, "group"));
-    inbox->options = join_options_from(Options(options));
-    auto [error, values] =
-        state.await<canopy::Subscription>(Deadline(timeout_ms), [&](canopy::Node& peer, auto done) {
-          peer.async_join(inbox->group, inbox->options, std::move(done));
-        });
-    if (error) throw CallError(error, printable(group));
-    inbox->subscription = std::move(std::get<0>(values));
-    inbox->poll(0);
-    state.with_node([&](canopy::Node&) { state.attach(inbox); });
-    result = new canopy_subscription{node->node, inbox};
+    const auto& state = required(node, "node")->node;
+    const auto name = canopy::GroupName::parse(required(group, "group"));
+    const canopy::JoinOptions chosen = join_options_from(Options(options));
+    const auto finish = [state, name, chosen, &result, subject = printable(group)](
+                            const boost::system::error_code& error, canopy::Subscription& joined) {
+      if (error) throw CallError(error, subject);
+      const auto inbox = std::make_shared<Inbox>();
+      inbox->group = name;
+      inbox->options = chosen;
+      inbox->subscription = std::move(joined);
+      inbox->poll(0);
+      state->with_node([&](canopy::Node&) { state->attach(inbox); });
+      result = new canopy_subscription{state, inbox};
+    };
+    start_call<canopy::Subscription>(
+        state, Deadline(timeout_ms), call,
+        [&](canopy::Node& peer, auto done) { peer.async_join(name, chosen, std::move(done)); },
+        finish);
   });
 }
 
@@ -150,20 +131,22 @@ int canopy_subscription_fd(canopy_subscription* subscription, int* fd) {
   });
 }
 
-int canopy_commit(canopy_subscription* subscription, uint64_t epoch, uint64_t position,
-                  int timeout_ms) {
+int canopy_start_commit(canopy_subscription* subscription, uint64_t epoch, uint64_t position,
+                        int timeout_ms, canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     const Inbox& inbox = *required(subscription, "subscription")->inbox;
     if (inbox.options.consumer.empty())
       throw CallError(CANOPY_INVALID, "the subscription has no consumer");
-    const auto outcome =
-        subscription->node->await<>(Deadline(timeout_ms), [&](canopy::Node& peer, auto done) {
-          peer.async_commit(inbox.group, inbox.options.consumer,
-                            canopy::StreamPosition{epoch, position}, inbox.options.token,
-                            std::move(done));
-        });
-    if (outcome.error) throw CallError(outcome.error, inbox.group.name);
+    const auto start = [&](canopy::Node& peer, auto done) {
+      peer.async_commit(inbox.group, inbox.options.consumer,
+                        canopy::StreamPosition{epoch, position}, inbox.options.token,
+                        std::move(done));
+    };
+    start_call<>(subscription->node, Deadline(timeout_ms), call, start,
+                 [name = inbox.group.name](const auto& error) {
+                   if (error) throw CallError(error, name);
+                 });
   });
 }
 

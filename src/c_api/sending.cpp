@@ -2,10 +2,12 @@
 #include <climits>
 #include <sstream>
 
+#include <boost/json/value.hpp>
 #include <fmt/format.h>
 
 #include "c_api/events.hpp"
 #include "c_api/options.hpp"
+#include "c_api/started_call.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 #include "overlay/wire/content.hpp"
 
@@ -50,11 +52,21 @@ std::size_t checked_size(const NodeState& state, const Headers& headers, std::st
   return *size;
 }
 
-int publish(NodeState& state, const char* name, std::string_view payload, Options options,
-            int timeout_ms) {
-  state.require_open();
-  GroupName group = group_named(name);
-  PublishOptions chosen;
+// Decides whether a publish has succeeded.
+struct PublishVerdict {
+  boost::system::error_code operator()(boost::system::error_code error,
+                                       const PublishResult& result) const {
+    if (allows_empty && error == errc::no_such_group && error_cause(error) != ErrorCause::deleted)
+      error = {};
+    if (!error && wants_all && !result.complete) error = errc::unconfirmed;
+    return error;
+  }
+
+  bool allows_empty = false;
+  bool wants_all = false;
+};
+
+PublishVerdict read_publish_options(Options& options, PublishOptions& chosen) {
   bool allows_empty = false;
   if (!options.empty()) {
     chosen.headers = options.headers();
@@ -66,31 +78,78 @@ int publish(NodeState& state, const char* name, std::string_view payload, Option
     chosen.token = options.token();
     options.finish();
   }
+  return {allows_empty, chosen.ack == Ack::members};
+}
+
+int publish(const canopy_node& handle, const char* name, std::string_view payload, Options options,
+            int timeout_ms) {
+  NodeState& state = *handle.node;
+  state.require_open();
+  GroupName group = group_named(name);
+  PublishOptions chosen;
+  const PublishVerdict verdict = read_publish_options(options, chosen);
   const auto ticket = state.window.enter(checked_size(state, chosen.headers, payload), timeout_ms);
   if (!ticket)
     return fail(CANOPY_QUEUE_FULL,
                 "too many messages are unacknowledged: a subscriber or a link is slow");
-  auto done = [&window = state.window, ticket = *ticket, allows_empty, name = std::string(name),
-               wants_all = chosen.ack == Ack::members](boost::system::error_code error,
-                                                       const PublishResult& result) {
-    if (allows_empty && error == errc::no_such_group && error_cause(error) != ErrorCause::deleted)
-      error = {};
-    if (!error && wants_all && !result.complete) error = errc::unconfirmed;
-    window.leave(ticket, error, name);
+  std::shared_ptr<Publisher> publisher = handle.publisher();
+  publisher->has_published.store(true, std::memory_order_relaxed);
+  auto done = [&state, ticket = *ticket, publisher = std::move(publisher), verdict,
+               name = std::string(name)](boost::system::error_code error,
+                                         const PublishResult& result) {
+    error = verdict(error, result);
+    if (error) state.failures().add(publisher, CallError(error, name));
+    state.window.leave(ticket);
   };
   try {
     state.with_node([&](Node& node) {
       node.async_publish(std::move(group), Payload(payload), std::move(chosen), std::move(done));
     });
   } catch (...) {
-    state.window.leave(*ticket, {}, name);
+    state.window.leave(*ticket);
     throw;
   }
   return CANOPY_OK;
 }
 
-canopy_events* request(const std::shared_ptr<NodeState>& state, const char* name,
-                       std::string_view payload, Options options, int timeout_ms) {
+boost::json::object receipt_json(const PublishResult& result) {
+  boost::json::object receipt{{"epoch", result.epoch},
+                              {"position", result.position},
+                              {"persisted", result.persisted},
+                              {"duplicate", result.duplicate},
+                              {"no_subscribers", result.no_subscribers}};
+  if (result.members_reached) receipt["members_reached"] = *result.members_reached;
+  return receipt;
+}
+
+void publish_confirmed(const std::shared_ptr<NodeState>& state, const char* name,
+                       std::string_view payload, Options options, int timeout_ms, char** receipt,
+                       canopy_call** call) {
+  const GroupName group = group_named(name);
+  PublishOptions chosen;
+  const PublishVerdict verdict = read_publish_options(options, chosen);
+  checked_size(*state, chosen.headers, payload);
+  // A publish cannot be undone, so it stays in the window when the call is cancelled.
+  const auto start = [&](Node& node, auto done) {
+    const Payload copy(payload);
+    auto leave = [&window = state->window, ticket = state->window.enter_at_once(), done](
+                     boost::system::error_code error, PublishResult result) {
+      done(error, std::move(result));
+      window.leave(ticket);
+    };
+    node.async_publish(group, copy, chosen, std::move(leave));
+  };
+  const auto finish = [verdict, receipt, name = std::string(name)](
+                          const boost::system::error_code& error, PublishResult& result) {
+    if (const auto failure = verdict(error, result)) throw CallError(failure, name);
+    if (error) result.no_subscribers = true;
+    if (receipt != nullptr) *receipt = c_text(receipt_json(result));
+  };
+  start_call<PublishResult>(state, Deadline(timeout_ms), call, start, finish);
+}
+
+void request(const std::shared_ptr<NodeState>& state, const char* name, std::string_view payload,
+             Options options, int timeout_ms, canopy_events*& replies, canopy_call** call) {
   const GroupName group = group_named(name);
   RequestOptions chosen;
   if (options.flag("all")) chosen.to = Audience::all;
@@ -101,36 +160,44 @@ canopy_events* request(const std::shared_ptr<NodeState>& state, const char* name
   checked_size(*state, chosen.headers, payload);
   const bool is_limited = timeout_ms >= 0 && timeout_ms <= INT_MAX - request_grace_ms;
   if (is_limited) chosen.within = std::chrono::milliseconds(std::max(timeout_ms, 1));
-  auto [error, values] = state->await<RequestResult>(
-      Deadline(is_limited ? timeout_ms + request_grace_ms : -1), [&](Node& node, auto done) {
-        node.async_request(group, Payload(payload), chosen, std::move(done));
-      });
-  std::vector<Reply>& replies = std::get<0>(values).replies;
-  if (error && (error != errc::timed_out || replies.empty() || chosen.replies != 0))
-    throw CallError(error, name);
-  return new EventBatch(state, group, std::move(replies));
+  const auto start = [&](Node& node, auto done) {
+    node.async_request(group, Payload(payload), chosen, std::move(done));
+  };
+  const auto finish = [state, group, &replies, wanted = chosen.replies, name = std::string(name)](
+                          const boost::system::error_code& error, RequestResult& result) {
+    if (error && (error != errc::timed_out || result.replies.empty() || wanted != 0))
+      throw CallError(error, name);
+    replies = new EventBatch(state, group, std::move(result.replies));
+  };
+  start_call<RequestResult>(state, Deadline(is_limited ? timeout_ms + request_grace_ms : -1), call,
+                            start, finish);
 }
 
 }  // namespace
 }  // namespace canopy::c_api
 
-int canopy_create(canopy_node* node, const char* group, const char* const* options,
-                  int timeout_ms) {
+int canopy_start_create(canopy_node* node, const char* group, const char* const* options,
+                        int timeout_ms, canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
-    NodeState& state = *required(node, "node")->node;
+  return guarded_start(call, [&] {
+    const auto& state = required(node, "node")->node;
     const canopy::GroupName name = group_named(group);
     const canopy::CreateOptions chosen = create_options_from(Options(options));
-    const auto [error, values] = state.await<canopy::CreateResult>(
-        Deadline(timeout_ms),
-        [&](canopy::Node& peer, auto done) { peer.async_create(name, chosen, std::move(done)); });
-    if (error) throw CallError(error, group);
-    // The caller would otherwise believe that the group is protected.
-    if (std::get<0>(values).access_differs && !(chosen.access == canopy::AccessList()))
-      throw CallError(CANOPY_CONFLICT,
-                      fmt::format("{}: the group exists with another access list: change "
-                                  "it with `canopy access`",
-                                  group));
+    const auto finish = [chosen, subject = std::string(group)](
+                            const boost::system::error_code& error,
+                            const canopy::CreateResult& result) {
+      if (error) throw CallError(error, subject);
+      // The caller would otherwise believe that the group is protected.
+      if (result.access_differs && !(chosen.access == canopy::AccessList()))
+        throw CallError(CANOPY_CONFLICT,
+                        fmt::format("{}: the group exists with another access list: change "
+                                    "it with `canopy access`",
+                                    subject));
+    };
+    start_call<canopy::CreateResult>(
+        state, Deadline(timeout_ms), call,
+        [&](canopy::Node& peer, auto done) { peer.async_create(name, chosen, std::move(done)); },
+        finish);
   });
 }
 
@@ -138,35 +205,65 @@ int canopy_publish(canopy_node* node, const char* group, const void* data, size_
                    const char* const* options, int timeout_ms) {
   using namespace canopy::c_api;
   return guarded([&] {
-    return publish(*required(node, "node")->node, group, bytes_at(data, size), Options(options),
+    return publish(*required(node, "node"), group, bytes_at(data, size), Options(options),
                    timeout_ms);
+  });
+}
+
+int canopy_start_publish_confirmed(canopy_node* node, const char* group, const void* data,
+                                   size_t size, const char* const* options, int timeout_ms,
+                                   char** json, canopy_call** call) {
+  using namespace canopy::c_api;
+  return guarded_start(call, [&] {
+    if (json != nullptr) *json = nullptr;
+    publish_confirmed(required(node, "node")->node, group, bytes_at(data, size), Options(options),
+                      timeout_ms, json, call);
+  });
+}
+
+int canopy_publisher_open(canopy_node* node, canopy_node** publisher) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    canopy_node*& result = result_place(publisher, "publisher");
+    required(node, "node")->node->require_open();
+    result = new canopy_node{node->node, std::make_unique<PublisherOwner>()};
+    result->publisher()->state = Publisher::State::flushes;
   });
 }
 
 int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* failures) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded([&]() -> int {
     if (failures != nullptr) *failures = 0;
     NodeState& state = *required(node, "node")->node;
     state.require_open();
-    return state.window.flush(Deadline(timeout_ms), mark, failures);
+    Publisher& flusher = *node->publisher();
+    flusher.state = Publisher::State::flushes;
+    // While the flush goes on, its failures stay for the next attempt.
+    if (const std::size_t open = state.window.flush(Deadline(timeout_ms), mark))
+      return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", open));
+    const FailureCount failed = state.failures().collect(flusher);
+    if (failures != nullptr) *failures = failed.count;
+    if (failed.count != 0) throw failed.error();
+    return CANOPY_OK;
   });
 }
 
-int canopy_request(canopy_node* node, const char* group, const void* data, size_t size,
-                   const char* const* options, int timeout_ms, canopy_events** replies) {
+int canopy_start_request(canopy_node* node, const char* group, const void* data, size_t size,
+                         const char* const* options, int timeout_ms, canopy_events** replies,
+                         canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     canopy_events*& result = result_place(replies, "replies");
-    result = request(required(node, "node")->node, group, bytes_at(data, size), Options(options),
-                     timeout_ms);
+    request(required(node, "node")->node, group, bytes_at(data, size), Options(options), timeout_ms,
+            result, call);
   });
 }
 
-int canopy_reply(const canopy_event* request, const void* data, size_t size,
-                 const char* const* options, int timeout_ms) {
+int canopy_start_reply(const canopy_event* request, const void* data, size_t size,
+                       const char* const* options, int timeout_ms, canopy_call** call) {
   using namespace canopy::c_api;
-  return guarded([&] {
+  return guarded_start(call, [&] {
     const auto origin = EventBatch::origin_of(*required(request, "request"));
     const canopy::Message* message = origin.second;
     if (message == nullptr || !message->request)
@@ -176,10 +273,11 @@ int canopy_reply(const canopy_event* request, const void* data, size_t size,
     given.read("status", chosen.status);
     given.finish();
     const canopy::Payload payload(bytes_at(data, size));
-    const auto outcome =
-        origin.first.node->await<>(Deadline(timeout_ms), [&](canopy::Node& peer, auto done) {
-          peer.async_reply(*message, payload, chosen, std::move(done));
-        });
-    if (outcome.error) throw CallError(outcome.error);
+    const auto start = [&](canopy::Node& peer, auto done) {
+      peer.async_reply(*message, payload, chosen, std::move(done));
+    };
+    start_call<>(origin.first.node, Deadline(timeout_ms), call, start, [](const auto& error) {
+      if (error) throw CallError(error);
+    });
   });
 }

@@ -58,6 +58,11 @@ class CLibrary(EmbeddingCase):
             self.assertRegex(self.build_and_run(source, "-pthread", *flags),
                              r"^ok \d+\.\d+\.\d+\n$")
 
+    def test_publishers_and_started_calls(self):
+        self.install()
+        source = SOURCE / "tests/embedding/programs/started_calls.c"
+        self.assertEqual(self.build_and_run(source), "ok\n")
+
     def test_it_exports_the_functions_of_its_header_and_nothing_else(self):
         listed = self.run_program("nm", "--dynamic", "--defined-only", "--just-symbols", LIBRARY)
         self.assertCountEqual(listed.split(), functions_in(HEADER))

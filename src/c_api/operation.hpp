@@ -1,0 +1,66 @@
+// An operation of a node that a thread or an event loop waits for. Thread-safe.
+#pragma once
+
+#include <condition_variable>
+#include <functional>
+#include <mutex>
+
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/cancellation_signal.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include <canopy/error.hpp>
+
+#include "c_api/call.hpp"
+
+namespace canopy::c_api {
+
+class Operation : public std::enable_shared_from_this<Operation> {
+ public:
+  // `completions` runs its handler. The deadline cancels it.
+  Operation(boost::asio::io_context& completions, const Deadline& deadline)
+      : completions_(completions), deadline_(deadline) {}
+
+  // Returns whether it has ended.
+  bool wait(const Deadline& limit);
+  // Calls `on_end` once it has ended, on any thread.
+  void watch(std::function<void()> on_end);
+  // Ends it without a result, unless it has ended.
+  void cancel();
+  // Only the first call stores its result, and returns true.
+  bool end(const std::function<void()>& store);
+
+ protected:
+  // These belong to the thread of the completions.
+  boost::asio::cancellation_signal signal_;
+  std::optional<boost::asio::steady_timer> timer_;
+
+ private:
+  boost::asio::io_context& completions_;
+  const Deadline deadline_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::function<void()> on_end_;
+  std::atomic<bool> has_ended_ = false;
+};
+
+template <class... Results>
+class OperationWith final : public Operation {
+ public:
+  using Operation::Operation;
+
+  auto handler() {
+    return boost::asio::bind_cancellation_slot(
+        signal_.slot(),
+        [this, self = shared_from_this()](boost::system::error_code error, Results... values) {
+          timer_.reset();
+          end([&] { outcome = {error, std::move(values)...}; });
+        });
+  }
+
+  // Read it only after the end.
+  std::tuple<boost::system::error_code, Results...> outcome{errc::timed_out, Results()...};
+};
+
+}  // namespace canopy::c_api

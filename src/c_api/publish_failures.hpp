@@ -1,0 +1,79 @@
+// Decides which flush reports a failed publish, and logs those that none reports.
+//
+// A publisher always learns of its own failures. Another one's flush also reports them, once, if
+// their publisher is not expected to flush, or if the flusher has published nothing itself.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "c_api/call.hpp"
+
+namespace canopy::c_api {
+
+struct FailureCount {
+  void add(const FailureCount& more);
+  CallError error() const;
+
+  std::uint64_t count = 0;
+  // Of the first failure.
+  int code = CANOPY_OK;
+  std::string text = {};
+  Deadline::Clock::time_point time = Deadline::Clock::now();
+};
+
+// A thread that uses a node, or a handle of canopy_publisher_open().
+struct Publisher {
+  enum class State : std::uint8_t {
+    relies_on_others,  // a thread that has never flushed
+    flushes,
+    ended,
+  };
+
+  std::atomic<State> state = State::relies_on_others;
+  std::atomic<bool> has_published = false;  // since its last flush
+  // PublishFailures guards these.
+  FailureCount own;         // since its last flush
+  FailureCount unreported;  // by any flush
+  FailureCount unlogged;    // and unreported
+};
+
+// Ends the publisher when it is destroyed, although its messages may still be in flight.
+class PublisherOwner {
+ public:
+  PublisherOwner() = default;
+  ~PublisherOwner() { publisher->state = Publisher::State::ended; }
+  PublisherOwner(const PublisherOwner&) = delete;
+  PublisherOwner& operator=(const PublisherOwner&) = delete;
+
+  const std::shared_ptr<Publisher> publisher = std::make_shared<Publisher>();
+};
+
+// Thread-safe. It keeps an entry for each live publisher that has failures, and merges those of the
+// ended ones four times a second.
+class PublishFailures {
+ public:
+  explicit PublishFailures(boost::asio::io_context& context) : timer_(context) {}
+
+  void add(const std::shared_ptr<Publisher>& publisher, const CallError& error);
+  FailureCount collect(Publisher& flusher);
+  // Collects everyone's failures, and stops logging.
+  FailureCount close(Publisher& closer);
+
+ private:
+  void schedule_log();
+  void log_overdue();
+
+  std::mutex mutex_;
+  std::vector<std::shared_ptr<Publisher>> failed_;  // those with unreported failures
+  boost::asio::steady_timer timer_;
+  bool is_scheduled_ = false;
+  bool is_closed_ = false;
+};
+
+}  // namespace canopy::c_api
