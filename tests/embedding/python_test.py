@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The Python package, on the library of this build."""
+"""The Python package, with peers and with clients."""
 
 import asyncio
 import contextlib
@@ -10,7 +10,6 @@ import re
 import signal
 import socket
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -20,27 +19,7 @@ from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCas
 from harness.clients.sqs import SqsClient
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN, SOURCE
-
-if os.environ.get("CANOPY_SANITIZE"):
-    sys.exit(77)
-os.environ["CANOPY_LIBRARY"] = FROM_SOURCE["CANOPY_LIBRARY"]
-sys.path.insert(0, FROM_SOURCE["PYTHONPATH"])
-import canopy_p2p as canopy  # noqa: E402
-
-WAIT = 30
-
-
-class TwoNodes(EmbeddingCase):
-    def setUp(self):
-        super().setUp()
-        self.first = self.enterContext(canopy.Node(data=self.folder / "first"))
-        self.second = self.enterContext(canopy.Node(join=[self.first.address]))
-
-    def assert_fails(self, code, text, call, *arguments, **options):
-        with self.assertRaisesRegex(canopy.Error, text) as raised:
-            call(*arguments, **options)
-        self.assertIs(raised.exception.code, code)
-        return raised.exception
+from python_case import WAIT, AsClients, TwoNodes, canopy
 
 
 class Messages(TwoNodes):
@@ -75,14 +54,12 @@ class Messages(TwoNodes):
         self.assert_fails(code.INVALID, "contains '='", publish, "g", b"", {"a=b": "c"})
         self.assert_fails(code.INVALID, "unknown option 'kee'", publish, "g", kee="1")
         self.assert_fails(code.TOO_LARGE, "too large", publish, "g", bytes(2 << 20))
-        self.assert_fails(code.CANNOT_START, "in use", canopy.Node, data=self.folder / "first")
-        self.assert_fails(code.NAME_CONFLICT, "name", canopy.Node, name=self.second.name,
-                          join=self.first.address)
+        self.assert_fails(code.CANNOT_START, "in use", canopy.Node, **self.first_options)
         for arguments in ((5,), ("g", 5), ("g", None), ("g", b"", {"k": 1.5})):
             self.assertRaises(TypeError, publish, *arguments)
 
     def test_flush_and_close_report_failed_publishes(self):
-        self.first.create("guarded", allow_publish=f"peer:{self.first.name}")
+        self.first.create("guarded", allow_publish=f"peer:{self.peer_names[0]}")
         self.assert_fails(canopy.Code.CONFLICT, "another access list", self.first.create, "guarded",
                           allow_publish="peer:other")
         for _ in range(3):
@@ -156,7 +133,7 @@ class Messages(TwoNodes):
                 time.sleep(0.01)
 
         async def main():
-            async with canopy.AsyncNode(join=self.first.address) as node:
+            async with canopy.AsyncNode(**self.joining) as node:
                 messages = await node.subscribe("g")
                 for _ in range(200):
                     await node.publish("g", ack="members")
@@ -185,7 +162,7 @@ class Messages(TwoNodes):
             self.first.publish("orders", "x")
         self.second.close()
         self.first.close()
-        with canopy.Node(data=self.folder / "first", listen="127.0.0.1:0") as node:
+        with canopy.Node(**self.first_options) as node:
             url = node.open_gateway("127.0.0.1:0", allow_anonymous=True)
             with contextlib.closing(SqsClient(url, WAIT)) as sqs:
                 found = sqs.call("GetQueueAttributes", "jobs", AttributeNames=["All"])
@@ -208,7 +185,8 @@ class Messages(TwoNodes):
 
         for node, status in ((self.first, 0), (self.second, 7)):
             threading.Thread(target=serve, args=(node.subscribe("s", requests=1), status)).start()
-        self.assertEqual(self.first.request("s", "one"), (b"ONE", 7, self.second.name, {"k": "v"}))
+        self.assertEqual(self.first.request("s", "one"),
+                         (b"ONE", 7, self.peer_names[1], {"k": "v"}))
         self.assertCountEqual([reply.status for reply in self.first.request_all("s", "all")],
                               [0, 7])
         self.assertRaises(canopy.Error, self.first.request, "nobody")
@@ -222,7 +200,7 @@ class Messages(TwoNodes):
         orders = self.first.subscribe("orders", consumer="c", from_="earliest")
         orders.commit(orders.receive(WAIT))
         self.first.close()
-        with canopy.Node(data=self.folder / "first") as again:
+        with canopy.Node(**self.first_options) as again:
             self.assertEqual(again.name, self.first.name)
             again.open_gateway("127.0.0.1:0", allow_anonymous=True)
             rest = again.subscribe("orders", consumer="c", until_end=True)
@@ -230,7 +208,7 @@ class Messages(TwoNodes):
 
     def test_a_subscription_keeps_its_node_and_dropping_both_ends_their_threads(self):
         threads = len(os.listdir("/proc/self/task"))
-        prices = canopy.Node(join=self.first.address).subscribe("prices")
+        prices = canopy.Node(**self.joining).subscribe("prices")
         gc.collect()
         self.first.publish("prices", "x")
         self.assertEqual(prices.receive(WAIT).data, b"x")
@@ -240,7 +218,7 @@ class Messages(TwoNodes):
 
     def test_asyncio_shares_a_subscription_and_loses_nothing_by_cancelling(self):
         async def main():
-            async with canopy.AsyncNode(join=self.first.address) as node:
+            async with canopy.AsyncNode(**self.joining) as node:
                 prices = await node.subscribe("prices")
                 with self.assertRaises(asyncio.TimeoutError):
                     await asyncio.wait_for(prices.receive_async(), 0.01)
@@ -284,7 +262,7 @@ class Files(TwoNodes):
 
     def test_asyncio(self):
         async def main():
-            async with canopy.AsyncNode(join=self.first.address) as node:
+            async with canopy.AsyncNode(**self.joining) as node:
                 job = await node.receive_files("g", self.folder / "into", count=1)
                 await node.send_files("g", __file__)
                 return [transfer["names"] async for transfer in job]
@@ -293,13 +271,12 @@ class Files(TwoNodes):
 
 
 class Process(TwoNodes):
-    def run_python(self, script, *arguments):
-        return self.run_program(SYSTEM_PYTHON, "-c", script, *arguments, **FROM_SOURCE)
-
     def test_the_examples_of_the_manual_print_what_they_say(self):
         scripts = examples("docs/python.md", "python") + examples("README.md", "python")
         self.assertEqual(len(scripts), 6)
+        connection = self.joining if "server" in self.joining else {}
         for script in scripts:
+            script = re.sub(r"Node\((server=[^)]*)?", f"Node(**{connection}, ", script)
             self.assertEqual(self.run_python(script), re.search(r"print\(.*  # (.*\n)", script)[1])
             self.assertEqual(self.errors, "")
 
@@ -308,7 +285,7 @@ class Process(TwoNodes):
             self.assertRaises(canopy.Closed, self.first.publish, "results")
             self.assertRaises(canopy.Closed, results.receive, 0)
             self.first.close()
-            with canopy.Node(join=self.first.address) as node:
+            with canopy.Node(**self.joining) as node:
                 node.publish("results", str(number))
 
         results = self.first.subscribe("results", on_loss=lambda _: None)
@@ -318,6 +295,32 @@ class Process(TwoNodes):
             worker.join()
             self.assertEqual((worker.exitcode, results.receive(WAIT).data), (0, b"%d" % number))
 
+    def test_messages_are_flushed_at_exit_and_failures_are_logged(self):
+        last_words = self.first.subscribe("g")
+        self.run_python(f"import canopy_p2p as c; n = c.Node(**{self.joining}, data='d')\n"
+                        "n.open_gateway('127.0.0.1:0', allow_anonymous=True)\n"
+                        "n.publish('g', 'bye'); n.publish('nobody')")
+        self.assertEqual(last_words.receive(WAIT).data, b"bye")
+        self.assertIn("at exit: 1 publish has failed", self.errors)
+
+
+class ClientMessages(AsClients, Messages):
+    pass
+
+
+class ClientFiles(AsClients, Files):
+    pass
+
+
+class ClientProcess(AsClients, Process):
+    pass
+
+
+class Peers(TwoNodes):
+    def test_a_name_in_use_is_refused(self):
+        self.assert_fails(canopy.Code.NAME_CONFLICT, "name", canopy.Node, name=self.second.name,
+                          join=self.first.address)
+
     def test_it_works_beside_libraries_with_their_own_boost_and_openssl(self):
         others = "import ssl, subprocess, libtorrent\n"
         ours = "import canopy_p2p\n"
@@ -326,14 +329,6 @@ class Process(TwoNodes):
                       "import os, sys; sys.setdlopenflags(os.RTLD_NOW | os.RTLD_GLOBAL)\n"
                       + others):
             self.assertEqual(self.run_python(start + use), "ok\n")
-
-    def test_messages_are_flushed_at_exit_and_failures_are_logged(self):
-        last_words = self.first.subscribe("g")
-        self.run_python("import sys, canopy_p2p as c; n = c.Node(join=sys.argv[1], data='d')\n"
-                        "n.open_gateway('127.0.0.1:0', allow_anonymous=True)\n"
-                        "n.publish('g', 'bye'); n.publish('nobody')", self.first.address)
-        self.assertEqual(last_words.receive(WAIT).data, b"bye")
-        self.assertIn("at exit: 1 publish has failed", self.errors)
 
     def test_the_log_goes_to_logging(self):
         with self.assertLogs("canopy_p2p", "INFO") as logs, canopy.Node(name="logged"):

@@ -1,18 +1,11 @@
 """What an embedded node takes from its seed and its certificate."""
 
-import os
-import sys
 import unittest
 
-from embedding_case import FROM_SOURCE, EmbeddingCase
+from embedding_case import EmbeddingCase
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN
-
-if os.environ.get("CANOPY_SANITIZE"):
-    sys.exit(77)
-os.environ["CANOPY_LIBRARY"] = FROM_SOURCE["CANOPY_LIBRARY"]
-sys.path.insert(0, FROM_SOURCE["PYTHONPATH"])
-import canopy_p2p as canopy  # noqa: E402
+from python_case import canopy
 
 
 class Seeds(EmbeddingCase):

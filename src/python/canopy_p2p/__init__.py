@@ -1,8 +1,9 @@
-"""A Canopy peer, an SQS gateway and file transfers inside a Python program.
+"""A Canopy client or peer, an SQS gateway and file transfers inside a Python program.
 
     import canopy_p2p as canopy
 
-    with canopy.Node(join="host1:7400") as node, node.subscribe("prices") as prices:
+    with canopy.Node(server="https://host1:7480", server_token_file="app.token") as node:
+        prices = node.subscribe("prices")
         node.publish("prices", "ACME 12.50")
         print(prices.receive().data)
 
@@ -15,9 +16,9 @@ from ._library import VERSION as __version__
 from .async_node import AsyncNode
 from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout
 from .job import Job
-from .message import Message, Reply
+from .message import Message, Receipt, Reply
 from .node import Node
 from .subscription import Subscription
 
 __all__ = ["AsyncNode", "Closed", "Code", "Error", "InvalidArgument", "Job", "Lost", "Message",
-           "Node", "Reply", "Subscription", "Timeout", "__version__"]
+           "Node", "Receipt", "Reply", "Subscription", "Timeout", "__version__"]

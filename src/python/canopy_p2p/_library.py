@@ -25,13 +25,16 @@ _PATH = os.environ.get("CANOPY_LIBRARY") or str(_BUNDLED if _BUNDLED.exists() el
 _LOGGER = ctypes.CFUNCTYPE(None, c_void_p, c_int, c_char_p)
 _TYPES = {"p": c_void_p, "s": c_char_p, "i": c_int, "z": c_size_t, "u": c_uint64}
 _ARGUMENTS = {
-    "free": "p", "set_logger": "ppi", "open": "pip", "close": "pi", "node_free": "p",
-    "inspect": "psip", "create": "pspi", "publish": "psszpi", "flush": "ppip",
-    "subscribe": "pspip", "receive": "pzip", "events_free": "p", "subscription_fd": "pp",
-    "commit": "puui", "unsubscribe": "p", "subscription_free": "p", "request": "psszpip",
-    "reply": "pszpi", "send_files": "psppp", "receive_files": "psspp", "activate_files": "psspp",
+    "free": "p", "set_logger": "ppi", "close": "pi", "node_free": "p",
+    "publish": "psszpi", "flush": "ppip", "publisher_open": "pp", "receive": "pzip",
+    "events_free": "p", "subscription_fd": "pp", "unsubscribe": "p", "subscription_free": "p",
+    "send_files": "psppp", "receive_files": "psspp", "activate_files": "psspp",
     "withdraw_files": "psspp", "check_files": "pspp", "job_wait": "pip", "job_cancel": "p",
-    "job_free": "p", "gateway_open": "ppp", "bridge_add": "psspi"}
+    "job_free": "p", "start_open": "pipp", "start_close": "pip", "start_inspect": "psipp",
+    "start_create": "pspip", "start_publish_confirmed": "psszpipp", "start_subscribe": "pspipp",
+    "start_commit": "puuip", "start_request": "psszpipp", "start_reply": "pszpip",
+    "start_gateway_open": "pppp", "start_bridge_add": "psspip", "call_wait": "pi", "call_free": "p",
+    "poller_open": "pp", "poller_add": "ppu", "poller_take": "pp", "poller_free": "p"}
 
 
 def _declare(library: ctypes.CDLL) -> Any:
@@ -128,10 +131,16 @@ class Handle:
     def __init__(self, free: Any) -> None:
         self.pointer = c_void_p()
         self.place = ctypes.byref(self.pointer)
+        self.is_closed = False
         self._process = os.getpid()
         # A __del__ in Python could swallow a KeyboardInterrupt, so this runs no Python code.
         self._owner = _Owner()
         self._owner.free = functools.partial(free, self.pointer)
+
+    def free(self) -> None:
+        """Does not wait for the last reference, which a traceback may hold."""
+        del self._owner
+        self.pointer.value = None
 
     @property
     def is_inherited(self) -> bool:

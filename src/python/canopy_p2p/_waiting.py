@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
-import threading
 import time
-from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from collections.abc import Iterator
 
 from ._library import milliseconds
 
-T = TypeVar("T")
 SLICE_S = 0.1
 TURN_S = 0.005
 
@@ -38,51 +34,28 @@ class Turn:
         self._end = time.monotonic() + TURN_S
 
 
-def _start(call: Callable[[], Any], done: Callable[[Any, BaseException | None], None]) -> None:
-    def run() -> None:
+class Readable:
+    """A descriptor has only one reader in a loop. Its tasks share it, and the last removes it."""
+
+    def __init__(self) -> None:
+        self._waiting: dict[asyncio.AbstractEventLoop, list[asyncio.Future[None]]] = {}
+
+    async def wait(self, descriptor: int) -> None:
+        loop = asyncio.get_running_loop()
+        waiting = self._waiting.setdefault(loop, [])
+        if not waiting:
+            loop.add_reader(descriptor, self._wake, waiting)
+        waiting.append(woken := loop.create_future())
         try:
-            result = call()
-        except BaseException as error:
-            done(None, error)
-        else:
-            done(result, None)
+            await woken
+        finally:
+            waiting.remove(woken)
+            if not waiting:
+                del self._waiting[loop]
+                loop.remove_reader(descriptor)
 
-    threading.Thread(target=run, name="canopy-call", daemon=True).start()
-
-
-def interruptible(call: Callable[[], T]) -> T:
-    """For a call that must not be repeated. After Ctrl-C, it ends on its own thread."""
-    if threading.current_thread() is not threading.main_thread():
-        return call()
-    outcome: list[Any] = []
-    ended = threading.Lock()
-    ended.acquire()
-
-    def done(result: T, error: BaseException | None) -> None:
-        outcome.extend((result, error))
-        ended.release()
-
-    _start(call, done)
-    # The signal may be delivered to another thread, and then does not end the wait.
-    while not ended.acquire(timeout=SLICE_S):
-        pass
-    if outcome[1]:
-        raise outcome.pop()
-    return outcome.pop(0)
-
-
-async def on_thread(call: Callable[[], T]) -> T:
-    """Unlike with asyncio.to_thread(), a cancelled call does not hold up the program's exit."""
-    loop = asyncio.get_running_loop()
-    future = loop.create_future()
-
-    def settle(result: T, error: BaseException | None) -> None:
-        if not future.done():
-            future.set_exception(error) if error else future.set_result(result)
-
-    def done(result: T, error: BaseException | None) -> None:
-        with contextlib.suppress(RuntimeError):  # the loop has been closed
-            loop.call_soon_threadsafe(settle, result, error)
-
-    _start(call, done)
-    return await future
+    @staticmethod
+    def _wake(waiting: list[asyncio.Future[None]]) -> None:
+        for woken in waiting:
+            if not woken.done():
+                woken.set_result(None)

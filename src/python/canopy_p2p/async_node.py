@@ -1,4 +1,4 @@
-"""A peer for asyncio."""
+"""A client or peer for asyncio."""
 
 from __future__ import annotations
 
@@ -6,15 +6,22 @@ import asyncio
 import ctypes
 import time
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ._library import Data, Headers, c_text, lib
-from ._waiting import Turn, on_thread
+from ._publishers import Caller, calling_task, with_caller
+from ._waiting import Turn
 from .errors import Code, Error, Lost
 from .job import Job, OnProgress, Transfer
-from .message import Reply
-from .node import Node, PathLike
+from .message import Receipt, Reply
+from .node import HASTY_CLOSE_S, Node, _closing
+from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, CreateOptions,
+                      GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
+                      ReceiveFilesOptions, RequestOptions, SendFilesOptions, SubscribeOptions)
 from .subscription import Subscription
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 RETRY_S = 0.002
 
@@ -22,22 +29,25 @@ RETRY_S = 0.002
 class AsyncNode:
     """Has the methods of `Node` as coroutines, with the same arguments.
 
-        async with AsyncNode(join="host1:7400") as node:
+        async with AsyncNode(server="https://host1:7480", server_token_file="app.token") as node:
             async for message in await node.subscribe("prices"):
                 await node.publish("copies", message.data)
 
-    Publishing, receiving and files need no thread. Each other call has one while it waits.
+    Cancelling `open`, `subscribe`, a request or a transfer undoes it. Other calls may still take
+    effect.
     """
 
-    def __init__(self, **options: Any) -> None:
+    def __init__(self, *, timeout: float | None = 30, **options: Unpack[NodeOptions]) -> None:
         """The node starts with `async with`, or with `open`."""
         self._options = options
         self._node: Node | None = None
+        self._timeout = timeout
+        self._opening: asyncio.Lock | None = None
         self._turn = Turn()
 
     @property
     def node(self) -> Node:
-        """The same peer with blocking calls, and its `name` and `address`."""
+        """The same node with blocking calls, and its `name` and `address`."""
         if not self._node:
             raise Error("the node has not been opened", Code.NOT_ACTIVE)
         return self._node
@@ -46,99 +56,132 @@ class AsyncNode:
         return await self.open()
 
     async def __aexit__(self, *exception: object) -> None:
-        await on_thread(lambda: self.node.__exit__(*exception))
+        if not exception[0]:
+            return await self.close()
+        with _closing(self.node._handle, "while closing"):
+            await self.close(HASTY_CLOSE_S)
 
     async def open(self) -> AsyncNode:
-        """Joins the cluster, and returns this object."""
-        self._node = self._node or await on_thread(lambda: Node(**self._options))
+        """Starts the node once, however many tasks ask, and returns this object."""
+        self._opening = self._opening or asyncio.Lock()  # Python 3.9 needs the loop for this
+        async with self._opening:
+            if not self._node:
+                call = Node.__new__(Node)._open(self._timeout, self._options)
+                self._node = await call.run_async()
         return self
 
-    async def close(self, timeout: float | None = Node.CLOSE_TIMEOUT_S) -> None:
+    @with_caller
+    async def close(self, timeout: float | None = Node.CLOSE_TIMEOUT_S, *,
+                    _caller: Caller = None) -> None:
         """See `Node.close`."""
-        await on_thread(lambda: self.node.close(timeout))
+        with _closing(self.node._handle):
+            publisher = self.node._publishers.of(_caller or calling_task())
+            await self.node._close(publisher, timeout).run_async()
 
     async def status(self) -> dict[str, Any]:
         """See `Node.status`."""
-        return await on_thread(self.node.status)
+        return await self.node._inspect(b"status").run_async()
 
     async def doctor(self) -> dict[str, Any]:
         """See `Node.doctor`."""
-        return await on_thread(self.node.doctor)
+        return await self.node._inspect(b"doctor").run_async()
 
-    async def create(self, group: str, **options: Any) -> None:
+    async def create(self, group: str, *, timeout: float | None = 30,
+                     **options: Unpack[CreateOptions]) -> None:
         """See `Node.create`."""
-        await on_thread(lambda: self.node.create(group, **options))
+        await self.node._create(group, timeout, options).run_async()
 
+    @with_caller
     async def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,
-                      timeout: float | None = None, **options: Any) -> None:
+                      timeout: float | None = None, _caller: Caller = None,
+                      **options: Unpack[PublishOptions]) -> None:
         """See `Node.publish`. A cancelled call has published nothing."""
         end = None if timeout is None else time.monotonic() + timeout
+        caller = _caller or calling_task()
         if self._turn.is_over():
             await self._turn.renew()
         while True:
             try:
-                return self.node.publish(group, data, headers, timeout=0, **options)
+                return self.node._publish(caller, group, data, headers, 0, options)
             except Error as error:
                 if error.code != Code.QUEUE_FULL or (end is not None and time.monotonic() >= end):
                     raise
             await asyncio.sleep(RETRY_S)
 
-    async def flush(self, timeout: float | None = None) -> None:
+    async def publish_confirmed(self, group: str, data: Data = b"", headers: Headers | None = None,
+                                *, timeout: float | None = None,
+                                **options: Unpack[PublishOptions]) -> Receipt:
+        """See `Node.publish_confirmed`."""
+        call = self.node._publish_confirmed(group, data, headers, timeout, options)
+        return await call.run_async()
+
+    @with_caller
+    async def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
         """See `Node.flush`. After a cancellation, the next flush reports the failures."""
         end = None if timeout is None else time.monotonic() + timeout
-        mark = ctypes.c_uint64()
-        while not self.node._try_flush(0, mark, end is not None and time.monotonic() >= end):
+        caller, mark = _caller or calling_task(), ctypes.c_uint64()
+        await asyncio.sleep(0)  # tasks that have just ended hand over their failures
+        while not self.node._try_flush(caller, mark, 0, end is not None and time.monotonic() > end):
             await asyncio.sleep(RETRY_S)
 
     async def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
-                        **options: Any) -> Subscription:
+                        timeout: float | None = 30,
+                        **options: Unpack[SubscribeOptions]) -> Subscription:
         """See `Node.subscribe`. Use the subscription's methods that end in `_async`."""
-        return await on_thread(lambda: self.node.subscribe(group, on_loss=on_loss, **options))
+        subscription = Subscription(self.node._handle, group, options, on_loss, timeout)
+        await subscription._join.run_async()
+        return subscription
 
-    async def request(self, group: str, data: Data = b"", headers: Headers | None = None,
-                      **options: Any) -> Reply:
+    async def request(self, group: str, data: Data = b"", headers: Headers | None = None, *,
+                      timeout: float = 10, **options: Unpack[RequestOptions]) -> Reply:
         """See `Node.request`."""
-        return await on_thread(lambda: self.node.request(group, data, headers, **options))
+        return (await self.node._request(group, data, headers, timeout, options).run_async())[0]
 
-    async def request_all(self, group: str, data: Data = b"", headers: Headers | None = None,
-                          **options: Any) -> list[Reply]:
+    async def request_all(self, group: str, data: Data = b"", headers: Headers | None = None, *,
+                          timeout: float = 10, **options: Unpack[RequestOptions]) -> list[Reply]:
         """See `Node.request_all`."""
-        return await on_thread(lambda: self.node.request_all(group, data, headers, **options))
+        call = self.node._request(group, data, headers, timeout, {"all": True, **options})
+        return await call.run_async()
 
     async def send_files(self, group: str, paths: PathLike | Sequence[PathLike], *,
                          timeout: float | None = None, on_progress: OnProgress = None,
-                         **options: Any) -> Transfer:
+                         **options: Unpack[SendFilesOptions]) -> Transfer:
         """See `Node.send_files`. Cancelling it ends the transfer."""
         job = self.node._send_files(group, paths, options)
         return await self._finish(job, timeout, on_progress)
 
-    async def receive_files(self, group: str, into: PathLike, **options: Any) -> Job:
+    async def receive_files(self, group: str, into: PathLike,
+                            **options: Unpack[ReceiveFilesOptions]) -> Job:
         """See `Node.receive_files`."""
         return self.node.receive_files(group, into, **options)
 
     async def activate_files(self, group: str, version: str = "", *, timeout: float | None = None,
-                             **options: Any) -> Transfer:
+                             **options: Unpack[ActivateFilesOptions]) -> Transfer:
         """See `Node.activate_files`."""
         job = self.node._job(lib.canopy_activate_files, group, [c_text(version)], options)
         return await self._finish(job, timeout)
 
-    async def withdraw_files(self, group: str, transfer: str, **options: Any) -> Transfer:
+    async def withdraw_files(self, group: str, transfer: str,
+                             **options: Unpack[GroupOptions]) -> Transfer:
         """See `Node.withdraw_files`."""
-        return await on_thread(lambda: self.node.withdraw_files(group, transfer, **options))
+        job = self.node._job(lib.canopy_withdraw_files, group, [c_text(transfer)], options)
+        return await self._finish(job, None)
 
     async def check_files(self, group: str, *, timeout: float | None = None,
-                          **options: Any) -> dict[str, Any]:
+                          **options: Unpack[CheckFilesOptions]) -> dict[str, Any]:
         """See `Node.check_files`."""
         job = self.node._job(lib.canopy_check_files, group, [], options)
         return await self._finish(job, timeout)
 
-    async def open_gateway(self, listen: str = "127.0.0.1:9324", **options: Any) -> str:
+    async def open_gateway(self, listen: str = "127.0.0.1:9324",
+                           **options: Unpack[GatewayOptions]) -> str:
         """See `Node.open_gateway`."""
-        return await on_thread(lambda: self.node.open_gateway(listen, **options))
+        return await self.node._open_gateway(listen, options).run_async()
 
-    async def add_bridge(self, group: str, queue: str, **options: Any) -> None:
+    async def add_bridge(self, group: str, queue: str, *, timeout: float | None = 30,
+                         **options: Unpack[BridgeOptions]) -> None:
         """See `Node.add_bridge`."""
-        await on_thread(lambda: self.node.add_bridge(group, queue, **options))
+        await self.node._add_bridge(group, queue, timeout, options).run_async()
 
     @staticmethod
     async def _finish(job: Job, timeout: float | None, on_progress: OnProgress = None) -> Transfer:

@@ -42,6 +42,7 @@ class Code(enum.IntEnum):
     BAD_POSITION = 33
     INVALID = 100
     CANNOT_START = 101
+    PENDING = 102
 
 
 class Error(Exception):

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import struct
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from ._library import Data, Handle, Headers, c_data, c_options, check, lib, milliseconds
-from ._waiting import interruptible, on_thread
-from .errors import Code, InvalidArgument
+from ._call import Call
+from ._library import Data, Handle, Headers, c_data, c_options, milliseconds, quick
+from .errors import Code, Error, InvalidArgument
 
 MESSAGE, LOST, NO_LAST, PRESENCE, END, REPLY = range(1, 7)
 REQUEST, LAST = 1, 2
@@ -48,6 +49,20 @@ class Reply(NamedTuple):
     """The member's own number. 0 means that all went well."""
     peer: str
     headers: dict[str, str]
+
+
+class Receipt(NamedTuple):
+    """The result of one publish."""
+
+    epoch: int
+    position: int
+    """With `epoch`, the message's place in an ordered or durable group, and otherwise 0."""
+    persisted: bool
+    duplicate: bool
+    """The durable group already had a message with this `id`, and the position is that one's."""
+    no_subscribers: bool
+    members_reached: int | None = None
+    """With `ack="members"`, the number of peers that have it."""
 
 
 class Message:
@@ -91,29 +106,33 @@ class Message:
     def reply(self, data: Data = b"", *, status: int = 0, headers: Headers | None = None,
               timeout: float | None = 10) -> bool:
         """Answers a request. Returns whether the sender was still waiting, and has the answer."""
-        request = self._request
-        if not request:
-            raise InvalidArgument("this message is no request, or has been answered", Code.INVALID)
-        batch, event = request
-        payload, options = c_data(data), c_options({"status": status}, headers)
-
-        # The call keeps the event alive, also if Ctrl-C leaves it running.
-        def send(_batch: Handle = batch) -> bool:
-            code = lib.canopy_reply(event, payload, len(payload), options, milliseconds(timeout))
-            if code not in (Code.NOT_AWAITED, Code.UNREACHABLE, Code.TIMED_OUT):
-                check(code)
-            return not code
-
-        has_arrived = interruptible(send)
-        self._request = None
-        return has_arrived
+        with self._replying(data, status, headers, timeout) as call:
+            return call.run()
+        return False
 
     async def reply_async(self, data: Data = b"", *, status: int = 0,
                           headers: Headers | None = None, timeout: float | None = 10) -> bool:
         """Like `reply`."""
-        return await on_thread(
-            lambda: self.reply(data, status=status, headers=headers, timeout=timeout))
+        with self._replying(data, status, headers, timeout) as call:
+            return await call.run_async()
+        return False
 
     def decline(self) -> None:
         """Lets another member answer a request. So does dropping the message without a reply."""
+        self._request = None
+
+    @contextlib.contextmanager
+    def _replying(self, data: Data, status: int, headers: Headers | None,
+                  timeout: float | None) -> Iterator[Call[bool]]:
+        """Suppresses the errors which say that the sender has not confirmed the reply."""
+        request = self._request  # it keeps the event alive
+        if not request:
+            raise InvalidArgument("this message is no request, or has been answered", Code.INVALID)
+        payload, options = c_data(data), c_options({"status": status}, headers)
+        try:
+            yield Call(lambda: True, quick.canopy_start_reply, request[1], payload, len(payload),
+                       options, milliseconds(timeout))
+        except Error as error:
+            if error.code not in (Code.NOT_AWAITED, Code.UNREACHABLE, Code.TIMED_OUT):
+                raise
         self._request = None

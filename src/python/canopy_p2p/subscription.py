@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import ctypes
 import os
 import select
@@ -12,8 +11,9 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from ._library import Handle, c_options, c_text, check, lib, milliseconds, quick
-from ._waiting import Turn, interruptible, on_thread, slices
+from ._call import Call, no_result
+from ._library import Handle, c_options, c_text, check, milliseconds, quick
+from ._waiting import Readable, Turn, slices
 from .errors import Closed, Code, Error, Lost, Timeout, error_for
 from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
 
@@ -55,10 +55,10 @@ class Subscription:
         self._batch = Handle(quick.canopy_events_free)
         self._taking = threading.RLock()
         self._turn = Turn()
-        self._readable: asyncio.Future[None] | None = None
+        self._readable = Readable()
         self._handle = Handle(quick.canopy_subscription_free)
-        check(lib.canopy_subscribe(node.pointer, c_text(group), c_options(options),
-                                   milliseconds(timeout), self._handle.place))
+        self._join = Call(no_result, quick.canopy_start_subscribe, node.pointer, c_text(group),
+                          c_options(options), milliseconds(timeout), self._handle.place)
         _subscriptions.add(self)
 
     def __enter__(self) -> Subscription:
@@ -94,6 +94,8 @@ class Subscription:
             if self._handle.is_inherited:
                 raise
             raise StopAsyncIteration from None
+        finally:
+            del self  # as in receive_async
 
     def receive(self, timeout: float | None = None) -> Message:
         """Returns the next message. It raises `Timeout`, `Lost`, or `Closed` after the last."""
@@ -106,20 +108,22 @@ class Subscription:
 
     async def receive_async(self) -> Message:
         """Like `receive`. Cancelling it, as `asyncio.wait_for` does, loses no message."""
-        if self._turn.is_over():
-            await self._turn.renew()
-        while not (message := self._next(True)):
-            await self._wait_async()
-        return message
+        try:
+            if self._turn.is_over():
+                await self._turn.renew()
+            while not (message := self._next(True)):
+                await self._readable.wait(self._descriptor())
+            return message
+        finally:
+            del self  # or the traceback of a cancelled task would keep it in its group
 
     def commit(self, message: Message, timeout: float | None = 30) -> None:
         """Stores that the `consumer` has processed this message and all before it."""
-        interruptible(lambda: check(lib.canopy_commit(
-            self._handle.pointer, message.epoch, message.position, milliseconds(timeout))))
+        self._commit(message, timeout).run()
 
     async def commit_async(self, message: Message, timeout: float | None = 30) -> None:
         """Like `commit`."""
-        await on_thread(lambda: self.commit(message, timeout))
+        await self._commit(message, timeout).run_async()
 
     def close(self) -> None:
         """Leaves the group. A queue group's waiting messages go to other members."""
@@ -137,20 +141,9 @@ class Subscription:
         watch.register(self._descriptor(), select.POLLIN)
         return bool(watch.poll(wait_ms))
 
-    async def _wait_async(self) -> None:
-        """A descriptor has only one reader in a loop, so all tasks share it."""
-        loop = asyncio.get_running_loop()
-        if not self._readable or self._readable.get_loop() is not loop:
-            descriptor = self._descriptor()
-            readable = self._readable = loop.create_future()
-
-            def wake() -> None:
-                loop.remove_reader(descriptor)
-                self._readable = None
-                readable.set_result(None)
-
-            loop.add_reader(descriptor, wake)
-        await asyncio.shield(self._readable)
+    def _commit(self, message: Message, timeout: float | None) -> Call[None]:
+        return Call(no_result, quick.canopy_start_commit, self._handle.pointer, message.epoch,
+                    message.position, milliseconds(timeout))
 
     def _next(self, takes: bool) -> Message | None:
         """Does not wait. With `takes`, it asks the library if nothing is here."""

@@ -1,0 +1,176 @@
+"""Which caller learns of a failed publish, and what cancelled and late calls leave behind."""
+
+import asyncio
+import inspect
+import os
+import socket
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from harness.waiting import wait_until
+from python_case import WAIT, AsClients, TwoNodes, canopy
+
+MISSING = canopy.Code.NO_SUCH_GROUP
+
+
+def threads():
+    return set(os.listdir("/proc/self/task"))
+
+
+class Calls(TwoNodes):
+    def run_async(self, use):
+        async def main():
+            async with canopy.AsyncNode(**self.joining) as node:
+                return await use(node)
+
+        return asyncio.run(asyncio.wait_for(main(), 2 * WAIT))
+
+    def test_each_task_learns_of_its_own_failures(self):
+        async def send(node, group, wrap, pause_s):
+            await wrap(node.publish(group))
+            await asyncio.sleep(pause_s)
+            try:
+                await wrap(node.flush())
+            except canopy.Error as error:
+                return error.code
+
+        async def main(node):
+            self.assertTrue(inspect.iscoroutinefunction(node.publish))
+            for wrap in (lambda call: call), asyncio.create_task:
+                for pause_s in (0, 0.01) * 25:
+                    self.assertEqual(await asyncio.gather(send(node, "g", wrap, 0),
+                                                          send(node, "nobody", wrap, pause_s)),
+                                     [None, MISSING])
+
+        self.first.create("g")
+        self.run_async(main)
+
+    def test_a_task_learns_of_the_failures_of_one_that_has_ended(self):
+        async def send(node):
+            await node.publish("nobody")
+            await asyncio.sleep(0.1)
+
+        async def main(node):
+            await node.publish("g")
+            await asyncio.create_task(send(node))
+            with self.assertRaisesRegex(canopy.Error, "1 publish has failed"):
+                await node.flush()
+
+        self.first.create("g")
+        self.run_async(main)
+
+    def test_each_thread_learns_of_its_own_failures(self):
+        node, other = self.second, self.enterContext(ThreadPoolExecutor(1))
+        node.create("g")
+        # This thread is told too while the other has never flushed, or if it has published nothing.
+        for publishes, is_told in (True, True), (True, False), (False, True):
+            other.submit(node.publish, "nobody").result()
+            if publishes:
+                node.publish("g")
+            if is_told:
+                self.assert_fails(MISSING, "1 publish has", node.flush)
+            else:
+                node.flush()
+            self.assert_fails(MISSING, "1 publish has", other.submit(node.flush).result)
+            other.submit(node.flush).result()
+
+    def test_a_message_has_its_own_result(self):
+        node = self.second
+        node.create("g", mode="ordered")
+        messages = self.first.subscribe("g")
+        receipts = [node.publish_confirmed("g", ack="members"),
+                    self.run_async(lambda other: other.publish_confirmed("g"))]
+        for receipt, message in zip(receipts, messages):
+            self.assertEqual(receipt[:2], (message.epoch, message.position))
+        self.assertEqual([receipt.members_reached for receipt in receipts], [1, None])
+        self.assert_fails(MISSING, "nobody", node.publish_confirmed, "nobody")
+        self.assertTrue(node.publish_confirmed("nobody", allow_empty=True).no_subscribers)
+        node.flush()
+
+    def test_uncollected_failures_are_logged_and_still_reported(self):
+        with self.assertLogs("canopy_p2p", "WARNING") as logs:
+            threading.Thread(target=self.second.publish, args=["nobody"]).start()
+            wait_until(lambda: "1 publish has failed; the first: nobody" in str(logs.output),
+                       "the warning")
+        self.assert_fails(MISSING, "1 publish has", self.second.close)
+
+    def test_a_cancelled_worker_leaves_its_queue_group(self):
+        async def work(node, done):
+            async for job in await node.subscribe("jobs", queue_group="w"):
+                done.put_nowait(job.data)
+
+        async def main(node):
+            queues = asyncio.Queue(), asyncio.Queue()
+            workers = [asyncio.create_task(work(node, done)) for done in queues]
+            while any(done.empty() for done in queues):
+                await node.publish_confirmed("jobs", allow_empty=True)
+            workers[0].cancel()
+            await asyncio.wait(workers[:1])  # the task keeps its exception
+            left = {b"%d" % number for number in range(100)}
+            for job in left:
+                await node.publish("jobs", job)
+            while left:
+                left.discard(await queues[1].get())
+
+        self.run_async(main)
+
+    def test_requests_need_no_threads_and_cancelled_ones_are_not_served(self):
+        async def main(node):
+            requests = await node.subscribe("s", requests=1)
+            before = threads()
+            calls = [asyncio.create_task(node.request("s", "old", timeout=600)) for _ in range(300)]
+            held = await requests.receive_async()
+            self.assertLessEqual(threads(), before)
+            for call in reversed(calls):
+                call.cancel()
+            await asyncio.wait(calls)
+            await node.status()
+            self.assertFalse(await held.reply_async())
+            fresh = asyncio.create_task(node.request("s", "new", timeout=WAIT))
+            request = await requests.receive_async()
+            await request.reply_async(request.data)
+            self.assertEqual((request.data, (await fresh).data), (b"new", b"new"))
+
+        self.run_async(main)
+
+    def test_five_tasks_open_one_node(self):
+        async def opened(node):
+            return (await node.open()).node
+
+        async def main():
+            node = canopy.AsyncNode(**self.joining)
+            self.assertEqual(len(set(await asyncio.gather(*map(opened, [node] * 5)))), 1)
+            await node.close()
+
+        asyncio.run(main())
+
+    def test_an_open_that_is_cancelled_or_times_out_releases_its_directory(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        options = {"join": address} if "join" in self.joining else {"server": f"http://{address}"}
+        for timeout, patience in (None, 0.05), (0.05, None), (None, 0.05):
+            node = canopy.AsyncNode(data=self.folder / "d", timeout=timeout, **options)
+            with self.assertRaisesRegex(TimeoutError, address if timeout else "^$"):
+                asyncio.run(asyncio.wait_for(node.open(), patience))
+
+    def test_a_global_object_closes_its_node_at_exit(self):
+        self.assertEqual(self.run_python(f"""import canopy_p2p as canopy
+class Service:
+    def __del__(self):
+        try:
+            self.node.status()
+        except canopy.Closed:
+            self.node.close()
+            print("closed")
+service = Service()
+service.node = canopy.Node(**{self.joining})"""), "closed\n")
+        self.assertEqual(self.errors, "")
+
+
+class ClientCalls(AsClients, Calls):
+    pass
+
+
+if __name__ == "__main__":
+    unittest.main()
