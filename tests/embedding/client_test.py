@@ -1,0 +1,164 @@
+"""What is particular to a Python node that is the client of a daemon."""
+
+import multiprocessing
+import unittest
+
+from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON
+from harness.paths import BIN
+from harness.process import Process, free_port
+from python_case import STORAGE, TOKENS, WAIT, PythonCase, canopy
+
+Code = canopy.Code
+STUCK_WORKER = """import signal, sys, canopy_p2p as canopy
+jobs = canopy.Node(control=sys.argv[1]).subscribe("jobs", queue_group="w")
+print("joined", flush=True)
+print(next(jobs).data, next(jobs).data, flush=True)
+signal.pause()
+"""
+
+
+class Clients(PythonCase):
+    def https_flags(self, name):
+        certificate, key = self.folder / f"{name}.pem", self.folder / f"{name}.key"
+        self.run_program("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
+                         f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
+                         "-out", certificate, "-keyout", key)
+        return "--http-certificate", certificate, "--http-key", key
+
+    def test_it_takes_no_option_of_a_peer(self):
+        server = f"http://127.0.0.1:{free_port()}"
+        for text, options in (("only a peer", {"server": server, "listen": "127.0.0.1:0"}),
+                              ("'leaf-set'", {"server": server, "leaf_set": 8}),
+                              ("either it or server", {"server": server, "control": self.folder}),
+                              ("needs server", {"server_token": "x"}),
+                              ("at least one", {"server": []})):
+            self.assert_fails(Code.INVALID, text, canopy.Node, **options)
+
+    def test_it_is_no_member_and_uses_its_daemons_cluster_and_limit(self):
+        daemon = self.start_daemon("a", "--cluster", "shop", "--limit-payload", "64KiB")
+        node = self.client(daemon)
+        self.assertEqual((node.address, node.status()["leaves"]), ("", []))
+        messages = node.subscribe("g")
+        self.assertTrue(daemon.succeeds("publish", "g", "x"))
+        self.assertEqual(messages.receive(WAIT).group, "g")
+        self.assert_fails(Code.TOO_LARGE, "too large", node.publish, "g", bytes(70_000))
+
+    def test_it_has_exactly_its_tokens_rights(self):
+        daemon = self.start_daemon("a")
+        actions = {"order": lambda node: node.publish_confirmed("orders.eu", allow_empty=True),
+                   "publish": lambda node: (node.publish("g", allow_empty=True), node.flush()),
+                   "watch": lambda node: node.subscribe("g"),
+                   "work": lambda node: node.subscribe("jobs", queue_group="w"),
+                   "answer": lambda node: node.subscribe("s", requests=1),
+                   "create": lambda node: node.create("new"),
+                   "doctor": canopy.Node.doctor}
+        for rights, allowed in (("watch", ["watch"]), ("work", ["watch", "work", "answer"]),
+                                ("publish:orders.>", ["order"]), ("admin", actions)):
+            node = self.client(daemon, rights=rights)
+            for name, action in actions.items():
+                with self.subTest(name, rights=rights):
+                    if name in allowed:
+                        action(node)
+                    else:
+                        self.assert_fails(Code.DENIED, "token", action, node)
+
+    def test_a_wrong_address_token_or_certificate_is_named(self):
+        daemon = self.start_daemon("a", *self.https_flags("right"))
+        self.https_flags("wrong")
+        closed = f"127.0.0.1:{free_port()}"
+        right = {"server": daemon.console_url(), "server_token": TOKENS["watch"],
+                 "server_ca": self.folder / "right.pem"}
+        for code, text, wrong in (
+                (Code.UNREACHABLE, closed, {"server": f"https://{closed}"}),
+                (Code.DENIED, "token", {"server_token": "none-of-the-daemons-tokens"}),
+                (Code.UNREACHABLE, "certificate", {"server_ca": self.folder / "wrong.pem"})):
+            with self.subTest(text):
+                self.assert_fails(code, text, canopy.Node, **right | wrong)
+        self.assert_fails(Code.UNREACHABLE, "no.sock", canopy.Node, control=self.folder / "no.sock")
+        canopy.Node(**right | {"server": [f"https://{closed}", right["server"]]}).close()
+
+    def test_sixteen_workers_share_one_token_in_a_ring_with_tls(self):
+        def work(number):
+            with self.client(daemons[number % 2], rights="publish,watch", server_ca=ca) as node:
+                messages = node.subscribe("g")
+                all_joined.wait(WAIT)
+                node.publish("g", str(number))
+                self.assertCountEqual([int(messages.receive(WAIT).data) for _ in range(16)],
+                                      range(16))
+
+        flags, ca, daemons = self.https_flags("web"), self.folder / "web.pem", []
+        self.run_program(BIN / "canopy", "ca", "init", ".")
+        for name in "ab":
+            self.run_program(BIN / "canopy", "ca", "issue", ".", name)
+            daemons.append(self.start_daemon(
+                name, *flags, "--tls-ca", self.folder / "ca.pem",
+                "--tls-key", self.folder / f"{name}.key",
+                "--tls-certificate", self.folder / f"{name}.pem",
+                *(f"--join={seed.peer_address()}" for seed in daemons)))
+        forking = multiprocessing.get_context("fork")
+        all_joined = forking.Barrier(16)
+        workers = [forking.Process(target=work, args=[number]) for number in range(16)]
+        for worker in workers:
+            worker.start()
+        self.assertEqual([worker.join() or worker.exitcode for worker in workers], [0] * 16)
+
+    def test_it_continues_at_another_daemon_and_no_loss_is_silent(self):
+        staying = self.start_daemon("a", *STORAGE)
+        dying = self.start_daemon("b", "--join", staying.peer_address())
+        steady, moving = self.client(staying), self.client(dying, staying)
+        for mode in "durable", "ordered", "best-effort":
+            steady.create(mode, mode=mode)
+        steady.create("sent", mode="durable")
+        kinds = {"durable": {}, "ordered": {}, "best-effort": {}, "pattern": {"pattern": True},
+                 "routed": {"no_positions": True}}
+        subscriptions = {name: moving.subscribe(name, **kind) for name, kind in kinds.items()}
+        for number in range(200):
+            if number == 100:
+                steady.flush()
+                dying.kill()
+            moving.publish("sent", str(number), id=number)
+            for name in kinds:
+                steady.publish(name, str(number), allow_empty=True)
+        moving.flush(WAIT)
+        stored = moving.subscribe("sent", from_="earliest", until_end=True)
+        self.assertEqual([int(message.data) for message in stored], list(range(200)))
+        for name, subscription in subscriptions.items():
+            with self.subTest(name):
+                try:
+                    numbers = [int(subscription.receive(WAIT).data) for _ in range(200)]
+                    self.assertCountEqual(numbers, range(200))
+                except canopy.Lost:
+                    self.assertNotEqual(name, "durable")
+
+    def test_only_a_daemon_acknowledges_a_publish(self):
+        daemon = self.start_daemon("a")
+        node = self.enterContext(canopy.Node(control=daemon.control))
+        node.create("g")
+        daemon.kill()
+        node.publish("g")
+        self.assert_fails(Code.TIMED_OUT, "not yet acknowledged", node.flush, 0.2)
+        daemon.start()
+        node.flush(WAIT)
+        daemon.kill()
+        node.publish("g")
+        self.assert_fails(Code.TIMED_OUT, "1 publish has failed", node.close, 0.2)
+
+    def test_the_jobs_of_a_killed_worker_go_to_another(self):
+        daemon = self.start_daemon("a")
+        node = self.client(daemon)
+        worker = self.enterContext(Process(
+            self.folder / "worker.log", [SYSTEM_PYTHON, "-c", STUCK_WORKER, daemon.control],
+            env=ENVIRONMENT | FROM_SOURCE))
+        worker.wait_for_log("joined")
+        for number in range(20):
+            node.publish_confirmed("jobs", str(number))
+        worker.wait_for_log("b'0' b'1'")
+        jobs = node.subscribe("jobs", queue_group="w")
+        worker.kill()
+        left = set(range(1, 20))
+        while left:
+            left.discard(int(jobs.receive(WAIT).data))
+
+
+if __name__ == "__main__":
+    unittest.main()
