@@ -16,7 +16,8 @@ target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
 
 # What `scripts/test PATH` builds for the Python tests of each folder.
 set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c canopy-sim canopy-bench)
-set(CANOPY_SCRIPT_TARGETS_embedding canopyd canopy canopy_c guest)
+set(CANOPY_SCRIPT_TARGETS_embedding canopyd canopy canopy_c guest coroutines_example
+  embedding_example)
 set(CANOPY_SCRIPT_TARGETS_gateway canopyd canopy gateway_test_server)
 set(CANOPY_SCRIPT_TARGETS_nats canopyd canopy)
 set(CANOPY_SCRIPT_TARGETS_sim canopy-sim canopy-sim-planted)
@@ -44,8 +45,11 @@ canopy_tests(compat SERIAL_SCRIPTS mixed_gateways_test mixed_interest_test mixed
 canopy_tests(embedding)
 if(TEST embedding.guest_test)
   add_executable(guest embedding/programs/guest.cpp)
-  target_compile_options(guest PRIVATE ${CANOPY_TEST_OPTIONS})
-  target_link_libraries(guest PRIVATE canopy::canopy canopy_options)
+  add_executable(coroutines_example ${PROJECT_SOURCE_DIR}/docs/examples/embedding/coroutines.cpp)
+  foreach(program IN ITEMS guest coroutines_example)
+    target_compile_options(${program} PRIVATE ${CANOPY_TEST_OPTIONS})
+    target_link_libraries(${program} PRIVATE canopy::canopy canopy_options)
+  endforeach()
   # A full run makes two Debian roots, and builds the library again.
   set_tests_properties(embedding.wheel_test PROPERTIES TIMEOUT 2400)
 endif()
@@ -55,7 +59,7 @@ set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
 if(TEST compat.mixed_ring_test)
   # These tests may have to build the releases first.
   set_tests_properties(compat.mixed_files_test compat.mixed_gateways_test compat.mixed_interest_test
-    compat.mixed_ring_test compat.mixed_stream_test compat.package_upgrade_test
+    compat.mixed_client_test compat.mixed_ring_test compat.mixed_stream_test compat.package_upgrade_test
     compat.replaced_hosts_test compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.procedures_test)

@@ -13,3 +13,6 @@ target_link_libraries(request_reply PRIVATE canopy::node)
 
 add_executable(queue_gateway queue_gateway.cpp)
 target_link_libraries(queue_gateway PRIVATE canopy::canopy)
+
+add_executable(coroutines coroutines.cpp)
+target_link_libraries(coroutines PRIVATE canopy::node)
