@@ -14,7 +14,9 @@ canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest o
   DEPENDS pastry)
 canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
 canopy_library(files FOLDERS overlay/files overlay/files/host DEPENDS io wire)
-canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS scribe links files)
+canopy_library(connection FOLDERS overlay/client/connection DEPENDS links)
+canopy_library(client FOLDERS overlay/client DEPENDS scribe connection)
+canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS client files)
 
 canopy_library(clients FOLDERS clients/session clients/control DEPENDS node)
 canopy_library(daemon FOLDERS daemon DEPENDS clients)
@@ -32,6 +34,10 @@ set_source_files_properties(clients/control/control_path.cpp clients/control/con
   clients/session/rights.cpp clients/session/transfer_json.cpp overlay/interest/syntax.cpp
   overlay/node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Beast compiles slowly.
+set_source_files_properties(overlay/client/connection/tunnel.cpp
+  PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 # Programs that send no files need not link their code.
 set_source_files_properties(overlay/node/file_jobs.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
@@ -42,7 +48,7 @@ target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})
 canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_sim)
 target_precompile_headers(canopy_io PRIVATE ${CANOPY_ASIO_HEADERS})
 canopy_reuse_precompiled(canopy_io canopy_links canopy_files canopy_node canopy_clients
-  canopy_daemon)
+  canopy_daemon canopy_connection canopy_client)
 
 canopy_optimise_less(-Og canopy_daemon)
 canopy_optimise_fully(overlay/peer/subscriptions/message_run.cpp overlay/wire/batch.cpp

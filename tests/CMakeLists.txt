@@ -126,7 +126,7 @@ endfunction()
 canopy_test_headers(canopy_test_std_headers
   HEADERS ${CANOPY_STD_HEADERS}
   TESTS base_test wire_test pastry_test scribe_test store_test queue_test aws_test http_test
-    nats_test sim_test files_test)
+    nats_test connection_test sim_test files_test)
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
   TESTS io_test links_test node_test storage_test gateway_test clients_test tools_test system_test

@@ -2,8 +2,7 @@
 
 # The command has two units: what `publish --lines` and `join` run for each message, and the rest.
 canopy_program(canopy DEPENDS clients LIBS canopy_tools_common)
-set(per_message client input join line_.* output payload_format publish.* remote/tunnel
-  subscriber/.* values)
+set(per_message client input join line_.* output payload_format publish.* subscriber/.* values)
 list(JOIN per_message "|" per_message)
 get_target_property(hot canopy SOURCES)
 set(cold ${hot})

@@ -11,11 +11,15 @@
 
 #include "base/dialability.hpp"
 #include "base/error_cause.hpp"
+#include "base/error_text.hpp"
 #include "base/process.hpp"
 
 namespace canopy {
 
 namespace {
+
+// A detail that begins with this is the whole message.
+constexpr char whole_text_mark = '\0';
 
 const char* text_of(errc error) noexcept {
   switch (error) {
@@ -93,6 +97,7 @@ std::string storage_text(ErrorCause cause, const std::string& gateway_name) {
 }
 
 std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
+  if (detail.starts_with(whole_text_mark)) return detail.substr(1);
   switch (cause) {
     case ErrorCause::none: break;
     case ErrorCause::deleted:
@@ -195,7 +200,8 @@ boost::system::error_code make_error_code(errc error) noexcept {
 
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
   constexpr std::size_t categories_max = 1024;
-  if (cause <= ErrorCause::none || cause > ErrorCause::bridge_backlog) return error;
+  if (cause < ErrorCause::none || cause > ErrorCause::bridge_backlog) cause = ErrorCause::none;
+  if (cause == ErrorCause::none && !detail.starts_with(whole_text_mark)) return error;
   // The list only grows, because error codes point into it. A race may add a harmless duplicate.
   struct Entry {
     Category category;
@@ -227,6 +233,12 @@ boost::system::error_code Dialability::explain(const boost::system::error_code& 
 ErrorCause error_cause(const boost::system::error_code& error) noexcept {
   const auto* category = dynamic_cast<const Category*>(&error.category());
   return category != nullptr ? category->cause() : ErrorCause::none;
+}
+
+boost::system::error_code with_text(errc error, ErrorCause cause, std::string_view text) {
+  const boost::system::error_code usual = explained(error, cause);
+  if (text.empty() || usual.message() == text) return usual;
+  return explained(error, cause, whole_text_mark + std::string(text));
 }
 
 const char* to_string(ErrorCause cause) noexcept {

@@ -18,8 +18,8 @@
 #include "canopy/queues/bridge_arguments.hpp"
 #include "canopy/queues/queue_arguments.hpp"
 #include "canopy/queues/topic_arguments.hpp"
-#include "canopy/remote/server_address.hpp"
 #include "canopy/request_arguments.hpp"
+#include "overlay/client/connection/server_address.hpp"
 #include "overlay/wire/content.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -138,8 +138,8 @@ using Command =
                  CaCommand, GroupCommand, CallCommand, TopicCommand, TopCommand>;
 
 struct Arguments {
-  std::string control;                  // the socket's path
-  std::optional<ServerAddress> server;  // in its place
+  std::string control;                          // the socket's path
+  std::optional<client::ServerAddress> server;  // in its place
   bool json = false;
   std::optional<Duration> timeout;
   Duration reconnect = std::chrono::seconds(10);

@@ -22,7 +22,7 @@
 #include "canopy/subscriber/subscriber_output.hpp"
 #include "canopy/subscriber/work_ledger.hpp"
 #include "canopy/values.hpp"
-#include "overlay/durable/calls.hpp"
+#include "overlay/client/connection/resume_point.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::tools {
@@ -111,12 +111,10 @@ class Joining {
 
     std::size_t index = 0;
     ReplayEnd end;
-    std::optional<bool> durable;  // known once the daemon has answered
+    client::ResumePoint resume;
     bool joined = false;
     bool ended = false;
-    bool has_last = false;                            // --last has been answered
     std::optional<control::StreamPosition> position;  // of the last answer that was handled
-    std::optional<control::StreamPosition> arrived;   // of the last one that was read
     std::optional<control::Failure> suspended;        // by the daemon's shutdown
     std::optional<ConsumerPosition> consumer;
     std::uint64_t request = 0;
@@ -290,7 +288,7 @@ class Joining {
 
   // Subscribes again without waiting for the end of the backlog. Only a log's readers have time.
   void rejoin_early() {
-    const auto is_live = [](const auto& member) { return member->durable == false; };
+    const auto is_live = [](const auto& member) { return member->resume.is_live(); };
     if (!context_.client.hung_up() || over() || failed_on_loss_ ||
         std::ranges::none_of(memberships_, is_live) ||
         (command_.count != 0 && messages_wanted() == 0))
@@ -316,7 +314,7 @@ class Joining {
     if (command_.count == 0) return 0;
     std::uint64_t have = received_ + (current_.returned ? 1 : current_.messages);
     for (const Backlog::Entry& entry : backlog_.entries())
-      have += message_count(entry.answer.header);
+      have += client::message_count(entry.answer.header);
     return command_.count - std::min(command_.count, have);
   }
 
@@ -393,7 +391,7 @@ class Joining {
   // find_until() may fail while answers are waiting. The next subscription brings them again.
   void drop_deferred() {
     backlog_.erase_if([](const Backlog::Entry&) { return true; });
-    for (const auto& member : memberships_) member->arrived = member->position;
+    for (const auto& member : memberships_) member->resume.rewind(member->position);
   }
 
   // Notes what a new subscription depends on, which cannot wait for the answer's turn.
@@ -405,21 +403,10 @@ class Joining {
     if (over() && shares() && header.has_lost()) backlog_.push({member.index, answer});
     if (over() || member.complete || (header.has_failure() && retries(member, header.failure())))
       return;
-    const bool may_have_missed = header.has_joined() && member.durable.has_value() &&
-                                 (shares() || !(member.arrived && header.has_position()));
-    if (header.has_joined()) {
-      member.durable = control::mode_of(header.joined().mode()) == wire::GroupMode::durable;
-      member.arrived.reset();
-      backlog_.set_daemon_can_hold(header.joined().can_hold());
-    }
-    if (header.has_position()) member.arrived = header.position();
-    member.has_last |= message_count(header) != 0 || header.has_no_last();
+    const bool may_have_missed = member.resume.note(header);
+    if (header.has_joined()) backlog_.set_daemon_can_hold(header.joined().can_hold());
     admit(member, answer, is_work && member.work->state != State::own);
-    if (!may_have_missed) return;
-    control::AnswerEnvelope unknown;
-    unknown.header.mutable_lost()->set_on_the_way(true);
-    unknown.header.mutable_lost()->set_cause(static_cast<std::uint32_t>(LossCause::not_subscribed));
-    admit(member, unknown, false);
+    if (may_have_missed) admit(member, client::ResumePoint::unknown_loss(), false);
   }
 
   void admit(Membership& member, const control::AnswerEnvelope& answer, bool returnable) {
@@ -428,7 +415,7 @@ class Joining {
     // In a log, and among the lines of a plain subscriber, a notice has to keep its place.
     const control::Answer& header = answer.header;
     if ((header.has_joined() || header.has_lost() || header.has_gap()) && (exec_ || shares()) &&
-        member.durable == false && urgent_.size() < urgent_notices_max)
+        member.resume.is_live() && urgent_.size() < urgent_notices_max)
       return urgent_.push_back({member.index, answer});
     backlog_.push({member.index, answer, returnable});
   }
@@ -464,7 +451,7 @@ class Joining {
   void receive_deferred() {
     const Backlog::Entry next = backlog_.pop();
     Membership& member = *memberships_[next.member];
-    current_ = {&member, message_count(next.answer.header), next.returnable, next.earlier};
+    current_ = {&member, client::message_count(next.answer.header), next.returnable, next.earlier};
     if (!member.complete) receive(member, next.answer);
     current_ = {};
   }
@@ -545,9 +532,7 @@ class Joining {
     join.set_no_positions(command_.no_positions);
     join.set_presence(command_.presence);
     join.set_last(command_.last);
-    if (command_.last && !member.has_last) member.arrived.reset();
     join.set_until_end(command_.until_end);
-    if (member.arrived && !shares()) *join.mutable_resume_after() = *member.arrived;
     join.set_no_anycast(command_.no_anycast);
     join.set_standby(command_.standby);
     if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
@@ -566,6 +551,7 @@ class Joining {
     join.set_messages_max(messages_wanted());
     join.set_prefetch(
         static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
+    member.resume.prepare(join);
     member.request = context_.client.start(
         std::move(request),
         [this, &member](const control::AnswerEnvelope& answer, bool) { arrive(member, answer); });
@@ -577,7 +563,7 @@ class Joining {
       find_until(member);
       if (member.complete || finished()) return;
     }
-    const bool has_messages = message_count(header) != 0;
+    const bool has_messages = client::message_count(header) != 0;
     if (header.has_joined() && !member.joined) member.end.set_start(header.position().sequence());
     if (header.has_joined()) member.named = header.joined().pattern();
     if (member.named && has_messages)
@@ -744,8 +730,8 @@ class Joining {
   // of the storage, and so must a resumption.
   bool retries(Membership& member, const control::Failure& failure) {
     const Failure cause(failure.text(), failure.error());
-    const bool resumes_log = member.arrived && durable::is_log_epoch(member.arrived->epoch());
-    if (!(resumes_log && is_temporary(cause)) && !context_.reconnector.may_retry(cause))
+    if (!(member.resume.is_in_log() && is_temporary(cause)) &&
+        !context_.reconnector.may_retry(cause))
       return false;
     retry_later(member, failure.text());
     return true;

@@ -17,13 +17,13 @@
 #include "canopy/commands.hpp"
 #include "canopy/input.hpp"
 #include "canopy/output.hpp"
-#include "canopy/publisher/line_backlog.hpp"
 #include "canopy/publisher/line_tally.hpp"
 #include "canopy/publisher/publish_report.hpp"
 #include "canopy/publisher/resumed_import.hpp"
-#include "canopy/request_window.hpp"
 #include "common/progress_bar.hpp"
 #include "io/clock.hpp"
+#include "overlay/client/connection/publish_backlog.hpp"
+#include "overlay/client/connection/request_window.hpp"
 #include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
@@ -185,7 +185,7 @@ class Publishing {
   // Waiting lines go first, so the open batch does not count against them.
   bool window_open(std::size_t unsent = 0) const {
     return !holding() && requests_.has_room() && fits_a_member() &&
-           backlog_.lines_in_flight() + unsent < std::min(window_, widest_window());
+           backlog_.messages_in_flight() + unsent < std::min(window_, widest_window());
   }
 
   // Without --wait, a line fails if its member is full. The whole window can arrive at once after a
@@ -194,7 +194,7 @@ class Publishing {
     constexpr std::size_t burst_bytes_max = std::size_t{3} << 20;
     constexpr std::size_t queued_line_overhead = 320;
     return !command_.to_one || command_.wait ||
-           requests_.bytes_in_flight() + queued_line_overhead * backlog_.lines_in_flight() <
+           requests_.bytes_in_flight() + queued_line_overhead * backlog_.messages_in_flight() <
                burst_bytes_max;
   }
 
@@ -248,8 +248,8 @@ class Publishing {
   void send(std::uint64_t number, const wire::Batch& batch) {
     tally_.sent(number, batch.count);
     backlog_.sent(number, batch);
-    const TransferWindow::Mark mark{net::mono_now(), backlog_.lines_in_flight()};
-    const RequestWindow::Ticket ticket = requests_.sent(batch.body.size(), mark.sent);
+    const TransferWindow::Mark mark{net::mono_now(), backlog_.messages_in_flight()};
+    const client::RequestWindow::Ticket ticket = requests_.sent(batch.body.size(), mark.sent);
     context_.client.start(request(number, batch),
                           [this, number, count = batch.count, mark, ticket](
                               const control::AnswerEnvelope& answer, bool more) {
@@ -335,7 +335,7 @@ class Publishing {
     // The first window grows with its first whole batch, which would never form if each answer
     // were followed by one more line.
     const bool gathers = batches_ && !command_.to_one && window_ == window_min &&
-                         backlog_.lines_in_flight() > window_min * 3 / 4;
+                         backlog_.messages_in_flight() > window_min * 3 / 4;
     if (lines_ && has_room() && requests_.has_room_for_burst() && !gathers) lines_->resume();
   }
 
@@ -357,7 +357,7 @@ class Publishing {
     // A root that takes whole batches has no rate limit to probe for.
     if (count > 1) window_ = std::min(window_ + window_growth * count, window_max);
     // Large lines always travel singly.
-    if (batches_ && !metered_ && 2 * backlog_.lines_in_flight() >= window_) ++window_;
+    if (batches_ && !metered_ && 2 * backlog_.messages_in_flight() >= window_) ++window_;
     if (tally_.published() % window_ == 0 && window_ < window_min) ++window_;
     show_progress();
   }
@@ -478,14 +478,14 @@ class Publishing {
   bool in_durable_group_ = false;  // whose subscribers get a line once, however often it is sent
   wire::BatchWriter open_;
   ProgressBar progress_;
-  LineBacklog backlog_;
+  client::PublishBacklog backlog_;
   ResumedImport resumed_;
   boost::asio::steady_timer pause_;
   std::optional<Duration> retry_delay_;  // nothing is sent until this pause is over
   bool throttled_ = false;               // waiting lines are sent singly
   Client::Deadline subscribers_due_;     // until then, lines that find no subscriber are retried
   std::uint64_t chain_ = 1;              // of lines
-  RequestWindow requests_{requests_min, requests_max};
+  client::RequestWindow requests_{requests_min, requests_max};
   TransferWindow to_one_lines_{command_.wait ? window_min : wire::batch_count_max,
                                to_one_lines_max};
   std::size_t window_ = window_min;

@@ -12,35 +12,9 @@
 namespace canopy::tools {
 namespace {
 
-constexpr std::chrono::milliseconds reconnect_interval{100};
-constexpr std::chrono::seconds rejoin_time_max{30};
-// A daemon that drops a new connection this soon would do so again: only its successor is accepted.
-constexpr std::chrono::seconds connection_life_min{1};
 constexpr std::chrono::seconds single_probe_time_max{2};
 
 }  // namespace
-
-bool is_outage(const Failure& failure) {
-  return failure.disconnected() || failure.code() == static_cast<unsigned>(errc::shutting_down);
-}
-
-bool is_temporary(const Failure& failure) {
-  switch (static_cast<errc>(failure.code())) {
-    case errc::not_active:
-    case errc::timed_out:
-    case errc::queue_full:
-    case errc::unreachable:
-    case errc::lost_root:
-    case errc::unavailable:
-    case errc::no_storage: return true;
-    default: return false;
-  }
-}
-
-bool Reconnector::may_retry(const Failure& failure) const {
-  return is_temporary(failure) && reconnected_at_ != Clock::time_point() &&
-         Clock::now() - reconnected_at_ < window_;
-}
 
 bool Reconnector::recover(const Failure& cause, DaemonService service, const Stop& stop,
                           Client::Deadline limit) {
@@ -71,26 +45,22 @@ bool Reconnector::await_daemon(const Failure& cause, DaemonService service, cons
                                Client::Deadline limit, std::string& expiry) {
   if (!enabled() || !is_outage(cause)) return false;
   announce(cause);
-  const bool has_new_token = cause.code() == static_cast<unsigned>(errc::denied);
-  const bool flapping = !has_new_token && Clock::now() - reconnected_at_ < connection_life_min;
+  window_.begin(cause, Clock::now());
   const Stop stopped = [&] { return (stop && stop()) || (limit && Clock::now() >= *limit); };
-  bool seen_joining = false;
-  for (auto until = window_end(); Clock::now() < until;) {
+  while (Clock::now() < window_.deadline()) {
+    const Clock::time_point until = window_.deadline();
     const control::Status status = probe(stopped, std::min(until, limit.value_or(until)));
     if (stopped()) return false;
-    const bool joining = status.state() == "joining";
-    const bool ready = status.state() == "active" || (joining && service == DaemonService::queues);
-    if (ready && !(flapping && status.self().incarnation() == incarnation_)) {
+    if (window_.accepts(status, service, Clock::now())) {
       note_reconnected(status);
       return true;
     }
-    if (joining && !std::exchange(seen_joining, true))
-      until = std::max(until, Clock::now() + rejoin_time_max);
-    wait_until(Clock::now() + reconnect_interval);
+    wait_until(Clock::now() + client::reconnect_interval);
   }
-  expiry = seen_joining ? "the daemon came back, but has not entered the ring: see its log"
-                        : fmt::format("the daemon did not come back within {} (--reconnect)",
-                                      format_duration(window_));
+  expiry = window_.saw_joining()
+               ? "the daemon came back, but has not entered the ring: see its log"
+               : fmt::format("the daemon did not come back within {} (--reconnect)",
+                             format_duration(window()));
   return false;
 }
 
@@ -100,8 +70,8 @@ bool Reconnector::try_reconnect(const Stop& stop) {
   announce(client_.hangup());
   const control::Status status = probe(stop, start + single_probe_time_max);
   // Attempts that take long leave most of the time to the command.
-  next_try_ = Clock::now() + reconnect_interval + 4 * (Clock::now() - start);
-  if (status.state() != "active") {
+  next_try_ = Clock::now() + client::reconnect_interval + 4 * (Clock::now() - start);
+  if (!client::is_ready(status, DaemonService::groups)) {
     client_.disconnect();
     return false;
   }
@@ -116,8 +86,7 @@ void Reconnector::announce(const Failure& cause) {
 }
 
 void Reconnector::note_reconnected(const control::Status& status) {
-  reconnected_at_ = Clock::now();
-  incarnation_ = status.self().incarnation();
+  window_.reconnected(status, Clock::now());
   announced_ = false;
   complain("reconnected");
 }

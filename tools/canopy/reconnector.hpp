@@ -6,29 +6,24 @@
 #include <optional>
 
 #include "canopy/client.hpp"
+#include "overlay/client/connection/reconnecting.hpp"
 
 namespace canopy::tools {
 
-// Queues work as soon as the daemon listens. Groups also need it to be in the ring.
-enum class DaemonService { groups, queues };
-
-// Whether the daemon has gone, or is shutting down.
-bool is_outage(const Failure& failure);
-// Whether the daemon is running, and the same request may succeed later.
-bool is_temporary(const Failure& failure);
+using client::DaemonService;
 
 class Reconnector {
  public:
   using Clock = std::chrono::steady_clock;
   using Stop = std::function<bool()>;
-  static constexpr std::chrono::milliseconds retry_pause{250};
+  static constexpr std::chrono::milliseconds retry_pause = client::retry_pause;
 
   // A window of 0 turns reconnecting off.
   explicit Reconnector(Client& client, Duration window = {}) : client_(client), window_(window) {}
 
-  bool enabled() const noexcept { return window_ != Duration(); }
-  Duration window() const noexcept { return window_; }
-  Clock::time_point window_end() const { return Clock::now() + window_; }
+  bool enabled() const noexcept { return window() != Duration(); }
+  Duration window() const noexcept { return window_.length(); }
+  Clock::time_point window_end() const { return Clock::now() + window(); }
 
   // Runs the client's event loop until a new connection is ready for `service`. The caller must
   // then start its requests again. Returns false if `cause` is no outage, if the window or `limit`
@@ -40,7 +35,7 @@ class Reconnector {
   bool try_reconnect(const Stop& stop);
 
   // Whether the failure is temporary, and the window has not expired since the last reconnection.
-  bool may_retry(const Failure& failure) const;
+  bool may_retry(const Failure& failure) const { return window_.may_retry(failure, Clock::now()); }
   // Runs the client's event loop for `retry_pause`.
   void pause() { wait_until(Clock::now() + retry_pause); }
 
@@ -70,12 +65,9 @@ class Reconnector {
   void wait_until(Clock::time_point until);
 
   Client& client_;
-  Duration window_;
+  client::ReconnectWindow window_;
   bool announced_ = false;  // the present outage
   Clock::time_point next_try_;
-  // Of the previous reconnection.
-  Clock::time_point reconnected_at_;
-  std::uint64_t incarnation_ = 0;
 };
 
 }  // namespace canopy::tools

@@ -14,6 +14,8 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "io/descriptors.hpp"
+
 namespace canopy::net {
 
 namespace asio = boost::asio;
@@ -158,6 +160,8 @@ class LocalConnect : public std::enable_shared_from_this<LocalConnect> {
 
  private:
   void connect() {
+    error_code ignored;  // connecting meets the same error
+    open_socket(socket_, Local(), ignored);
     socket_.async_connect(Local::endpoint(path_), [self = shared_from_this()](error_code error) {
       // The daemon's queue of callers is full: it works them off.
       if (error == asio::error::try_again)

@@ -4,8 +4,8 @@
 
 #include <canopy/node.hpp>
 
+#include "overlay/client/shared_queue.hpp"
 #include "overlay/node/anycast_handler.hpp"
-#include "overlay/node/shared_queue.hpp"
 #include "overlay/node/start_operation.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
 

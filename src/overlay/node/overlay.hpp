@@ -28,6 +28,7 @@
 #include "io/mailbox.hpp"
 #include "io/operation.hpp"
 #include "io/timer_queue.hpp"
+#include "overlay/client/shared_queue.hpp"
 #include "overlay/links/links.hpp"
 #include "overlay/node/bootstrap/bootstrap.hpp"
 #include "overlay/node/bootstrap/name_guard.hpp"
@@ -43,7 +44,6 @@
 #include "overlay/node/inspector.hpp"
 #include "overlay/node/peer_tls.hpp"
 #include "overlay/node/shared_index.hpp"
-#include "overlay/node/shared_queue.hpp"
 #include "overlay/node/traffic_survey.hpp"
 #include "overlay/peer/peer.hpp"
 

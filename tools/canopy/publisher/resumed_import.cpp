@@ -39,7 +39,7 @@ std::string_view line_payload(const Buffer& content) {
 }  // namespace
 
 void ResumedImport::note(std::uint64_t number, std::uint32_t count,
-                         const control::Published& outcome, const LineBacklog& backlog) {
+                         const control::Published& outcome, const client::PublishBacklog& backlog) {
   if (!outcome.duplicate()) first_new_ = std::min(first_new_, number);
   if (number >= first_new_ || number <= last_.number) return;
   const auto line = [&](std::uint32_t offset) {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "canopy/commands.hpp"
-#include "canopy/publisher/line_backlog.hpp"
+#include "overlay/client/connection/publish_backlog.hpp"
 
 namespace canopy::tools {
 
@@ -11,7 +11,7 @@ class ResumedImport {
  public:
   // The lines must still be in flight.
   void note(std::uint64_t number, std::uint32_t count, const control::Published& outcome,
-            const LineBacklog& backlog);
+            const client::PublishBacklog& backlog);
   // Reads the first and last skipped line from the log, and throws Failure if either shows such a
   // case. A line that cannot be read passes.
   void verify(Context& context, const wire::GroupName& group, const PublishCommand& command) const;

@@ -13,8 +13,8 @@
 #include "canopy/output.hpp"
 #include "canopy/publisher/line_tally.hpp"
 #include "canopy/queues/queue_commands.hpp"
-#include "canopy/request_window.hpp"
 #include "io/clock.hpp"
+#include "overlay/client/connection/request_window.hpp"
 
 namespace canopy::tools {
 
@@ -120,8 +120,8 @@ class SendingLines {
         members_(common_members(command)),
         attribute_bytes_(attribute_bytes(command)),
         window_(name_of(command.queue).ends_with(".fifo")
-                    ? RequestWindow(1, 1)
-                    : RequestWindow(batches_min, batches_max, unanswered_bytes_min)) {}
+                    ? client::RequestWindow(1, 1)
+                    : client::RequestWindow(batches_min, batches_max, unanswered_bytes_min)) {}
 
   int run() {
     try {
@@ -221,7 +221,8 @@ class SendingLines {
 
   void start(std::uint64_t first) {
     const Batch& batch = batches_.at(first);
-    const RequestWindow::Ticket ticket = window_.sent(batch.request.size(), net::mono_now());
+    const client::RequestWindow::Ticket ticket =
+        window_.sent(batch.request.size(), net::mono_now());
     queues_.start("SendMessageBatch", batch.request,
                   [this, first, ticket](const QueueReply& reply) {
                     window_.answered(ticket, net::mono_now());
@@ -328,7 +329,7 @@ class SendingLines {
   const InputLimit limit_;
   const json::object members_;
   const std::size_t attribute_bytes_;
-  RequestWindow window_;
+  client::RequestWindow window_;
   LineReader* lines_ = nullptr;
   bool ended_ = false;  // of the input
   json::array entries_;

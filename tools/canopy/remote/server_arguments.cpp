@@ -29,7 +29,7 @@ void ServerArguments::declare(cli::Command& program) {
       .value_name("FILE");
 }
 
-std::optional<ServerAddress> ServerArguments::resolve(std::string& control) const {
+std::optional<client::ServerAddress> ServerArguments::resolve(std::string& control) const {
   if (url_ && !control.empty()) throw UsageError("give either --server or --control");
   std::string url = url_.value_or("");
   if (!url_ && control.empty()) {
@@ -45,10 +45,10 @@ std::optional<ServerAddress> ServerArguments::resolve(std::string& control) cons
       throw UsageError("--server-token-file and --server-ca need --server or CANOPY_SERVER");
     return std::nullopt;
   }
-  ServerAddress server = parse_server_url(url, url_ ? "--server" : "CANOPY_SERVER");
+  client::ServerAddress server = client::parse_server_url(url, url_ ? "--server" : "CANOPY_SERVER");
   if (!server.tls && !ca_file_.empty()) throw UsageError("--server-ca needs an https:// URL");
   server.ca_file = ca_file_.empty() ? variable_or_empty("CANOPY_SERVER_CA") : ca_file_;
-  server.token = read_server_token(token_file_);
+  server.token = client::read_server_token(token_file_);
   server.token_file = token_file_;
   return server;
 }

@@ -4,8 +4,8 @@
 #include <optional>
 #include <string>
 
-#include "canopy/remote/server_address.hpp"
 #include "common/cli.hpp"
+#include "overlay/client/connection/server_address.hpp"
 
 namespace canopy::tools {
 
@@ -15,7 +15,7 @@ class ServerArguments {
 
   // `control` is the value of --control, and is filled from CANOPY_CONTROL if that applies. An
   // option overrides both variables. Returns nothing for a local daemon. Throws UsageError.
-  std::optional<ServerAddress> resolve(std::string& control) const;
+  std::optional<client::ServerAddress> resolve(std::string& control) const;
 
  private:
   std::optional<std::string> url_;

@@ -13,10 +13,6 @@ std::size_t counted_bytes(const Backlog::Entry& entry) {
 
 }  // namespace
 
-std::uint32_t message_count(const control::Answer& answer) {
-  return answer.has_message() ? 1 : answer.message_batch().count();
-}
-
 void Backlog::push(Entry entry) {
   bytes_ += counted_bytes(entry);
   entries_.push_back(std::move(entry));

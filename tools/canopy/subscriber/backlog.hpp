@@ -48,7 +48,4 @@ class Backlog {
   bool paused_ = false;
 };
 
-// How many messages the answer carries.
-std::uint32_t message_count(const control::Answer& answer);
-
 }  // namespace canopy::tools

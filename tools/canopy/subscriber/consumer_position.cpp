@@ -41,8 +41,8 @@ void ConsumerPosition::commit_later() {
     if (error || finishing_) return;
     timer_set_ = false;
     pass_consumed();
-    if (uncommitted_ && !committing_ && !client_.hung_up()) send();
-    if (uncommitted_ || committing_ || !marks_.empty()) commit_later();
+    if (commits_.is_due() && !client_.hung_up()) send();
+    if (!commits_.is_stored() || !marks_.empty()) commit_later();
   });
 }
 
@@ -51,24 +51,18 @@ void ConsumerPosition::pass_consumed() {
   const std::uint64_t consumed = output_.consumed();
   const std::uint64_t limit = consumed == output_.appended() ? consumed + 1 : consumed;
   for (; !marks_.empty() && marks_.front().output_end < limit; marks_.pop_front())
-    move_to(marks_.front().position);
-}
-
-void ConsumerPosition::move_to(const StreamPosition& position) {
-  uncommitted_ |= std::exchange(position_, position) != position;
+    commits_.move_to(marks_.front().position);
 }
 
 void ConsumerPosition::send() {
+  const StreamPosition reached = commits_.begin();
   control::StreamPosition& position = *request_.header.mutable_commit()->mutable_position();
-  position.set_epoch(position_->epoch);
-  position.set_sequence(position_->sequence);
-  uncommitted_ = false;
-  committing_ = true;
+  position.set_epoch(reached.epoch);
+  position.set_sequence(reached.sequence);
   refusal_.reset();
   client_.start(request_, [this](const control::AnswerEnvelope& answer, bool) {
-    committing_ = false;
-    if (!answer.header.has_failure()) return;
-    uncommitted_ = true;
+    if (!answer.header.has_failure()) return commits_.succeeded();
+    commits_.failed();
     const control::Failure& failure = answer.header.failure();
     refusal_.emplace(failure.text(), failure.error(), failure.cause());
   });
@@ -77,7 +71,7 @@ void ConsumerPosition::send() {
 void ConsumerPosition::await_answer() {
   using Clock = std::chrono::steady_clock;
   const auto deadline = Clock::now() + commit_time_max;
-  const auto answered = [this] { return !committing_; };
+  const auto answered = [this] { return !commits_.is_in_flight(); };
   while (!client_.run(answered, Clock::now() + std::chrono::milliseconds(50)))
     if (Clock::now() >= deadline || stop_overdue(commit_stop_grace))
       throw Failure("timed out waiting for the storage", static_cast<unsigned>(errc::timed_out));
@@ -88,7 +82,7 @@ void ConsumerPosition::store() {
   while (true) {
     try {
       await_answer();
-      if (!uncommitted_) return;
+      if (commits_.is_stored()) return;
       send();
       await_answer();
       if (refusal_) throw Failure(*refusal_);
@@ -102,7 +96,7 @@ void ConsumerPosition::store() {
 
 void ConsumerPosition::processed(std::uint64_t epoch, std::uint64_t sequence,
                                  Client::Deadline deadline) {
-  move_to({epoch, sequence});
+  commits_.move_to({epoch, sequence});
   for (bool first = true;; first = false) {
     try {
       return store();

@@ -8,6 +8,7 @@
 #include "canopy/client.hpp"
 #include "canopy/reconnector.hpp"
 #include "canopy/subscriber/subscriber_output.hpp"
+#include "overlay/client/connection/commit_tracker.hpp"
 
 namespace canopy::tools {
 
@@ -32,7 +33,7 @@ class ConsumerPosition {
   void processed(std::uint64_t epoch, std::uint64_t sequence, Client::Deadline deadline);
 
   // The client has forgotten its requests.
-  void reconnected() { uncommitted_ |= std::exchange(committing_, false); }
+  void reconnected() { commits_.failed(); }
   // Commits what the reader has taken. Throws Failure.
   void finish();
 
@@ -44,7 +45,6 @@ class ConsumerPosition {
 
   void commit_later();
   void pass_consumed();
-  void move_to(const StreamPosition& position);
   void send();
   void await_answer();
   void store();
@@ -55,10 +55,8 @@ class ConsumerPosition {
   control::RequestEnvelope request_;
   boost::asio::steady_timer timer_;
   std::deque<Mark> marks_;  // of the output that the reader has not taken
-  std::optional<StreamPosition> position_;
+  client::CommitTracker commits_;
   std::optional<Failure> refusal_;  // of the latest commit
-  bool uncommitted_ = false;
-  bool committing_ = false;
   bool timer_set_ = false;
   bool finishing_ = false;
 };

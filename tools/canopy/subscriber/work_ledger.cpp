@@ -16,36 +16,11 @@ constexpr auto outcome_stop_limit = stop_time_max - std::chrono::milliseconds(50
 }  // namespace
 
 std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) {
-  std::uint32_t count = 0;
-  if (answer.has_message_batch()) {
-    count = account.shares ? answer.message_batch().count() : 0;
-  } else if (answer.has_message()) {
-    count = account.shares || answer.message().anycast() ? 1 : 0;
-  } else if (answer.has_joined()) {
-    account.state = answer.joined().takes_work_back() ? State::open : State::own;
-    account.join = answer.id();
-    account.earlier = account.received;
-  } else if (answer.recall() && account.state == State::open) {
-    account.state = State::recalled;
+  const std::uint32_t count = account.note(answer);
+  if (answer.recall() && account.state == State::recalled)
     recalled_at_ = recalled_at_.value_or(Clock::now());
-  } else if (answer.has_handed_back() && account.state != State::own) {
-    // The daemon has not waited for this command.
-    if (account.state != State::asked) account.claimed = std::max(account.started, account.earlier);
-    account.passed_on += answer.handed_back().passed_on();
-    account.discarded += answer.handed_back().discarded();
-    if (answer.handed_back().kept()) {
-      keep(account);
-    } else {
-      account.state = State::returned;
-      account.received = account.claimed;
-      account.set_aside.clear();
-    }
-  } else if (answer.has_failure() || answer.has_done()) {
-    account.deleted = account.state == State::open &&
-                      answer.failure().error() == static_cast<unsigned>(errc::no_such_group);
-    keep(account);
-  }
-  account.received += count;
+  if (account.state == State::returned) account.set_aside.clear();
+  if (account.state == State::own) keep(account);
   if ((count != 0 || answer.recall()) && account.state != State::own &&
       !std::exchange(active_, true))
     output_.delegate([this](control::Progress progress) { return send(std::move(progress)); });
@@ -55,15 +30,14 @@ std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) 
 
 void WorkLedger::disconnected() {
   for (Account& account : accounts_) {
-    account.deleted = false;
+    account.disconnected();
     keep(account);
   }
   recalled_at_.reset();
 }
 
 void WorkLedger::keep(Account& account) {
-  if (account.state == State::returned) return;
-  account.state = State::own;
+  account.keep();
   for (const std::string& line : std::exchange(account.set_aside, {})) {
     const std::uint64_t begin = output_.appended();
     output_.text() += line;
@@ -97,13 +71,7 @@ void WorkLedger::command_ended(Account& account) {
 
 bool WorkLedger::send(control::Progress progress) {
   pass_lines(output_.consumed());
-  for (const Account* account : changed_) {
-    if ((account->state != State::open && !account->deleted) || account->done <= account->earlier)
-      continue;
-    control::WorkDone& work = *progress.add_work();
-    work.set_join(account->join);
-    work.set_count(account->done - account->earlier);
-  }
+  for (const Account* account : changed_) account->confirm(progress);
   if (!client_.notify(control::request(&control::Request::mutable_progress, std::move(progress))))
     return false;
   for (Account* account : changed_) account->changed = false;
@@ -161,15 +129,7 @@ void WorkLedger::set_lines_aside() {
 }
 
 void WorkLedger::ask(Account& account, std::uint64_t claimed, bool may_keep) {
-  account.state = State::asked;
-  account.claimed = std::max(claimed, account.earlier);
-  control::Progress progress;
-  control::WorkDone& work = *progress.add_work();
-  work.set_join(account.join);
-  work.set_count(account.claimed - account.earlier);
-  work.set_hand_back(true);
-  work.set_may_keep(may_keep);
-  if (!send(std::move(progress))) keep(account);
+  if (!send(account.hand_back(claimed, may_keep))) keep(account);
 }
 
 void WorkLedger::read_until(const std::function<bool()>& done, Clock::time_point until) {

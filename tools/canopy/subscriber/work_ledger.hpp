@@ -8,41 +8,22 @@
 #include <vector>
 
 #include "canopy/subscriber/subscriber_output.hpp"
+#include "overlay/client/connection/work_account.hpp"
 
 namespace canopy::tools {
 
 class WorkLedger {
  public:
-  // The work of one membership. The counts continue across reconnections.
-  struct Account {
-    enum class State : std::uint8_t {
-      own,       // no daemon has a copy of the work
-      open,      // the daemon keeps what has not been confirmed
-      recalled,  // and wants it back
-      asked,     // for a hand-back, whose outcome is still to come
-      returned,  // what had not been started is no longer this command's
-    };
-
-    bool shares = false;  // every message is work
-    State state = State::own;
-    std::uint64_t join = 0;     // the request
-    std::uint64_t earlier = 0;  // received by earlier requests
-    std::uint64_t received = 0;
-    std::uint64_t started = 0;
-    std::uint64_t done = 0;
-    std::uint64_t claimed = 0;  // left out of the hand-back
-    bool changed = false;       // the daemon has not heard of `done`
-    bool deleted = false;       // its group was, and the daemon counts what is left undone
+  struct Account : client::WorkAccount {
+    bool changed = false;                     // the daemon has not heard of `done`
     std::vector<std::string> set_aside = {};  // lines, until the outcome is known
-    std::uint64_t passed_on = 0;              // these two are for the caller to report and reset
-    std::uint64_t discarded = 0;
   };
 
   // With `fixed_output`, lines are never taken out of the output, because offsets refer to it.
   WorkLedger(Client& client, SubscriberOutput& output, bool fixed_output)
       : client_(client), output_(output), fixed_output_(fixed_output) {}
 
-  Account& add_account(bool shares) { return accounts_.emplace_back(Account{shares}); }
+  Account& add_account(bool shares) { return accounts_.emplace_back(Account{{shares}}); }
 
   // Call it for each answer to a join as soon as that arrives. Returns its messages of work.
   std::uint32_t note(Account& account, const control::Answer& answer);

@@ -9,7 +9,7 @@
 
 #include <canopy/error.hpp>
 
-#include "overlay/node/shared_queue.hpp"
+#include "overlay/client/shared_queue.hpp"
 
 namespace canopy::node {
 namespace {

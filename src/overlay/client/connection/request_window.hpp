@@ -1,10 +1,10 @@
-// Limits a command's unanswered requests, both their number and their bytes. Each limit follows the
+// Limits a client's unanswered requests, both their number and their bytes. Each limit follows the
 // rate and the round trip of the answers.
 #pragma once
 
 #include "base/transfer_window.hpp"
 
-namespace canopy::tools {
+namespace canopy::client {
 
 class RequestWindow {
  public:
@@ -15,8 +15,9 @@ class RequestWindow {
   };
 
   RequestWindow(std::size_t requests_min, std::size_t requests_max,
-                std::size_t bytes_min = std::size_t{4} << 20)
-      : requests_(requests_min, requests_max), bytes_(bytes_min, std::size_t{24} << 20) {}
+                std::size_t bytes_min = std::size_t{4} << 20,
+                std::size_t bytes_max = std::size_t{24} << 20)
+      : requests_(requests_min, requests_max), bytes_(bytes_min, bytes_max) {}
 
   bool has_room() const {
     return in_flight_ < requests_.size() && bytes_in_flight_ < bytes_.size();
@@ -55,4 +56,4 @@ class RequestWindow {
   std::size_t bytes_in_flight_ = 0;
 };
 
-}  // namespace canopy::tools
+}  // namespace canopy::client

@@ -1,4 +1,4 @@
-#include "canopy/remote/server_address.hpp"
+#include "overlay/client/connection/server_address.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -9,9 +9,9 @@
 #include "base/options/option_value.hpp"
 #include "base/text_reader.hpp"
 #include "base/user_file.hpp"
-#include "canopy/failure.hpp"
+#include "overlay/client/connection/failure.hpp"
 
-namespace canopy::tools {
+namespace canopy::client {
 namespace {
 
 constexpr std::size_t server_text_bytes_max = 4096;
@@ -70,9 +70,14 @@ std::string read_server_token(const std::string& file) {
   } catch (const std::runtime_error& error) {
     throw UsageError(fmt::format("{}: {}", source, error.what()));
   }
+  text = parse_server_token(std::move(text), source);
+  if (text.empty() && !file.empty()) throw UsageError(source + ": the file is empty");
+  return text;
+}
+
+std::string parse_server_token(std::string text, const std::string& source) {
   text.erase(text.find_last_not_of(" \t\r\n") + 1);
   text.erase(0, text.find_first_not_of(" \t\r\n"));
-  if (text.empty() && !file.empty()) throw UsageError(source + ": the file is empty");
   if (!is_one_word(text))
     throw UsageError(source +
                      ": expected one token and nothing else: the first word of a line of the "
@@ -93,4 +98,4 @@ std::optional<std::string> replacement_token(const ServerAddress& server) {
   }
 }
 
-}  // namespace canopy::tools
+}  // namespace canopy::client

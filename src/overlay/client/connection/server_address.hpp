@@ -1,4 +1,4 @@
-// The daemon that --server names, with the token and the authorities to reach it.
+// A remote daemon, with the token and the authorities to reach it.
 #pragma once
 
 #include <optional>
@@ -7,7 +7,7 @@
 
 #include "base/peer.hpp"
 
-namespace canopy::tools {
+namespace canopy::client {
 
 struct ServerAddress {
   std::string url;  // as given
@@ -23,6 +23,9 @@ struct ServerAddress {
 // Reads http[s]://HOST[:PORT][/PATH]. Throws UsageError, which begins with `source`.
 ServerAddress parse_server_url(std::string_view text, std::string_view source);
 
+// Trims the text, which must be one word at most. Throws UsageError, which begins with `source`.
+std::string parse_server_token(std::string text, const std::string& source);
+
 // From the file, or else from CANOPY_SERVER_TOKEN; empty if there is neither. Throws UsageError.
 std::string read_server_token(const std::string& file);
 
@@ -30,4 +33,4 @@ std::string read_server_token(const std::string& file);
 // again.
 std::optional<std::string> replacement_token(const ServerAddress& server);
 
-}  // namespace canopy::tools
+}  // namespace canopy::client

@@ -1,12 +1,11 @@
-#include "canopy/remote/tunnel.hpp"
+#include "overlay/client/connection/tunnel.hpp"
 
 #include <cstdlib>
-#include <future>
 #include <mutex>
 #include <thread>
 
 #include <boost/asio/any_completion_handler.hpp>
-#include <boost/asio/connect.hpp>
+#include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/local/stream_protocol.hpp>
 #include <boost/asio/ssl/stream.hpp>
@@ -20,11 +19,13 @@
 
 #include "base/text/excerpt.hpp"
 #include "base/user_file.hpp"
-#include "canopy/failure.hpp"
+#include "io/descriptors.hpp"
 #include "io/pem_file.hpp"
 #include "io/signal_guard.hpp"
+#include "overlay/client/connection/failure.hpp"
+#include "overlay/links/resolver.hpp"
 
-namespace canopy::tools {
+namespace canopy::client {
 namespace {
 
 namespace asio = boost::asio;
@@ -121,8 +122,10 @@ Failure refusal_of(const ServerAddress& server, const websocket::response_type& 
 
 class Tunnel::Relay {
  public:
-  Relay(ServerAddress server, int descriptor)
-      : server_(std::move(server)), local_(io_, asio::local::stream_protocol(), descriptor) {}
+  Relay(ServerAddress server, int descriptor, Opened opened)
+      : server_(std::move(server)),
+        local_(io_, asio::local::stream_protocol(), descriptor),
+        opened_(std::move(opened)) {}
 
   ~Relay() {
     io_.stop();
@@ -134,18 +137,15 @@ class Tunnel::Relay {
   void open() {
     if (server_.tls) prepare_tls();
     const node::SignalGuard guard;  // for the resolver's thread too
-    resolver_.async_resolve(server_.endpoint.host, std::to_string(server_.endpoint.port),
-                            [this](error_code error, const auto& addresses) {
-                              error ? fail(error.message()) : connect(addresses);
-                            });
-    thread_ = std::thread([this] { io_.run(); });
-  }
-
-  void wait_until_open(Duration time_max) {
-    if (outcome_.wait_for(time_max) != std::future_status::ready)
-      throw Failure(fmt::format("cannot connect to {}: no answer in time", server_.url),
-                    static_cast<unsigned>(errc::timed_out));
-    if (const std::optional<Failure> failure = outcome_.get()) throw Failure(*failure);
+    resolver_.resolve(server_.endpoint, [this](auto, const net::Resolver::Addresses& found) {
+      if (!found) return fail(found.error().message());
+      addresses_ = *found;
+      connect(0, asio::error::host_not_found);
+    });
+    thread_ = std::thread([this] {
+      const auto work = asio::make_work_guard(io_);
+      io_.run();
+    });
   }
 
   std::string problem() const {
@@ -169,14 +169,18 @@ class Tunnel::Relay {
   }
 
   void fail(const std::string& reason) {
-    opened_.set_value(Failure(fmt::format("cannot connect to {}: {}", server_.url, reason)));
+    opened_(Failure(fmt::format("cannot connect to {}: {}", server_.url, reason)));
   }
 
-  void connect(const asio::ip::tcp::resolver::results_type& addresses) {
-    asio::async_connect(stream().socket, addresses, [this](error_code error, const auto&) {
-      if (error)
-        return opened_.set_value(
-            Failure(fmt::format("no daemon answers at {}: {}", server_.url, error.message())));
+  void connect(std::size_t index, error_code problem) {
+    if (index == addresses_.size())
+      return opened_(
+          Failure(fmt::format("no daemon answers at {}: {}", server_.url, problem.message())));
+    stream().socket.close(problem);
+    net::open_socket(stream().socket, addresses_[index].protocol(), problem);
+    if (problem) return connect(index + 1, problem);
+    stream().socket.async_connect(addresses_[index], [this, index](error_code error) {
+      if (error) return connect(index + 1, error);
       stream().socket.set_option(asio::ip::tcp::no_delay(true), error);
       if (!stream().tls) return upgrade();
       stream().tls->async_handshake(asio::ssl::stream_base::client, [this](error_code failed) {
@@ -209,12 +213,12 @@ class Tunnel::Relay {
     socket_.async_handshake(
         response_, server_.authority, server_.path + "/v1/control", [this](error_code error) {
           if (error == websocket::error::upgrade_declined)
-            return opened_.set_value(refusal_of(server_, response_));
+            return opened_(refusal_of(server_, response_));
           if (error)
             return fail(fmt::format(
                 "no HTTP response ({}): the URL must lead to a daemon's --http listener{}",
                 error.message(), server_.tls ? "" : ", with https:// if that has a certificate"));
-          opened_.set_value(std::nullopt);
+          opened_(std::nullopt);
           start();
         });
   }
@@ -278,7 +282,8 @@ class Tunnel::Relay {
   std::optional<asio::ssl::context> context_;
   asio::io_context io_{1};
   asio::local::stream_protocol::socket local_;
-  asio::ip::tcp::resolver resolver_{io_};
+  net::Resolver resolver_{io_};
+  std::vector<asio::ip::tcp::endpoint> addresses_;
   websocket::stream<ServerStream, /*deflateSupported=*/false> socket_{io_};
   websocket::response_type response_;
   asio::steady_timer timer_{io_};
@@ -287,21 +292,19 @@ class Tunnel::Relay {
   bool receiving_ = false;
   bool pinging_ = false;
   int silent_intervals_ = 0;
-  std::promise<std::optional<Failure>> opened_;
-  std::future<std::optional<Failure>> outcome_ = opened_.get_future();
+  Opened opened_;
   mutable std::mutex mutex_;
   std::string problem_;
   std::thread thread_;
 };
 
-Tunnel::Tunnel(const ServerAddress& server, int descriptor, Duration time_max)
-    : relay_(std::make_unique<Relay>(server, descriptor)) {
+Tunnel::Tunnel(const ServerAddress& server, int descriptor, Opened opened)
+    : relay_(std::make_unique<Relay>(server, descriptor, std::move(opened))) {
   relay_->open();
-  relay_->wait_until_open(time_max);
 }
 
 Tunnel::~Tunnel() = default;
 
 std::string Tunnel::problem() const { return relay_->problem(); }
 
-}  // namespace canopy::tools
+}  // namespace canopy::client

@@ -1,0 +1,38 @@
+// Where a subscription continues after a reconnection, and whether the client itself must then
+// report a loss. No I/O.
+#pragma once
+
+#include <optional>
+
+#include "overlay/wire/control_messages.hpp"
+
+namespace canopy::client {
+
+inline std::uint32_t message_count(const control::Answer& answer) {
+  return answer.has_message() ? 1 : answer.message_batch().count();
+}
+
+class ResumePoint {
+ public:
+  // Call it for every Join, when all of its other fields are set.
+  void prepare(control::Join& join);
+  // Call it for each answer as it arrives. If it returns true, unknown_loss() must follow that one.
+  bool note(const control::Answer& answer);
+  static control::AnswerEnvelope unknown_loss();
+
+  // The answers after this position were dropped, and are to come again.
+  void rewind(const std::optional<control::StreamPosition>& position) { arrived_ = position; }
+
+  bool has_joined() const noexcept { return durable_.has_value(); }
+  // Whether it is known that no log has its messages.
+  bool is_live() const noexcept { return durable_ == false; }
+  bool is_in_log() const;
+
+ private:
+  std::optional<control::StreamPosition> arrived_;
+  std::optional<bool> durable_;
+  bool has_last_ = false;  // Join.last has been answered
+  bool resumes_ = false;   // the latest Join has a position, so the daemon reports what is missing
+};
+
+}  // namespace canopy::client
