@@ -7,7 +7,7 @@
 
 namespace canopy::node {
 
-class SharedQueue final : public detail::SubscriptionState {
+class SharedQueue : public detail::SubscriptionState {
  public:
   // Every receive of this queue must have this type.
   using AsyncReceive = Operation<std::vector<Event>>;
@@ -16,6 +16,8 @@ class SharedQueue final : public detail::SubscriptionState {
       : SubscriptionState(std::move(group), std::move(options)), executor_(std::move(executor)) {}
 
   const boost::asio::any_io_executor& executor() const noexcept { return executor_; }
+  void lock() override { mutex_.lock(); }
+  void unlock() override { mutex_.unlock(); }
 
  private:
   struct RunResult {
@@ -38,8 +40,6 @@ class SharedQueue final : public detail::SubscriptionState {
     }
   };
 
-  void lock() override { mutex_.lock(); }
-  void unlock() override { mutex_.unlock(); }
   // The messages are built on the subscriber's thread, which then finds them in its cache.
   // That thread also frees the operation, and reuses its memory for the next one.
   void finish_with_run(Receive& operation, Message&& run, std::uint32_t count) override {

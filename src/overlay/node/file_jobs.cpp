@@ -162,10 +162,15 @@ class NodeEnv final : public LoopEnv {
   }
 
   void ask_restriction(OnRestriction done) override {
+    const auto tell = [done](const Problem& problem, const GroupDefinition& group) {
+      done(problem, {group.created, group.access && !group.access->publish.everybody});
+    };
+    const GroupName name{here.group, here.creator};
     node_.async_access(
-        {here.group, here.creator},
-        on_loop([done](const Problem& problem, const GroupDefinition& group) {
-          done(problem, {group.created, group.access && !group.access->publish.everybody});
+        name, on_loop([this, name, tell](const Problem& problem, const GroupDefinition& group) {
+          if (problem.code != errc::denied) return tell(problem, group);
+          // A client's token may lack the right to read the list.
+          node::PublishIntake::of(node_).restrictions(name, on_loop(tell));
         }));
   }
 

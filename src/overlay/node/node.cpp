@@ -13,7 +13,7 @@ namespace canopy {
 namespace detail {
 namespace {
 
-using node::GroupAdmin, node::Inspector, node::Messaging, node::Overlay;
+using client::Client, node::GroupAdmin, node::Inspector, node::Messaging, node::Overlay;
 
 std::size_t size_of(const Payload& payload, const Headers& headers) {
   std::size_t bytes = payload.size();
@@ -21,15 +21,28 @@ std::size_t size_of(const Payload& payload, const Headers& headers) {
   return bytes;
 }
 
-// For start_on(): calls a function of one of the overlay's parts, with the operation last.
-template <class Part, class Function, class... Arguments>
-auto calling(Part part, Function function, Arguments... arguments) {
-  return [part, function, ... held = std::move(arguments)](node::Overlay& overlay,
-                                                           const auto& operation) {
-    overlay.at_one_time(
-        [&] { std::invoke(function, std::invoke(part, overlay), held..., operation); });
+// For start_on(): one function for a peer, and one for a client.
+template <class OfPeer, class OfClient>
+auto either(OfPeer of_peer, OfClient of_client, auto... arguments) {
+  return [of_peer, of_client, ... held = std::move(arguments)]<class Host>(Host& host,
+                                                                           const auto& operation) {
+    if constexpr (std::is_same_v<Host, Overlay>)
+      std::invoke(of_peer, host, held..., operation);
+    else
+      std::invoke(of_client, host, held..., operation);
   };
 }
+
+// A function of one of the overlay's parts.
+auto in(auto part, auto function) {
+  return [part, function](Overlay& overlay, const auto&... arguments) {
+    overlay.at_one_time([&] { std::invoke(function, std::invoke(part, overlay), arguments...); });
+  };
+}
+
+constexpr auto create_group = [](Overlay& overlay, const auto&... arguments) {
+  overlay.admin().create(arguments...);
+};
 
 }  // namespace
 
@@ -37,54 +50,50 @@ NodeRef::NodeRef(std::weak_ptr<NodeCore> core, boost::asio::any_io_executor exec
     : core_(std::move(core)), executor_(std::move(executor)) {}
 
 void NodeRef::start(Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::start));
+  start_on(core_, executor_, std::move(done), 0, either(&Overlay::start, &Client::start));
 }
 
 void NodeRef::stop(Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::stop));
+  start_on(core_, executor_, std::move(done), 0, either(&Overlay::stop, &Client::stop));
 }
 
 void NodeRef::wait(Completion<> done) const {
-  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::wait));
+  start_on(core_, executor_, std::move(done), 0, either(&Overlay::wait, &Client::wait));
 }
 
 void NodeRef::create(GroupName group, GroupMode mode, Completion<> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), mode](node::Overlay& overlay, const auto& operation) {
-             overlay.admin().create(group, mode, operation);
-           });
+           either(create_group, &client::create, std::move(group), mode));
 }
 
 void NodeRef::create_with(GroupName group, CreateOptions options,
                           Completion<CreateResult> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [group = std::move(group), options = std::move(options)](node::Overlay& overlay,
-                                                                    const auto& operation) {
-             overlay.admin().create(group, options, operation);
-           });
+           either(create_group, &client::create_with, std::move(group), std::move(options)));
 }
 
 void NodeRef::access(GroupName group, Completion<GroupDefinition> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           calling(&Overlay::admin, &GroupAdmin::access, std::move(group)));
+           either(in(&Overlay::admin, &GroupAdmin::access), &client::access, std::move(group)));
 }
 
 void NodeRef::set_access(GroupName group, std::uint64_t version, AccessList access,
                          std::string secret, Completion<GroupDefinition> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           calling(&Overlay::admin, &GroupAdmin::set_access, std::move(group), version,
-                   std::move(access), std::move(secret)));
+           either(in(&Overlay::admin, &GroupAdmin::set_access), &client::set_access,
+                  std::move(group), version, std::move(access), std::move(secret)));
 }
 
 void NodeRef::delete_group(GroupName group, std::string secret, Completion<> done) const {
-  start_on(
-      core_, executor_, std::move(done), 0,
-      calling(&Overlay::admin, &GroupAdmin::delete_group, std::move(group), std::move(secret)));
+  start_on(core_, executor_, std::move(done), 0,
+           either(in(&Overlay::admin, &GroupAdmin::delete_group), &client::delete_group,
+                  std::move(group), std::move(secret)));
 }
 
 void NodeRef::join(GroupName group, JoinOptions options, Completion<Subscription> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           calling(&Overlay::messaging, &Messaging::join, std::move(group), std::move(options)));
+           either(in(&Overlay::messaging, &Messaging::join), &Client::join, std::move(group),
+                  std::move(options)));
 }
 
 void NodeRef::publish(GroupName&& group, const Payload& payload, PublishOptions&& options,
@@ -117,12 +126,14 @@ void NodeRef::request(GroupName group, Payload payload, RequestOptions options,
   auto cancelled = [weak = core_, id] {
     const auto core = weak.lock();
     if (!core || core->home.is_parent()) return;
-    core->mailbox().post_always(
-        [raw = core.get(), id] { raw->overlay().messaging().cancel_request(*id); });
+    core->mailbox().post_always([raw = core.get(), id] {
+      raw->is_client() ? raw->client().cancel_request(*id)
+                       : raw->overlay().messaging().cancel_request(*id);
+    });
   };
   start_on(core_, executor_, std::move(done), bytes,
-           calling(&Overlay::messaging, &Messaging::request, std::move(group), std::move(payload),
-                   std::move(options), id),
+           either(in(&Overlay::messaging, &Messaging::request), &Client::request, std::move(group),
+                  std::move(payload), std::move(options), id),
            std::move(cancelled));
 }
 
@@ -137,13 +148,13 @@ void NodeRef::reply(std::shared_ptr<OpenRequest> request, Payload payload, Reply
       !boost::asio::get_associated_cancellation_slot(done).is_connected() &&
       wire::encoded_size(options.headers, payload.view(), core->intake().payload_limit());
   const auto posted = start_on(core_, executor_, std::move(done), bytes,
-                               calling(&Overlay::messaging, &Messaging::reply, request,
-                                       std::move(payload), std::move(options)));
+                               either(in(&Overlay::messaging, &Messaging::reply), &Client::reply,
+                                      request, std::move(payload), std::move(options)));
   if (is_certain && posted == node::Mailbox::Posted::taken) request->make_way();
 }
 
 void NodeRef::status(Completion<NodeStatus> done) const {
-  start_on(core_, executor_, std::move(done), 0, std::mem_fn(&Overlay::status));
+  start_on(core_, executor_, std::move(done), 0, either(&Overlay::status, &client::status));
 }
 
 void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
@@ -151,37 +162,40 @@ void NodeRef::diagnose(Completion<std::vector<Finding>> done) const {
   // The overlay's thread must not wait for the disk.
   node::NodeFacts known;
   if (core && !core->home.is_parent()) known.files = core->inspect_files(node::Effort::fresh);
-  start_on(
-      core_, executor_, std::move(done), 0, [known](node::Overlay& overlay, const auto& operation) {
-        overlay.assess(node::Effort::fresh, known, [operation](auto error, node::Health health) {
-          operation->complete(error, std::move(health.assessment.findings));
-        });
-      });
+  const auto assess = [known](node::Overlay& overlay, const auto& operation) {
+    overlay.assess(node::Effort::fresh, known, [operation](auto error, node::Health health) {
+      operation->complete(error, std::move(health.assessment.findings));
+    });
+  };
+  start_on(core_, executor_, std::move(done), 0, either(assess, &client::diagnose));
 }
 
 void NodeRef::ring(Completion<Ring> done) const {
-  start_on(core_, executor_, std::move(done), 0, calling(&Overlay::inspector, &Inspector::ring));
+  start_on(core_, executor_, std::move(done), 0,
+           either(in(&Overlay::inspector, &Inspector::ring), &client::ring));
 }
 
 void NodeRef::route(Key key, Completion<Route> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           calling(&Overlay::inspector, &Inspector::route, key));
+           either(in(&Overlay::inspector, &Inspector::route), &client::route, key));
 }
 
 void NodeRef::tree(GroupName group, std::string secret, Completion<Tree> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           calling(&Overlay::inspector, &Inspector::tree, std::move(group), std::move(secret)));
+           either(in(&Overlay::inspector, &Inspector::tree), &client::tree, std::move(group),
+                  std::move(secret)));
 }
 
 void NodeRef::member_count(GroupName group, std::string secret,
                            Completion<MemberCount> done) const {
-  start_on(
-      core_, executor_, std::move(done), 0,
-      calling(&Overlay::inspector, &Inspector::member_count, std::move(group), std::move(secret)));
+  start_on(core_, executor_, std::move(done), 0,
+           either(in(&Overlay::inspector, &Inspector::member_count), &client::member_count,
+                  std::move(group), std::move(secret)));
 }
 
 void NodeRef::groups(Completion<std::vector<GroupInfo>> done) const {
-  start_on(core_, executor_, std::move(done), 0, calling(&Overlay::inspector, &Inspector::groups));
+  start_on(core_, executor_, std::move(done), 0,
+           either(in(&Overlay::inspector, &Inspector::groups), &client::groups));
 }
 
 }  // namespace detail

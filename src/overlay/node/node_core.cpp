@@ -9,6 +9,8 @@
 #include "io/clock.hpp"
 #include "io/directories.hpp"
 #include "io/listen_error.hpp"
+#include "overlay/client/client.hpp"
+#include "overlay/client/settings.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/peer/common/values.hpp"
 
@@ -48,7 +50,10 @@ Beginning to_beginning(node::FoundingStep step) {
 
 }  // namespace
 
-NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
+NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
+    : is_client_(options.client.is_set()) {
+  auto daemons = client::daemons_of(options);
+  if (options.name.empty() && is_client_) options.name = client::default_name(options);
   if (options.name.empty()) options.name = node::certified_name(options.tls);
   std::string problem = node::problem_with(options);
   if (!problem.empty()) throw StartError(problem);
@@ -71,21 +76,25 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
     group_files_.emplace(options.data_directory);
     groups = group_files_->read(net::wall_now());
     known = node::read_known_peers(options.data_directory, identity.cluster_uuid);
-    disk_loop_.emplace("canopy-disk");
+    if (!is_client_) disk_loop_.emplace("canopy-disk");
   }
   data_directory_ = options.data_directory;
   identity_ = identity;
   mailbox_ = std::make_shared<node::Mailbox>(
       overlay_loop_.context(),
       node::Mailbox::Limits{options.mailbox_calls_max, options.mailbox_bytes_max});
+  if (is_client_) {
+    start_client(executor, options, std::move(daemons));
+    return;
+  }
   try {
     overlay_ = std::make_unique<node::Overlay>(
         overlay_loop_.context(), options, hello_of(identity, options), mailbox_, executor, hooks());
   } catch (const net::ListenError& error) {
     throw StartError(error.what());
   }
-  intake_ =
-      std::make_shared<node::PublishIntake>(*overlay_, mailbox_, std::move(executor), options);
+  intake_ = std::make_shared<node::PublishIntake>(overlay_.get(), nullptr, mailbox_,
+                                                  std::move(executor), options);
   overlay_->tls().start(credentials);
   listen_address_ = format_endpoint(overlay_->bound());
   overlay_->restore(groups);
@@ -95,6 +104,27 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options) {
   if (disk_loop_) disk_loop_->start();
   overlay_loop_.start();
 }
+
+void NodeCore::start_client(const boost::asio::any_io_executor& executor,
+                            const NodeOptions& options,
+                            std::vector<client::DaemonAddress> daemons) {
+  const auto limit_payload = [this](std::size_t bytes) {
+    payload_bytes_max_ = bytes;
+    intake_->limit_payload(bytes);
+  };
+  const peer::HostHandle host{std::bind_front(&node::Mailbox::post_always, mailbox_), {}};
+  client_ = std::make_unique<client::Client>(
+      overlay_loop_.context(), options, std::move(daemons),
+      std::make_shared<peer::HostHandle>(host), executor,
+      client::Client::Hooks{std::bind_front(&NodeCore::failed, this), limit_payload});
+  intake_ =
+      std::make_shared<node::PublishIntake>(nullptr, client_.get(), mailbox_, executor, options);
+  self_ = {node::to_key(identity_.id), identity_.name, {}, identity_.incarnation, {}};
+  beginning_ = Beginning::joins;
+  overlay_loop_.start();
+}
+
+NodeCore::~NodeCore() { close(); }
 
 void NodeCore::close() {
   overlay_loop_.stop();
@@ -109,6 +139,7 @@ void NodeCore::close() {
   mailbox_->close();
   intake_->close();
   overlay_.reset();
+  client_.reset();
 }
 
 void NodeCore::reload_certificates() {

@@ -1,5 +1,5 @@
 // What a Node owns: its event loops, its mailbox, its data directory, and the
-// overlay on its loop. Thread-safe but for constructor and close().
+// overlay or the client on its loop. Thread-safe but for constructor and close().
 #pragma once
 
 #include <atomic>
@@ -14,6 +14,7 @@
 #include <canopy/node.hpp>
 #include <canopy/options.hpp>
 
+#include "base/assert.hpp"
 #include "base/error_cause.hpp"
 #include "base/process.hpp"
 #include "io/event_loop.hpp"
@@ -24,21 +25,31 @@
 #include "overlay/node/overlay.hpp"
 #include "overlay/node/publish_intake.hpp"
 
+namespace canopy::client {
+class Client;
+struct DaemonAddress;
+}  // namespace canopy::client
+
 namespace canopy::detail {
 
 class NodeCore {
  public:
   // Throws StartError.
   NodeCore(boost::asio::any_io_executor executor, NodeOptions options);
-  ~NodeCore() { close(); }
+  ~NodeCore();
 
   // Stops the threads and ends every operation. Not from one of its threads.
   void close();
 
   node::Mailbox& mailbox() noexcept { return *mailbox_; }
   node::PublishIntake& intake() noexcept { return *intake_; }
-  // On the overlay's thread only.
-  node::Overlay& overlay() noexcept { return *overlay_; }
+  bool is_client() const noexcept { return is_client_; }
+  // A node has one of these two. On the overlay's thread only.
+  client::Client& client() noexcept { return *client_; }
+  node::Overlay& overlay() noexcept {
+    CANOPY_ASSERT(!is_client_);
+    return *overlay_;
+  }
 
   const PeerInfo& self() const noexcept { return self_; }
   Beginning beginning() const noexcept { return beginning_; }
@@ -59,6 +70,8 @@ class NodeCore {
  private:
   using Kept = std::function<void(boost::system::error_code)>;
 
+  void start_client(const boost::asio::any_io_executor& executor, const NodeOptions& options,
+                    std::vector<client::DaemonAddress> daemons);
   node::OverlayHooks hooks();
   void keep(std::function<boost::system::error_code()> write, Kept kept);
   void failed(const std::string& text);
@@ -71,6 +84,8 @@ class NodeCore {
   std::optional<node::EventLoop> disk_loop_;
   std::shared_ptr<node::Mailbox> mailbox_;
   std::unique_ptr<node::Overlay> overlay_;
+  std::unique_ptr<client::Client> client_;
+  const bool is_client_;
   std::shared_ptr<node::PublishIntake> intake_;
 
   std::string data_directory_;  // empty: nothing is kept

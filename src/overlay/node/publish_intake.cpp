@@ -1,6 +1,7 @@
 #include "overlay/node/publish_intake.hpp"
 
 #include "base/prefetch.hpp"
+#include "overlay/client/queries.hpp"
 #include "overlay/node/node_core.hpp"
 #include "overlay/node/overlay.hpp"
 #include "overlay/wire/key_header.hpp"
@@ -34,7 +35,7 @@ bool same_terms(const PublishOptions& a, const PublishOptions& b) {
   return a.ack == b.ack && a.members_time == b.members_time && a.token == b.token &&
          a.chain == b.chain && a.origin == b.origin && a.only_queue_group == b.only_queue_group &&
          a.require_storage == b.require_storage && a.sender == b.sender &&
-         a.expects_reply == b.expects_reply && a.unhurried == b.unhurried;
+         a.expects_reply == b.expects_reply && a.unhurried == b.unhurried && a.key == b.key;
 }
 
 wire::Batch part_of(const wire::Batch& batch, std::uint32_t first, std::uint32_t end) {
@@ -69,16 +70,18 @@ void publish_accepted(Overlay& overlay, const GroupName& group, const wire::Batc
 
 }  // namespace
 
-PublishIntake::PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
+PublishIntake::PublishIntake(Overlay* overlay, client::Client* client,
+                             std::shared_ptr<Mailbox> mailbox,
                              boost::asio::any_io_executor executor, const NodeOptions& options)
     : overlay_(overlay),
+      client_(client),
       mailbox_(std::move(mailbox)),
       executor_(std::move(executor)),
       handler_executor_(executor_),
       limits_{options.mailbox_calls_max, options.mailbox_bytes_max},
       payload_bytes_max_(options.payload_bytes_max),
       cluster_(options.cluster),
-      index_(overlay.interest_index()) {}
+      index_(overlay ? overlay->interest_index() : nullptr) {}
 
 PublishIntake& PublishIntake::of(Node& node) { return node.core_->intake(); }
 
@@ -114,12 +117,13 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
 
   std::string name;
   std::uint64_t key = 0;
-  if (recipients == Recipients::all && goes_by_name(group, options)) {
+  if (overlay_ && recipients == Recipients::all && goes_by_name(group, options)) {
     recipients = Recipients::by_name;
     name.swap(group.name);
     key = interest::hash_key(options.key);
   }
-  options.key.clear();
+  if (overlay_) options.key.clear();
+  std::string id_text = std::exchange(options.id, {});
   const wire::NamedEntry prefix{key, name, {}};
   if (!round_) {
     round_ = spare_ ? std::move(spare_) : std::make_unique<Round>();
@@ -142,7 +146,10 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
     batch->labels = std::make_shared<wire::LogLabels>();
     batch->labels->condition = condition;
   }
-  if (has_id) {
+  if (has_id && client_) {
+    batch->ids.resize(batch->writer.count());
+    batch->ids.push_back(std::move(id_text));
+  } else if (has_id) {
     if (!batch->labels) batch->labels = std::make_shared<wire::LogLabels>();
     batch->labels->set_id(batch->writer.count(), id);
   }
@@ -199,19 +206,19 @@ std::function<void()> PublishIntake::on_executor(std::function<void()> done) con
 
 void PublishIntake::when_joins_complete(std::function<void()> done) {
   mailbox_->post_always([this, done = on_executor(std::move(done))] {
-    overlay_.messaging().head_starts().when_complete(done);
+    overlay_->messaging().head_starts().when_complete(done);
   });
 }
 
 void PublishIntake::when_joins_known(std::function<void()> done) {
   mailbox_->post_always([this, done = on_executor(std::move(done))] {
-    overlay_.messaging().head_starts().when_known(done);
+    overlay_->messaging().head_starts().when_known(done);
   });
 }
 
 void PublishIntake::when_not_created(const GroupName& group, std::function<void()> done) {
   mailbox_->post_always([this, group, done = on_executor(std::move(done))] {
-    overlay_.messaging().when_not_created(group, done);
+    overlay_->messaging().when_not_created(group, done);
   });
 }
 
@@ -219,7 +226,11 @@ void PublishIntake::restrictions(const GroupName& group, detail::Completion<Grou
   auto operation = Operation<GroupDefinition>::start(executor_, std::move(done));
   seal();
   const Mailbox::Posted posted = mailbox_->post(
-      [this, group, operation] { overlay_.admin().restrictions(group, operation); }, 0);
+      [this, group, operation] {
+        client_ ? client::restrictions(*client_, group, operation)
+                : overlay_->admin().restrictions(group, operation);
+      },
+      0);
   if (posted == Mailbox::Posted::taken) return;
   operation->fail(posted == Mailbox::Posted::full ? errc::queue_full : errc::shutting_down);
 }
@@ -237,7 +248,7 @@ PublishIntake::OpenBatch* PublishIntake::find_batch(const GroupName& group,
   if (batches.empty()) return nullptr;
   std::size_t index = batches.size() - 1;
   // With and without the default creator, a name may mean the same group.
-  if (batches[index].group.name != group.name) {
+  if (overlay_ && batches[index].group.name != group.name) {
     auto& latest = round_->latest;
     for (std::size_t& next = round_->indexed; next < batches.size(); ++next) {
       latest[hash_of(batches[next].group)] = next;
@@ -270,7 +281,7 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
     wire::BatchReader reader(batch.body.view(), batch.count);
     Headers headers;
     publish_accepted(
-        overlay_, group, batch, options, done,
+        *overlay_, group, batch, options, done,
         [&](std::uint32_t) {
           const bool fits = batch.body.size() <= payload_bytes_max_ ||
                             reader.next_payload(headers).size() <= payload_bytes_max_;
@@ -289,7 +300,9 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
 void PublishIntake::break_chain(std::uint64_t chain) {
   if (chain == 0) return;
   seal();
-  mailbox_->post_always([this, chain] { overlay_.messaging().break_chain(chain); });
+  mailbox_->post_always([this, chain] {
+    client_ ? client_->break_chain(chain) : overlay_->messaging().break_chain(chain);
+  });
 }
 
 // Releases the lock before waking the overlay's thread, which needs it at once.
@@ -332,7 +345,8 @@ void PublishIntake::run_next_round() {
     queued_bytes_ -= round.bytes;
     latest_batch_bytes_ = round.batches.front().writer.size();
     incomplete_ += round.messages;
-    if (const std::size_t batches = round.batches.size(); batches >= wide_round_batches) {
+    if (const std::size_t batches = round.batches.size();
+        overlay_ && batches >= wide_round_batches) {
       wide_round = ++wide_rounds_;
       awaited_batches_ = is_sparse(batches, round.messages) ? batches / sparse_awaited_share
                                                             : batches - batches / straggler_share;
@@ -357,12 +371,16 @@ void PublishIntake::submit_slice(std::size_t first, std::uint64_t wide_round) {
       std::min(first + (is_sparse(round.batches.size(), round.messages) ? sparse_slice_batches_max
                                                                         : slice_batches_max),
                round.batches.size());
-  overlay_.at_one_time([&] {
-    for (std::size_t i = first; i < end; ++i) {
-      prefetch(std::span(round.batches).subspan(i + 1));
-      submit(round.batches[i], wide_round);
-    }
-  });
+  if (client_) {
+    for (std::size_t i = first; i < end; ++i) submit_to_client(round.batches[i]);
+  } else {
+    overlay_->at_one_time([&] {
+      for (std::size_t i = first; i < end; ++i) {
+        prefetch(std::span(round.batches).subspan(i + 1));
+        submit(round.batches[i], wide_round);
+      }
+    });
+  }
   if (end < round.batches.size())
     return mailbox_->continue_later([this, end, wide_round] { submit_slice(end, wide_round); });
   // A later round uses its memory again.
@@ -378,12 +396,13 @@ void PublishIntake::prefetch(std::span<const OpenBatch> next) {
   prefetch_target(next[0].handlers, 1);
   prefetch_target(next[0].writer, 128);
   for (std::size_t i = 0; i < names.size(); ++i) names[i] = next[i].group.name;
-  overlay_.messaging().prefetch_publishes(names);
+  overlay_->messaging().prefetch_publishes(names);
 }
 
 void PublishIntake::end_deferral_after(Duration time) {
-  overlay_.timers().cancel(timer_);
-  timer_ = overlay_.timers().after(time, [this] {
+  TimerQueue& timers = client_ ? client_->uplink().timers() : overlay_->timers();
+  timers.cancel(timer_);
+  timer_ = timers.after(time, [this] {
     timer_ = TimerQueue::none;
     std::unique_lock lock(mutex_);
     deferring_ = false;
@@ -396,9 +415,32 @@ void PublishIntake::submit(OpenBatch& open, std::uint64_t wide_round) {
   open.handlers->intake = weak_from_this();
   open.handlers->wide_round = wide_round;
   publish_accepted(
-      overlay_, open.group, open.writer.finish(), open.options, open.handlers,
+      *overlay_, open.group, open.writer.finish(), open.options, open.handlers,
       [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; },
       open.recipients, open.labels);
+}
+
+void PublishIntake::submit_to_client(OpenBatch& open) {
+  open.handlers->intake = weak_from_this();
+  const wire::Batch batch = open.writer.finish();
+  if (!open.ids.empty()) open.ids.resize(batch.count);
+  for (std::uint32_t first = 0, end = 0; end <= batch.count; ++end) {
+    if (end < batch.count && open.handlers->commit(end)) continue;
+    if (first < end) {
+      client::Publication terms{open.group,
+                                open.options,
+                                open.recipients != Recipients::all,
+                                open.recipients == Recipients::one_when_free,
+                                open.handlers,
+                                first};
+      if (!open.ids.empty()) terms.ids.assign(open.ids.begin() + first, open.ids.begin() + end);
+      client_->publish(std::move(terms), part_of(batch, first, end));
+    }
+    if (end == batch.count) return;
+    first = end + 1;
+    client_->break_chain(open.options.chain);
+    open.handlers->report({end, 1, errc::cancelled});
+  }
 }
 
 void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {

@@ -6,7 +6,8 @@
 // cost more than sending it. After publishes to very many groups at once, they wait for those to
 // complete, or for 50 ms at most, unless the groups are too many for messages to share batches.
 //
-// Names that a pattern or queue group wants share one named batch, which keeps their order.
+// Names that a pattern or queue group wants share one named batch, which keeps their order. A
+// client does not know these names, so it batches only consecutive messages.
 //
 // Thread-safe. It uses the overlay only from mailbox calls, so it may outlive the overlay.
 #pragma once
@@ -29,13 +30,18 @@
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/log_labels.hpp"
 
+namespace canopy::client {
+class Client;
+}
+
 namespace canopy::node {
 
 class Overlay;
 
 class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
  public:
-  PublishIntake(Overlay& overlay, std::shared_ptr<Mailbox> mailbox,
+  // It serves either an overlay or a client. The functions for a daemon's sessions need an overlay.
+  PublishIntake(Overlay* overlay, client::Client* client, std::shared_ptr<Mailbox> mailbox,
                 boost::asio::any_io_executor executor, const NodeOptions& options);
 
   static PublishIntake& of(Node& node);
@@ -88,6 +94,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
     std::shared_ptr<PublishHandlers> handlers;
     Recipients recipients = Recipients::all;
     std::shared_ptr<wire::LogLabels> labels = nullptr;
+    std::vector<std::string> ids = {};  // of a client, instead of labels
   };
 
   // The batches that one mailbox call hands over.
@@ -112,9 +119,11 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   void submit_slice(std::size_t first, std::uint64_t wide_round);
   void prefetch(std::span<const OpenBatch> next);
   void submit(OpenBatch& open, std::uint64_t wide_round);
+  void submit_to_client(OpenBatch& open);
   void end_deferral_after(Duration time);
 
-  Overlay& overlay_;
+  Overlay* const overlay_;
+  client::Client* const client_;
   const std::shared_ptr<Mailbox> mailbox_;
   const boost::asio::any_io_executor executor_;
   const boost::asio::any_completion_executor handler_executor_;

@@ -3,9 +3,19 @@
 
 #include <canopy/node.hpp>
 
+#include "overlay/client/queries.hpp"
 #include "overlay/node/node_core.hpp"
 
 namespace canopy::detail {
+
+// Calls `call` with the node's overlay or client. A client lacks what takes only an overlay.
+void run_on(NodeCore& core, const auto& call, const auto& operation) {
+  if (!core.is_client()) return call(core.overlay(), operation);
+  if constexpr (requires { call(core.client(), operation); })
+    call(core.client(), operation);
+  else
+    operation->fail(errc::unsupported);
+}
 
 // Starts an operation: `call` runs on the overlay's thread, unless the node is
 // gone or its mailbox has no room for `bytes` more.
@@ -26,19 +36,20 @@ node::Mailbox::Posted start_on(const std::weak_ptr<NodeCore>& node,
   core->intake().seal();
   // The mailbox is closed before the core goes.
   const auto posted = core->mailbox().post(
-      [raw = core.get(), operation, call = std::move(call)] { call(raw->overlay(), operation); },
+      [raw = core.get(), operation, call = std::move(call)] { run_on(*raw, call, operation); },
       bytes);
   if (posted == node::Mailbox::Posted::full) operation->fail(errc::queue_full);
   if (posted == node::Mailbox::Posted::closed) operation->fail(errc::shutting_down);
   return posted;
 }
 
-// Calls perform(overlay, query, operation), which is defined in the namespace canopy::node.
+// Calls perform(host, query, operation) of the namespace canopy::node or canopy::client.
 template <class Query, class... Results>
 void NodeRef::run(Query query, Completion<Results...> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           [query = std::move(query)](node::Overlay& overlay, const auto& operation) {
-             perform(overlay, query, operation);
+           [query = std::move(query)](auto& host, const auto& operation)
+               -> decltype(perform(host, std::declval<const Query&>(), operation)) {
+             perform(host, query, operation);
            });
 }
 

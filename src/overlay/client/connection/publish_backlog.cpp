@@ -21,6 +21,12 @@ void PublishBacklog::sent(std::uint64_t first, const wire::Batch& batch) {
   messages_ += batch.count;
 }
 
+bool PublishBacklog::is_in_flight(std::uint64_t first, std::uint32_t count) const {
+  const auto after = in_flight_.upper_bound(first);
+  return count != 0 && after != in_flight_.begin() &&
+         contains(std::prev(after)->second.unanswered, number_range(first, count));
+}
+
 Buffer PublishBacklog::content(std::uint64_t message) const {
   const auto found = std::prev(in_flight_.upper_bound(message));
   return messages_of(found->second.batch, message - found->first, 1).body;

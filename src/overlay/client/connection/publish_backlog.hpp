@@ -15,6 +15,8 @@ class PublishBacklog {
  public:
   void sent(std::uint64_t first, const wire::Batch& batch);
 
+  // Whether these are one or more unanswered messages of one batch.
+  bool is_in_flight(std::uint64_t first, std::uint32_t count) const;
   // Of a message in flight.
   Buffer content(std::uint64_t message) const;
 

@@ -1,0 +1,45 @@
+#include "overlay/client/abandoned_jobs.hpp"
+
+#include "io/log.hpp"
+#include "overlay/wire/key_header.hpp"
+
+namespace canopy::client {
+namespace {
+
+struct LossLogger final : node::BatchObserver {
+  LossLogger() = default;
+  LossLogger(const LossLogger&) = delete;
+  LossLogger& operator=(const LossLogger&) = delete;
+  ~LossLogger() override {
+    if (lost != 0)
+      log::warn("{}: {} jobs were lost, because no other worker could take over", group, lost);
+  }
+  void report(node::BatchOutcome&& outcome) override {
+    if (outcome.error || outcome.first.no_subscribers) lost += outcome.count;
+  }
+
+  std::string group;
+  std::uint64_t lost = 0;
+};
+
+}  // namespace
+
+void pass_on(Publisher& publisher, const JoinOptions& member,
+             const std::vector<FeedQueue::Delivery>& jobs, std::uint64_t count) {
+  const auto logger = std::make_shared<LossLogger>();
+  for (const FeedQueue::Delivery& run : jobs) {
+    for (const Event& event : node::events_of(Message(std::get<Message>(run.event)), run.count)) {
+      if (count-- == 0) return;
+      const auto& job = std::get<Message>(event);
+      PublishOptions options{.token = member.token, .only_queue_group = member.queue_group};
+      for (const auto& [name, value] : job.headers)
+        if (name == key_header) options.key = value;
+      logger->group = job.group.name;
+      publisher.publish(
+          {job.group, std::move(options), job.anycast, false, logger},
+          {wire::encode_content(job.headers, job.payload.view(), job.payload.size()).value(), 1});
+    }
+  }
+}
+
+}  // namespace canopy::client

@@ -1,0 +1,244 @@
+#include "overlay/client/publisher.hpp"
+
+#include "base/error_cause.hpp"
+#include "base/text.hpp"
+#include "overlay/wire/log_labels.hpp"
+
+namespace canopy::client {
+namespace {
+
+// Less than ControlLimits::writes_max and write_bytes_max, so that the daemon keeps reading.
+constexpr std::size_t batches_in_flight_max = 768;
+constexpr std::size_t bytes_in_flight_max = std::size_t{24} << 20;
+constexpr std::size_t lane_share = 3;
+constexpr std::chrono::milliseconds stall_time{250};
+constexpr std::chrono::milliseconds anycast_wait_max{5000};
+constexpr std::size_t broken_chains_max = 4096;
+
+RequestWindow lane_window() {
+  constexpr std::size_t batches = batches_in_flight_max / lane_share;
+  constexpr std::size_t bytes = bytes_in_flight_max / lane_share;
+  return {batches, batches, bytes / 2, bytes};
+}
+
+bool has_long_name(const Publication& terms) { return terms.group.name.size() > max_name_size; }
+
+// The first option that needs Version.library_options, or null.
+const char* new_option_of(const Publication& terms) {
+  const PublishOptions& options = terms.options;
+  if (options.long_name && has_long_name(terms)) return "long_name";
+  if (options.origin != 0) return "origin";
+  if (options.sender != 0) return "sender";
+  return options.only_queue_group.empty() ? nullptr : "only_queue_group";
+}
+
+}  // namespace
+
+Publisher::Publisher(Uplink& uplink, std::size_t bytes_max)
+    : uplink_(uplink),
+      bytes_max_(bytes_max),
+      window_(batches_in_flight_max, batches_in_flight_max, bytes_in_flight_max) {}
+
+void Publisher::publish(Publication terms, const wire::Batch& batch) {
+  const std::uint64_t number = std::exchange(next_number_, next_number_ + batch.count);
+  Open& open =
+      open_.emplace_hint(open_.end(), number, Open{std::move(terms), batch.count, batch.count})
+          ->second;
+  if (bytes_ >= bytes_max_) return settle(number, batch.count, errc::queue_full);
+  open.bytes = sizeof(Open) + batch.body.size();
+  bytes_ += open.bytes;
+  if (open.to_one) {
+    const std::chrono::milliseconds within(control::to_ms(open.options.members_time));
+    open.deadline = net::mono_now() + (within.count() == 0 ? anycast_wait_max : within);
+    open.timer = uplink_.timers().at(open.deadline, [this, number] { expire(number); });
+  }
+  backlog_.hold(number, batch);
+  flush();
+}
+
+// The daemon ends those that are in flight.
+void Publisher::expire(std::uint64_t number) {
+  Open& open = open_.at(number);
+  open.timer = uplink_.timers().after(std::chrono::seconds(1), [this, number] { expire(number); });
+  auto unsent = backlog_.withdraw(number, open.count);
+  if (const auto lane = lanes_.find(open.group.name); lane != lanes_.end())
+    unsent.merge(lane->second.overtaken.withdraw(number, open.count));
+  for (const auto& [first, batch] : unsent) settle(first, batch.count, errc::timed_out);
+}
+
+void Publisher::flush() {
+  while (!paused_ && uplink_.is_online() && backlog_.has_waiting() && window_.has_room()) {
+    const Open& open = find(backlog_.first_waiting())->second;
+    if (const auto lane = lanes_.find(open.group.name);
+        lane != lanes_.end() && !lane->second.window.has_room()) {
+      if (!overtake(lane->second, open)) return;
+      continue;
+    }
+    const bool singly =
+        has_long_name(open) || (!open.ids.empty() && !uplink_.version().library_options());
+    const auto [number, batch] = backlog_.take_waiting(singly);
+    const error_code error = refusal(number, open);
+    error ? settle(number, batch.count, error) : send(number, batch);
+  }
+}
+
+// Sets the first waiting batch aside, if its full lane has stalled.
+bool Publisher::overtake(Lane& lane, const Open& open) {
+  if (open.options.chain != 0 || open.options.sender != 0) return false;
+  if (net::mono_now() >= lane.answered_at + stall_time) {
+    const auto [number, batch] = backlog_.take_waiting(false);
+    lane.overtaken.hold(number, batch);
+    return true;
+  }
+  if (std::exchange(watches_stall_, true)) return false;
+  uplink_.timers().at(lane.answered_at + stall_time, [this] {
+    watches_stall_ = false;
+    flush();
+  });
+  return false;
+}
+
+void Publisher::restore_overtaken(Lane& lane) {
+  while (lane.overtaken.has_waiting()) {
+    const auto [number, batch] = lane.overtaken.take_waiting(false);
+    backlog_.hold(number, batch);
+  }
+}
+
+error_code Publisher::refusal(std::uint64_t number, const Open& open) const {
+  if (const auto broken = broken_chains_.find(open.options.chain);
+      broken != broken_chains_.end() && number >= broken->second)
+    return errc::chain_broken;
+  const char* const option = uplink_.version().library_options() ? nullptr : new_option_of(open);
+  return option ? too_old_for(option) : error_code();
+}
+
+void Publisher::send(std::uint64_t number, const wire::Batch& batch) {
+  const MonoTime now = net::mono_now();
+  const auto lane =
+      lanes_.try_emplace(find(number)->second.group.name, Lane{lane_window(), now}).first;
+  const Sent sent{number, batch.count, lane, lane->second.window.sent(batch.body.size(), now),
+                  window_.sent(batch.body.size(), now)};
+  backlog_.sent(number, batch);
+  try {
+    uplink_.connection().start(request_for(number, batch),
+                               std::bind_front(&Publisher::on_answer, this, sent));
+  } catch (const Failure&) {
+    control::Failure failure;
+    failure.set_error(static_cast<std::uint32_t>(errc::too_large));
+    on_answer(sent, control::make_answer(failure), false);
+  }
+}
+
+control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire::Batch& batch) {
+  const auto& [first, open] = *find(number);
+  const PublishOptions& options = open.options;
+  control::RequestEnvelope request{{}, batch.body};
+  control::Publish& out = has_long_name(open) ? *request.header.mutable_publish()
+                                              : *request.header.mutable_publish_batch();
+  out.mutable_group()->set_name(open.group.name);
+  out.mutable_group()->set_creator(open.group.creator);
+  out.set_count(batch.count);
+  out.set_ack(static_cast<std::uint32_t>(options.require_storage ? std::max(options.ack, Ack::root)
+                                                                 : options.ack));
+  out.set_members_time_ms(control::to_ms(options.members_time));
+  if (open.to_one && out.members_time_ms() != 0)
+    out.set_members_time_ms(std::max(
+        1U, control::to_ms(
+                std::chrono::ceil<std::chrono::milliseconds>(open.deadline - net::mono_now()))));
+  out.set_to_one(open.to_one);
+  out.set_wait_for_member(open.wait_for_member);
+  if (!options.token.empty()) out.set_token(options.token);
+  if (!options.key.empty()) out.set_key(options.key);
+  if (!options.only_queue_group.empty()) out.set_only_queue_group(options.only_queue_group);
+  out.set_chain(options.chain);
+  out.set_require_storage(options.require_storage);
+  out.set_long_name(options.long_name);
+  out.set_origin(options.origin);
+  out.set_sender(options.sender);
+  out.set_expects_reply(options.expects_reply);
+  out.set_unhurried(options.unhurried);
+  if (open.ids.empty()) return request;
+  if (batch.count == 1) {
+    out.set_id(open.ids[number - first]);
+    return request;
+  }
+  wire::LogLabels labels;
+  for (std::uint32_t i = 0; i < batch.count; ++i)
+    labels.set_id(i, wire::hash_publish_id(open.ids[number - first + i]));
+  out.set_id_hashes(std::move(labels.ids));
+  return request;
+}
+
+void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more) {
+  if (const auto* part = control::get_if<control::BatchOutcome>(answer))
+    on_outcome(sent.number + part->offset(), part->count(), part->published(), part->failure());
+  else
+    on_outcome(sent.number, sent.count, answer.header.published(), answer.header.failure());
+  if (more) return;
+  Lane& lane = sent.lane->second;
+  lane.answered_at = net::mono_now();
+  lane.window.answered(sent.of_lane, lane.answered_at);
+  window_.answered(sent.of_all, lane.answered_at);
+  restore_overtaken(lane);
+  if (lane.window.in_flight() == 0) lanes_.erase(sent.lane);
+}
+
+void Publisher::on_outcome(std::uint64_t number, std::uint32_t count,
+                           const control::Published& published, const control::Failure& failure) {
+  if (!backlog_.is_in_flight(number, count)) return;
+  if (uplink_.note_shutdown(failure) || (uplink_.is_leaving() && is(failure, errc::chain_broken)))
+    return backlog_.retry(number, count);
+  backlog_.settle(number, count);
+  PublishResult first = value_of(published);
+  first.retry_after = std::chrono::milliseconds(failure.retry_after_ms());
+  error_code error = failure.error() == 0 ? error_code() : error_of(failure);
+  // Daemons up to 6ba68a43 ignore the option.
+  if (!error && !first.persisted && find(number)->second.options.require_storage)
+    error = explained(errc::no_storage, ErrorCause::not_stored);
+  settle(number, count, error, std::move(first));
+}
+
+void Publisher::settle(std::uint64_t number, std::uint32_t count, error_code error,
+                       PublishResult first) {
+  const auto found = find(number);
+  Open& open = found->second;
+  if (error) break_chain(open.options.chain, number);
+  open.done->report({open.offset + static_cast<std::uint32_t>(number - found->first), count, error,
+                     std::move(first)});
+  open.unsettled -= count;
+  if (open.unsettled != 0) return;
+  uplink_.timers().cancel(open.timer);
+  bytes_ -= open.bytes;
+  open_.erase(found);
+}
+
+void Publisher::break_chain(std::uint64_t chain, std::uint64_t number) {
+  if (chain == 0) return;
+  const auto [entry, is_new] = broken_chains_.emplace(chain, number);
+  entry->second = std::min(entry->second, number);
+  if (is_new) broken_order_.push(chain);
+  if (broken_order_.size() > broken_chains_max) broken_chains_.erase(broken_order_.pop());
+}
+
+void Publisher::on_offline() {
+  paused_ = true;
+  backlog_.retry_all();
+  for (auto& [name, lane] : lanes_) restore_overtaken(lane);
+  lanes_.clear();
+  window_.clear();
+}
+
+void Publisher::resume() {
+  paused_ = false;
+  flush();
+}
+
+void Publisher::fail_all(error_code error) {
+  while (backlog_.has_waiting()) {
+    const auto [number, batch] = backlog_.take_waiting(false);
+    settle(number, batch.count, error);
+  }
+}
+
+}  // namespace canopy::client

@@ -1,0 +1,97 @@
+// Sends a client's batches to its daemon in their order, and again after a reconnection, until each
+// message has an outcome.
+//
+// One group gets a third of the window at most. If it stalls there, other groups overtake it,
+// except within a chain or a sender. For the node's thread.
+#pragma once
+
+#include "base/fifo.hpp"
+#include "overlay/client/connection/publish_backlog.hpp"
+#include "overlay/client/connection/request_window.hpp"
+#include "overlay/client/uplink.hpp"
+#include "overlay/peer/common/batch_outcome.hpp"
+
+namespace canopy::client {
+
+// What the messages of a batch share.
+struct Publication {
+  GroupName group;
+  PublishOptions options;
+  bool to_one = false;
+  bool wait_for_member = false;
+  node::BatchObserverRef done = {};
+  std::uint32_t offset = 0;           // of the first message, for `done`
+  std::vector<std::string> ids = {};  // empty, or one for each message
+};
+
+class Publisher {
+ public:
+  // While `bytes_max` lack an outcome, further batches fail with queue_full.
+  Publisher(Uplink& uplink, std::size_t bytes_max);
+
+  void publish(Publication terms, const wire::Batch& batch);
+  // What is published to this chain from now on fails.
+  void break_chain(std::uint64_t chain) { break_chain(chain, next_number_); }
+
+  // Nothing is sent between on_offline() and resume(). Also call resume() after each answer.
+  void on_offline();
+  void resume();
+  // Only while it is offline.
+  void fail_all(error_code error);
+  bool is_settled() const noexcept { return open_.empty(); }
+
+ private:
+  // The batches of one group that are in flight.
+  struct Lane {
+    RequestWindow window;
+    MonoTime answered_at;
+    PublishBacklog overtaken = {};
+  };
+
+  struct Open : Publication {
+    std::uint32_t count = 0;
+    std::uint32_t unsettled = 0;
+    std::size_t bytes = 0;
+    MonoTime deadline = never;  // for sending an anycast
+    node::TimerQueue::Entry timer = node::TimerQueue::none;
+  };
+
+  struct Sent {
+    std::uint64_t number = 0;
+    std::uint32_t count = 0;
+    std::map<std::string, Lane>::iterator lane;
+    RequestWindow::Ticket of_lane;
+    RequestWindow::Ticket of_all;
+  };
+
+  auto find(std::uint64_t number) { return std::prev(open_.upper_bound(number)); }
+  void flush();
+  bool overtake(Lane& lane, const Open& open);
+  void restore_overtaken(Lane& lane);
+  error_code refusal(std::uint64_t number, const Open& open) const;
+  void send(std::uint64_t number, const wire::Batch& batch);
+  control::RequestEnvelope request_for(std::uint64_t number, const wire::Batch& batch);
+  void on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more);
+  void on_outcome(std::uint64_t number, std::uint32_t count, const control::Published& published,
+                  const control::Failure& failure);
+  void settle(std::uint64_t number, std::uint32_t count, error_code error,
+              PublishResult first = {});
+  void expire(std::uint64_t number);
+  void break_chain(std::uint64_t chain, std::uint64_t number);
+
+  Uplink& uplink_;
+  const std::size_t bytes_max_;
+  std::map<std::uint64_t, Open> open_;  // by the number of the first message
+  PublishBacklog backlog_;
+  RequestWindow window_;
+  std::map<std::string, Lane> lanes_;
+  // The number from which each is broken. The next daemon would not know.
+  std::map<std::uint64_t, std::uint64_t> broken_chains_;
+  Fifo<std::uint64_t> broken_order_;
+  std::uint64_t next_number_ = 1;
+  std::size_t bytes_ = 0;
+  bool paused_ = true;
+  bool watches_stall_ = false;
+};
+
+}  // namespace canopy::client
