@@ -15,7 +15,7 @@ target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
 target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
 
 # What `scripts/test PATH` builds for the Python tests of each folder.
-set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c canopy-sim canopy-bench)
+set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c canopy-sim canopy-bench client_test)
 set(CANOPY_SCRIPT_TARGETS_embedding canopyd canopy canopy_c guest coroutines_example
   embedding_example)
 set(CANOPY_SCRIPT_TARGETS_gateway canopyd canopy gateway_test_server)
@@ -32,6 +32,12 @@ foreach(library IN LISTS libraries)
 endforeach()
 if(TARGET files_test)
   target_link_libraries(files_test PRIVATE canopy_node)
+endif()
+if(TARGET client_test)
+  target_sources(client_test PRIVATE system/lib/client.cpp system/lib/cluster.cpp
+    system/lib/process.cpp)
+  target_link_libraries(client_test PRIVATE canopy_node)
+  add_dependencies(client_test canopyd)
 endif()
 add_subdirectory(sim)
 add_subdirectory(gateway)
@@ -60,6 +66,7 @@ if(TEST compat.mixed_ring_test)
   # These tests may have to build the releases first.
   set_tests_properties(compat.mixed_files_test compat.mixed_gateways_test compat.mixed_interest_test
     compat.mixed_client_test compat.mixed_ring_test compat.mixed_stream_test compat.package_upgrade_test
+    compat.released_daemon_client_test
     compat.replaced_hosts_test compat.rolling_restart_test PROPERTIES TIMEOUT 2400)
 endif()
 if(TEST system.procedures_test)
@@ -130,7 +137,7 @@ canopy_test_headers(canopy_test_std_headers
 canopy_test_headers(canopy_test_asio_headers
   HEADERS ${CANOPY_ASIO_HEADERS}
   TESTS io_test links_test node_test storage_test gateway_test clients_test tools_test system_test
-    compat_test web_test)
+    compat_test web_test client_test)
 
 # These compute for minutes.
 canopy_link_first(scribe_test base proto wire pastry scribe)

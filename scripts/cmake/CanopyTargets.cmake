@@ -130,7 +130,7 @@ endif()
 
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
 set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients nats web tools
-  system compat embedding)
+  system compat embedding client)
 
 # canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
 #              [LIBS <target>...] [PROGRAMS <target>...])

@@ -15,7 +15,7 @@ struct LossLogger final : node::BatchObserver {
       log::warn("{}: {} jobs were lost, because no other worker could take over", group, lost);
   }
   void report(node::BatchOutcome&& outcome) override {
-    if (outcome.error || outcome.first.no_subscribers) lost += outcome.count;
+    if (!outcome.error && !outcome.first.no_subscribers) lost -= outcome.count;
   }
 
   std::string group;
@@ -34,6 +34,7 @@ void pass_on(Publisher& publisher, const JoinOptions& member,
       PublishOptions options{.token = member.token, .only_queue_group = member.queue_group};
       for (const auto& [name, value] : job.headers)
         if (name == key_header) options.key = value;
+      ++logger->lost;  // until a member has it
       logger->group = job.group.name;
       publisher.publish(
           {job.group, std::move(options), job.anycast, false, logger},

@@ -118,6 +118,8 @@ void Calls::interrupt(std::uint64_t number) {
                             "the connection to the daemon has ended, so the outcome is unknown"));
   take_out_of_flight(entry);
   entry.answers.clear();
+  if (!entry.request.header.has_ask() && !std::exchange(entry.was_interrupted, true))
+    entry.deadline = net::mono_now() + call_wait_max;
   wait(number, entry);
 }
 

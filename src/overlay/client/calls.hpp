@@ -46,6 +46,7 @@ class Calls {
     node::TimerQueue::Entry timer = node::TimerQueue::none;
     std::uint64_t id = 0;  // of the request in flight
     Answers answers = {};
+    bool was_interrupted = false;
   };
 
   struct Line {

@@ -12,6 +12,7 @@ namespace {
 constexpr std::chrono::seconds quick_attempt_time{2};
 constexpr std::chrono::seconds attempt_time_max{10};
 constexpr std::chrono::seconds round_pause_max{1};
+constexpr std::chrono::seconds leaving_time_max{10};
 // Silence is counted in steps, so the time for which this process was stopped does not count.
 constexpr std::chrono::seconds silence_step{2};
 // The limit doubles while connections keep falling silent: a slow link may be busy with one
@@ -118,7 +119,11 @@ void Uplink::move_on(Duration pause) {
 
 bool Uplink::note_shutdown(const control::Failure& failure) {
   if (!is(failure, errc::shutting_down)) return false;
-  if (is_online()) state_ = State::leaving;
+  if (!is_online()) return true;
+  state_ = State::leaving;
+  after(leaving_time_max, [this] {
+    lose(fmt::format("the daemon at {} is slow to shut down", connection_.address().name));
+  });
   return true;
 }
 
