@@ -292,6 +292,12 @@ PublishOptions ControlSession::options_of(const control::Publish& request) const
 void ControlSession::on_publish_batch(RequestId id, const control::Publish& request,
                                       const Buffer& body) {
   operations_[id].unanswered = request.count();
+  if (request.named()) {
+    const auto done = bound(id, [id](ControlSession& self, const BatchOutcome& outcome,
+                                     auto indices) { self.published(id, outcome, indices); });
+    return session_.publish_named(request.group().creator(), options_of(request),
+                                  {body, request.count()}, labels_of(request), done);
+  }
   const Recipients one = request.wait_for_member() ? Recipients::one_when_free : Recipients::one;
   session_.publish(group_named_by(request.group()), options_of(request),
                    wire::Batch{body, request.count()},
@@ -300,10 +306,13 @@ void ControlSession::on_publish_batch(RequestId id, const control::Publish& requ
                    request.to_one() ? one : Recipients::all, labels_of(request));
 }
 
-void ControlSession::published(RequestId id, const BatchOutcome& outcome) {
+void ControlSession::published(RequestId id, const BatchOutcome& outcome,
+                               std::span<const std::uint32_t> indices) {
   if (outcome.count == 0 && !outbox_.empty()) return;
   control::BatchOutcome answer;
-  answer.set_offset(outcome.offset);
+  answer.set_offset(indices.empty() ? outcome.offset : indices.front());
+  if (!indices.empty() && indices.back() - indices.front() >= indices.size())
+    answer.mutable_indices()->Add(indices.begin(), indices.end());
   answer.set_count(outcome.count);
   *answer.mutable_published() = to_answer(outcome.first);
   if (outcome.error)

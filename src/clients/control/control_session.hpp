@@ -85,7 +85,8 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   bool has_queues(RequestId id);
 
   PublishOptions options_of(const control::Publish& request) const;
-  void published(RequestId id, const BatchOutcome& outcome);
+  void published(RequestId id, const BatchOutcome& outcome,
+                 std::span<const std::uint32_t> indices = {});
 
   // Adds the request's operation, and returns its handler. That is called with the session in
   // front, and only while the request is in progress.

@@ -65,7 +65,9 @@ std::optional<GroupDemand> require_rights(const clients::Permissions& permission
       permissions.require_subscription(group_named_by(request.join()), demands_of(request.join()));
       break;
     case Request::kPublish: sends_to(request.publish()); break;
-    case Request::kPublishBatch: sends_to(request.publish_batch()); break;
+    case Request::kPublishBatch:  // the session checks each name of a named batch
+      if (!request.publish_batch().named()) sends_to(request.publish_batch());
+      break;
     case Request::kAnycast: sends_to(request.anycast()); break;
     case Request::kAsk: sends_to(request.ask()); break;
     case Request::kCreate:

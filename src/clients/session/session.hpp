@@ -141,6 +141,11 @@ class Session {
   void publish(const GroupName& group, const PublishOptions& options, const wire::Batch& batch,
                node::BatchCompletion done, node::Recipients recipients = node::Recipients::all,
                const wire::LabelsRef& labels = nullptr);
+  // The same for a named batch (overlay/wire/named_batch.hpp). Each name is checked by itself.
+  // `done` also gets the ascending indices of the messages that an outcome is about.
+  using OnPart = std::function<void(const node::BatchOutcome&, std::span<const std::uint32_t>)>;
+  void publish_named(const std::string& creator, const PublishOptions& options,
+                     const wire::Batch& batch, wire::LabelsRef labels, OnPart done);
   void request(const GroupName& group, RequestOptions options, Content content,
                const std::function<void(error_code, const RequestResult&)>& done, Slot slot = {});
 

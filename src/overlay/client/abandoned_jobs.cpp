@@ -1,7 +1,6 @@
 #include "overlay/client/abandoned_jobs.hpp"
 
 #include "io/log.hpp"
-#include "overlay/wire/key_header.hpp"
 
 namespace canopy::client {
 namespace {
@@ -32,8 +31,7 @@ void pass_on(Publisher& publisher, const JoinOptions& member,
       if (count-- == 0) return;
       const auto& job = std::get<Message>(event);
       PublishOptions options{.token = member.token, .only_queue_group = member.queue_group};
-      for (const auto& [name, value] : job.headers)
-        if (name == key_header) options.key = value;
+      options.key = key_in(job.headers);
       ++logger->lost;  // until a member has it
       logger->group = job.group.name;
       publisher.publish(

@@ -190,7 +190,8 @@ std::size_t Client::payload_limit() const {
 }
 
 void Client::publish(Publication terms, const wire::Batch& batch) {
-  const error_code error = refusal(&terms.group, terms.options.long_name);
+  const GroupName any_name{"-", terms.group.creator};
+  const error_code error = refusal(terms.named ? &any_name : &terms.group, terms.options.long_name);
   if (!error) return publisher_.publish(std::move(terms), batch);
   break_chain(terms.options.chain);
   terms.done->report({terms.offset, batch.count, error});

@@ -2,7 +2,9 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
+#include "overlay/wire/key_header.hpp"
 #include "overlay/wire/log_labels.hpp"
+#include "overlay/wire/named_batch.hpp"
 
 namespace canopy::client {
 namespace {
@@ -32,7 +34,18 @@ const char* new_option_of(const Publication& terms) {
   return options.only_queue_group.empty() ? nullptr : "only_queue_group";
 }
 
+// Empty if the messages have their own.
+std::string name_of(const Publication& terms, const wire::Batch& batch) {
+  if (!terms.named || batch.count > 1) return terms.group.name;
+  return std::string(wire::NamedEntry::parse(batch.body.view()).name);
+}
+
 }  // namespace
+
+std::string_view key_in(const Headers& headers) {
+  const auto found = std::ranges::find(headers, key_header, &Headers::value_type::first);
+  return found == headers.end() ? std::string_view() : found->second;
+}
 
 Publisher::Publisher(Uplink& uplink, std::size_t bytes_max)
     : uplink_(uplink),
@@ -69,27 +82,33 @@ void Publisher::expire(std::uint64_t number) {
 void Publisher::flush() {
   while (!paused_ && uplink_.is_online() && backlog_.has_waiting() && window_.has_room()) {
     const Open& open = find(backlog_.first_waiting())->second;
-    if (const auto lane = lanes_.find(open.group.name);
-        lane != lanes_.end() && !lane->second.window.has_room()) {
-      if (!overtake(lane->second, open)) return;
-      continue;
+    const auto [number, batch] = backlog_.take_waiting(goes_singly(open));
+    const auto lane = lanes_.find(name_of(open, batch));
+    if (lane == lanes_.end() || lane->second.window.has_room()) {
+      const error_code error = refusal(number, open);
+      error ? settle(number, batch.count, error) : send(number, batch);
+    } else if (!lane->first.empty() && open.options.chain == 0 && open.options.sender == 0 &&
+               has_stalled(lane->second)) {
+      lane->second.overtaken.hold(number, batch);
+      overtaken_.insert(&lane->second);
+    } else {
+      return backlog_.hold(number, batch);
     }
-    const bool singly =
-        has_long_name(open) || (!open.ids.empty() && !uplink_.version().library_options());
-    const auto [number, batch] = backlog_.take_waiting(singly);
-    const error_code error = refusal(number, open);
-    error ? settle(number, batch.count, error) : send(number, batch);
   }
 }
 
-// Sets the first waiting batch aside, if its full lane has stalled.
-bool Publisher::overtake(Lane& lane, const Open& open) {
-  if (open.options.chain != 0 || open.options.sender != 0) return false;
-  if (net::mono_now() >= lane.answered_at + stall_time) {
-    const auto [number, batch] = backlog_.take_waiting(false);
-    lane.overtaken.hold(number, batch);
-    return true;
-  }
+// Around a stall, each message of a named batch has to take its own lane.
+bool Publisher::goes_singly(const Open& open) {
+  if (!uplink_.version().library_options()) return open.named || !open.ids.empty();
+  if (!open.named) return has_long_name(open);
+  const auto shared = lanes_.find("");
+  return !overtaken_.empty() || (shared != lanes_.end() && !shared->second.window.has_room() &&
+                                 has_stalled(shared->second));
+}
+
+// For a full lane. If it has not, flush() runs again when it may have.
+bool Publisher::has_stalled(const Lane& lane) {
+  if (net::mono_now() >= lane.answered_at + stall_time) return true;
   if (std::exchange(watches_stall_, true)) return false;
   uplink_.timers().at(lane.answered_at + stall_time, [this] {
     watches_stall_ = false;
@@ -99,6 +118,7 @@ bool Publisher::overtake(Lane& lane, const Open& open) {
 }
 
 void Publisher::restore_overtaken(Lane& lane) {
+  overtaken_.erase(&lane);
   while (lane.overtaken.has_waiting()) {
     const auto [number, batch] = lane.overtaken.take_waiting(false);
     backlog_.hold(number, batch);
@@ -116,7 +136,7 @@ error_code Publisher::refusal(std::uint64_t number, const Open& open) const {
 void Publisher::send(std::uint64_t number, const wire::Batch& batch) {
   const MonoTime now = net::mono_now();
   const auto lane =
-      lanes_.try_emplace(find(number)->second.group.name, Lane{lane_window(), now}).first;
+      lanes_.try_emplace(name_of(find(number)->second, batch), Lane{lane_window(), now}).first;
   const Sent sent{number, batch.count, lane, lane->second.window.sent(batch.body.size(), now),
                   window_.sent(batch.body.size(), now)};
   backlog_.sent(number, batch);
@@ -136,9 +156,15 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
   control::RequestEnvelope request{{}, batch.body};
   control::Publish& out = has_long_name(open) ? *request.header.mutable_publish()
                                               : *request.header.mutable_publish_batch();
-  out.mutable_group()->set_name(open.group.name);
+  out.mutable_group()->set_name(name_of(open, batch));
   out.mutable_group()->set_creator(open.group.creator);
   out.set_count(batch.count);
+  out.set_named(open.named && batch.count > 1);
+  if (open.named && batch.count == 1) {
+    const std::size_t size = wire::NamedEntry::parse(batch.body.view()).content.size();
+    request.body = batch.body.slice(batch.body.size() - size, size);
+    out.set_key(std::string(key_in(request.content().headers)));
+  }
   out.set_ack(static_cast<std::uint32_t>(options.require_storage ? std::max(options.ack, Ack::root)
                                                                  : options.ack));
   out.set_members_time_ms(control::to_ms(options.members_time));
@@ -171,10 +197,20 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
 }
 
 void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more) {
-  if (const auto* part = control::get_if<control::BatchOutcome>(answer))
-    on_outcome(sent.number + part->offset(), part->count(), part->published(), part->failure());
-  else
-    on_outcome(sent.number, sent.count, answer.header.published(), answer.header.failure());
+  const auto* part = control::get_if<control::BatchOutcome>(answer);
+  const control::Failure& failure = part ? part->failure() : answer.header.failure();
+  PublishResult result = value_of(part ? part->published() : answer.header.published());
+  if (!part) {
+    on_outcome(sent.number, sent.count, std::move(result), failure);
+  } else if (part->indices().empty()) {
+    on_outcome(sent.number + part->offset(), part->count(), std::move(result), failure);
+  } else {
+    for (const std::uint32_t index : part->indices()) {
+      on_outcome(sent.number + index, 1, result, failure);
+      if (result.id.sequence != 0) ++result.id.sequence;
+      if (result.epoch != 0) ++result.position;
+    }
+  }
   if (more) return;
   Lane& lane = sent.lane->second;
   lane.answered_at = net::mono_now();
@@ -184,13 +220,12 @@ void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answe
   if (lane.window.in_flight() == 0) lanes_.erase(sent.lane);
 }
 
-void Publisher::on_outcome(std::uint64_t number, std::uint32_t count,
-                           const control::Published& published, const control::Failure& failure) {
+void Publisher::on_outcome(std::uint64_t number, std::uint32_t count, PublishResult first,
+                           const control::Failure& failure) {
   if (!backlog_.is_in_flight(number, count)) return;
   if (uplink_.note_shutdown(failure) || (uplink_.is_leaving() && is(failure, errc::chain_broken)))
     return backlog_.retry(number, count);
   backlog_.settle(number, count);
-  PublishResult first = value_of(published);
   first.retry_after = std::chrono::milliseconds(failure.retry_after_ms());
   error_code error = failure.error() == 0 ? error_code() : error_of(failure);
   // Daemons up to 6ba68a43 ignore the option.

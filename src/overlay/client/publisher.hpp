@@ -5,6 +5,8 @@
 // except within a chain or a sender. For the node's thread.
 #pragma once
 
+#include <set>
+
 #include "base/fifo.hpp"
 #include "overlay/client/connection/publish_backlog.hpp"
 #include "overlay/client/connection/request_window.hpp"
@@ -22,7 +24,11 @@ struct Publication {
   node::BatchObserverRef done = {};
   std::uint32_t offset = 0;           // of the first message, for `done`
   std::vector<std::string> ids = {};  // empty, or one for each message
+  bool named = false;                 // it is a named batch, and `group` has only the creator
 };
+
+// The key that a message was published with, or nothing.
+std::string_view key_in(const Headers& headers);
 
 class Publisher {
  public:
@@ -41,7 +47,7 @@ class Publisher {
   bool is_settled() const noexcept { return open_.empty(); }
 
  private:
-  // The batches of one group that are in flight.
+  // The batches of one group that are in flight. Named batches share the lane without a name.
   struct Lane {
     RequestWindow window;
     MonoTime answered_at;
@@ -66,13 +72,14 @@ class Publisher {
 
   auto find(std::uint64_t number) { return std::prev(open_.upper_bound(number)); }
   void flush();
-  bool overtake(Lane& lane, const Open& open);
+  bool goes_singly(const Open& open);
+  bool has_stalled(const Lane& lane);
   void restore_overtaken(Lane& lane);
   error_code refusal(std::uint64_t number, const Open& open) const;
   void send(std::uint64_t number, const wire::Batch& batch);
   control::RequestEnvelope request_for(std::uint64_t number, const wire::Batch& batch);
   void on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more);
-  void on_outcome(std::uint64_t number, std::uint32_t count, const control::Published& published,
+  void on_outcome(std::uint64_t number, std::uint32_t count, PublishResult first,
                   const control::Failure& failure);
   void settle(std::uint64_t number, std::uint32_t count, error_code error,
               PublishResult first = {});
@@ -90,6 +97,7 @@ class Publisher {
   Fifo<std::uint64_t> broken_order_;
   std::uint64_t next_number_ = 1;
   std::size_t bytes_ = 0;
+  std::set<const Lane*> overtaken_;  // those with batches that are set aside
   bool paused_ = true;
   bool watches_stall_ = false;
 };

@@ -117,12 +117,13 @@ void PublishIntake::publish(GroupName&& group, const Payload& payload, PublishOp
 
   std::string name;
   std::uint64_t key = 0;
-  if (overlay_ && recipients == Recipients::all && goes_by_name(group, options)) {
+  if (recipients == Recipients::all &&
+      (client_ ? alternates(group, options) : goes_by_name(group, options))) {
     recipients = Recipients::by_name;
     name.swap(group.name);
     key = interest::hash_key(options.key);
   }
-  if (overlay_) options.key.clear();
+  if (overlay_ || recipients == Recipients::by_name) options.key.clear();
   std::string id_text = std::exchange(options.id, {});
   const wire::NamedEntry prefix{key, name, {}};
   if (!round_) {
@@ -194,6 +195,19 @@ bool PublishIntake::goes_by_name(const GroupName& group, const PublishOptions& o
   }
   if (by_name && group.name.size() <= max_name_size && !round_) wanted_ = group;
   return by_name;
+}
+
+bool PublishIntake::alternates(const GroupName& group, const PublishOptions& options) {
+  constexpr std::size_t streak_max = 16;
+  if (!round_ || round_->batches.empty() || options.chain != 0 || options.sender != 0) return false;
+  const OpenBatch& latest = round_->batches.back();
+  if (latest.group == group && latest.options.key == options.key) return false;
+  streak_ = group == wanted_ && options.key == streak_key_ ? streak_ + 1 : 0;
+  wanted_ = group;
+  streak_key_ = options.key;
+  // A message that has to leave its named batch takes its key from its header.
+  return streak_ < streak_max && is_valid_name(group.name) &&
+         client::key_in(options.headers) == options.key;
 }
 
 bool PublishIntake::is_direct(const GroupName& group) const {
@@ -283,8 +297,11 @@ void PublishIntake::publish(GroupName group, wire::Batch batch, PublishOptions o
     publish_accepted(
         *overlay_, group, batch, options, done,
         [&](std::uint32_t) {
-          const bool fits = batch.body.size() <= payload_bytes_max_ ||
-                            reader.next_payload(headers).size() <= payload_bytes_max_;
+          if (batch.body.size() <= payload_bytes_max_) return errc{};
+          std::string_view content = reader.next();
+          if (recipients == Recipients::by_name) content = wire::NamedEntry::parse(content).content;
+          const bool fits =
+              wire::BatchReader(content, 1).next_payload(headers).size() <= payload_bytes_max_;
           return fits ? errc{} : errc::too_large;
         },
         recipients, labels);
@@ -427,12 +444,14 @@ void PublishIntake::submit_to_client(OpenBatch& open) {
   for (std::uint32_t first = 0, end = 0; end <= batch.count; ++end) {
     if (end < batch.count && open.handlers->commit(end)) continue;
     if (first < end) {
-      client::Publication terms{open.group,
-                                open.options,
-                                open.recipients != Recipients::all,
-                                open.recipients == Recipients::one_when_free,
-                                open.handlers,
-                                first};
+      client::Publication terms{
+          open.group,
+          open.options,
+          open.recipients == Recipients::one || open.recipients == Recipients::one_when_free,
+          open.recipients == Recipients::one_when_free,
+          open.handlers,
+          first};
+      terms.named = open.recipients == Recipients::by_name;
       if (!open.ids.empty()) terms.ids.assign(open.ids.begin() + first, open.ids.begin() + end);
       client_->publish(std::move(terms), part_of(batch, first, end));
     }

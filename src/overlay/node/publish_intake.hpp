@@ -7,7 +7,8 @@
 // complete, or for 50 ms at most, unless the groups are too many for messages to share batches.
 //
 // Names that a pattern or queue group wants share one named batch, which keeps their order. A
-// client does not know these names, so it batches only consecutive messages.
+// client does not know these names, so it puts all that alternate into one, and its daemon divides
+// that.
 //
 // Thread-safe. It uses the overlay only from mailbox calls, so it may outlive the overlay.
 #pragma once
@@ -110,6 +111,7 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
 
   // With the lock held:
   bool goes_by_name(const GroupName& group, const PublishOptions& options);
+  bool alternates(const GroupName& group, const PublishOptions& options);
   void seal_round();
   OpenBatch* find_batch(const GroupName& group, const PublishOptions& options, std::size_t size);
   void post_round(std::unique_lock<std::mutex>& lock);
@@ -140,6 +142,8 @@ class PublishIntake : public std::enable_shared_from_this<PublishIntake> {
   std::unique_ptr<Round> spare_;
   std::uint64_t generation_ = 0;  // of the index, for the open round
   GroupName wanted_;              // the latest name that went by name in that generation
+  std::size_t streak_ = 0;        // of a client: messages in a row that went by that name and key
+  std::string streak_key_;
   std::size_t queued_messages_ = 0;
   std::size_t queued_bytes_ = 0;
   std::size_t latest_batch_bytes_ = 0;

@@ -63,6 +63,11 @@ bool is_valid(const Published& published) {
          all_valid(published.unreachable());
 }
 
+bool is_valid_batch(const Publish& in, const Buffer& body) {
+  if (!in.named()) return has_contents(body, in.count());
+  return !in.to_one() && in.chain() == 0 && in.id().empty() && has_named_contents(body, in.count());
+}
+
 bool is_valid(const Request& in, const Buffer& body) {
   switch (in.what_case()) {
     case Request::kRoute: return is_id(in.route());
@@ -74,7 +79,7 @@ bool is_valid(const Request& in, const Buffer& body) {
     case Request::kAnycast:
     case Request::kAsk: return has_contents(body, 1);
     case Request::kReply: return is_valid(in.reply().request()) && has_contents(body, 1);
-    case Request::kPublishBatch: return has_contents(body, in.publish_batch().count());
+    case Request::kPublishBatch: return is_valid_batch(in.publish_batch(), body);
     default: return true;
   }
 }

@@ -101,7 +101,7 @@ class ClientTest : public testing::Test {
 
   ClientTest() {
     std::ofstream(path("tokens")) << admin_token << " read,publish,admin\n"
-                                  << publish_token << " publish\n";
+                                  << publish_token << " publish:g,publish:a.b\n";
     ::chmod(path("tokens").c_str(), 0600);
     add_daemon({"--gateway", "127.0.0.1:0", "--data", path("data")});
   }

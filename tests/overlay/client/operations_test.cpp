@@ -66,6 +66,48 @@ TEST_F(ClientTest, a_pattern_gets_names_and_headers_in_order) {
   }
 }
 
+TEST_F(ClientTest, alternating_names_each_get_their_own_result) {
+  Node& reader = local();
+  Subscription plain = join(reader, "g");
+  Subscription pattern = join(reader, "a.*", {.pattern = true});
+  const Subscription forbidden = join(reader, "h");
+  Node& node = open({.servers = urls, .token = publish_token});
+  std::map<std::string, std::vector<Result<PublishResult>>> results;
+  for (const std::string& text : numbers(0, 500))
+    for (const char* name : {"g", "a.b", "h", "a.c"})
+      results[name].push_back(publish(node, name, text));
+  for (std::size_t i = 0; i < 500; ++i) {
+    ASSERT_EQ(next<Message>(plain).id, results["g"][i].get().id);
+    ASSERT_EQ(next<Message>(pattern).id, results["a.b"][i].get().id);
+    ASSERT_EQ(results["h"][i].error(), errc::denied);
+    ASSERT_EQ(results["a.c"][i].error(), errc::denied);
+  }
+}
+
+TEST_F(ClientTest, alternating_keys_each_stay_with_one_worker) {
+  Node& node = local();
+  std::array workers{join(node, "jobs", {.queue_group = "w"}),
+                     join(node, "jobs", {.queue_group = "w"})};
+  std::list<Result<PublishResult>> results;
+  for (int round = 0; round < 50; ++round)
+    for (const std::string& key : numbers(0, 7))
+      results.push_back(publish(node, "jobs", key, {.key = key}));
+  for (const auto& result : results) result.get();
+  std::size_t keys = 0;
+  for (Subscription& worker : workers) {
+    worker.drain();
+    std::map<std::string, int> counts;
+    for (bool ended = false; !ended;) {
+      const Event event = START(std::vector<Event>, worker.async_receive, 1).get().at(0);
+      ended = std::holds_alternative<Detached>(event);
+      if (!ended) ++counts[std::string(std::get<Message>(event).payload.view())];
+    }
+    keys += counts.size();
+    for (const auto& [key, count] : counts) EXPECT_EQ(count, 50) << key;
+  }
+  EXPECT_EQ(keys, 7U);
+}
+
 TEST_F(ClientTest, a_bad_publish_fails_alone_and_breaks_its_chain) {
   Node& node = local();
   Subscription all = join(node, "g", {.last = true});
