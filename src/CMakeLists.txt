@@ -18,7 +18,7 @@ canopy_library(connection FOLDERS overlay/client/connection DEPENDS links)
 canopy_library(client FOLDERS overlay/client DEPENDS scribe connection)
 canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS client files)
 
-canopy_library(clients FOLDERS clients/session clients/control DEPENDS node)
+canopy_library(clients FOLDERS clients/options clients/session clients/control DEPENDS node)
 canopy_library(daemon FOLDERS daemon DEPENDS clients)
 canopy_library(sim FOLDERS sim/* DEPENDS scribe)
 
@@ -31,6 +31,7 @@ target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/actions.cpp
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
+  clients/options/call_options.cpp clients/options/option_reader.cpp
   clients/session/rights.cpp clients/session/transfer_json.cpp overlay/interest/syntax.cpp
   overlay/node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

@@ -60,15 +60,15 @@ std::optional<std::uint64_t> Options::size(std::string_view name) {
   return parsed(name, parse_byte_size, "a size such as 65536, 500MiB or 2GiB");
 }
 
-std::optional<std::size_t> Options::choice(std::string_view name,
-                                           std::initializer_list<std::string_view> words) {
-  const auto given = text(name);
-  if (!given) return std::nullopt;
-  const auto* found = std::ranges::find(words, *given);
-  if (found == words.end())
-    refuse(name,
-           fmt::format("'{}' is not allowed: give one of {}", *given, fmt::join(words, ", ")));
-  return found - words.begin();
+std::vector<std::string> Options::values(const clients::OptionSpec& option) {
+  std::vector<std::string> given = all(option.name);
+  if (given.size() > 1 && option.kind != clients::OptionSpec::list)
+    refuse(option.name, "give it once");
+  return given;
+}
+
+void Options::refuse(const std::string& message) const {
+  throw CallError(CANOPY_INVALID, "option " + message);
 }
 
 Headers Options::headers() {

@@ -6,10 +6,11 @@
 
 #include "base/options/option_table.hpp"
 #include "c_api/call.hpp"
+#include "clients/options/call_options.hpp"
 
 namespace canopy::c_api {
 
-class Options {
+class Options final : public clients::CallSource {
  public:
   // `given` may be null.
   explicit Options(const char* const* given);
@@ -33,9 +34,6 @@ class Options {
   }
   bool flag(std::string_view name);
   std::optional<std::uint64_t> size(std::string_view name);
-  // The index of the given word among the choices.
-  std::optional<std::size_t> choice(std::string_view name,
-                                    std::initializer_list<std::string_view> words);
   Headers headers();
   // From "token" or "token-file".
   std::string token();
@@ -49,6 +47,11 @@ class Options {
   [[noreturn]] static void refuse(std::string_view name, const std::string& problem);
 
  private:
+  clients::Dialect dialect() const override { return clients::in_c; }
+  bool is_set(const clients::OptionSpec& option) override { return flag(option.name); }
+  std::vector<std::string> values(const clients::OptionSpec& option) override;
+  void refuse(const std::string& message) const override;
+
   OptionInputs::Pairs rest_;
   std::vector<std::string_view> known_;
 };

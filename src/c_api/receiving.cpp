@@ -6,7 +6,6 @@
 #include "c_api/options.hpp"
 #include "c_api/ready_flag.hpp"
 #include "c_api/started_call.hpp"
-#include "overlay/node/convert/replay_text.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
 
 namespace canopy::c_api {
@@ -37,25 +36,7 @@ struct Inbox final : Part {
 };
 
 JoinOptions join_options_from(Options options) {
-  JoinOptions chosen;
-  chosen.pattern = options.flag("pattern");
-  options.read("queue-group", chosen.queue_group);
-  options.read("prefetch", chosen.queue_messages_max);
-  if (chosen.queue_messages_max == 0) Options::refuse("prefetch", "give at least 1");
-  chosen.positions = !options.flag("no-positions");
-  chosen.from = options.parsed("from", ReplayStart::parse, node::replay_start_forms);
-  options.read("consumer", chosen.consumer);
-  options.read("filter", chosen.filter);
-  chosen.until_end = options.flag("until-end");
-  chosen.last = options.flag("last");
-  chosen.presence = options.flag("presence");
-  chosen.accept_anycast = !options.flag("no-anycast");
-  options.read("requests", chosen.requests);
-  // A short queue must not make it lose messages, as it would by default.
-  chosen.flow =
-      static_cast<FlowPolicy>(1 + options.choice("flow", {"auto", "wait", "drop"}).value_or(0));
-  options.read("name", chosen.name);
-  if (!chosen.queue_group.empty()) chosen.identity = chosen.name;
+  JoinOptions chosen = clients::read_join(options);
   chosen.token = options.token();
   options.finish();
   return chosen;

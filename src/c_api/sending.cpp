@@ -1,6 +1,5 @@
 // Creates groups, publishes, and sends requests and replies.
 #include <climits>
-#include <sstream>
 
 #include <boost/json/value.hpp>
 #include <fmt/format.h>
@@ -8,7 +7,6 @@
 #include "c_api/events.hpp"
 #include "c_api/options.hpp"
 #include "c_api/started_call.hpp"
-#include "overlay/node/convert/replay_text.hpp"
 #include "overlay/wire/content.hpp"
 
 namespace canopy::c_api {
@@ -18,21 +16,7 @@ namespace {
 constexpr int request_grace_ms = 1000;
 
 CreateOptions create_options_from(Options options) {
-  CreateOptions chosen;
-  chosen.mode = static_cast<GroupMode>(
-      1 + options.choice("mode", {"best-effort", "ordered", "durable"}).value_or(0));
-  if (chosen.mode != GroupMode::durable)
-    for (const char* name : {"max-age", "max-size", "subjects"})
-      if (options.has(name)) Options::refuse(name, "it needs mode=durable");
-  chosen.retention.age =
-      options.parsed("max-age", node::parse_age, node::age_forms).value_or(chosen.retention.age);
-  chosen.retention.bytes = options.size("max-size").value_or(0);
-  for (const std::string& list : options.all("subjects")) {
-    std::istringstream subjects(list);
-    for (std::string subject; std::getline(subjects, subject, ',');)
-      chosen.subjects.push_back(subject);
-  }
-  if (options.choice("flow", {"auto", "drop"}) == 1) chosen.flow = FlowPolicy::drop;
+  CreateOptions chosen = clients::read_create(options).options;
   AccessList& access = chosen.access;
   for (const auto& [name, grant] : {std::pair("allow-publish", &access.publish),
                                     {"allow-join", &access.join},
@@ -69,12 +53,10 @@ struct PublishVerdict {
 PublishVerdict read_publish_options(Options& options, PublishOptions& chosen) {
   bool allows_empty = false;
   if (!options.empty()) {
+    clients::PublishChoices given = clients::read_publish(options);
+    chosen = std::move(given.options);
+    allows_empty = given.allow_empty;
     chosen.headers = options.headers();
-    options.read("key", chosen.key);
-    options.read("id", chosen.id);
-    chosen.ack = static_cast<Ack>(options.choice("ack", {"none", "root", "members"}).value_or(1));
-    chosen.require_storage = options.flag("require-storage");
-    allows_empty = options.flag("allow-empty");
     chosen.token = options.token();
     options.finish();
   }

@@ -66,6 +66,7 @@ struct JoinCommand {
   std::optional<ReplayStart> from;
   std::string consumer;
   std::string queue_group;
+  bool at_most_once = false;
   bool no_positions = false;
   std::string filter;
   bool until_end = false;

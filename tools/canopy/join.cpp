@@ -61,6 +61,8 @@ class Joining {
 
   int run() {
     if (context_.timeout) deadline_ = Clock::now() + *context_.timeout;
+    if (command_.at_most_once && !context_.client.version(context_.deadline()).library_options())
+      throw Failure("this daemon does not support --at-most-once: upgrade canopyd");
     if (command_.until_end || !command_.filter.empty())
       context_.client.require_log_labels(command_.until_end ? "--until-end" : "--filter",
                                          context_.deadline());
@@ -529,6 +531,7 @@ class Joining {
     control::Join& join = *request.header.mutable_join();
     join.set_pattern(command_.pattern);
     join.set_queue_group(command_.queue_group);
+    join.set_at_most_once(command_.at_most_once);
     join.set_no_positions(command_.no_positions);
     join.set_presence(command_.presence);
     join.set_last(command_.last);

@@ -13,8 +13,8 @@ LAYERS = ["base", "io", "io/http",
           "storage/store", "storage/queue", "storage/topic", "storage/placement",
           "storage/postgres", "storage/partition", "storage/dispatch",
           "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
-          "gateway", "clients/session", "clients/control", "clients/queues", "clients/nats",
-          "clients/web", "daemon", "daemon/modules", "c_api", "sim"]
+          "gateway", "clients/options", "clients/session", "clients/control", "clients/queues",
+          "clients/nats", "clients/web", "daemon", "daemon/modules", "c_api", "sim"]
 PARTS = list(dict.fromkeys(layer.split("/")[0] for layer in LAYERS))
 
 # The subfolders of a layer, in order: each may include only those before it. The files directly in

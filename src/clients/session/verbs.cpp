@@ -10,6 +10,7 @@
 #include "base/list_text.hpp"
 #include "base/options/option_value.hpp"
 #include "clients/session/cluster_verbs.hpp"
+#include "clients/session/field_options.hpp"
 #include "clients/session/id_text.hpp"
 #include "overlay/node/convert/replay_text.hpp"
 
@@ -88,8 +89,9 @@ json::object describe_retention(const Retention& limits) {
   return {{"max_age_ms", limits.age.count()}, {"max_size", limits.bytes}};
 }
 
-json::object describe_creation(const CreateResult& created, const RetentionChange& limits,
+json::object describe_creation(const CreateResult& created, const CreateChoices& chosen,
                                bool has_grants) {
+  const RetentionChange limits{chosen.max_age, chosen.max_size};
   const std::optional<Retention>& kept = created.retention;
   json::object result = created.existed && kept ? describe_retention(*kept) : json::object();
   result["existed"] = created.existed;
@@ -101,6 +103,7 @@ json::object describe_creation(const CreateResult& created, const RetentionChang
     unapplied.emplace_back("access");
     remedy += "; change the access list with set-access";
   }
+  if (chosen.flow && created.flow_differs) unapplied.emplace_back("flow");
   if (created.subjects_differ) {
     unapplied.emplace_back("subjects");
     remedy += "; other subjects need another group";
@@ -111,29 +114,16 @@ json::object describe_creation(const CreateResult& created, const RetentionChang
   return result;
 }
 
-std::vector<std::string> read_subjects(Fields& fields) {
-  const auto text = fields.text("subjects");
-  if (!text) return {};
-  std::vector<std::string> subjects;
-  if (const std::string problem = node::add_subjects(*text, subjects); !problem.empty())
-    fields.refuse("subjects", "is invalid: " + problem);
-  return subjects;
-}
-
 VerbAction create_verb(Fields& parameters) {
-  constexpr GroupMode modes[] = {GroupMode::best_effort, GroupMode::ordered, GroupMode::durable};
-  CreateOptions options;
-  options.mode = modes[parameters.choice("mode", {"best-effort", "ordered", "durable"})];
-  if (options.mode == GroupMode::durable) options.subjects = read_subjects(parameters);
-  RetentionChange limits;
-  if (options.mode == GroupMode::durable) limits = read_retention(parameters);
-  options.retention = {limits.age.value_or(Retention().age), limits.bytes.value_or(0)};
+  FieldOptions source(parameters);
+  const CreateChoices chosen = read_create(source);
+  CreateOptions options = chosen.options;
   std::string warnings = subjects_warning(options.subjects);
   const GrantChanges grants = read_grants(parameters, warnings);
   for (const auto& [member, grant] : grants) options.access.*member = grant;
-  const auto describe = [limits, warnings,
+  const auto describe = [chosen, warnings,
                          has_grants = !grants.empty()](const CreateResult& created) {
-    return with_warnings(describe_creation(created, limits, has_grants), warnings);
+    return with_warnings(describe_creation(created, chosen, has_grants), warnings);
   };
   return [options, describe](const VerbCall& call) mutable {
     call.permissions.require_settings(call.group, options);

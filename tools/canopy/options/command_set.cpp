@@ -32,11 +32,4 @@ void CommandSet::add_group(cli::Command command, std::string& group) {
   command.option("group", group, "NAME or NAME@CREATOR").required().value_name("GROUP");
 }
 
-std::optional<FlowPolicy> parse_flow(const std::string& text) {
-  if (text == "auto") return FlowPolicy::automatic;
-  if (text == "wait") return FlowPolicy::wait;
-  if (text == "drop") return FlowPolicy::drop;
-  return std::nullopt;
-}
-
 }  // namespace canopy::tools

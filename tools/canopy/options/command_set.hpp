@@ -43,16 +43,4 @@ std::unique_ptr<CommandSet> group_commands(cli::Command line, Arguments& argumen
 std::unique_ptr<CommandSet> gateway_commands(cli::Command line, Arguments& arguments);
 std::unique_ptr<CommandSet> cluster_commands(cli::Command line, Arguments& arguments);
 
-// Reads auto, wait or drop.
-std::optional<FlowPolicy> parse_flow(const std::string& text);
-
-template <class Value>
-cli::Check parse_into(std::optional<Value>& value, std::optional<Value> (*parse)(std::string_view),
-                      std::string_view forms) {
-  return [&value, parse, forms](const std::string& text) {
-    value = parse(text);
-    return value ? "" : "'" + text + "' is not allowed: give " + std::string(forms);
-  };
-}
-
 }  // namespace canopy::tools

@@ -1,29 +1,16 @@
 // The options of the commands that create, change and inspect groups.
-#include <fmt/format.h>
-
 #include "base/list_text.hpp"
-#include "base/options/option_value.hpp"
 #include "canopy/durable/retention.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/options/command_set.hpp"
+#include "canopy/options/table_flags.hpp"
 #include "canopy/output.hpp"
-#include "overlay/node/convert/replay_text.hpp"
 
 namespace canopy::tools {
 
 GroupCommand::Run declare_history(cli::Command command);
 
 namespace {
-
-std::string group_mode(const std::string& text) {
-  return text == "best-effort" || text == "ordered" || text == "durable"
-             ? ""
-             : "'" + text + "' is not allowed: give best-effort, ordered or durable";
-}
-
-std::string group_flow(const std::string& text) {
-  return text == "auto" || text == "drop" ? "" : "'" + text + "' is not allowed: give auto or drop";
-}
 
 class GroupCommands final : public CommandSet {
  public:
@@ -32,26 +19,7 @@ class GroupCommands final : public CommandSet {
     cli::Command command = add("create", "Create a group with a delivery mode and an access list",
                                [this] { finish_create(); });
     add_group(command, create_.group);
-    command.option("--mode", mode_, "Delivery mode (default best-effort)")
-        .check(group_mode)
-        .value_name("best-effort|ordered|durable");
-    command
-        .option_read_by("--max-age", parse_into(create_.max_age, node::parse_age, node::age_forms),
-                        "How long a durable group keeps messages (default 7d; 0 for no limit)")
-        .value_name("DURATION");
-    command
-        .option_read_by("--max-size",
-                        parse_into(create_.max_size, parse_byte_size, node::size_forms),
-                        "How much a durable group keeps (default 0, no limit)")
-        .value_name("SIZE");
-    command
-        .option("--subjects", subjects_,
-                "A durable group also stores the names that match; repeatable")
-        .repeatable()
-        .value_name("PATTERN,...");
-    command.option("--flow", flow_, "With drop, no subscriber can slow this group's publishers")
-        .check(group_flow)
-        .value_name("auto|drop");
+    create_flags_.add_to(command);
     add_allow_options(command, create_.access);
     add_token_option(command, token_file_);
     command.footer(
@@ -142,17 +110,13 @@ class GroupCommands final : public CommandSet {
  private:
   void finish_create() {
     parse_group(create_.group);
-    if (mode_ == "ordered") create_.mode = wire::GroupMode::ordered;
-    if (mode_ == "durable") create_.mode = wire::GroupMode::durable;
-    if (mode_ != "durable" && (create_.max_age || create_.max_size))
-      throw UsageError("create: --max-age and --max-size need --mode durable");
-    if (mode_ != "durable" && !subjects_.empty())
-      throw UsageError("create: --subjects needs --mode durable");
-    for (const std::string& list : subjects_)
-      if (const std::string problem = node::add_subjects(list, create_.subjects); !problem.empty())
-        throw UsageError(fmt::format("create: invalid --subjects '{}': {}", list, problem));
+    const clients::CreateChoices chosen = clients::read_create(create_flags_);
+    create_.mode = static_cast<wire::GroupMode>(chosen.options.mode);
+    create_.max_age = chosen.max_age;
+    create_.max_size = chosen.max_size;
+    create_.subjects = chosen.options.subjects;
     warn_about("--subjects", subjects_warning(create_.subjects));
-    create_.flow = parse_flow(flow_);
+    create_.flow = chosen.flow;
     check(create_.access);
     create_.token = presented_token(token_file_);
     arguments_.command = create_;
@@ -179,9 +143,7 @@ class GroupCommands final : public CommandSet {
     arguments_.command = tree_;
   }
 
-  std::vector<std::string> subjects_;
-  std::string mode_;
-  std::string flow_;
+  TableFlags create_flags_{"create", clients::GroupCall::create};
   CreateCommand create_;
   AccessCommand access_;
   DeleteCommand delete_;

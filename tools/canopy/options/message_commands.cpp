@@ -4,33 +4,17 @@
 #include <canopy/pattern.hpp>
 
 #include "base/list_text.hpp"
-#include "base/text.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/files/file_commands.hpp"
 #include "canopy/header_arguments.hpp"
 #include "canopy/options/command_set.hpp"
+#include "canopy/options/table_flags.hpp"
 #include "canopy/output.hpp"
 #include "common/whole_number.hpp"
-#include "overlay/node/convert/replay_text.hpp"
 #include "overlay/wire/key_header.hpp"
-#include "overlay/wire/log_labels.hpp"
 
 namespace canopy::tools {
 namespace {
-
-std::string ack_mode(const std::string& text) {
-  return text == "none" || text == "root" || text == "members"
-             ? ""
-             : "'" + text + "' is not allowed: give none, root or members";
-}
-
-std::string subscriber_flow(const std::string& text) {
-  return parse_flow(text) ? "" : "'" + text + "' is not allowed: give auto, wait or drop";
-}
-
-std::string subscriber_name(const std::string& text) {
-  return is_valid_name(text) ? "" : "give 1 to 255 bytes of printable text";
-}
 
 class MessageCommands final : public CommandSet {
  public:
@@ -43,40 +27,11 @@ class MessageCommands final : public CommandSet {
     command.option("groups", join_.groups, "One or more groups, as NAME or NAME@CREATOR")
         .required()
         .value_name("GROUP");
-    command.flag("--pattern", join_.pattern, "Treat the names as patterns, such as 'orders.*'");
-    command
-        .option("--queue-group", join_.queue_group,
-                "Share the messages with the other subscribers that give this name")
-        .check(subscriber_name)
-        .value_name("NAME");
-    command.flag("--no-positions", join_.no_positions,
-                 "Get messages straight from their publishers; losses are then not counted");
+    join_flags_.add_to(command);
     command.option("--count", join_.count, "Exit after this many messages")
         .check(counting_number)
         .value_name("N");
     add_raw_options(command, join_.raw);
-    command
-        .option_read_by("--from",
-                        parse_into(join_.from, ReplayStart::parse, node::replay_start_forms),
-                        "Replay a durable group from here, then continue live")
-        .value_name("earliest|POSITION|TIME");
-    command
-        .option("--consumer", join_.consumer,
-                "Store the position in a durable group under this name, and resume from it")
-        .check(subscriber_name)
-        .value_name("NAME");
-    command
-        .option("--filter", join_.filter,
-                "Of a durable group with --subjects, take only the names that match")
-        .check([](const std::string& text) { return std::string(pattern_error(text)); })
-        .value_name("PATTERN");
-    command
-        .option_read_by("--until",
-                        parse_into(join_.until, node::parse_purge_end, node::purge_end_forms),
-                        "Exit after this position of a durable group, or before this time")
-        .value_name("POSITION|TIME");
-    command.flag("--until-end", join_.until_end,
-                 "Exit after the last message that a durable group has stored now");
     command
         .option_read_by(
             "--exec",
@@ -86,25 +41,9 @@ class MessageCommands final : public CommandSet {
             },
             "Run this for each message, and commit --consumer after it has succeeded")
         .value_name("COMMAND");
-    command.flag("--last", join_.last, "Print the group's most recent message first");
-    command.flag("--presence", join_.presence, "Report arrivals and departures on standard error");
     add_token_option(command, token_file_);
-    command.flag("--no-anycast", join_.no_anycast, "Do not accept --to-one messages");
-    command
-        .option("--prefetch", join_.prefetch,
-                "Hold at most this many unread --to-one or --queue-group messages")
-        .check(counting_number)
-        .value_name("N");
-    command.option("--flow", flow_, "What happens when the output is read too slowly")
-        .check(subscriber_flow)
-        .value_name("auto|wait|drop");
     command.flag("--fail-on-loss", join_.fail_on_loss,
                  "Exit with status 1 if a message may have been lost");
-    command
-        .option("--name", join_.name,
-                "Name in logs and `canopy tree`; in a queue group, it keeps the worker's keys")
-        .check(subscriber_name)
-        .value_name("TEXT");
     command.footer(
         "Each message is printed as one line, with control characters and binary data escaped.\n"
         "--raw and --json keep the exact bytes. To pipe JSON: canopy join GROUP --raw | jq .\n\n"
@@ -136,35 +75,11 @@ class MessageCommands final : public CommandSet {
     text_ = command.option("text", publish_.text, "The message, or - for standard input")
                 .value_name("TEXT");
     command.flag("--lines", publish_.lines, "Send each line of standard input as a message");
-    command.flag("--allow-empty", publish_.allow_empty,
-                 "If the group has no subscribers, discard messages instead of failing");
-    command.flag("--require-storage", publish_.require_storage,
-                 "Fail unless a durable group has stored the message");
     command.option("--header", headers_, "A header for each message; repeatable")
         .value_name("KEY=VALUE")
         .repeatable();
-    command
-        .option("--key", publish_.key,
-                "Messages with one key go to the same member of each queue group")
-        .check(subscriber_name)
-        .value_name("TEXT");
-    command.option("--id", publish_.id, "A durable group stores the message with this id only once")
-        .check([](const std::string& text) {
-          return text.empty() || text.size() > wire::publish_id_bytes_max ? "give 1 to 1024 bytes"
-                                                                          : "";
-        })
-        .value_name("ID");
-    command.option("--ack", ack_, "Acknowledgement to wait for (default root)")
-        .check(ack_mode)
-        .value_name("none|root|members");
-    command
-        .option("--require", publish_.require,
-                "Fail if fewer members confirm; implies --ack members")
-        .check(counting_number)
-        .value_name("N");
+    publish_flags_.add_to(command);
     add_token_option(command, token_file_);
-    command.flag("--to-one", publish_.to_one, "Deliver to one subscriber and print its peer");
-    command.flag("--wait", publish_.wait, "With --to-one: wait for a free subscriber");
     command.footer(
         "--ack members waits until every member confirms the message, for at most 10 s (25 s with\n"
         "canopyd --profile wan, or just under --timeout). It prints the number of confirmations\n"
@@ -206,6 +121,7 @@ class MessageCommands final : public CommandSet {
 
  private:
   void finish_join() {
+    take(clients::read_join(join_flags_));
     for (const std::string& group : join_.groups) {
       const std::string_view error = pattern_error(parse_group(group).name);
       if (join_.pattern && !error.empty())
@@ -213,67 +129,53 @@ class MessageCommands final : public CommandSet {
       if (group.find_first_of(",;") != std::string::npos)
         warn_about("join", name_warning(group, "name", "give several as separate arguments"));
     }
-    if (join_.no_positions && (join_.last || join_.from || !join_.consumer.empty()))
-      throw UsageError("join: --last, --from and --consumer cannot be used with --no-positions");
-    const bool shares = !join_.queue_group.empty();
-    if (shares && (join_.last || join_.presence || join_.from || !join_.consumer.empty()))
-      throw UsageError(
-          "join: --last, --presence, --from and --consumer cannot be used with --queue-group");
-    if (join_.pattern && (join_.last || join_.presence || (join_.prefetch != 0 && !shares)))
-      throw UsageError("join: --last, --presence and --prefetch cannot be used with --pattern");
-    if ((join_.from || !join_.consumer.empty()) && (join_.pattern || join_.last))
-      throw UsageError("join: --from and --consumer cannot be used with --pattern or --last");
-    if (!join_.filter.empty() && (join_.pattern || shares || join_.last))
-      throw UsageError("join: --filter cannot be used with --pattern, --queue-group or --last");
-    if (join_.until_end && (join_.pattern || shares))
-      throw UsageError("join: --until-end cannot be used with --pattern or --queue-group");
-    if (join_.until) check_until(*join_.until);
     if (join_.exec && (join_.raw.raw || join_.raw.delimiter))
       throw UsageError("join: --exec always passes the exact bytes: omit --raw and --delimiter");
     join_.token = presented_token(token_file_);
-    join_.flow = parse_flow(flow_);
+    const bool shares = !join_.queue_group.empty();
     // Somebody who only looks at a name must not change what the others get.
     join_.standby = ::isatty(STDOUT_FILENO) != 0 && !join_.exec && !shares && join_.prefetch == 0;
     if (join_.standby && !join_.flow && !join_.fail_on_loss) join_.flow = FlowPolicy::drop;
     arguments_.command = join_;
   }
 
-  void check_until(const ReplayStart& until) {
-    if (join_.pattern || !join_.queue_group.empty() || join_.last || join_.no_positions)
-      throw UsageError(
-          "join: --until cannot be used with --pattern, --queue-group, --last or --no-positions");
-    // A consumer that exists ignores --from.
-    if (join_.from && join_.consumer.empty() && join_.from->kind == until.kind &&
-        join_.from->value > until.value)
-      throw UsageError("join: --until lies before --from");
-    join_.no_anycast = true;  // they have no position
+  void take(const JoinOptions& options) {
+    join_.pattern = options.pattern;
+    join_.queue_group = options.queue_group;
+    join_.at_most_once = options.at_most_once;
+    join_.from = options.from;
+    join_.consumer = options.consumer;
+    join_.filter = options.filter;
+    join_.until = options.until;
+    join_.until_end = options.until_end;
+    join_.last = options.last;
+    join_.presence = options.presence;
+    join_.prefetch = options.prefetch;
+    join_.flow = options.flow;
+    join_.name = options.name;
+    join_.no_positions = !options.positions;
+    join_.no_anycast = !options.accept_anycast || options.until;  // anycasts have no position
+  }
+
+  void take(const clients::PublishChoices& chosen) {
+    publish_.ack = static_cast<wire::AckMode>(chosen.options.ack);
+    publish_.key = chosen.options.key;
+    publish_.id = chosen.options.id;
+    publish_.require_storage = chosen.options.require_storage;
+    publish_.allow_empty = chosen.allow_empty;
+    publish_.require = chosen.require;
+    publish_.to_one = chosen.to_one;
+    publish_.wait = chosen.wait;
   }
 
   void finish_publish() {
     parse_group(publish_.group);
-    if (ack_.empty() && publish_.require != 0) ack_ = "members";
-    if (ack_ != "members" && publish_.require != 0)
-      throw UsageError("publish: --require counts members: give --ack members");
-    if (ack_ == "none") publish_.ack = wire::AckMode::none;
-    if (ack_ == "members") publish_.ack = wire::AckMode::members;
+    take(clients::read_publish(publish_flags_));
     if (publish_.lines && publish_.text.empty()) publish_.text = "-";
     if (publish_.lines && publish_.text != "-")
       throw UsageError("publish: --lines reads standard input: give - instead of the text");
     if (publish_.text.empty() && !text_->given())
       throw UsageError("publish: no message: give its text, or - for standard input");
-    if (publish_.to_one && (!ack_.empty() || publish_.require != 0))
-      throw UsageError("publish: --to-one cannot be combined with --ack or --require");
-    if (publish_.to_one && !publish_.key.empty())
-      throw UsageError("publish: --key chooses the member of a queue group: leave out --to-one");
-    if (publish_.to_one && !publish_.id.empty())
-      throw UsageError("publish: --id is for messages that are stored: leave out --to-one");
-    if (publish_.allow_empty && (publish_.to_one || publish_.require != 0))
-      throw UsageError("publish: --allow-empty cannot be combined with --to-one or --require");
-    if (publish_.require_storage && (publish_.to_one || publish_.allow_empty || ack_ == "none"))
-      throw UsageError(
-          "publish: --require-storage cannot be combined with --to-one, --allow-empty or --ack "
-          "none");
-    if (publish_.wait && !publish_.to_one) throw UsageError("publish: --wait needs --to-one");
     publish_.headers = parse_headers("publish", headers_);
     wire::add_key_header(publish_.headers, publish_.key);
     publish_.token = presented_token(token_file_);
@@ -293,8 +195,8 @@ class MessageCommands final : public CommandSet {
   }
 
   std::vector<std::string> headers_;
-  std::string ack_;
-  std::string flow_;
+  TableFlags join_flags_{"join", clients::GroupCall::join};
+  TableFlags publish_flags_{"publish", clients::GroupCall::publish};
   std::optional<cli::Option> text_;
   JoinCommand join_;
   PublishCommand publish_;

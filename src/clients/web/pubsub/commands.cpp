@@ -6,8 +6,8 @@
 
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
+#include "clients/session/field_options.hpp"
 #include "clients/web/pubsub/event_json.hpp"
-#include "overlay/node/convert/replay_text.hpp"
 #include "overlay/wire/content.hpp"
 
 namespace canopy::clients::web {
@@ -42,14 +42,6 @@ Headers read_headers(Fields& fields) {
 
 std::chrono::milliseconds read_timeout(Fields& fields, std::uint64_t max) {
   return std::chrono::milliseconds(fields.number("timeout_ms", 1, max).value_or(0));
-}
-
-// Empty if the field is absent.
-std::string read_name(Fields& fields, std::string_view field) {
-  const auto text = fields.text(field);
-  if (text && !is_valid_name(*text))
-    fields.refuse(field, "must be 1 to 255 bytes of printable text");
-  return text.value_or("");
 }
 
 std::string read_publish_id(Fields& fields) {
@@ -115,26 +107,15 @@ std::vector<Content> read_batch(json::value& messages, std::size_t payload_bytes
 }
 
 PublishCommand read_publish(std::string_view group, Fields& fields) {
-  constexpr Ack levels[] = {Ack::root, Ack::none, Ack::members};
   PublishCommand command;
   command.group = read_group_name(group);
-  command.options.ack = levels[fields.choice("ack", {"root", "none", "members"})];
+  FieldOptions source(fields);
+  PublishChoices chosen = clients::read_publish(source);
+  command.options = std::move(chosen.options);
+  command.to_one = chosen.to_one;
+  command.allow_empty = chosen.allow_empty;
   command.options.members_time = read_timeout(fields, publish_timeout_ms_max);
   command.options.token = read_group_token(fields);
-  command.to_one = fields.choice("to", {"all", "one"}) == 1;
-  command.allow_empty = fields.flag("allow_empty");
-  if (command.to_one && (command.options.ack != Ack::root || command.allow_empty))
-    fields.refuse("to", "cannot be 'one' together with 'ack' or 'allow_empty'");
-  command.options.require_storage = fields.flag("require_storage");
-  if (command.options.require_storage &&
-      (command.to_one || command.allow_empty || command.options.ack == Ack::none))
-    fields.refuse("require_storage", "cannot be combined with to=one, ack=none or 'allow_empty'");
-  command.options.key = read_name(fields, "key");
-  command.options.id = read_publish_id(fields);
-  if (command.to_one && !command.options.id.empty())
-    fields.refuse("id", "is for messages that are stored, so 'to' cannot be 'one'");
-  if (command.to_one && !command.options.key.empty())
-    fields.refuse("key", "chooses the member of a queue group, so 'to' cannot be 'one'");
   return command;
 }
 
@@ -148,49 +129,21 @@ RequestOptions read_request_options(Fields& fields) {
 }
 
 JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endpoint& address) {
-  constexpr FlowPolicy policies[] = {FlowPolicy::drop, FlowPolicy::automatic, FlowPolicy::wait};
-  JoinOptions options;
-  options.flow = policies[fields.choice("flow", {"drop", "auto", "wait"})];
+  FieldOptions source(fields);
+  JoinOptions options = read_join(source);
   options.token = read_group_token(fields);
-  options.last = fields.flag("last");
-  options.presence = fields.flag("presence");
-  options.accept_anycast = fields.flag("anycast");
   options.queue_bytes_max = SessionLimits().queue_bytes_max;
-  options.name = fields.text("name").value_or("");
-  options.identity = options.name;
   if (options.name.empty()) options.name = "HTTP client " + format_endpoint(address);
   if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
-  options.consumer = fields.text("consumer").value_or("");
-  if (const auto from = fields.text_or_number("from")) {
-    options.from = ReplayStart::parse(*from);
-    if (!options.from) fields.refuse("from", fmt::format("must be {}", node::replay_start_forms));
-  }
-  if (const auto filter = fields.text("filter")) {
-    if (const std::string_view problem = pattern_error(*filter); !problem.empty())
-      fields.refuse("filter", fmt::format("is invalid: {}", problem));
-    options.filter = *filter;
-  }
-  options.positions = !fields.flag("no_positions");
-  options.until_end = fields.flag("until_end");
   if (const auto after = fields.text("after")) {
     options.resume_after = parse_position(*after);
     if (!options.resume_after)
       fields.refuse("after", "or Last-Event-ID must be EPOCH-POSITION, such as 17-42");
   }
-  options.queue_group = read_name(fields, "queue_group");
-  if (!options.queue_group.empty()) {
-    if (!fields.text("flow")) options.flow = FlowPolicy::wait;
-    if (options.last || options.presence || options.accept_anycast || options.from ||
-        !options.consumer.empty())
-      fields.refuse("queue_group",
-                    "cannot be combined with 'last', 'presence', 'anycast', 'from' or 'consumer'");
-  }
-  if (fields.flag("pattern")) {
+  if (options.pattern) {
     if (const std::string_view problem = pattern_error(group.name); !problem.empty())
       fields.refuse("pattern", fmt::format("is invalid: {}", problem));
-    if (options.last || options.presence || options.accept_anycast)
-      fields.refuse("pattern", "cannot be combined with 'last', 'presence' or 'anycast'");
     options.pattern = looks_like_pattern(group.name);
   }
   return options;
