@@ -24,7 +24,7 @@ set(CANOPY_SCRIPT_TARGETS_sim canopy-sim canopy-sim-planted)
 set(CANOPY_SCRIPT_TARGETS_system canopyd canopy canopy_c canopy-bench delay-router)
 set(CANOPY_SCRIPT_TARGETS_tools ${CANOPY_SCRIPT_TARGETS_system} canopy-sim embedding_example
   gateway_test_server)
-set(CANOPY_SCRIPT_TARGETS_web canopyd canopy)
+set(CANOPY_SCRIPT_TARGETS_web canopyd canopy canopy_c option_client)
 
 get_property(libraries GLOBAL PROPERTY CANOPY_LIBRARIES)
 foreach(library IN LISTS libraries)
@@ -62,6 +62,11 @@ endif()
 set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES
   ${CMAKE_CURRENT_LIST_DIR}/system/schedule.cmake)
 
+if(TEST web.options_test)
+  add_executable(option_client web/programs/option_client.cpp)
+  target_compile_options(option_client PRIVATE ${CANOPY_TEST_OPTIONS})
+  target_link_libraries(option_client PRIVATE canopy::node canopy_options)
+endif()
 if(TEST compat.mixed_ring_test)
   # These tests may have to build the releases first.
   set_tests_properties(compat.mixed_files_test compat.mixed_gateways_test compat.mixed_interest_test

@@ -119,6 +119,10 @@ paths:
           in: query
           description: A message's key is its message group in a FIFO queue or topic.
           schema: {type: boolean}
+        - name: until
+          in: query
+          description: End after this position of a durable group, or before this time.
+          schema: {type: string}
         - name: until_end
           in: query
           description: End after the last message that a durable group has stored now.
@@ -130,6 +134,14 @@ paths:
         - {name: pattern, in: query, description: The name has wildcards., schema: {type: boolean}}
         - {name: no_positions, in: query, description: Use routes., schema: {type: boolean}}
         - {name: queue_group, in: query, description: Share the messages., schema: {type: string}}
+        - name: at_most_once
+          in: query
+          description: With `queue_group`, no job goes to a second member if this daemon is silent.
+          schema: {type: boolean}
+        - name: prefetch
+          in: query
+          description: The most jobs that wait in the daemon for this client.
+          schema: {type: integer, minimum: 1}
         - {name: last, in: query, description: Get the last message first., schema: {type: boolean}}
         - {name: presence, in: query, description: Get presence events., schema: {type: boolean}}
         - {name: anycast, in: query, description: Take `to=one` messages., schema: {type: boolean}}
@@ -151,6 +163,10 @@ paths:
         - {name: max_age, in: query, description: Durable only., schema: {type: string}}
         - {name: max_size, in: query, description: Durable only., schema: {type: string}}
         - {name: subjects, in: query, description: Patterns to store., schema: {type: string}}
+        - name: flow
+          in: query
+          description: With `drop`, no subscriber can slow the group's publishers.
+          schema: {type: string, enum: [auto, drop]}
         - &publishGrant
           name: publish
           in: query
@@ -820,7 +836,7 @@ components:
             stored_at_ms: {type: integer, format: int64, description: Unix time; set in a replay.}
             count: {type: integer, description: Messages lost; 0 if the number is unknown.}
             cause: {type: string}
-            complete: {type: boolean, description: "In `ended`: `until_end` has reached the end."}
+            complete: {type: boolean, description: "In `ended`: `until` or `until_end` is reached."}
             after: {type: string, description: "With it, the EPOCH-POSITION of that end."}
     Peer:
       type: object
