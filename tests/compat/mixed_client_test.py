@@ -49,7 +49,7 @@ class FifthReleaseTest(MixedCase, unittest.TestCase):
             with self.subTest(options):
                 with self.assertRaises(canopy.Error) as raised:
                     self.node.subscribe("log", **options)
-                self.assertIs(raised.exception.code, canopy.Code.WRONG_VERSION)
+                self.assertIs(raised.exception.code, canopy.Code.UNSUPPORTED)
         with self.node.subscribe("live"), self.assertRaises(canopy.Error) as raised:
             self.node.publish_confirmed("live", require_storage=True)
         self.assertIs(raised.exception.code, canopy.Code.NO_STORAGE)

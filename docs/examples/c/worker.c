@@ -36,7 +36,5 @@ int main(int argc, char** argv) {
     canopy_events_free(events);
   }
   fprintf(stderr, "%s\n", canopy_error_message());
-  canopy_subscription_free(jobs);
-  canopy_node_free(node);
-  return 1;
+  return 1; /* Closing would confirm the job that has failed. This way, the daemon passes it on. */
 }

@@ -23,7 +23,10 @@ def main(token_file: str, *servers: str) -> None:
         for order in orders:
             print(order.data.decode(), flush=True)
             # A crash before the commit repeats the order, so processing it twice must be safe.
-            orders.commit(order, timeout=None)
+            try:
+                orders.commit(order)
+            except canopy.Error as error:  # as during an outage; the next commit covers this one
+                print(error, file=sys.stderr)
 
 
 if __name__ == "__main__":
