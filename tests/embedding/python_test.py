@@ -305,7 +305,17 @@ class Process(TwoNodes):
 
 
 class ClientMessages(AsClients, Messages):
-    pass
+    def test_a_loss_is_raised_or_passed_on_and_receiving_goes_on(self):
+        """Both the client and its daemon queue messages, so it varies which are dropped."""
+        losses, numbers = [], []
+        messages = self.first.subscribe("g", prefetch=5, flow="drop", on_loss=losses.append)
+        for number in range(100):
+            self.first.publish("g", str(number), ack="members")
+        self.first.flush()
+        while 99 not in numbers:
+            numbers.append(int(messages.receive(WAIT).data))
+            self.assertEqual(len(numbers) + sum(loss.count for loss in losses), numbers[-1] + 1)
+        self.assertEqual({loss.cause for loss in losses}, {"slow_subscriber"})
 
 
 class ClientFiles(AsClients, Files):
