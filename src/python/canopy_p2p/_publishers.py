@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import types
 import weakref
 from collections.abc import Callable
 from typing import Any, Optional, TypeVar, cast
@@ -52,19 +53,15 @@ class Publishers:
             publishers._handles.pop(task, None)
 
 
-class _BoundToCaller(functools.partial[Any]):
+class _CallerMethod(functools.partial[Any]):
     """As a partial, it still passes `inspect.iscoroutinefunction`."""
 
     def __call__(self, /, *arguments: Any, **options: Any) -> Any:
-        return self.func(self.args[0], *arguments, _caller=calling_task(), **options)
-
-
-class _CallerMethod:
-    def __init__(self, method: Callable[..., Any]) -> None:
-        self._method = method
+        options["_caller"] = calling_task()
+        return self.func(*arguments, **options)
 
     def __get__(self, instance: object, _: object = None) -> Any:
-        return self._method if instance is None else _BoundToCaller(self._method, instance)
+        return self.func if instance is None else types.MethodType(self, instance)
 
 
 def with_caller(method: Method) -> Method:
