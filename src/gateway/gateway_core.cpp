@@ -58,6 +58,17 @@ GatewayOptions with_stored_settings(const NodeCore& node, GatewayOptions options
   return options;
 }
 
+// Other gateways cannot call one whose node is a client.
+constexpr const char* sharing_needs_peer =
+    "the gateway of a client has only local queues: to share queues through PostgreSQL or with "
+    "--queue-scope ring, let the node join the ring, or use a daemon's gateway";
+
+// Does nothing on a client. The mailbox is closed before its node is destroyed.
+void tell_overlay(NodeCore& node, std::function<void(node::Overlay&)> tell) {
+  if (!node.is_client())
+    node.mailbox().post_always([&node, tell = std::move(tell)] { tell(node.overlay()); });
+}
+
 }  // namespace
 
 GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_executor executor,
@@ -68,6 +79,9 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
   const node::SignalGuard guard;
   if (const std::string problem = node::problem_with(options_); !problem.empty())
     throw StartError(problem);
+  if (node_->is_client() &&
+      (options_.storage.is_postgres() || options_.storage.scope == QueueScope::ring))
+    throw StartError(sharing_needs_peer);
   try {
     queue::Md5::require();
     if (durable()) {
@@ -77,7 +91,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
     gateway::Credentials credentials = node::read_credentials(options_);
     warn_if_no_keys(credentials, options_);
     queues_ = std::make_unique<node::QueueBackend>(node_, executor_, options_);
-    const auto pause = std::make_shared<PublishPause>(node_);
+    const auto pause = node_->is_client() ? nullptr : std::make_shared<PublishPause>(node_);
     topics_ = std::make_unique<node::TopicRuntime>(options_, *queues_, NodeRef(node_, executor_),
                                                    node_->identity().cluster);
     make_topics_ = topics_->extensions();
@@ -93,7 +107,8 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
       start_cluster(pause);
     else
       start_local_bridges(pause);
-    if (durable()) durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
+    if (durable() && !node_->is_client())
+      durable_groups_ = std::make_unique<node::DurableStorage>(*node_, *queues_);
     start_health();
     announce_url(default_place().origin);
   } catch (const StartError&) {
@@ -106,7 +121,7 @@ GatewayCore::GatewayCore(std::shared_ptr<NodeCore> node, boost::asio::any_io_exe
 GatewayCore::~GatewayCore() {
   const node::SignalGuard guard;
   health_->close();
-  node_->mailbox().post_always([core = node_.get()] { core->overlay().set_gateway_probe({}); });
+  tell_overlay(*node_, [](node::Overlay& overlay) { overlay.set_gateway_probe({}); });
   announce_url({});
   stop_bridges();
   { const std::lock_guard attach_has_ended(attach_mutex_); }
@@ -132,6 +147,7 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local,
   else
     extensions[routing::storage_extension] = node::make_local_storage(
         local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
+  if (node_->is_client()) return extensions;
   extensions[node::DurableStorage::extension] = node::DurableStorage::make_extension(
       *node_, *queues_, local,
       {site.pool.empty() ? placement::embedded_partition(node_->self().name).pool : site.pool,
@@ -149,21 +165,21 @@ void GatewayCore::start_health() {
           std::bind_front(&GatewayCore::measure_logs, this),
           std::bind_front(&GatewayCore::measure_topics, this)});
   const bool is_private = !node_->data_directory().empty() && !queues_->is_clustered();
-  node_->mailbox().post_always([core = node_.get(), health = health_, is_private] {
-    core->overlay().set_gateway_probe(health);
-    if (is_private) core->overlay().announce_private_store();
+  tell_overlay(*node_, [health = health_, is_private](node::Overlay& overlay) {
+    overlay.set_gateway_probe(health);
+    if (is_private) overlay.announce_private_store();
   });
 }
 
 void GatewayCore::announce_url(std::string url) const {
-  node_->mailbox().post_always([node = node_.get(), url = std::move(url)] {
-    node->overlay().census().set_gateway_url(url);
+  tell_overlay(*node_, [url = std::move(url)](node::Overlay& overlay) {
+    overlay.census().set_gateway_url(url);
   });
 }
 
 void GatewayCore::measure_logs(std::function<void(node::LogUsage)> done) const {
-  node_->mailbox().post_always([core = node_.get(), done = std::move(done)] {
-    node::measure_logs(core->overlay().durable_peer().inventory, done);
+  tell_overlay(*node_, [done = std::move(done)](node::Overlay& overlay) {
+    node::measure_logs(overlay.durable_peer().inventory, done);
   });
 }
 
@@ -186,7 +202,7 @@ void GatewayCore::start_local_bridges(const std::shared_ptr<PublishPause>& pause
   const std::string& cluster = node_->identity().cluster;
   local_bridges_ =
       std::make_shared<Bridges>(NodeRef(node_, executor_), executor_, *queues_->embedded(),
-                                default_place(), cluster, backlog_mark_);
+                                default_place(), cluster, backlog_mark_, node_->is_client());
   local_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
   const auto known = node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
@@ -241,6 +257,7 @@ routing::ClusterHooks GatewayCore::cluster_hooks() const {
 void GatewayCore::attach_storage(const node::AttachRequest& request) {
   const std::lock_guard attaching(attach_mutex_);
   if (stopping_) throw StartError("The gateway is shutting down.");
+  if (node_->is_client()) throw routing::CommandFailed(sharing_needs_peer);
   if (queues_->is_clustered()) throw routing::CommandFailed("A database is already attached.");
   if (node_->data_directory().empty())
     throw routing::CommandFailed(

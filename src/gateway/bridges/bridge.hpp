@@ -18,6 +18,11 @@ inline std::string shown_name(const GroupName& group, const std::string& cluster
   return group.to_string(group.name.find('@') != std::string::npos ? "" : cluster);
 }
 
+// Leaves the default creator to the node, because that of a client is its daemon's.
+inline GroupName relative_name(const GroupName& group, const std::string& cluster) {
+  return {group.name, group.creator == cluster ? "" : group.creator};
+}
+
 inline errc bridge_error(queue::ErrorCode code) {
   switch (code) {
     case queue::ErrorCode::queue_does_not_exist: return errc::no_such_queue;

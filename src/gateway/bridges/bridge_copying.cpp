@@ -111,6 +111,9 @@ error_code Bridges::take(Bridge& bridge, std::vector<Event> events) {
 
 void Bridges::received(const BridgePtr& bridge, std::vector<Event> events) {
   const error_code ended = take(*bridge, std::move(events));
+  // The deletion of a log waits only for the bridges of peers.
+  if (is_on_client_ && ended == errc::no_such_group && bridge->reads_log())
+    missed(*bridge, 0, LossCause::unknown);
   bridge->may_have_lost_backlog = false;
   bridge->has_news |= !ended || bridge->lost != 0 || bridge->successor_listens;
   if (ended) bridge->joined = false;
@@ -160,8 +163,9 @@ queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
     if (bytes >= batch_bytes_max || action.multicasts.size() == batch_messages_max) break;
     bytes += content_bytes(message);
     action.multicasts.push_back(to_multicast(message));
-    if (message.group != bridge.group)
-      action.multicasts.back().shown_group = shown_name(message.group, cluster_);
+    if (message.group.name != bridge.group.name)
+      action.multicasts.back().shown_group =
+          shown_name({message.group.name, bridge.group.creator}, cluster_);
   }
   bridge.sending = action.multicasts.size();
   bridge.sending_lost = bridge.lost;

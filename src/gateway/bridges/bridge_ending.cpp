@@ -39,13 +39,15 @@ void Bridges::finish(const BridgePtr& bridge) {
           one->awaits_root = false;
           if (!error) one->log_end = log.last;
         });
-    node_.run(HistoryQuery{bridge->group, token_of(*bridge)}, std::move(found));
+    node_.run(HistoryQuery{relative_name(bridge->group, cluster_), token_of(*bridge)},
+              std::move(found));
   } else {
-    node_.access(bridge->group, bound(bridge, [](Bridges&, const BridgePtr& one, error_code,
-                                                 const GroupDefinition&) {
-                   one->awaits_root = false;
-                   one->progress_at = net::mono_now();
-                 }));
+    node_.access(
+        relative_name(bridge->group, cluster_),
+        bound(bridge, [](Bridges&, const BridgePtr& one, error_code, const GroupDefinition&) {
+          one->awaits_root = false;
+          one->progress_at = net::mono_now();
+        }));
   }
   later(bridge, bridge->review_timer, review_interval, &Bridges::review);
 }
@@ -69,9 +71,17 @@ void Bridges::review(const BridgePtr& bridge) {
     const bool has_read_log = !bridge->awaits_root && bridge->position.sequence >= bridge->log_end;
     const bool removal_may_fail =
         !bridge->removals.empty() && !bridge->received.empty() && idle > linger_time_max / 2;
-    if (!removal_may_fail &&
-        (bridge->reads_log() ? has_read_log : is_quiet || now >= bridge->linger_end))
+    // What still waits at the daemon would be dropped uncounted.
+    const bool daemon_has_more = is_on_client_ && !bridge->removals.empty() &&
+                                 !bridge->reads_log() &&
+                                 (bridge->awaits_root || bridge->queued() != 0);
+    if (daemon_has_more && now >= bridge->linger_end + removal_patience / 2) {
+      bridge->fail_requests(errc::unavailable);
+      bridge->stage = listening;
+    } else if (!removal_may_fail && !daemon_has_more &&
+               (bridge->reads_log() ? has_read_log : is_quiet || now >= bridge->linger_end)) {
       stop_listening(*bridge);
+    }
   }
   advance(bridge);
 }

@@ -67,7 +67,7 @@ void Bridges::join(const BridgePtr& bridge) {
   if (bridge->start == Bridge::Start::resume && bridge->position != StreamPosition{})
     options.resume_after = bridge->position;
   bridge->before_join = bridge->queued();
-  node_.join(bridge->group, options,
+  node_.join(relative_name(bridge->group, cluster_), options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
                if (one->joined || one->stage >= Bridge::Stage::flushing) return;
@@ -151,10 +151,14 @@ void Bridges::answer_additions(Bridge& bridge) const {
 void Bridges::join_stand_in(const BridgePtr& bridge) {
   JoinOptions options = join_options(*bridge);
   options.direct = true;
-  node_.join(bridge->group, options,
+  node_.join(relative_name(bridge->group, cluster_), options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
                if (one->stage >= Bridge::Stage::flushing) return;
+               // The daemon of a client may be too old for a stand-in.
+               if (error == errc::unsupported &&
+                   std::exchange(one->start, Bridge::Start::now) != Bridge::Start::now)
+                 self.missed(*one, 0, LossCause::unknown);
                if (error) return self.later(one, one->join_timer, join_pause, &Bridges::join);
                one->stand_in = std::move(subscription);
                self.join(one);

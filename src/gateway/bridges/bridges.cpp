@@ -64,13 +64,15 @@ std::optional<queue::QueueName> bridged_queue(const std::string& queue,
 }
 
 Bridges::Bridges(NodeRef node, asio::any_io_executor executor, gateway::Service& service,
-                 gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark)
+                 gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark,
+                 bool is_on_client)
     : node_(std::move(node)),
       executor_(std::move(executor)),
       in_order_(asio::make_strand(executor_)),
       place_(std::move(place)),
       cluster_(std::move(cluster)),
       mark_(std::move(mark)),
+      is_on_client_(is_on_client),
       service_(&service) {}
 
 Bridges::~Bridges() = default;
@@ -252,7 +254,8 @@ void Bridges::check_logs(const std::shared_ptr<void>& listing) {
           if (!error && one->stage == Bridge::Stage::listening) one->log_end = history.last;
           one->log_problem = error == errc::no_storage ? error.message() : "";
         });
-    node_.run(HistoryQuery{bridge->group, token_of(*bridge)}, std::move(checked));
+    node_.run(HistoryQuery{relative_name(bridge->group, cluster_), token_of(*bridge)},
+              std::move(checked));
   }
 }
 

@@ -52,7 +52,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   // `place` says whose queues are meant by a name, and what their URLs begin with;
   // `cluster` the creator of groups that name none. `mark` is null if bridges are not stored.
   Bridges(NodeRef node, boost::asio::any_io_executor executor, gateway::Service& service,
-          gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark);
+          gateway::Place place, std::string cluster, std::shared_ptr<BacklogMark> mark,
+          bool is_on_client = false);
   ~Bridges() override;
 
   // What they show from the next join on.
@@ -171,6 +172,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   const gateway::Place place_;
   const std::string cluster_;
   const std::shared_ptr<BacklogMark> mark_;
+  const bool is_on_client_;  // so a daemon has the subscriptions, and part of their backlog
 
   mutable std::mutex mutex_;
   gateway::Service* service_;  // none: stopped

@@ -20,7 +20,7 @@ PublishPause::~PublishPause() { resume_(); }
 std::future<void> refuse_publishes(NodeCore& node, std::set<GroupName> groups) {
   const auto settled = std::make_shared<std::promise<void>>();
   std::future<void> future = settled->get_future();
-  if (groups.empty()) return future;  // a broken promise makes it ready
+  if (groups.empty() || node.is_client()) return future;  // a broken promise makes it ready
   node.intake().seal();
   node.mailbox().post_always([&node, groups = std::move(groups), settled] {
     node.overlay().messaging().gate().close(groups, [settled] { settled->set_value(); });
@@ -29,6 +29,7 @@ std::future<void> refuse_publishes(NodeCore& node, std::set<GroupName> groups) {
 }
 
 void admit_publishes(NodeCore& node) {
+  if (node.is_client()) return;
   node.mailbox().post_always([&node] { node.overlay().messaging().gate().open(); });
 }
 

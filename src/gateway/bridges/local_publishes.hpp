@@ -1,5 +1,7 @@
 // Keeps the node's own publishes within the lifetime of its bridges, whichever client they come
 // from. They wait until the bridges listen, and are refused once the bridges end. Thread-safe.
+//
+// A client needs neither: its bridges resume at their stored positions, or count a loss.
 #pragma once
 
 #include <atomic>

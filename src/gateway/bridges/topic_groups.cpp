@@ -35,16 +35,17 @@ Payload group_content(const topic::Delivery& delivery, Headers& headers) {
 
 class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
  public:
-  GroupDelivery(detail::NodeRef node, topic::GroupBatch batch, topic::OnAttempts done)
+  GroupDelivery(detail::NodeRef node, GroupName group, topic::GroupBatch batch,
+                topic::OnAttempts done)
       : node_(std::move(node)),
+        group_(std::move(group)),
         batch_(std::move(batch)),
         done_(std::move(done)),
         errors_(std::max<std::size_t>(batch_.deliveries.size(), 1)) {}
 
   void start() {
     if (batch_.trusted && !batch_.was_durable && !batch_.deliveries.empty()) return publish();
-    node_.access(GroupName::parse(batch_.group),
-                 std::bind_front(&GroupDelivery::on_definition, shared_from_this()));
+    node_.access(group_, std::bind_front(&GroupDelivery::on_definition, shared_from_this()));
   }
 
  private:
@@ -70,7 +71,7 @@ class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
       // A durable group recognizes a repeat after a crash. Several subscriptions may feed one log.
       options.id = batch_.subscription_arn + '/' + batch_.deliveries[i].message_id;
       const Payload payload = group_content(batch_.deliveries[i], options.headers);
-      node_.publish(GroupName::parse(batch_.group), payload, PublishOptions(options),
+      node_.publish(GroupName(group_), payload, PublishOptions(options),
                     std::bind_front(&GroupDelivery::on_published, shared_from_this(), i));
     }
   }
@@ -102,6 +103,7 @@ class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
   }
 
   const detail::NodeRef node_;
+  const GroupName group_;
   const topic::GroupBatch batch_;
   const topic::OnAttempts done_;
   std::vector<error_code> errors_;
@@ -111,9 +113,12 @@ class GroupDelivery : public std::enable_shared_from_this<GroupDelivery> {
 
 }  // namespace
 
-void publish_to_group(const detail::NodeRef& node, topic::GroupBatch batch,
-                      topic::OnAttempts done) {
-  std::make_shared<GroupDelivery>(node, std::move(batch), std::move(done))->start();
+void publish_to_group(const detail::NodeRef& node, const std::string& cluster,
+                      topic::GroupBatch batch, topic::OnAttempts done) {
+  GroupName group = GroupName::parse(batch.group);
+  if (group.creator == cluster) group.creator.clear();  // a client's daemon supplies its own
+  std::make_shared<GroupDelivery>(node, std::move(group), std::move(batch), std::move(done))
+      ->start();
 }
 
 }  // namespace canopy::node

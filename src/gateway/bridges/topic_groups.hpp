@@ -10,6 +10,7 @@ namespace canopy::node {
 // Calls `done` on any thread. An untrusted batch is refused unless everybody may publish to the
 // group, so that SNS clients do not inherit this peer's rights.
 // A copy for a durable group is delivered only once it is stored.
-void publish_to_group(const detail::NodeRef& node, topic::GroupBatch batch, topic::OnAttempts done);
+void publish_to_group(const detail::NodeRef& node, const std::string& cluster,
+                      topic::GroupBatch batch, topic::OnAttempts done);
 
 }  // namespace canopy::node

@@ -100,7 +100,7 @@ void TopicHost::publish(topic::GroupBatch batch, topic::OnAttempts done) {
       resources_.inbox, lifetime_->guard(std::move(done)),
       Attempts(batch.deliveries.size(), {topic::Attempt::retry}));
   if (resources_.node)
-    publish_to_group(*resources_.node, std::move(batch),
+    publish_to_group(*resources_.node, resources_.cluster, std::move(batch),
                      [handoff](const Attempts& attempts) { (*handoff)(attempts); });
 }
 
