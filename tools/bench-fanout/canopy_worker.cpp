@@ -1,5 +1,6 @@
-// A worker with an embedded node in its default configuration. It uses only the API of release
-// 8ee1399, so it measures what existing programs get. Endpoints are seeds.
+// A worker with an embedded node in its default configuration. As a peer, it uses only the API of
+// release 8ee1399, so it measures what existing programs get. Endpoints are seeds, or the absolute
+// path of a control socket, which makes it that daemon's client.
 #include <algorithm>
 #include <deque>
 #include <functional>
@@ -35,6 +36,8 @@ TlsOptions tls_options(const std::vector<std::string>& files) {
 }
 
 NodeOptions node_options(const Settings& settings) {
+  if (!settings.endpoints.empty() && settings.endpoints[0].starts_with('/'))
+    return {.name = settings.name, .client = {.control = settings.endpoints[0]}};
   NodeOptions options{.name = settings.name,
                       .join = settings.endpoints,
                       .zone = settings.zone,
@@ -67,7 +70,10 @@ class CanopyTransport : public Transport {
     run_until_complete();
   }
 
-  std::string address() const override { return node_.self().addresses.at(0); }
+  std::string address() const override {
+    const PeerInfo self = node_.self();
+    return self.addresses.empty() ? "" : self.addresses[0];
+  }
 
   void prepare_publisher() override {
     if (settings_.names <= parsed_names_max)

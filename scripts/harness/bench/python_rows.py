@@ -23,7 +23,8 @@ from harness.waiting import wait_until
 
 # It ends at an empty message. A loss would raise.
 SUBSCRIBER = """
-with canopy.Node() as node, node.subscribe("rate", flow="wait") as messages:
+with canopy.Node(**json.loads(sys.argv[1])) as node:
+    messages = node.subscribe("rate", flow="wait")
     print(node.address, flush=True)
     count = 0
     for message in messages:
@@ -34,7 +35,7 @@ with canopy.Node() as node, node.subscribe("rate", flow="wait") as messages:
     sys.stdin.read()
 """
 PUBLISHER = """
-with canopy.Node(join=sys.argv[1]) as node:
+with canopy.Node(**json.loads(sys.argv[1])) as node:
     count, start, data = 0, time.monotonic(), bytes(64)
     while time.monotonic() < start + float(sys.argv[2]):
         for _ in range(1000):
@@ -70,17 +71,24 @@ def line_of(output: IO[str] | None) -> str:
 
 
 def messages(options: Namespace) -> Figures:
-    def once() -> Figures:
-        with program(options, SUBSCRIBER) as subscriber:
+    def rate(client: dict[str, str]) -> float:
+        with program(options, SUBSCRIBER, json.dumps(client)) as subscriber:
             address = line_of(subscriber.stdout)
-            with program(options, PUBLISHER, address, options.seconds) as publisher:
+            connection = json.dumps(client or {"join": address})
+            with program(options, PUBLISHER, connection, options.seconds) as publisher:
                 sent, start = json.loads(line_of(publisher.stdout))
             received, end = json.loads(line_of(subscriber.stdout))
         if received != sent:
             raise Failure(f"{received} of {sent} messages have arrived")
-        return {"per_second": round(received / (end - start))}
+        return float(received / (end - start))
 
-    return medians([once() for _ in range(options.rounds)])
+    with temporary_folder() as folder, Daemon("a", folder, options.bin) as daemon:
+        wait_until(daemon.has_announced_its_address, "the daemon's address")
+        modes = {"peer": {}, "client": {"control": str(daemon.control)}}
+        runs = take_turns(modes, options.rounds, lambda mode: rate(modes[mode]), reversing=True)
+    return {"per_second": round(median(runs["peer"])),
+            "client_per_second": round(median(runs["client"])),
+            "ratio": round(median(a / b for a, b in zip(runs["client"], runs["peer"])), 2)}
 
 
 def files(options: Namespace) -> Figures:

@@ -49,6 +49,7 @@ class Row:
     message_bytes: int = 100
     rate: int = 0  # messages per second; 0 means as fast as possible
     daemons: int = 0  # 0 means that every worker embeds a node
+    library: bool = False  # Canopy's workers are clients of the first daemon, without the command
     pattern: str = ""  # that a further client of each daemon subscribes to
     systems: tuple[str, ...] = FAN_OUT_SYSTEMS
     # Lower bounds for throughput, as multiples of the fastest competitor's.
@@ -98,6 +99,9 @@ ROWS = {row.name: row for row in [
         targets={"best-effort": 1.0, "ordered": 0.8}),
     Row("attached", "100 B, 10 command-line clients attached to 3 daemons", daemons=3,
         systems=("nats", *CANOPY), targets={"best-effort": 1.0, "ordered": 1.0}),
+    nats_row("client-1", "100 B, C++ clients of one daemon, 1 subscriber", 1.0, subscribers=1,
+             daemons=1, library=True),
+    nats_row("client-4", "the same with 4 subscribers", 1.0, daemons=1, library=True),
     Row("unmatched", "as attached, beside patterns that share the group's first segment",
         daemons=3, pattern="group.other.>", systems=CANOPY),
     Row("latency", "100 B, 10 subscribers, 2,000 messages a second", rate=2000),

@@ -21,7 +21,7 @@ def worker_program(row: Row, system: str) -> str:
     if system in (LIBNATS, WATCHED, NATS_CLUSTER):
         return "fanout-nats"
     if system in (*CANOPY, TLS, IN_TURN):
-        return "fanout-stream" if row.daemons else "fanout-canopy"
+        return "fanout-stream" if row.daemons and not row.library else "fanout-canopy"
     return "fanout-stream" if system == "tcp" else f"fanout-{system}"
 
 
@@ -112,6 +112,8 @@ def start_daemons(run: Deployment, *flags: str) -> list[Daemon]:
 
 def start_attached(run: Deployment) -> None:
     daemons = start_daemons(run)
+    if run.row.library:
+        return run.add_remaining_workers([str(daemons[0].control)])
     (group,) = run.row.group_names()
     daemons[0].query("create", group, "--mode", run.system)
     if run.row.pattern:
