@@ -632,6 +632,12 @@ class CanopyTest(CanopyCase):
         self.assertEqual(self.ask(self.first, "status")["state"], "active")
         self.assertIn("control client", self.first.log.read_text(encoding="utf-8"))
 
+
+class ClientLimitTest(CanopyCase):
+    @classmethod
+    def start_daemons(cls):
+        cls.ring.add(1, ["--limit-clients", "64"]).wait_for_log("control socket")
+
     @local_only("a limit of the socket")
     def test_one_client_too_many_is_told_so(self):
         with contextlib.ExitStack() as stack:
@@ -639,7 +645,7 @@ class CanopyTest(CanopyCase):
             for client in clients:
                 client.connect(str(self.first.control))
             self.canopy(self.first, "status", status=1)
-            self.assertIn("has reached its limit of 64 clients", self.complaint)
+            self.assertRegex(self.complaint, "has reached its limit of 64 clients.*--limit-clients")
         eventually(lambda: self.ring.ask(self.first, "status"), "room again")
 
     def test_too_many_clients_are_turned_away(self):
