@@ -1,24 +1,16 @@
-"""What the tests of applications and their daemons share. It imports the package from source."""
+"""Rings of daemons with nearly default options, for the tests of what applications cost them."""
 
-import os
-import sys
-
-from embedding_case import DEADLINE_S, FROM_SOURCE, EmbeddingCase
+from embedding_case import DEADLINE_S
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN
-
-if os.environ.get("CANOPY_SANITIZE"):
-    sys.exit(77)
-os.environ["CANOPY_LIBRARY"] = FROM_SOURCE["CANOPY_LIBRARY"]
-sys.path.insert(0, FROM_SOURCE["PYTHONPATH"])
-import canopy_p2p as canopy  # noqa: E402
+from python_case import STORAGE, PythonCase, canopy
 
 
 def take(subscription, count=1):
     return [subscription.receive(timeout=DEADLINE_S).data for _ in range(count)]
 
 
-class RingCase(EmbeddingCase):
+class RingCase(PythonCase):
     def daemon(self, *arguments, name="a", host="127.0.0.1", **options):
         daemon = self.enterContext(Daemon(
             name, self.folder, BIN, ["--http", f"{host}:0", "--http-allow-anonymous", *arguments],
@@ -34,7 +26,7 @@ class RingCase(EmbeddingCase):
                          for number in range(1, size)]
 
     def storage(self):
-        return "--gateway", "127.0.0.1:0", "--allow-anonymous", "--data", self.folder / "logs"
+        return *STORAGE, "--data", self.folder / "logs"
 
     def node(self, **options):
         return self.enterContext(canopy.Node(**options))

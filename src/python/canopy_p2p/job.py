@@ -32,6 +32,7 @@ class Job:
         self.progress: Transfer | None = None
         """The running transfer, as of the latest wait."""
         self._node = node
+        self._advice = ""
         self._installed: deque[Transfer] = deque(maxlen=INSTALLED_MAX)
         self._handle = Handle(quick.canopy_job_free)
         check(start(self._handle.place))
@@ -95,6 +96,8 @@ class Job:
         error.result = self.progress or {}
         if error.result.get("state") == "waiting" and error.result["label"]:
             error.args = (f"{error}: {len(error.result['receivers'])} receivers have answered",)
+        if self._advice:
+            error.args = (f"{error}. Note that {self._advice}",)
         return error
 
     def _result(self, wait_ms: int, on_progress: OnProgress) -> Transfer | None:
@@ -118,6 +121,7 @@ class Job:
         error = failure(code) if code not in (0, Code.BUSY) else None
         state = json.loads(take_text(text)) if text else {}
         self.progress = state.get("progress", self.progress)
+        self._advice = state.get("advice", "")
         if state.get("dropped_events"):
             log.warning("%d events of a file receiver were dropped", state["dropped_events"])
         for event in state.get("events", ()):

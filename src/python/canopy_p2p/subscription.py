@@ -191,7 +191,8 @@ class Subscription:
                 items.append(message)
             elif kind == LOST:
                 what = f"messages were lost: {count}" if count else "messages may have been lost"
-                items.append(Lost(f"{self.group}: {what} ({text_at(text)})", count, text_at(text)))
+                cause, advice = text_at(text), f". Note that {text_at(data)}" if size else ""
+                items.append(Lost(f"{self.group}: {what} ({cause}){advice}", count, cause))
             elif kind == PRESENCE:
                 self.members = count
             elif kind == END and code:
