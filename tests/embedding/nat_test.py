@@ -134,6 +134,11 @@ class Bystanders(RingCase):
         self.groups = [f"g{number}" for number in range(30)]
         for group in self.groups[::2]:
             self.nodes[0].create(group, mode="ordered")
+        self.first_findings = {"certificate", "access"}  # the daemons lack TLS and tokens
+
+    def findings(self):
+        return {each["check"] for daemon in self.daemons
+                for each in daemon.query("doctor")["findings"] if each["severity"] != "ok"}
 
     @contextlib.contextmanager
     def undisturbed(self, title):
@@ -163,9 +168,7 @@ class Bystanders(RingCase):
             publisher = pool.submit(publish)
             try:
                 yield
-                for daemon in self.daemons:
-                    self.assertEqual([each for each in daemon.query("doctor")["findings"]
-                                      if each["severity"] != "ok"], [])
+                self.assertEqual(self.findings(), self.first_findings)
             finally:
                 stopped.set()
             publisher.result()
