@@ -53,10 +53,11 @@ struct PublishVerdict {
 PublishVerdict read_publish_options(Options& options, PublishOptions& chosen) {
   bool allows_empty = false;
   if (!options.empty()) {
+    Headers headers = options.headers();
     clients::PublishChoices given = clients::read_publish(options);
     chosen = std::move(given.options);
     allows_empty = given.allow_empty;
-    chosen.headers = options.headers();
+    chosen.headers = std::move(headers);
     chosen.token = options.token();
     options.finish();
   }

@@ -134,6 +134,7 @@ class Cases:
         self.assertEqual(self.http.create("lossy", {"flow": "auto"})["not_applied"], ["flow"])
 
     def test_conflicts(self):
+        self.client.create("plain", {})
         for options, reason in (({"queue_group": "w", "last": True}, "queue.group.*last"),
                                 ({"pattern": True, "presence": True}, "pattern.*presence"),
                                 ({"until": 3, "last": True}, "until.*last"),

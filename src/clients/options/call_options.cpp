@@ -174,7 +174,7 @@ const CallTable<JoinOptions>& join_table() {
        {"pattern", excludes, {"last", "presence", "anycast"}, in_command | in_http},
        {"pattern", excludes, {"from", "consumer", "filter", "until-end"}, in_command},
        // The other clients accept these, although the first option may have no effect.
-       {"prefetch", excludes, {"pattern"}, in_command, "queue-group"},
+       {"prefetch", excludes, {"pattern"}, in_command, ", except in a queue group", "queue-group"},
        {"no-positions", excludes, {"last", "from", "consumer"}, in_command},
        {"last", excludes, {"from", "consumer", "filter"}, in_command}}};
   return *table;
@@ -183,12 +183,7 @@ const CallTable<JoinOptions>& join_table() {
 const CallTable<PublishChoices>& publish_table() {
   using Publish = PublishChoices;
   static const auto* const table = new CallTable<Publish>{
-      {{{"allow-empty", flag, "",
-         "If the group has no subscribers, discard messages instead of failing"},
-        sets(&Publish::allow_empty)},
-       {{"require-storage", flag, "", "Fail unless a durable group has stored the message"},
-        sets(&PublishOptions::require_storage)},
-       {{"key", text, "TEXT", "Messages with one key go to the same member of each queue group"},
+      {{{"key", text, "TEXT", "Messages with one key go to the same member of each queue group"},
         checked(&PublishOptions::key, check_name),
         in_all,
         in_c},
@@ -199,6 +194,11 @@ const CallTable<PublishChoices>& publish_table() {
        {{"ack", text, "none|root|members", "Acknowledgement to wait for (default root)"},
         one_of<Ack>(&PublishOptions::ack,
                     {{"none", Ack::none}, {"root", Ack::root}, {"members", Ack::members}})},
+       {{"allow-empty", flag, "",
+         "If the group has no subscribers, discard messages instead of failing"},
+        sets(&Publish::allow_empty)},
+       {{"require-storage", flag, "", "Fail unless a durable group has stored the message"},
+        sets(&PublishOptions::require_storage)},
        {{"require", numeral, "N", "Fail if fewer members confirm; implies --ack members"},
         positive(&Publish::require),
         in_command},
@@ -211,12 +211,16 @@ const CallTable<PublishChoices>& publish_table() {
        {{"wait", flag, "", "With --to-one: wait for a free subscriber"},
         sets(&Publish::wait),
         in_command}},
-      {{"require", excludes, {"ack=none", "ack=root", "allow-empty"}},
-       {"to-one", excludes, {"ack", "require", "key", "id", "allow-empty", "require-storage"}},
-       {"to=one",
+      {{"require", excludes, {"ack=none", "ack=root"}, in_command, ": give --ack members"},
+       {"to-one", excludes, {"ack", "require"}},
+       {"to=one", excludes, {"ack=none", "ack=members"}},
+       {"key", excludes, {"to-one", "to=one"}, in_all, ": it chooses the member of a queue group"},
+       {"id", excludes, {"to-one", "to=one"}, in_all, ": it is for messages that are stored"},
+       {"allow-empty", excludes, {"to-one", "to=one", "require"}},
+       {"require-storage",
         excludes,
-        {"ack=none", "ack=members", "key", "id", "allow-empty", "require-storage"}},
-       {"require-storage", excludes, {"allow-empty", "ack=none"}, in_command | in_http},
+        {"to-one", "to=one", "allow-empty", "ack=none"},
+        in_command | in_http},
        {"wait", needs, {"to-one"}}}};
   return *table;
 }

@@ -51,7 +51,7 @@ void GivenOptions::check(const std::vector<OptionRule>& rules) const {
       if (has(other) != needs)
         source_.refuse(quoted_term(rule.term, dialect) +
                        (needs ? " needs " : " cannot be combined with ") +
-                       quoted_term(other, dialect));
+                       quoted_term(other, dialect).append(rule.explanation));
   }
 }
 

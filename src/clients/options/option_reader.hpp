@@ -23,6 +23,7 @@ struct OptionRule {
   Relation relation;
   std::vector<std::string_view> others;
   Dialects dialects = in_all;
+  std::string_view explanation = {};  // it continues the refusal
   std::string_view unless = {};
 };
 
