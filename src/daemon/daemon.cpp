@@ -45,7 +45,9 @@ void write_out(int file, std::string_view text) {
   constexpr int wait_ms_max = 3'000;
   while (!text.empty()) {
     pollfd output{file, POLLOUT, 0};
-    if (::poll(&output, 1, wait_ms_max) == 0) return;
+    const int ready = ::poll(&output, 1, wait_ms_max);
+    if (ready < 0 && errno == EINTR) continue;
+    if (ready <= 0) return;
     const ssize_t written =
         ::write(file, text.data(), std::min<std::size_t>(text.size(), PIPE_BUF));
     if (written <= 0) return;

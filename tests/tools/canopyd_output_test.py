@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import tempfile
+import time
 import unittest
 
 from harness.cluster.daemon import Daemon
@@ -40,6 +41,13 @@ class FullPipe(unittest.TestCase):
 
     def test_standard_output(self):
         self.check_stop("stdout")
+
+    def test_a_signal_during_the_wait_for_the_reader(self):
+        daemon = self.start("stdout")
+        eventually(daemon.control.exists, "the socket")
+        time.sleep(1.5)  # the announcement waits for 3 s
+        self.assertTrue(daemon.terminate(STOP_TIME_MAX_S))
+        self.assertEqual(daemon.process.returncode, 0)
 
     def test_a_failed_start(self):
         daemon = self.start("stderr", "--data", "/dev/null/data")
