@@ -64,6 +64,13 @@ void Feeds::on_fetch(PeerRef child, const wire::ChunkRequest& request, bool lagg
   if (request.missing.empty() || backlog > core_.config.child_backlog_max) return;
   PlanStream* stream = table_.find(request.group, request.stream);
   if (stream) stream->active_at = core_.now();
+  // The chunks are probably still in the root's own queues, and copies would only delay them.
+  const auto is_queued = [&](PeerRef sink) {
+    return core_.pastry.group_backlog(sink, request.group) != 0;
+  };
+  if (stream && stream->own && stream->chunks.find(request.missing.front()) &&
+      2 * std::ranges::count_if(stream->place.sinks, is_queued) > std::ssize(stream->place.sinks))
+    return;
   if (PlanStream::Feed* feed = stream ? find_mapped(stream->feeds, child) : nullptr) {
     // The previous answer may still wait for the link.
     if (backlog != 0 && request.missing.front() <= feed->fetched) return;
