@@ -17,6 +17,7 @@ namespace canopy::net {
 namespace {
 
 constexpr std::size_t read_bytes_min = 512;
+constexpr std::size_t idle_input_bytes_max = 4096;
 constexpr std::size_t write_pieces_max = 64;
 constexpr auto handshake_timeout = std::chrono::seconds(10);
 constexpr auto write_timeout = std::chrono::seconds(60);
@@ -118,6 +119,8 @@ void Connection::read() {
   auto done = [self = shared_from_this()](error_code error, std::size_t bytes) {
     self->reading_ = false;
     if (!error) return self->received(bytes);
+    // tick() has asked for a smaller buffer.
+    if (error == boost::asio::error::operation_aborted && !self->is_closed()) return self->read();
     self->input_ended_ = error == boost::asio::error::eof;
     if (!self->input_ended_ || !self->is_open() ||
         !std::shared_ptr(self->protocol_)->on_end_of_input())
@@ -263,6 +266,12 @@ void Connection::tick(MonoTime now) {
     if (writing_) ++traffic_.stalled;
     close();
   } else if (is_open()) {
+    // A read that has waited for a whole tick gives up the buffer of the last burst.
+    if (capacity_ > idle_input_bytes_max && reading_ && !writing_ && input().empty() &&
+        std::exchange(read_bytes_, read_bytes_min) == read_bytes_min) {
+      error_code ignored;
+      socket_.cancel(ignored);
+    }
     std::shared_ptr(protocol_)->on_tick(now);
   }
 }
