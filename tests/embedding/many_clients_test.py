@@ -34,7 +34,8 @@ class ManyClients(RingCase):
         nodes[0].publish("all", bytes(100_000))
         for subscription in shared:
             self.assertEqual(take(subscription), [bytes(100_000)])
-        poll(lambda: kib_each() < IDLE_KIB_MAX, DEADLINE_S / 4)
+        # This includes the 64 MiB of messages that the daemon keeps for recovery.
+        poll(lambda: kib_each() < IDLE_KIB_MAX, DEADLINE_S)
         print(f"KiB for each client: {fresh:.0f} at first, {kib_each():.0f} after traffic")
         self.assertLess(max(fresh, kib_each()), IDLE_KIB_MAX)
 

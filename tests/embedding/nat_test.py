@@ -107,18 +107,19 @@ class BehindNat(RingCase):
             one, other = (self.node_at(home, join=seed, name=f"home{home}") for home in range(2))
             wait_until(lambda: str(logs.output).count("the advertised address") >= 2, "the checks")
         self.assertRegex(str(logs.output), ADVICE)
+        # What fails by itself depends on the peers' places in the ring, so these are made to fail.
         with other.subscribe("upper", requests=1), self.assertRaisesRegex(canopy.Error, ADVICE):
             one.request("upper", timeout=0.5)
         (self.folder / "weights").write_text("0")
         with self.assertRaisesRegex(canopy.Timeout, ADVICE):
             one.send_files("models", self.folder / "weights", require=1, timeout=0.5)
-        with other.subscribe("jobs", queue_group="w"), self.assertRaisesRegex(canopy.Error, ADVICE):
-            one.publish("jobs")
+        with self.assertRaisesRegex(canopy.Error, f"no such group.*{ADVICE}"):
+            one.publish("missing")
             one.flush()
-        with other.subscribe("bare", no_positions=True) as messages:
-            with contextlib.suppress(canopy.Error):
-                one.publish("bare")
-                one.flush()
+        with other.subscribe("full.*", pattern=True, flow="drop") as messages:
+            for _ in range(80):
+                other.publish("full.x", bytes(1_000_000))
+                other.flush()
             with self.assertRaisesRegex(canopy.Lost, ADVICE):
                 take(messages)
 
