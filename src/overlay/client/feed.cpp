@@ -75,7 +75,13 @@ void Feed::subscribe() {
   if (const char* option = has_windows ? nullptr : new_option_of(options_))
     return end(too_old_for(option));
   auto request = control::request(&control::Request::mutable_join, join_);
-  resume_.prepare(*request.header.mutable_join());
+  control::Join& join = *request.header.mutable_join();
+  resume_.prepare(join);
+  if (log_end_ != 0 && has_windows) {
+    join.set_until_end(false);
+    join.set_until_kind(static_cast<std::uint32_t>(ReplayStart::Kind::position));
+    join.set_until_value(log_end_);
+  }
   try {
     id_ = uplink_.connection().start(std::move(request), weakly(&Feed::on_answer));
   } catch (const Failure&) {
@@ -89,6 +95,11 @@ void Feed::on_joined(const control::Answer& answer) {
   uplink_.timers().cancel(timer_);
   replies_ = std::make_shared<OwedReplies>(uplink_, id_, weakly(&Feed::end_if_due));
   if (queue_) return;
+  if (options_.until_end && !options_.until)
+    uplink_.connection().start(
+        control::group_request(&control::Request::mutable_history, {join_.name(), join_.creator()},
+                               options_.token),
+        weakly(&Feed::on_history));
   const auto abandoned = [&publisher = context_.publisher, host = context_.host, member = options_,
                           count = own_jobs_](const Jobs& jobs) {
     host->post_always(
@@ -103,6 +114,11 @@ void Feed::on_joined(const control::Answer& answer) {
   queue_->set_position({answer.position().epoch(), answer.position().sequence()});
   queue_->on_end(posting(&Feed::leave));
   std::exchange(joined_, nullptr)->complete({}, Subscription(queue_));
+}
+
+// A token may lack the right to ask. The end at the time of each Join then applies.
+void Feed::on_history(const control::AnswerEnvelope& answer, bool /*more*/) {
+  log_end_ = answer.header.history().last();
 }
 
 void Feed::on_failure(const control::Failure& failure) {

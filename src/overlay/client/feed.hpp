@@ -56,6 +56,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   void on_answer(const control::AnswerEnvelope& answer, bool more);
   void on_joined(const control::Answer& answer);
+  void on_history(const control::AnswerEnvelope& answer, bool more);
   void on_failure(const control::Failure& failure);
   void on_messages(const control::AnswerEnvelope& answer);
   void on_notice(const control::Answer& answer);
@@ -84,6 +85,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::uint64_t id_ = 0;  // of the Join
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
   ResumePoint resume_;
+  std::uint64_t log_end_ = 0;  // when it first joined, for `until_end`; 0 if unknown
   WorkAccount work_;
   Jobs set_aside_;                    // until the outcome of a hand-back is known
   std::uint64_t set_aside_from_ = 0;  // the number of jobs before them

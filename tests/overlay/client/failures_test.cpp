@@ -27,6 +27,21 @@ TEST_F(ClientTest, continues_a_log_at_another_daemon) {
   EXPECT_EQ(next<Lost>(pattern).cause, LossCause::not_subscribed);
 }
 
+TEST_F(ClientTest, a_replay_keeps_its_end_at_another_daemon) {
+  if (has_released_daemon()) GTEST_SKIP() << "it lacks `until`";
+  add_daemon();
+  Node& node = remote();
+  START(bool, node.async_create, group("log"), GroupMode::durable).get();
+  publish_all(node, "log", numbers(0, 3000));
+  Subscription reader =
+      join(node, "log", {.queue_messages_max = 10, .from = ReplayStart{}, .until_end = true});
+  START(GroupHistory, node.async_history, group("log"), "").get();
+  publish(node, "log", "later").get();
+  end_daemon(1, SIGTERM);
+  EXPECT_EQ(read(reader, 3000), numbers(0, 3000));
+  EXPECT_FALSE(next<Detached>(reader).reason);
+}
+
 TEST_F(ClientTest, leaves_a_silent_daemon) {
   add_daemon();
   Node& node = remote();
@@ -104,6 +119,7 @@ TEST_F(ClientTest, the_only_worker_keeps_its_jobs_through_a_restart_and_passes_t
   EXPECT_EQ(read(first, 2), numbers(0, 2));
   end_daemon(0, SIGTERM);
   cluster[0].process().start();
+  ASSERT_TRUE(cluster.becomes_one_ring(60s));
   Subscription second = join(node, "jobs", {.queue_group = "w"});
   EXPECT_EQ(read(first, 2), numbers(2, 4));
   if (has_released_daemon()) return;  // it lacks only_queue_group, so the loss is logged
