@@ -17,6 +17,7 @@
 #include "canopy/subscriber/busy_reports.hpp"
 #include "canopy/subscriber/consumer_position.hpp"
 #include "canopy/subscriber/join_printer.hpp"
+#include "canopy/subscriber/join_request.hpp"
 #include "canopy/subscriber/loss_text.hpp"
 #include "canopy/subscriber/message_command.hpp"
 #include "canopy/subscriber/subscriber_output.hpp"
@@ -35,9 +36,6 @@ namespace {
 constexpr std::chrono::seconds reader_patience{30};
 // How long a worker that is stopped waits to see whether the signal has ended its reader too.
 constexpr std::chrono::milliseconds reader_exit_time{250};
-// Bytes of unconfirmed work for each group. A remote daemon needs more to fill a long link.
-constexpr std::uint32_t local_work_window = 2U << 20;
-constexpr std::uint32_t remote_work_window = 4U << 20;
 constexpr std::size_t urgent_notices_max = 1024;  // further ones wait in the backlog
 
 class Joining {
@@ -61,11 +59,7 @@ class Joining {
 
   int run() {
     if (context_.timeout) deadline_ = Clock::now() + *context_.timeout;
-    if (command_.at_most_once && !context_.client.version(context_.deadline()).library_options())
-      throw Failure("this daemon does not support --at-most-once: upgrade canopyd");
-    if (command_.until_end || !command_.filter.empty())
-      context_.client.require_log_labels(command_.until_end ? "--until-end" : "--filter",
-                                         context_.deadline());
+    check_daemon(context_, command_);
     for (const std::string& text : command_.groups) {
       warn_of_idle_filter(context_, text, command_.token, command_.filter);
       warn_of_changed_filter(context_, text, command_);
@@ -526,35 +520,8 @@ class Joining {
   }
 
   void start_join(Membership& member) {
-    auto request =
-        control::group_request(&control::Request::mutable_join, member.group, command_.token);
-    control::Join& join = *request.header.mutable_join();
-    join.set_pattern(command_.pattern);
-    join.set_queue_group(command_.queue_group);
-    join.set_at_most_once(command_.at_most_once);
-    join.set_no_positions(command_.no_positions);
-    join.set_presence(command_.presence);
-    join.set_last(command_.last);
-    join.set_until_end(command_.until_end);
-    join.set_no_anycast(command_.no_anycast);
-    join.set_standby(command_.standby);
-    if (command_.flow) join.set_flow(static_cast<std::uint32_t>(*command_.flow));
-    join.set_batches(true);
-    join.set_consumer(command_.consumer);
-    join.set_named_batches(true);
-    join.set_filter(command_.filter);
-    if (command_.from) {
-      join.set_from_kind(static_cast<std::uint32_t>(command_.from->kind));
-      join.set_from_value(command_.from->value);
-    }
-    join.set_subscriber(command_.name.empty() ? fmt::format("canopy join, pid {}", ::getpid())
-                                              : command_.name);
-    join.set_identity(command_.name);
-    join.set_work_window(context_.client.address().server ? remote_work_window : local_work_window);
-    join.set_messages_max(messages_wanted());
-    join.set_prefetch(
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(command_.prefetch, UINT32_MAX)));
-    member.resume.prepare(join);
+    auto request = join_request(context_, command_, member.group, messages_wanted());
+    member.resume.prepare(*request.header.mutable_join());
     member.request = context_.client.start(
         std::move(request),
         [this, &member](const control::AnswerEnvelope& answer, bool) { arrive(member, answer); });
@@ -617,15 +584,7 @@ class Joining {
   }
 
   void on(Membership& member, const control::Joined& joined) {
-    if (command_.pattern && !joined.pattern())
-      throw Failure("this daemon does not support patterns: upgrade canopyd");
-    if (shares() && !joined.queue_group())
-      throw Failure("this daemon does not support queue groups: upgrade canopyd");
-    if ((command_.from || member.consumer) &&
-        control::mode_of(joined.mode()) != wire::GroupMode::durable)
-      throw Failure("this daemon does not support durable groups: upgrade canopyd");
-    if (command_.until && control::mode_of(joined.mode()) != wire::GroupMode::durable)
-      throw Failure(fmt::format("{}: --until needs a durable group", member.label));
+    check_joined(command_, member.label, joined);
     member.retry_reason.clear();
     const bool again = std::exchange(member.joined, true);
     member.group = from_proto(joined.group());  // with its creator
