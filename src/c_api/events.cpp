@@ -1,6 +1,6 @@
 #include "c_api/events.hpp"
 
-#include "base/loss_cause.hpp"
+#include "base/text/loss_cause.hpp"
 
 namespace canopy::c_api {
 

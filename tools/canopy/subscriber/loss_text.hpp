@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/loss_cause.hpp"
+#include "base/text/loss_cause.hpp"
 #include "overlay/wire/control_messages.hpp"
 
 namespace canopy::tools {

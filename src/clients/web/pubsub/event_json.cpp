@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "base/base64.hpp"
-#include "base/loss_cause.hpp"
 #include "base/text.hpp"
+#include "base/text/loss_cause.hpp"
 #include "gateway/aws/json_writer.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
 
