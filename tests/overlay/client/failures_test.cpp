@@ -119,7 +119,7 @@ TEST_F(ClientTest, the_only_worker_keeps_its_jobs_through_a_restart_and_passes_t
   EXPECT_EQ(read(first, 2), numbers(0, 2));
   end_daemon(0, SIGTERM);
   cluster[0].process().start();
-  ASSERT_TRUE(cluster.becomes_one_ring(60s));
+  EXPECT_EQ(publish(node, "none", "x").error(), errc::no_such_group);  // it waits for the daemon
   Subscription second = join(node, "jobs", {.queue_group = "w"});
   EXPECT_EQ(read(first, 2), numbers(2, 4));
   if (has_released_daemon()) return;  // it lacks only_queue_group, so the loss is logged
