@@ -96,7 +96,8 @@ class ClientGateway(RingCase):
         self.assertIs(raised.exception.code, canopy.Code.NO_STORAGE)
 
     def test_shared_queues_are_refused(self):
-        for options in ({"queue_scope": "ring"}, {"storage": f"postgresql:///q?host={self.folder}"}):
+        database = f"postgresql:///q?host={self.folder}"
+        for options in ({"queue_scope": "ring"}, {"storage": database}):
             with self.assertRaisesRegex(canopy.Error, "a client has only local queues"):
                 self.other.open_gateway("127.0.0.1:0", allow_anonymous=True, **options)
 
