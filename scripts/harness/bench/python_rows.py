@@ -84,7 +84,7 @@ def messages(options: Namespace) -> Figures:
 
     with temporary_folder() as folder, Daemon("a", folder, options.bin) as daemon:
         wait_until(daemon.has_announced_its_address, "the daemon's address")
-        modes = {"peer": {}, "client": {"control": str(daemon.control)}}
+        modes: dict[str, dict[str, str]] = {"peer": {}, "client": {"control": str(daemon.control)}}
         runs = take_turns(modes, options.rounds, lambda mode: rate(modes[mode]), reversing=True)
     return {"per_second": round(median(runs["peer"])),
             "client_per_second": round(median(runs["client"])),
