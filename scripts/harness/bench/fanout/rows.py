@@ -128,6 +128,8 @@ ROWS = {row.name: row for row in [
     nats_row("burst", "100 B, 1,000 requests at once, a responder that takes one at a time", 0,
              delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1, messages=1000,
              subscribers=1, systems=("nats", "best-effort", IN_TURN)),
+    nats_row("burst-sustained", "the same, with another request for each reply", 0,
+             delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1, subscribers=1),
     nats_row("burst-accepted", "the same with a responder that accepts all 1,000", 0,
              delivery=Delivery.REQUEST, in_flight_max=1000, requests_max=1000, subscribers=1),
     libnats_row("subject", "one subject, 10 subscribers", 1.0, subscribers=10),
