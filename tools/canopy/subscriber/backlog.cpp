@@ -34,7 +34,14 @@ void Backlog::erase_if(const std::function<bool(const Entry&)>& selects) {
   regulate();
 }
 
+void Backlog::drop_returned(std::size_t member) {
+  current_.returned |= current_.member == member && current_.returnable;
+  erase_if([&](const Entry& entry) { return entry.member == member && entry.returnable; });
+}
+
 void Backlog::reconnected() {
+  current_.earlier = current_.member.has_value();
+  current_.returnable = false;
   held_ = paused_ = false;
   bytes_ = 0;
   for (Entry& entry : entries_) {

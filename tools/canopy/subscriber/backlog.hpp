@@ -21,6 +21,15 @@ class Backlog {
     bool earlier = false;     // it came on an earlier connection
   };
 
+  // The entry that is being handled.
+  struct Current {
+    std::optional<std::size_t> member = {};
+    std::uint32_t messages = 0;  // that are not done
+    bool returnable = false;
+    bool earlier = false;
+    bool returned = false;
+  };
+
   explicit Backlog(Client& client) : client_(client) {}
 
   bool empty() const noexcept { return entries_.empty(); }
@@ -28,6 +37,14 @@ class Backlog {
   void push(Entry entry);
   Entry pop();
   void erase_if(const std::function<bool(const Entry&)>& selects);
+  // Other workers have this member's jobs now.
+  void drop_returned(std::size_t member);
+
+  Current& current() noexcept { return current_; }
+  // Notices that overtake the entries.
+  std::deque<Entry>& urgent() noexcept { return urgent_; }
+  bool has_answers() const noexcept { return !empty() || !urgent_.empty(); }
+  bool has_earlier() const { return current_.earlier || (!empty() && entries_.front().earlier); }
 
   // Daemons up to 0.4.0 cannot hold events. Reading then stops instead, unless an answer is
   // awaited.
@@ -41,6 +58,8 @@ class Backlog {
 
   Client& client_;
   std::deque<Entry> entries_;
+  std::deque<Entry> urgent_;
+  Current current_;
   std::size_t bytes_ = 0;
   bool daemon_can_hold_ = false;
   bool awaits_answer_ = false;
