@@ -22,8 +22,7 @@
 #include "canopy/publisher/resumed_import.hpp"
 #include "common/progress_bar.hpp"
 #include "io/clock.hpp"
-#include "overlay/client/connection/publish_backlog.hpp"
-#include "overlay/client/connection/request_window.hpp"
+#include "overlay/client/connection/publish_pipeline.hpp"
 #include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {
@@ -51,17 +50,12 @@ constexpr auto near_answer_time = 2ms;
 constexpr auto pause = 250ms;
 
 // The command applies --require-storage itself, so that it works with daemons of every version.
-control::AnswerEnvelope not_stored_answer() {
+control::Failure storage_refusal() {
   control::Failure failure;
   failure.set_error(static_cast<std::uint32_t>(errc::no_storage));
   failure.set_cause(static_cast<std::uint32_t>(ErrorCause::not_stored));
   failure.set_text(explained(errc::no_storage, ErrorCause::not_stored).message());
-  return control::make_answer(failure);
-}
-
-control::AnswerEnvelope outcome_of(const control::BatchOutcome& part) {
-  return part.has_failure() ? control::make_answer(part.failure())
-                            : control::make_answer(part.published());
+  return failure;
 }
 
 std::string random_id() {
@@ -130,7 +124,7 @@ class Publishing {
       } catch (const Failure& failure) {
         if (!command_.lines || failure_ || !is_outage(failure)) throw;
         outage_ = failure;
-        backlog_.retry_all();
+        pipeline_.on_disconnected();
         if (!context_.reconnector.reconnect(failure, DaemonService::groups)) throw;
       }
     }
@@ -140,7 +134,6 @@ class Publishing {
   void resume() {
     batches_ = can_batch();
     streams_ = can_stream();
-    requests_.clear();
     to_one_lines_.reset();
     const LineSet& unconfirmed = tally_.lose_answers();
     const bool has_ids = context_.client.version(context_.deadline()).log_labels();
@@ -180,12 +173,12 @@ class Publishing {
   }
 
   bool holding() const { return outage_ || retry_delay_; }
-  bool idle() const { return backlog_.batches_in_flight() == 0; }
+  bool idle() const { return pipeline_.batches_in_flight() == 0; }
 
   // Waiting lines go first, so the open batch does not count against them.
   bool window_open(std::size_t unsent = 0) const {
-    return !holding() && requests_.has_room() && fits_a_member() &&
-           backlog_.messages_in_flight() + unsent < std::min(window_, widest_window());
+    return !holding() && pipeline_.window().has_room() && fits_a_member() &&
+           pipeline_.messages_in_flight() + unsent < std::min(window_, widest_window());
   }
 
   // Without --wait, a line fails if its member is full. The whole window can arrive at once after a
@@ -194,17 +187,18 @@ class Publishing {
     constexpr std::size_t burst_bytes_max = std::size_t{3} << 20;
     constexpr std::size_t queued_line_overhead = 320;
     return !command_.to_one || command_.wait ||
-           requests_.bytes_in_flight() + queued_line_overhead * backlog_.messages_in_flight() <
+           pipeline_.window().bytes_in_flight() +
+                   queued_line_overhead * pipeline_.messages_in_flight() <
                burst_bytes_max;
   }
 
-  bool has_room() const { return !backlog_.has_waiting() && window_open(open_.count()); }
+  bool has_room() const { return !pipeline_.has_waiting() && window_open(open_.count()); }
 
   // Answers are waited for as long as --timeout says since the last one, lines
   // for ever.
   void wait() {
     const auto done = [this] {
-      return idle() && (failure_ || outage_ || (ended_ && !backlog_.has_waiting()));
+      return idle() && (failure_ || outage_ || (ended_ && !pipeline_.has_waiting()));
     };
     while (!done()) {
       const std::uint64_t before = answers_;
@@ -235,10 +229,10 @@ class Publishing {
     if (open_.count() == 0) return;
     const std::uint64_t number = tally_.sent() + 1;
     const wire::Batch batch = open_.finish();
-    if (holding() || backlog_.has_waiting()) {
+    if (holding() || pipeline_.has_waiting()) {
       tally_.sent(number, batch.count);
       tally_.refused(number, batch.count);
-      return backlog_.hold(number, batch);
+      return pipeline_.hold(number, batch);
     }
     if (idle()) progress_until_ = context_.deadline();
     throttled_ = false;
@@ -247,47 +241,37 @@ class Publishing {
 
   void send(std::uint64_t number, const wire::Batch& batch) {
     tally_.sent(number, batch.count);
-    backlog_.sent(number, batch);
-    const TransferWindow::Mark mark{net::mono_now(), backlog_.messages_in_flight()};
-    const client::RequestWindow::Ticket ticket = requests_.sent(batch.body.size(), mark.sent);
+    const MonoTime now = net::mono_now();
+    const auto flight = pipeline_.start(number, batch, now);
+    const TransferWindow::Mark mark{now, pipeline_.messages_in_flight()};
     context_.client.start(request(number, batch),
-                          [this, number, count = batch.count, mark, ticket](
-                              const control::AnswerEnvelope& answer, bool more) {
-                            if (!more) requests_.answered(ticket, net::mono_now());
-                            if (!more && streams_) adapt_to_one_window(mark, count);
-                            answered(number, count, answer);
+                          [this, flight, mark](const control::AnswerEnvelope& answer, bool more) {
+                            if (!more && streams_) adapt_to_one_window(mark, flight.count);
+                            answered(flight, answer.header, more);
                           });
   }
 
-  void answered(std::uint64_t number, std::uint32_t count, const control::AnswerEnvelope& answer) {
+  void answered(const client::PublishPipeline::Flight& flight, const control::Answer& answer,
+                bool more) {
     send_open_batch();  // as part of the present chain
-    const auto* part = control::get_if<control::BatchOutcome>(answer);
-    if (part && part->count() == 0) {
-      // The group is waiting for a subscriber. Only a single message's --timeout still applies.
-      if (command_.lines || !context_.timeout) ++answers_;
-      return;
-    }
-    ++answers_;
-    if (part) {
-      metered_ |= count > 1 && part->count() == 1;
-      number += part->offset();
-      count = part->count();
-    }
-    const control::AnswerEnvelope outcome = part ? outcome_of(*part) : answer;
-    const auto* failure = control::get_if<control::Failure>(outcome);
+    // While the group waits for a subscriber, only a single message's --timeout still applies.
+    const bool waits = answer.has_batch_outcome() && answer.batch_outcome().count() == 0;
+    if (!waits || command_.lines || !context_.timeout) ++answers_;
+    metered_ |= flight.count > 1 && answer.batch_outcome().count() == 1;
+    pipeline_.on_answer(
+        flight, answer, more, net::mono_now(), std::bind_front(&Publishing::retries, this),
+        [&](const client::PublishOutcome& outcome) { on_outcome(outcome, answer); });
+    if (!waits) go_on();
+  }
+
+  bool retries(const client::PublishOutcome& outcome) {
+    const auto& [number, count, published, failure] = outcome;
     if (failure && lines_ && !failure_ && plan_retry(number, *failure)) {
       if (is_refusal(*failure)) tally_.refused(number, count);
-      backlog_.retry(number, count);
-    } else {
-      // A durable group commits a whole window at once, even if its lines were sent singly.
-      if (count == 1 && durable::is_log_epoch(outcome.header.published().epoch()))
-        window_ = std::min(window_ + 1, window_max);
-      if (command_.lines && !command_.id.empty())
-        resumed_.note(number, count, outcome.header.published(), backlog_);
-      backlog_.settle(number, count);
-      on_answer(number, count, outcome);
+      return true;
     }
-    go_on();
+    if (command_.lines && !command_.id.empty()) resumed_.note(number, count, published, pipeline_);
+    return false;
   }
 
   // Lines are a chain, so those after a refused one are refused too. When all have been answered,
@@ -328,15 +312,16 @@ class Publishing {
         go_on();
       });
     }
-    while (backlog_.has_waiting() && window_open()) {
-      const auto [number, batch] = backlog_.take_waiting(throttled_ || !batches_);
+    while (pipeline_.has_waiting() && window_open()) {
+      const auto [number, batch] = pipeline_.take_waiting(throttled_ || !batches_);
       send(number, batch);
     }
     // The first window grows with its first whole batch, which would never form if each answer
     // were followed by one more line.
     const bool gathers = batches_ && !command_.to_one && window_ == window_min &&
-                         backlog_.messages_in_flight() > window_min * 3 / 4;
-    if (lines_ && has_room() && requests_.has_room_for_burst() && !gathers) lines_->resume();
+                         pipeline_.messages_in_flight() > window_min * 3 / 4;
+    if (lines_ && has_room() && pipeline_.window().has_room_for_burst() && !gathers)
+      lines_->resume();
   }
 
   std::size_t widest_window() const { return command_.to_one ? to_one_lines_.size() : window_max; }
@@ -357,7 +342,7 @@ class Publishing {
     // A root that takes whole batches has no rate limit to probe for.
     if (count > 1) window_ = std::min(window_ + window_growth * count, window_max);
     // Large lines always travel singly.
-    if (batches_ && !metered_ && 2 * backlog_.messages_in_flight() >= window_) ++window_;
+    if (batches_ && !metered_ && 2 * pipeline_.messages_in_flight() >= window_) ++window_;
     if (tally_.published() % window_ == 0 && window_ < window_min) ++window_;
     show_progress();
   }
@@ -380,8 +365,7 @@ class Publishing {
            error != errc::cancelled;
   }
 
-  void fail(std::uint64_t number, std::uint32_t count, const control::AnswerEnvelope& answer) {
-    const auto& failure = answer.header.failure();
+  void fail(std::uint64_t number, std::uint32_t count, const control::Failure& failure) {
     if (command_.allow_empty && static_cast<errc>(failure.error()) == errc::no_such_group) {
       if (!retry_delay_) retry_delay_ = 0ms;  // the refusal has broken the chain
       done_with(number, count);
@@ -437,23 +421,23 @@ class Publishing {
     return std::clamp<std::chrono::milliseconds>(time * 7 / 8, 1ms, 1h);
   }
 
-  void on_answer(std::uint64_t number, std::uint32_t lines, const control::AnswerEnvelope& answer) {
-    if (answer.header.has_failure()) {
-      fail(number, lines, answer);
-    } else if (const auto* taken = control::get_if<control::Taken>(answer)) {
-      done_with(number, lines);
-      report_.taken(*taken);
-    } else if (const auto* published = control::get_if<control::Published>(answer)) {
-      if (command_.require_storage && !durable::is_log_epoch(published->epoch()))
-        return fail(number, lines, not_stored_answer());
-      done_with(number, lines);
-      if (command_.to_one) return report_.taken(*published, lines);
-      report_.published(*published, lines);
-      stored_any_ |= published->persisted();
-      in_durable_group_ = published->persisted() && published->stored_in().empty();
-      if (const std::string problem = report_.shortfall(*published); !problem.empty() && !failure_)
-        failure_.emplace(what(number) + ": " + problem);
-    }
+  void on_outcome(const client::PublishOutcome& outcome, const control::Answer& answer) {
+    const auto& [number, lines, published, failure] = outcome;
+    if (failure) return fail(number, lines, *failure);
+    if (!answer.has_published() && !answer.has_batch_outcome() && !answer.has_taken()) return;
+    const bool is_in_log = durable::is_log_epoch(published.epoch());
+    // A durable group commits a whole window at once, even if its lines were sent singly.
+    if (lines == 1 && is_in_log) window_ = std::min(window_ + 1, window_max);
+    if (command_.require_storage && !is_in_log && !answer.has_taken())
+      return fail(number, lines, storage_refusal());
+    done_with(number, lines);
+    if (answer.has_taken()) return report_.taken(answer.taken());
+    if (command_.to_one) return report_.taken(published, lines);
+    report_.published(published, lines);
+    stored_any_ |= published.persisted();
+    in_durable_group_ = published.persisted() && published.stored_in().empty();
+    if (const std::string problem = report_.shortfall(published); !problem.empty() && !failure_)
+      failure_.emplace(what(number) + ": " + problem);
   }
 
   Context& context_;
@@ -478,14 +462,13 @@ class Publishing {
   bool in_durable_group_ = false;  // whose subscribers get a line once, however often it is sent
   wire::BatchWriter open_;
   ProgressBar progress_;
-  client::PublishBacklog backlog_;
+  client::PublishPipeline pipeline_{client::RequestWindow(requests_min, requests_max)};
   ResumedImport resumed_;
   boost::asio::steady_timer pause_;
   std::optional<Duration> retry_delay_;  // nothing is sent until this pause is over
   bool throttled_ = false;               // waiting lines are sent singly
   Client::Deadline subscribers_due_;     // until then, lines that find no subscriber are retried
   std::uint64_t chain_ = 1;              // of lines
-  client::RequestWindow requests_{requests_min, requests_max};
   TransferWindow to_one_lines_{command_.wait ? window_min : wire::batch_count_max,
                                to_one_lines_max};
   std::size_t window_ = window_min;

@@ -50,13 +50,14 @@ std::string_view key_in(const Headers& headers) {
 Publisher::Publisher(Uplink& uplink, std::size_t bytes_max)
     : uplink_(uplink),
       bytes_max_(bytes_max),
-      window_(batches_in_flight_max, batches_in_flight_max, bytes_in_flight_max) {}
+      pipeline_({batches_in_flight_max, batches_in_flight_max, bytes_in_flight_max}) {}
 
 void Publisher::publish(Publication terms, const wire::Batch& batch) {
   const std::uint64_t number = std::exchange(next_number_, next_number_ + batch.count);
   Open& open =
       open_.emplace_hint(open_.end(), number, Open{std::move(terms), batch.count, batch.count})
           ->second;
+  if (closed_) return settle(number, batch.count, errc::shutting_down);
   if (bytes_ >= bytes_max_) return settle(number, batch.count, errc::queue_full);
   open.bytes = sizeof(Open) + batch.body.size();
   bytes_ += open.bytes;
@@ -65,7 +66,7 @@ void Publisher::publish(Publication terms, const wire::Batch& batch) {
     open.deadline = net::mono_now() + (within.count() == 0 ? anycast_wait_max : within);
     open.timer = uplink_.timers().at(open.deadline, [this, number] { expire(number); });
   }
-  backlog_.hold(number, batch);
+  pipeline_.hold(number, batch);
   flush();
 }
 
@@ -73,16 +74,17 @@ void Publisher::publish(Publication terms, const wire::Batch& batch) {
 void Publisher::expire(std::uint64_t number) {
   Open& open = open_.at(number);
   open.timer = uplink_.timers().after(std::chrono::seconds(1), [this, number] { expire(number); });
-  auto unsent = backlog_.withdraw(number, open.count);
+  auto unsent = pipeline_.withdraw(number, open.count);
   if (const auto lane = lanes_.find(open.group.name); lane != lanes_.end())
     unsent.merge(lane->second.overtaken.withdraw(number, open.count));
   for (const auto& [first, batch] : unsent) settle(first, batch.count, errc::timed_out);
 }
 
 void Publisher::flush() {
-  while (!paused_ && uplink_.is_online() && backlog_.has_waiting() && window_.has_room()) {
-    const Open& open = find(backlog_.first_waiting())->second;
-    const auto [number, batch] = backlog_.take_waiting(goes_singly(open));
+  while (!paused_ && uplink_.is_online() && pipeline_.has_waiting() &&
+         pipeline_.window().has_room()) {
+    const Open& open = find(pipeline_.first_waiting())->second;
+    const auto [number, batch] = pipeline_.take_waiting(goes_singly(open));
     const auto lane = lanes_.find(name_of(open, batch));
     if (lane == lanes_.end() || lane->second.window.has_room()) {
       const error_code error = refusal(number, open);
@@ -92,7 +94,7 @@ void Publisher::flush() {
       lane->second.overtaken.hold(number, batch);
       overtaken_.insert(&lane->second);
     } else {
-      return backlog_.hold(number, batch);
+      return pipeline_.hold(number, batch);
     }
   }
 }
@@ -121,7 +123,7 @@ void Publisher::restore_overtaken(Lane& lane) {
   overtaken_.erase(&lane);
   while (lane.overtaken.has_waiting()) {
     const auto [number, batch] = lane.overtaken.take_waiting(false);
-    backlog_.hold(number, batch);
+    pipeline_.hold(number, batch);
   }
 }
 
@@ -137,9 +139,8 @@ void Publisher::send(std::uint64_t number, const wire::Batch& batch) {
   const MonoTime now = net::mono_now();
   const auto lane =
       lanes_.try_emplace(name_of(find(number)->second, batch), Lane{lane_window(), now}).first;
-  const Sent sent{number, batch.count, lane, lane->second.window.sent(batch.body.size(), now),
-                  window_.sent(batch.body.size(), now)};
-  backlog_.sent(number, batch);
+  const Sent sent{pipeline_.start(number, batch, now), lane,
+                  lane->second.window.sent(batch.body.size(), now)};
   try {
     uplink_.connection().start(request_for(number, batch),
                                std::bind_front(&Publisher::on_answer, this, sent));
@@ -197,37 +198,26 @@ control::RequestEnvelope Publisher::request_for(std::uint64_t number, const wire
 }
 
 void Publisher::on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more) {
-  const auto* part = control::get_if<control::BatchOutcome>(answer);
-  const control::Failure& failure = part ? part->failure() : answer.header.failure();
-  PublishResult result = value_of(part ? part->published() : answer.header.published());
-  if (!part) {
-    on_outcome(sent.number, sent.count, std::move(result), failure);
-  } else if (part->indices().empty()) {
-    on_outcome(sent.number + part->offset(), part->count(), std::move(result), failure);
-  } else {
-    for (const std::uint32_t index : part->indices()) {
-      on_outcome(sent.number + index, 1, result, failure);
-      if (result.id.sequence != 0) ++result.id.sequence;
-      if (result.epoch != 0) ++result.position;
-    }
-  }
+  const auto retries = [this](const PublishOutcome& outcome) {
+    return outcome.failure && (uplink_.note_shutdown(*outcome.failure) ||
+                               (uplink_.is_leaving() && is(*outcome.failure, errc::chain_broken)));
+  };
+  const MonoTime now = net::mono_now();
+  pipeline_.on_answer(sent.flight, answer.header, more, now, retries,
+                      std::bind_front(&Publisher::on_outcome, this));
   if (more) return;
   Lane& lane = sent.lane->second;
-  lane.answered_at = net::mono_now();
+  lane.answered_at = now;
   lane.window.answered(sent.of_lane, lane.answered_at);
-  window_.answered(sent.of_all, lane.answered_at);
   restore_overtaken(lane);
   if (lane.window.in_flight() == 0) lanes_.erase(sent.lane);
 }
 
-void Publisher::on_outcome(std::uint64_t number, std::uint32_t count, PublishResult first,
-                           const control::Failure& failure) {
-  if (!backlog_.is_in_flight(number, count)) return;
-  if (uplink_.note_shutdown(failure) || (uplink_.is_leaving() && is(failure, errc::chain_broken)))
-    return backlog_.retry(number, count);
-  backlog_.settle(number, count);
-  first.retry_after = std::chrono::milliseconds(failure.retry_after_ms());
-  error_code error = failure.error() == 0 ? error_code() : error_of(failure);
+void Publisher::on_outcome(const PublishOutcome& outcome) {
+  const auto& [number, count, published, failure] = outcome;
+  PublishResult first = value_of(published);
+  if (failure) first.retry_after = std::chrono::milliseconds(failure->retry_after_ms());
+  error_code error = failure ? error_of(*failure) : error_code();
   // Daemons up to 6ba68a43 ignore the option.
   if (!error && !first.persisted && find(number)->second.options.require_storage)
     error = explained(errc::no_storage, ErrorCause::not_stored);
@@ -258,10 +248,9 @@ void Publisher::break_chain(std::uint64_t chain, std::uint64_t number) {
 
 void Publisher::on_offline() {
   paused_ = true;
-  backlog_.retry_all();
+  pipeline_.on_disconnected();
   for (auto& [name, lane] : lanes_) restore_overtaken(lane);
   lanes_.clear();
-  window_.clear();
 }
 
 void Publisher::resume() {
@@ -270,8 +259,8 @@ void Publisher::resume() {
 }
 
 void Publisher::fail_all(error_code error) {
-  while (backlog_.has_waiting()) {
-    const auto [number, batch] = backlog_.take_waiting(false);
+  while (pipeline_.has_waiting()) {
+    const auto [number, batch] = pipeline_.take_waiting(false);
     settle(number, batch.count, error);
   }
 }

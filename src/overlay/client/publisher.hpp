@@ -8,8 +8,7 @@
 #include <set>
 
 #include "base/fifo.hpp"
-#include "overlay/client/connection/publish_backlog.hpp"
-#include "overlay/client/connection/request_window.hpp"
+#include "overlay/client/connection/publish_pipeline.hpp"
 #include "overlay/client/uplink.hpp"
 #include "overlay/peer/common/batch_outcome.hpp"
 
@@ -44,6 +43,8 @@ class Publisher {
   void resume();
   // Only while it is offline.
   void fail_all(error_code error);
+  // Later batches fail with shutting_down.
+  void close() noexcept { closed_ = true; }
   bool is_settled() const noexcept { return open_.empty(); }
 
  private:
@@ -63,11 +64,9 @@ class Publisher {
   };
 
   struct Sent {
-    std::uint64_t number = 0;
-    std::uint32_t count = 0;
+    PublishPipeline::Flight flight;
     std::map<std::string, Lane>::iterator lane;
     RequestWindow::Ticket of_lane;
-    RequestWindow::Ticket of_all;
   };
 
   auto find(std::uint64_t number) { return std::prev(open_.upper_bound(number)); }
@@ -79,8 +78,7 @@ class Publisher {
   void send(std::uint64_t number, const wire::Batch& batch);
   control::RequestEnvelope request_for(std::uint64_t number, const wire::Batch& batch);
   void on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more);
-  void on_outcome(std::uint64_t number, std::uint32_t count, PublishResult first,
-                  const control::Failure& failure);
+  void on_outcome(const PublishOutcome& outcome);
   void settle(std::uint64_t number, std::uint32_t count, error_code error,
               PublishResult first = {});
   void expire(std::uint64_t number);
@@ -89,8 +87,7 @@ class Publisher {
   Uplink& uplink_;
   const std::size_t bytes_max_;
   std::map<std::uint64_t, Open> open_;  // by the number of the first message
-  PublishBacklog backlog_;
-  RequestWindow window_;
+  PublishPipeline pipeline_;
   std::map<std::string, Lane> lanes_;
   // The number from which each is broken. The next daemon would not know.
   std::map<std::uint64_t, std::uint64_t> broken_chains_;
@@ -99,6 +96,7 @@ class Publisher {
   std::size_t bytes_ = 0;
   std::set<const Lane*> overtaken_;  // those with batches that are set aside
   bool paused_ = true;
+  bool closed_ = false;
   bool watches_stall_ = false;
 };
 

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "overlay/client/connection/commit_tracker.hpp"
-#include "overlay/client/connection/publish_backlog.hpp"
+#include "overlay/client/connection/publish_pipeline.hpp"
 #include "overlay/client/connection/reconnecting.hpp"
 #include "overlay/client/connection/request_window.hpp"
 #include "overlay/client/connection/resume_point.hpp"
@@ -115,6 +115,49 @@ TEST(RequestWindow, limits_both_requests_and_bytes) {
   EXPECT_TRUE(window.has_room());
   window.sent(1, MonoTime(1ms));
   EXPECT_FALSE(window.has_room());
+}
+
+TEST(PublishPipeline, keeps_what_is_retried_or_unanswered_and_settles_the_rest_once) {
+  PublishPipeline pipeline(RequestWindow(1, 1));
+  wire::BatchWriter writer;
+  for (const char* text : {"a", "b", "c", "d"}) writer.append_encoded(text);
+  auto flight = pipeline.start(10, writer.finish(), {});
+  std::map<std::uint64_t, std::uint64_t> positions;
+  const auto feed = [&](const control::Answer& answer, bool more) {
+    pipeline.on_answer(
+        flight, answer, more, {},
+        [](const PublishOutcome& outcome) { return outcome.failure != nullptr; },
+        [&](const PublishOutcome& outcome) {
+          positions[outcome.number] += outcome.first.position();
+        });
+  };
+  control::Answer answer;
+  control::BatchOutcome& part = *answer.mutable_batch_outcome();
+  feed(answer, true);  // the group is waiting for a subscriber
+  part.add_indices(0);
+  part.add_indices(2);
+  part.mutable_published()->set_epoch(1);
+  part.mutable_published()->set_position(5);
+  feed(answer, true);
+  feed(answer, true);
+  part.Clear();
+  part.set_offset(3);
+  part.set_count(1);
+  part.mutable_failure();
+  feed(answer, true);
+  EXPECT_EQ(pipeline.first_waiting(), 13U);
+  EXPECT_FALSE(pipeline.window().has_room());
+  pipeline.on_disconnected();
+  std::string resent;
+  while (pipeline.has_waiting() && pipeline.window().has_room()) {
+    const auto [number, batch] = pipeline.take_waiting(false);
+    resent += batch.body.view();
+    flight = pipeline.start(number, batch, {});
+    answer.mutable_published()->set_position(6 + resent.size());
+    feed(answer, false);
+  }
+  EXPECT_EQ(resent, "bd");
+  EXPECT_EQ(positions, (decltype(positions){{10, 5}, {11, 7}, {12, 6}, {13, 8}}));
 }
 
 TEST(PublishBacklog, settles_every_message_once_and_in_order_through_random_outages) {
