@@ -157,6 +157,7 @@ void Client::close(error_code outcome) {
   state_ = NodeState::stopped;
   uplink_.stop();
   publisher_.on_offline();
+  publisher_.close();
   fail_all(errc::shutting_down);
   if (starting_) starting_->fail(errc::shutting_down);
   for (const auto& done : std::exchange(stopping_, {})) done->complete(outcome);

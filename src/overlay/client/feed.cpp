@@ -2,7 +2,6 @@
 
 #include "base/error_text.hpp"
 #include "io/log.hpp"
-#include "overlay/client/abandoned_jobs.hpp"
 #include "overlay/client/connection/reconnecting.hpp"
 #include "overlay/client/join_terms.hpp"
 
@@ -100,10 +99,14 @@ void Feed::on_joined(const control::Answer& answer) {
         control::group_request(&control::Request::mutable_history, {join_.name(), join_.creator()},
                                options_.token),
         weakly(&Feed::on_history));
+  abandoned_->group = join_.name();
   const auto abandoned = [&publisher = context_.publisher, host = context_.host, member = options_,
-                          count = own_jobs_](const Jobs& jobs) {
-    host->post_always(
-        [&publisher, member, jobs, count] { pass_on(publisher, member, jobs, *count); });
+                          left = abandoned_](const Jobs& jobs) {
+    for (const FeedQueue::Delivery& run : jobs) left->count += run.count;
+    host->post_always([&publisher, member, jobs, left] {
+      for (const FeedQueue::Delivery& run : jobs) left->count -= run.count;
+      pass_on(publisher, member, jobs, left->own);
+    });
   };
   queue_ = std::make_shared<FeedQueue>(
       context_.executor, value_of(answer.joined().group()), options_, join_.window(),
@@ -284,7 +287,7 @@ void Feed::leave() {
   report();
   if (work_.state == Work::open) {
     hand_back(work_.started, false);
-    *own_jobs_ = work_.claimed - work_.started;
+    abandoned_->own = work_.claimed - work_.started;
     // Without jobs, no outcome matters, and later operations find the membership gone.
     if (work_.claimed == work_.received && replies_->empty()) return end(errc::not_joined);
   }
@@ -325,6 +328,9 @@ void Feed::end(error_code reason, const StreamPosition& reached) {
   uplink_.connection().cancel(id_);
   if (joined_) return joined_->fail(reason);
   replies_->end_all();
+  // The daemon hands on its own jobs when the connection closes.
+  if (reason == errc::shutting_down && work_.state == Work::open)
+    abandoned_->own = work_.earlier - std::min(work_.earlier, queue_->take_progress().jobs_started);
   restore_jobs();
   if (work_.discarded != 0)
     log::warn("{}: {} jobs were lost, because no other worker could take over", join_.name(),

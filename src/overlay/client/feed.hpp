@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "overlay/client/abandoned_jobs.hpp"
 #include "overlay/client/connection/resume_point.hpp"
 #include "overlay/client/connection/work_account.hpp"
 #include "overlay/client/feed_queue.hpp"
@@ -91,8 +92,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::uint64_t set_aside_from_ = 0;  // the number of jobs before them
   std::shared_ptr<OwedReplies> replies_;
   std::optional<errc> ending_;  // it takes nothing new, and will end for this reason
-  // How many of the jobs that have not been started exist only here. It outlives this object.
-  const std::shared_ptr<std::uint64_t> own_jobs_ = std::make_shared<std::uint64_t>(UINT64_MAX);
+  // What the subscriber has left behind, until the node's thread passes it on.
+  const std::shared_ptr<AbandonedJobs> abandoned_ = std::make_shared<AbandonedJobs>();
   bool overfull_ = false;
 };
 

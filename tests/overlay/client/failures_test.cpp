@@ -112,6 +112,30 @@ TEST_F(ClientTest, waiting_jobs_pass_from_worker_to_worker) {
   EXPECT_EQ(next<Detached>(draining).reason, errc::cancelled);
 }
 
+TEST_F(ClientTest, jobs_that_are_dropped_after_a_stop_are_logged) {
+  for (const std::string name : {"stopped", "destroyed", "crashed"}) {
+    Node& node = local();
+    Subscription worker = join(node, name, {.queue_group = "w"});
+    publish_all(node, name, numbers(0, 10));
+    EXPECT_EQ(read(worker, 1), numbers(0, 1));
+    if (name != "crashed") {
+      START(bool, node.async_stop).get();
+      EXPECT_EQ(read(worker, 1), numbers(1, 2));
+    }
+    testing::internal::CaptureStderr();
+    if (name != "stopped") nodes.pop_back();
+    worker = {};
+    if (name == "stopped") START(NodeStatus, node.async_status).get();
+    const std::string log = testing::internal::GetCapturedStderr();
+    if (name == "crashed")
+      EXPECT_EQ(log, "");  // the daemon still has them
+    else
+      EXPECT_TRUE(
+          log.ends_with(name + ": 8 jobs were lost, because no other worker could take over\n"))
+          << name << log;
+  }
+}
+
 TEST_F(ClientTest, the_only_worker_keeps_its_jobs_through_a_restart_and_passes_them_on_later) {
   Node& node = local();
   Subscription first = join(node, "jobs", {.queue_group = "w"});
