@@ -65,6 +65,9 @@ struct PendingBatch {
   std::map<std::uint32_t, wire::AccessRef> lists;  // of the items that not everybody may see
   // The logs whose queue groups get stored items, by the hashes of their names. Null is no list.
   std::map<std::uint64_t, wire::AccessRef> log_lists;
+  bool has_logs = false;  // that store some of the items as their subjects
+  // In that case, the queue groups that each item was offered to by its own name.
+  std::set<std::pair<std::uint32_t, std::string>> offered_by_name;
   wire::Reach missed;          // the subtrees that did not confirm
   std::size_t incomplete = 0;  // items
   std::size_t kept = 0;        // copies that no item waits for any more

@@ -71,6 +71,7 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, Ma
         continue;
       }
       if (has_queue({matches.begin(), targets}, name)) continue;
+      if (pending.has_logs) pending.offered_by_name.emplace(item, name);
       offer(copy, queue_group_of(matches, name));
     }
   }
@@ -79,9 +80,10 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, Ma
 void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
                           MatchSpan matches) {
   const auto queues = matches.front()->queues();
-  QueueGroup* const only = matches.size() == 1 && queues.size() == 1 && !queues[0].name.empty()
-                               ? &queue_group_of(matches, queues[0].name)
-                               : nullptr;
+  QueueGroup* const only =
+      matches.size() == 1 && queues.size() == 1 && !queues[0].name.empty() && !pending.has_logs
+          ? &queue_group_of(matches, queues[0].name)
+          : nullptr;
   for (std::uint32_t item = first; item < end; ++item) {
     if (pending.items[item].sequence == 0) continue;
     only ? offer({&pending, item}, *only) : dispatch(pending, item, matches);
@@ -96,8 +98,11 @@ void Dispatcher::dispatch_stored(channel::PendingBatch& pending, std::uint32_t i
   index_.match(pending.creator, pending.items[item].entry.name, matches_);
   for (const auto& [name, members] : targets->queues()) {
     if (!pending.terms.only_queue.empty() && name != pending.terms.only_queue) continue;
-    if (!name.empty() && !has_queue(matches_, name))
-      offer({&pending, item}, queue_group_of({&targets, 1}, name));
+    // A member for the item's own name may have joined while the log was storing it.
+    const bool is_served =
+        has_queue(matches_, name) &&
+        (pending.items[item].duplicate || pending.offered_by_name.contains({item, name}));
+    if (!name.empty() && !is_served) offer({&pending, item}, queue_group_of({&targets, 1}, name));
   }
 }
 

@@ -26,6 +26,7 @@ void LogCopies::add(channel::PendingBatch& pending, std::uint32_t item,
       Indices& items = waiting.back().items;
       if (!items.empty() && items.back() == item) continue;  // by another subject or owner
       items.push_back(item);
+      pending.has_logs = true;
       ++pending.items[item].copies;
     }
   }
