@@ -115,10 +115,6 @@ paths:
         - {name: consumer, in: query, description: Resume this consumer., schema: {type: string}}
         - &bridgeFilter
           {name: filter, in: query, description: Stored names to take., schema: {type: string}}
-        - name: by_key
-          in: query
-          description: A message's key is its message group in a FIFO queue or topic.
-          schema: {type: boolean}
         - name: until
           in: query
           description: End after this position of a durable group, or before this time.
@@ -368,6 +364,10 @@ paths:
           description: A queue's name or URL, `topic:NAME`, or a topic's ARN.
           schema: {type: string}
         - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
+        - name: by_key
+          in: query
+          description: A message's key is its message group in a FIFO queue or topic.
+          schema: {type: boolean}
       responses:
         "200": {description: The bridge., content: {application/json: {schema: *bridge}}}
         default: *error
