@@ -17,6 +17,9 @@ constexpr std::uint64_t far = 4;
 constexpr std::uint64_t near = 5;
 }  // namespace score
 
+// How long jobs wait for a new member after the last has left.
+constexpr int vacancy_heartbeats = 10;
+
 bool has_queue(Dispatcher::MatchSpan matches, const std::string& queue) {
   return std::ranges::any_of(matches, [&](const interest::Targets* targets) {
     return std::ranges::find(targets->queues(), queue, &interest::Targets::Queue::name) !=
@@ -219,7 +222,14 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_again(Copy& copy, const std::str
   index_.match(copy.pending->creator, copy.entry().name, matches_);
   const interest::Targets* log = log_with_queue(copy.pending->creator, matches_, queue);
   if (log && copy.pending->log_lists.contains(log->hash)) matches_ = {log};
-  return queue_group_of(matches_, queue);
+  if (has_queue(matches_, queue)) return queue_group_of(matches_, queue);
+  // Without members, only the name tells queue groups apart.
+  members_ = {};
+  queue_group_key_ =
+      interest::hash_text(queue) + interest::hash_name(copy.pending->creator, copy.entry().name);
+  QueueGroup& vacant = queue_groups_[queue_group_key_];
+  vacant.queue = queue;
+  return vacant;
 }
 
 std::uint64_t Dispatcher::turn_score(const channel::PendingBatch& pending,
@@ -283,7 +293,47 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   return true;
 }
 
+void Dispatcher::assign_waiting(QueueGroup& queue_group) {
+  for (auto& waiting = queue_group.waiting; !waiting.empty(); waiting.pop_front()) {
+    Copy& copy = waiting.front();
+    QueueGroup& current = queue_group_again(copy, queue_group.queue);
+    if (!awaits_new_member(copy)) {
+      if (assign(copy, current)) continue;
+      break;
+    }
+    const MonoTime now = host_.env.now();
+    queue_group.vacant_until =
+        std::min(queue_group.vacant_until, now + vacancy_heartbeats * host_.heartbeat());
+    if (now < queue_group.vacant_until) {
+      seeks_members_at_ = std::min(seeks_members_at_, now + host_.heartbeat() / 10);
+      return host_.env.wake_at(seeks_members_at_);
+    }
+    give_up(copy);
+  }
+  queue_group.vacant_until = never;
+  queue_group.has_waiting_keys &= !queue_group.waiting.empty();
+}
+
+// Whether all members have left, and the copy's publisher is waiting for its outcome. Handbacks
+// have their own wait, and NATS clients and requests expect none.
+bool Dispatcher::awaits_new_member(const Copy& copy) {
+  const scribe::PublishTerms& terms = copy.pending->terms;
+  if (copy.kept || copy.in_doubt || terms.handed_back || terms.expects_reply || terms.sender != 0)
+    return false;
+  return std::ranges::all_of(members_, [this](const interest::Entry* member) -> bool {
+    return channels_.destination_of(*member).gone;
+  });
+}
+
 // --- Outcomes ---
+
+// A root's acknowledgement does not make a success of a job that nobody has.
+void Dispatcher::give_up(const Copy& copy) {
+  const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
+  const bool is_lost = item.accepted && !item.wanted && !copy.pending->is_persisted(item);
+  copy.pending->mark_unassigned(copy.item);
+  finish(copy, is_lost && item.copies == 1 ? errc::no_member : errc::no_such_group);
+}
 
 void Dispatcher::finish(const Copy& copy, errc error) {
   if (copy.kept) {
@@ -329,8 +379,9 @@ void Dispatcher::on_returned(std::vector<Copy> copies) {
     if (copy.entry().number == 0) {
       unkeyed.push_back(copy);
     } else if (QueueGroup& queue_group = queue_group_again(copy, destination.queue);
-               !assign(copy, queue_group)) {
+               awaits_new_member(copy) || !assign(copy, queue_group)) {
       wait(copy, queue_group);
+      room_changed_ = true;
     }
   }
   for (; !unkeyed.empty(); unkeyed.pop_back()) {
@@ -350,17 +401,20 @@ void Dispatcher::flush() {
   channels_.flush();
   while (std::exchange(room_changed_, false)) {
     std::erase_if(waiting_queue_groups_, [this](std::uint64_t key) {
-      auto& [queue, waiting, turn, has_waiting_keys] = queue_groups_.at(key);
-      while (!waiting.empty() && assign(waiting.front(), queue_group_again(waiting.front(), queue)))
-        waiting.pop_front();
-      has_waiting_keys &= !waiting.empty();
-      return waiting.empty();
+      QueueGroup& queue_group = queue_groups_.at(key);
+      assign_waiting(queue_group);
+      return queue_group.waiting.empty();
     });
     channels_.flush();
   }
 }
 
 void Dispatcher::tick() {
+  if (host_.env.now() >= seeks_members_at_) {
+    seeks_members_at_ = never;
+    room_changed_ = true;
+  }
+  host_.env.wake_at(seeks_members_at_);
   if (!channels_.tick()) return;
   for (const std::uint64_t key : waiting_queue_groups_) {
     QueueGroup& queue_group = queue_groups_.at(key);

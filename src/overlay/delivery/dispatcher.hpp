@@ -79,6 +79,7 @@ class Dispatcher final : private channel::Sender::Owner {
     std::deque<Copy> waiting;  // for any member that has room
     std::size_t turn = 0;
     bool has_waiting_keys = false;
+    MonoTime vacant_until = never;  // how long the copies wait for a new member
   };
 
   void on_confirmed(const Copy& copy) override;
@@ -99,6 +100,9 @@ class Dispatcher final : private channel::Sender::Owner {
   // Returns false if the copy has to wait.
   bool assign(Copy& copy, QueueGroup& queue_group);
   void wait(const Copy& copy, QueueGroup& queue_group);
+  void assign_waiting(QueueGroup& queue_group);
+  bool awaits_new_member(const Copy& copy);
+  void give_up(const Copy& copy);
   Destination* silent_member(const Copy& copy);
   void keep_for_silent_members(Copy& copy);
   void send_copy(Destination& destination, const Copy& copy);
@@ -119,6 +123,7 @@ class Dispatcher final : private channel::Sender::Owner {
   std::map<std::uint64_t, std::uint64_t> origins_;
   bool may_keep_ = false;
   bool room_changed_ = false;
+  MonoTime seeks_members_at_ = never;
   std::uint64_t reassigned_ = 0;
   interest::Matches matches_;
   std::span<const interest::Entry* const> members_;
