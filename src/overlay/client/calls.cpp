@@ -16,6 +16,13 @@ constexpr std::size_t requests_to_one_max = 240;
 constexpr std::size_t line_bytes_max = std::size_t{4} << 20;
 // The three lines together stay below ControlLimits::requests_max.
 constexpr std::size_t line_calls_max = 20;
+// One group may use this many times the calls that it leaves to others, and as many bytes.
+constexpr std::size_t group_share = 4;
+
+// Empty unless it is a request to members.
+const std::string& asked_group(const Calls::Call& call) {
+  return call.request.header.ask().group().name();
+}
 
 }  // namespace
 
@@ -60,8 +67,16 @@ void Calls::flush() {
     const std::size_t limit =
         &line == &lines_[2] && daemon.library_options() ? requests_to_one_max : line_calls_max;
     while (uplink_.is_online() && !line.waiting.empty() && line.calls < limit &&
-           line.bytes < line_bytes_max)
-      send(line.waiting.extract(line.waiting.begin()).value());
+           line.bytes < line_bytes_max) {
+      const std::uint64_t number = line.waiting.extract(line.waiting.begin()).value();
+      const std::string& name = asked_group(entries_.at(number));
+      Load& group = line.groups[name];
+      if (name.empty() || (group.calls < group_share * (limit - line.calls) &&
+                           group.bytes < line_bytes_max - line.bytes))
+        send(number);
+      else
+        group.waiting.insert(number);
+    }
   }
 }
 
@@ -83,8 +98,11 @@ void Calls::send(std::uint64_t number) {
   } catch (const Failure&) {
     return finish(number, errc::too_large);
   }
-  ++line_of(entry).calls;
-  line_of(entry).bytes += entry.request.body.size();
+  Line& line = line_of(entry);
+  for (Load* load : {static_cast<Load*>(&line), &line.groups[asked_group(entry)]}) {
+    ++load->calls;
+    load->bytes += entry.request.body.size();
+  }
   expire_at(has_deadline ? entry.deadline + reply_grace : now + answer_time_max, number, entry);
 }
 
@@ -105,8 +123,21 @@ void Calls::on_answer(std::uint64_t number, const control::AnswerEnvelope& answe
 void Calls::take_out_of_flight(Entry& entry) {
   if (entry.id == 0) return;
   uplink_.connection().cancel(std::exchange(entry.id, 0));
-  --line_of(entry).calls;
-  line_of(entry).bytes -= entry.request.body.size();
+  Line& line = line_of(entry);
+  for (Load* load : {static_cast<Load*>(&line), &line.groups[asked_group(entry)]}) {
+    --load->calls;
+    load->bytes -= entry.request.body.size();
+  }
+}
+
+// Two of the group's waiting requests try again, so that its share can also grow.
+void Calls::leave_group(std::uint64_t number, const Entry& entry) {
+  Line& line = line_of(entry);
+  Load& group = line.groups[asked_group(entry)];
+  group.waiting.erase(number);
+  for (int i = 0; i < 2 && !group.waiting.empty(); ++i)
+    line.waiting.insert(group.waiting.extract(group.waiting.begin()));
+  if (group.calls == 0 && group.waiting.empty()) line.groups.erase(asked_group(entry));
 }
 
 void Calls::interrupt(std::uint64_t number) {
@@ -142,6 +173,7 @@ void Calls::finish(std::uint64_t number, error_code error) {
   if (!found) return;
   Entry& entry = found.mapped();
   take_out_of_flight(entry);
+  leave_group(number, entry);
   line_of(entry).waiting.erase(number);
   uplink_.timers().cancel(entry.timer);
   bytes_ -= entry.request.body.size();

@@ -49,10 +49,15 @@ class Calls {
     bool was_interrupted = false;
   };
 
-  struct Line {
+  struct Load {
     std::set<std::uint64_t> waiting;
     std::size_t calls = 0;  // in flight
     std::size_t bytes = 0;
+  };
+
+  struct Line : Load {
+    // A request waits here while its group has its share of the line.
+    std::map<std::string, Load> groups;
   };
 
   Line& line_of(const Entry& entry);
@@ -61,6 +66,7 @@ class Calls {
   void send(std::uint64_t number);
   void on_answer(std::uint64_t number, const control::AnswerEnvelope& answer, bool more);
   void take_out_of_flight(Entry& entry);
+  void leave_group(std::uint64_t number, const Entry& entry);
   void interrupt(std::uint64_t number);
   void finish(std::uint64_t number, error_code error);
 
