@@ -16,6 +16,9 @@ constexpr std::size_t lane_share = 3;
 constexpr std::chrono::milliseconds stall_time{250};
 constexpr std::chrono::milliseconds anycast_wait_max{5000};
 constexpr std::size_t broken_chains_max = 4096;
+// The pauses between a client's attempts to reconnect grow with the outage, up to this limit.
+constexpr Duration others_pause_max = std::chrono::seconds(1);
+constexpr Duration others_rejoin_time = std::chrono::milliseconds(300);
 
 RequestWindow lane_window() {
   constexpr std::size_t batches = batches_in_flight_max / lane_share;
@@ -249,12 +252,23 @@ void Publisher::break_chain(std::uint64_t chain, std::uint64_t number) {
 void Publisher::on_offline() {
   paused_ = true;
   pipeline_.on_disconnected();
+  offline_since_ = std::min(offline_since_, net::mono_now());
   for (auto& [name, lane] : lanes_) restore_overtaken(lane);
   lanes_.clear();
 }
 
 void Publisher::resume() {
-  paused_ = false;
+  if (offline_since_ != never) {
+    const MonoTime now = net::mono_now();
+    const Duration outage = now - std::exchange(offline_since_, never);
+    resumes_at_ = now + std::min(2 * outage, others_pause_max) + others_rejoin_time;
+    uplink_.timers().at(resumes_at_, [this, due = resumes_at_] {
+      if (due != resumes_at_ || offline_since_ != never) return;
+      resumes_at_ = {};
+      resume();
+    });
+  }
+  paused_ = resumes_at_ != MonoTime();
   flush();
 }
 

@@ -39,6 +39,7 @@ class Publisher {
   void break_chain(std::uint64_t chain) { break_chain(chain, next_number_); }
 
   // Nothing is sent between on_offline() and resume(). Also call resume() after each answer.
+  // After an outage, it first gives the subscribers of other clients time to reconnect.
   void on_offline();
   void resume();
   // Only while it is offline.
@@ -95,6 +96,8 @@ class Publisher {
   std::uint64_t next_number_ = 1;
   std::size_t bytes_ = 0;
   std::set<const Lane*> overtaken_;  // those with batches that are set aside
+  MonoTime offline_since_ = never;
+  MonoTime resumes_at_ = {};
   bool paused_ = true;
   bool closed_ = false;
   bool watches_stall_ = false;
