@@ -223,10 +223,16 @@ void Feed::track_work(State& state, State::Delivery&& run) {
   }
 }
 
-void Feed::confirm(std::uint64_t count) {
+void Feed::confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished) {
   const std::uint64_t before = unconfirmed_.messages();
-  unconfirmed_.confirm(count);
-  if (subscription_) State::of(subscription_).finish_jobs(before - unconfirmed_.messages());
+  unconfirmed_.confirm(count, unfinished);
+  // If a hand-back comes with the confirmation, no job must take the free place before it.
+  if (const std::uint64_t finished = before - unconfirmed_.messages();
+      subscription_ && finished != 0)
+    boost::asio::post(session_.hub().node.get_executor(),
+                      [state = State::of(subscription_).shared_from_this(), finished] {
+                        state->finish_jobs(finished);
+                      });
   if (outlives_group_ && unconfirmed_.messages() == 0) return close();
   resume();
 }

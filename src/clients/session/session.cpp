@@ -200,9 +200,10 @@ void Session::drain(const std::string& id) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end()) feed->second->drain();
 }
 
-void Session::confirm(const std::string& id, std::uint64_t count) {
+void Session::confirm(const std::string& id, std::uint64_t count,
+                      std::span<const std::uint64_t> unfinished) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end())
-    std::shared_ptr(feed->second)->confirm(count);
+    std::shared_ptr(feed->second)->confirm(count, unfinished);
 }
 
 void Session::credit(const std::string& id, std::size_t bytes) {

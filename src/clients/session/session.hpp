@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <map>
+#include <span>
 
 #include <boost/asio/cancellation_signal.hpp>
 
@@ -162,8 +163,10 @@ class Session {
   // As Subscription::drain(), but queued work goes to other members if there are any. One that is
   // still starting does that first.
   void drain(const std::string& id);
-  // The client has processed `count` messages of work since the subscription began.
-  void confirm(const std::string& id, std::uint64_t count);
+  // The client has processed `count` messages of work since the subscription began, apart from
+  // those with the ascending numbers in `unfinished`.
+  void confirm(const std::string& id, std::uint64_t count,
+               std::span<const std::uint64_t> unfinished = {});
   // Frees a part of Sink::window().
   void credit(const std::string& id, std::size_t bytes);
   // The subscription takes no more work, and the rest goes to other members. If none takes any and

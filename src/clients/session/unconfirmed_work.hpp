@@ -2,6 +2,10 @@
 // The client counts the messages of work in the order in which it gets them. Not thread-safe.
 #pragma once
 
+#include <algorithm>
+#include <map>
+#include <span>
+
 #include "base/fifo.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
@@ -12,7 +16,7 @@ class UnconfirmedWork {
  public:
   using Delivery = detail::SubscriptionState::Delivery;
 
-  std::uint64_t messages() const noexcept { return sent_ - confirmed_; }
+  std::uint64_t messages() const noexcept { return sent_ - confirmed_ + overtaken_.size(); }
   // About as many as the client needs to hold them.
   std::size_t bytes() const noexcept { return bytes_; }
 
@@ -22,8 +26,40 @@ class UnconfirmedWork {
     runs_.push(std::move(run));
   }
 
-  // The client has processed `count` messages in all.
-  void confirm(std::uint64_t count) {
+  // The client has processed `count` messages in all, apart from those with these ascending
+  // numbers.
+  void confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished = {}) {
+    std::erase_if(overtaken_, [&](const auto& job) {
+      if (job.first > count || std::ranges::binary_search(unfinished, job.first)) return false;
+      bytes_ -= size_of(job.second);
+      return true;
+    });
+    for (const std::uint64_t number : unfinished) {
+      if (number <= confirmed_ || number > std::min(count, sent_)) continue;
+      drop_up_to(number - 1);
+      bytes_ += size_of(overtaken_[number] = first_of(runs_.front()));
+      drop_up_to(number);
+    }
+    drop_up_to(count);
+  }
+
+  std::vector<Delivery> take() {
+    std::vector<Delivery> all;
+    for (auto& [number, job] : std::exchange(overtaken_, {})) all.push_back(std::move(job));
+    while (!runs_.empty()) all.push_back(runs_.pop());
+    confirmed_ = sent_;
+    bytes_ = 0;
+    return all;
+  }
+
+  // The run must have more than `count` messages.
+  static void drop_front(Delivery& run, std::uint32_t count) {
+    if (count != 0) node::take_from_run(std::get<Message>(run.event), run.count, count, nullptr);
+    run.count -= count;
+  }
+
+ private:
+  void drop_up_to(std::uint64_t count) {
     while (confirmed_ < std::min(count, sent_)) {
       Delivery& run = runs_.front();
       const auto part =
@@ -39,21 +75,18 @@ class UnconfirmedWork {
     }
   }
 
-  std::vector<Delivery> take() {
-    std::vector<Delivery> all;
-    while (!runs_.empty()) all.push_back(runs_.pop());
-    confirmed_ = sent_;
-    bytes_ = 0;
-    return all;
+  static Delivery first_of(const Delivery& run) {
+    if (run.count == 1) return run;
+    Message rest = std::get<Message>(run.event);
+    std::vector<Event> events;
+    node::take_from_run(rest, run.count, 1, &events);
+    Delivery first{std::move(events.front())};
+    if (run.keys)
+      first.keys = std::make_shared<std::vector<std::uint64_t>>(
+          1, (*run.keys)[run.keys->size() - run.count]);
+    return first;
   }
 
-  // The run must have more than `count` messages.
-  static void drop_front(Delivery& run, std::uint32_t count) {
-    if (count != 0) node::take_from_run(std::get<Message>(run.event), run.count, count, nullptr);
-    run.count -= count;
-  }
-
- private:
   static std::size_t size_of(const Delivery& run) {
     constexpr std::size_t overhead = 64;
     const auto& message = std::get<Message>(run.event);
@@ -63,6 +96,7 @@ class UnconfirmedWork {
   }
 
   Fifo<Delivery> runs_;
+  std::map<std::uint64_t, Delivery> overtaken_;  // unfinished, with numbers up to confirmed_
   std::uint64_t sent_ = 0;
   std::uint64_t confirmed_ = 0;
   std::size_t bytes_ = 0;

@@ -18,6 +18,8 @@ constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
 // Daemons up to 6ba68a43 have no windows, so the connection is not read while a queue is overfull.
 // After this long, that subscription is suspended instead.
 constexpr std::chrono::seconds overfull_time_max{1};
+// With more running jobs than this, later ones are confirmed only after the earlier ones.
+constexpr int unfinished_listed_max = 4096;
 
 }  // namespace
 
@@ -115,7 +117,7 @@ void Feed::on_joined(const control::Answer& answer) {
   queue_->set_has_subjects(answer.joined().pattern() && !options_.pattern);
   queue_->set_new_consumer_at(answer.joined().new_consumer_at());
   queue_->set_position({answer.position().epoch(), answer.position().sequence()});
-  queue_->on_end(posting(&Feed::leave));
+  queue_->on_end([leave = posting(&Feed::leave)] { leave(std::uncaught_exceptions() != 0); });
   std::exchange(joined_, nullptr)->complete({}, Subscription(queue_));
 }
 
@@ -219,7 +221,8 @@ void Feed::on_progress(bool urgent) {
 }
 
 void Feed::report() {
-  const FeedQueue::Progress taken = queue_->take_progress();
+  FeedQueue::Progress taken = queue_->take_progress();
+  unfinished_ = std::move(taken.unfinished);
   work_.started = taken.jobs_started;
   const std::uint64_t finished = taken.jobs_done - std::min(taken.jobs_done, work_.done);
   work_.done += finished;
@@ -228,13 +231,23 @@ void Feed::report() {
   control::Progress progress;
   progress.set_bytes(taken.freed_bytes);
   progress.set_anycasts(static_cast<std::uint32_t>(finished));
-  work_.confirm(progress);
-  control::WorkDone& work =
-      progress.work_size() == 0 ? *progress.add_work() : *progress.mutable_work(0);
+  control::WorkDone& work = *progress.add_work();
+  if (work_.state == Work::open) confirm_finished(work);
   work.set_join(id_);
   work.set_credit(taken.freed_bytes);
   uplink_.report(std::move(progress));
   if (queue_->charged_bytes() <= join_.window()) set_overfull(false);
+}
+
+void Feed::confirm_finished(control::WorkDone& work) const {
+  const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
+  work.set_count(last - std::min(last, work_.earlier));
+  const int listed_max = uplink_.version().library_options() ? unfinished_listed_max : 0;
+  for (const std::uint64_t number : unfinished_) {
+    if (number <= work_.earlier) continue;
+    if (work.unfinished_size() == listed_max) return work.set_count(number - 1 - work_.earlier);
+    work.add_unfinished(number - work_.earlier);
+  }
 }
 
 void Feed::set_overfull(bool overfull) {
@@ -282,14 +295,26 @@ void Feed::drain() {
   end_if_due();
 }
 
-void Feed::leave() {
+void Feed::leave(bool by_exception) {
   ending_ = errc::not_joined;
   report();
+  Jobs only_here;
+  unfinished_.clear();
+  for (auto& [number, job] : queue_->take_abandoned()) {
+    unfinished_.insert(number);
+    if (work_.state != Work::open || number <= work_.earlier) only_here.push_back({std::move(job)});
+  }
+  pass_on(context_.publisher, options_, only_here, UINT64_MAX);
   if (work_.state == Work::open) {
-    hand_back(work_.started, false);
+    control::Progress progress = work_.hand_back(work_.started, false);
+    const bool returns_started = by_exception || !unfinished_.empty();
+    if (returns_started) confirm_finished(*progress.mutable_work(0));
+    uplink_.report(std::move(progress));
+    set_aside_from_ = work_.received;
     abandoned_->own = work_.claimed - work_.started;
     // Without jobs, no outcome matters, and later operations find the membership gone.
-    if (work_.claimed == work_.received && replies_->empty()) return end(errc::not_joined);
+    if (!returns_started && work_.claimed == work_.received && replies_->empty())
+      return end(errc::not_joined);
   }
   end_if_due();
 }

@@ -65,11 +65,12 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   void on_progress(bool urgent);
   void report();
+  void confirm_finished(control::WorkDone& work) const;
   void set_overfull(bool overfull);
   void suspend();
 
   void drain();
-  void leave();
+  void leave(bool by_exception);
   // All jobs but the first `count`.
   void hand_back(std::uint64_t count, bool may_keep);
   void hand_back_waiting();
@@ -88,8 +89,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   ResumePoint resume_;
   std::uint64_t log_end_ = 0;  // when it first joined, for `until_end`; 0 if unknown
   WorkAccount work_;
-  Jobs set_aside_;                    // until the outcome of a hand-back is known
-  std::uint64_t set_aside_from_ = 0;  // the number of jobs before them
+  std::set<std::uint64_t> unfinished_;  // as of the latest report
+  Jobs set_aside_;                      // until the outcome of a hand-back is known
+  std::uint64_t set_aside_from_ = 0;    // the number of jobs before them
   std::shared_ptr<OwedReplies> replies_;
   std::optional<errc> ending_;  // it takes nothing new, and will end for this reason
   // What the subscriber has left behind, until the node's thread passes it on.

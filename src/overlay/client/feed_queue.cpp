@@ -24,8 +24,25 @@ FeedQueue::FeedQueue(boost::asio::any_io_executor executor, GroupName group,
 }
 
 void FeedQueue::on_asked_for_more() noexcept {
+  if (confirms_singly_) return;
   if (std::exchange(progress_.jobs_done, progress_.jobs_started) != progress_.jobs_started)
     tell(Told::urgently);
+}
+
+void FeedQueue::confirm(std::uint64_t number) {
+  const std::lock_guard guard(*this);
+  progress_.jobs_done += progress_.unfinished.erase(number);
+  tell(Told::urgently);
+}
+
+void FeedQueue::abandon(NumberedJobs jobs) {
+  const std::lock_guard guard(*this);
+  abandoned_.merge(jobs);
+}
+
+FeedQueue::NumberedJobs FeedQueue::take_abandoned() {
+  const std::lock_guard guard(*this);
+  return std::exchange(abandoned_, {});
 }
 
 void FeedQueue::charge(const Message& run, std::uint32_t count, std::size_t bytes) {
@@ -37,7 +54,10 @@ void FeedQueue::charge(const Message& run, std::uint32_t count, std::size_t byte
 
 void FeedQueue::on_taken(const Message& first, std::uint32_t count) noexcept {
   if (is_exclusive(first)) {
-    if (!first.anycast || !first.request) progress_.jobs_started += count;
+    if (first.anycast && first.request) return;
+    for (std::uint32_t i = 1; confirms_singly_ && i <= count; ++i)
+      progress_.unfinished.insert(progress_.jobs_started + i);
+    progress_.jobs_started += count;
     return;
   }
   Charge& run = charges_.front();
@@ -63,7 +83,8 @@ void FeedQueue::tell(Told level) {
 FeedQueue::Progress FeedQueue::take_progress() {
   const std::lock_guard guard(*this);
   told_ = Told::nothing;
-  return {std::exchange(progress_.freed_bytes, 0), progress_.jobs_started, progress_.jobs_done};
+  return {std::exchange(progress_.freed_bytes, 0), progress_.jobs_started, progress_.jobs_done,
+          progress_.unfinished};
 }
 
 std::vector<FeedQueue::Delivery> FeedQueue::take_jobs() {

@@ -3,12 +3,17 @@
 // Thread-safe.
 #pragma once
 
+#include <map>
+#include <set>
+
 #include "overlay/client/shared_queue.hpp"
 
 namespace canopy::client {
 
 class FeedQueue final : public node::SharedQueue {
  public:
+  using NumberedJobs = std::map<std::uint64_t, Message>;  // from 1, in the order of taking
+
   // They run on any thread, and must not block or call back.
   struct Hooks {
     std::function<void(bool urgent)> progressed;
@@ -21,6 +26,7 @@ class FeedQueue final : public node::SharedQueue {
     std::size_t freed_bytes = 0;  // since the last call
     std::uint64_t jobs_started = 0;
     std::uint64_t jobs_done = 0;
+    std::set<std::uint64_t> unfinished = {};  // after confirm_singly()
   };
 
   FeedQueue(boost::asio::any_io_executor executor, GroupName group, const JoinOptions& options,
@@ -32,6 +38,14 @@ class FeedQueue final : public node::SharedQueue {
   void charge(const Message& run, std::uint32_t count, std::size_t bytes);
   std::size_t charged_bytes() const noexcept { return charged_; }
   Progress take_progress();
+
+  // From now on, only confirm() finishes a job. Call it before any is taken.
+  void confirm_singly() noexcept { confirms_singly_ = true; }
+  bool confirms_singly() const noexcept { return confirms_singly_; }
+  void confirm(std::uint64_t number);
+  // Call it before leave() with the unconfirmed jobs, of which the daemon may have no copies.
+  void abandon(NumberedJobs jobs);
+  NumberedJobs take_abandoned();
 
   // Removes the jobs that the subscriber has not taken. Later ones are accepted.
   std::vector<Delivery> take_jobs();
@@ -58,7 +72,9 @@ class FeedQueue final : public node::SharedQueue {
   const Hooks hooks_;
   const std::size_t urgent_bytes_;
   std::atomic<std::size_t> charged_ = 0;
+  std::atomic<bool> confirms_singly_ = false;
   // Guarded by lock().
+  NumberedJobs abandoned_;
   Fifo<Charge> charges_;
   Progress progress_;
   Told told_ = Told::nothing;

@@ -96,6 +96,21 @@ TEST_F(ClientTest, a_job_is_confirmed_when_the_worker_asks_for_the_next) {
   EXPECT_EQ(sorted({read(second, 8)}), numbers(2, 10));
 }
 
+TEST_F(ClientTest, an_exception_hands_back_the_running_job) {
+  Node& node = local();
+  Subscription second;
+  const auto work = [&] {
+    Subscription first = join(node, "jobs", {.queue_group = "w"});
+    publish_all(node, "jobs", numbers(0, 3));
+    read(first, 1);
+    read(first, 1);
+    second = join(node, "jobs", {.queue_group = "w"});
+    throw std::domain_error("the job has failed");
+  };
+  EXPECT_THROW(work(), std::domain_error);
+  EXPECT_EQ(sorted({read(second, 2)}), numbers(1, 3));
+}
+
 TEST_F(ClientTest, waiting_jobs_pass_from_worker_to_worker) {
   Node& node = local();
   Subscription leaving = join(node, "jobs", {.queue_group = "w"});
