@@ -112,7 +112,7 @@ int canopy_publish_confirmed(canopy_node* node, const char* group, const void* d
 /* Waits for the acknowledgements of all earlier publishes. It returns the first failure among this
  * thread's since its last flush, and stores their number in the optional `failures`. It includes
  * the unreported failures of threads that have ended or have never flushed, and everyone's if this
- * thread has published nothing since its last flush.
+ * thread has published nothing since its last flush. A client waits only for those publishes.
  * To wait in slices, pass an optional `mark` that is 0 at first. Calls with the same mark do not
  * wait for what other threads have published since the first. */
 int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* failures);
@@ -177,6 +177,13 @@ int canopy_subscribe(canopy_node* node, const char* group, const char* const* op
  * CANOPY_NOT_JOINED after the last. */
 int canopy_receive(canopy_subscription* subscription, size_t max_events, int timeout_ms,
                    canopy_events** events);
+/* Finishes a job of a subscription with the option "confirm". `job` is the `count` of its event,
+ * which is 0 for other messages. Unconfirmed jobs go to other members when the subscription ends.
+ */
+int canopy_confirm(canopy_subscription* subscription, uint64_t job);
+/* Does both in one step, so that no new job takes the place of those that are finished. */
+int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint64_t* jobs,
+                                   size_t count);
 /* Requests without a reply then go to another member. */
 void canopy_events_free(canopy_events* events);
 /* A descriptor for poll() or an event loop. It is readable while canopy_receive() has something to

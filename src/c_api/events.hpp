@@ -16,6 +16,12 @@ class EventBatch final : public canopy_events {
   // The batch and the message of one of its events.
   static std::pair<EventBatch&, const Message*> origin_of(const canopy_event& event);
 
+  // Sets the `count` of each message's event to what the function returns for that message.
+  void number_messages(const auto& number_of) {
+    for (std::size_t i = 0; i < messages_.size(); ++i)
+      if (messages_[i] != nullptr) structs_[i].count = number_of(*messages_[i]);
+  }
+
   const std::shared_ptr<NodeState> node;
 
  private:

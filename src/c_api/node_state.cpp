@@ -14,7 +14,8 @@ constexpr int handover_ms_min = 1000;
 
 // The window leaves room in the mailbox for other calls.
 NodeState::NodeState(const NodeOptions& options)
-    : cluster(options.cluster),
+    : is_client(options.client.is_set()),
+      cluster(options.cluster),
       payload_bytes_max(options.payload_bytes_max),
       window(std::min(window_bytes_max, options.mailbox_bytes_max / 4)),
       node_(std::make_unique<Node>(loop_.context().get_executor(), options)) {
@@ -54,7 +55,8 @@ FailureCount NodeState::close(const Deadline& deadline, Publisher& closer) {
   for (const auto& part : parts) part->interrupt();
   const std::size_t unacknowledged = window.flush(deadline, nullptr);
   FailureCount failed = failures_.close(closer);
-  failed.add({unacknowledged, CANOPY_TIMED_OUT, "it was not acknowledged in time"});
+  failed.add({unacknowledged, CANOPY_TIMED_OUT,
+              "it was not acknowledged in time, and may still be delivered"});
   for (const auto& part : parts) part->finish(deadline);
   owned_parts_.clear();
 

@@ -54,6 +54,7 @@ class NodeState {
   FailureCount close(const Deadline& deadline, Publisher& closer);
 
   const HomeProcess home;
+  const bool is_client;
   // These two are constant once the node has started.
   std::string cluster;
   std::size_t payload_bytes_max;

@@ -5,7 +5,7 @@
 #include <map>
 #include <mutex>
 
-#include "c_api/call.hpp"
+#include "c_api/publish_failures.hpp"
 
 namespace canopy::c_api {
 
@@ -14,27 +14,30 @@ class PublishWindow {
   struct Ticket {
     std::uint64_t round = 0;  // a flush ends one
     std::size_t bytes = 0;
+    const Publisher* publisher = nullptr;  // it must outlive the ticket
   };
 
   explicit PublishWindow(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
   // Waits for room. Returns nothing at the timeout, and throws once it is closed.
-  std::optional<Ticket> enter(std::size_t bytes, int timeout_ms);
+  std::optional<Ticket> enter(std::size_t bytes, int timeout_ms, const Publisher& publisher);
   // For a caller who waits for the message itself, and so needs no limit.
   Ticket enter_at_once();
   void leave(const Ticket& ticket);
   // Returns 0 once all earlier messages have left, and else the number in the window. `mark` is
-  // that of canopy_flush().
-  std::size_t flush(const Deadline& deadline, std::uint64_t* mark);
+  // that of canopy_flush(). With a `flusher`, it skips the messages that another caller waits for.
+  std::size_t flush(const Deadline& deadline, std::uint64_t* mark,
+                    const Publisher* flusher = nullptr);
   void close();
 
  private:
-  Ticket add(std::size_t bytes);
+  Ticket add(std::size_t bytes, const Publisher* publisher);
 
   const std::size_t bytes_max_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  std::map<std::uint64_t, std::size_t> rounds_;  // the number of open messages in each
+  // The number of open messages, by round and publisher.
+  std::map<std::pair<std::uint64_t, const Publisher*>, std::size_t> rounds_;
   std::uint64_t round_ = 1;
   std::size_t messages_ = 0;
   std::size_t bytes_ = 0;

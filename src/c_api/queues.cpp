@@ -106,10 +106,15 @@ int canopy_start_bridge_add(canopy_node* node, const char* group, const char* qu
       if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
       opened->gateway->async_add_bridge(name, target, filter, groups, std::move(done));
     };
-    const auto finish = [target, source = std::string(group)](
+    const auto finish = [target, is_client = state.is_client, source = std::string(group)](
                             const boost::system::error_code& error,
                             const canopy::BridgeInfo& bridge) {
       if (error) throw CallError(error, printable(target));
+      if (is_client && !bridge.joined && bridge.problem.starts_with("access denied"))
+        throw CallError(CANOPY_DENIED,
+                        source +
+                            ": the bridge is stored, but may not join: the server token needs the "
+                            "right `watch`, and a restricted group needs bridge-token-file");
       if (!bridge.joined)
         canopy::log::warn("the bridge from {} is stored, but has not joined it yet: {}", source,
                           bridge.problem);

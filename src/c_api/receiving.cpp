@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include "c_api/events.hpp"
+#include "c_api/held_jobs.hpp"
 #include "c_api/options.hpp"
 #include "c_api/ready_flag.hpp"
 #include "c_api/started_call.hpp"
@@ -12,10 +13,25 @@ namespace canopy::c_api {
 namespace {
 
 struct Inbox final : Part {
+  Inbox() = default;
+  Inbox(const Inbox&) = delete;
+  Inbox& operator=(const Inbox&) = delete;
+  ~Inbox() override {
+    if (held) held->leave();
+  }
+
   void interrupt() override {
+    const std::lock_guard lock(mutex);
     has_ended = true;
+    if (held) held->leave();
     subscription.leave();
     ready->set();
+  }
+
+  HeldJobs& held_jobs() {
+    if (!held) throw CallError(CANOPY_INVALID, "subscribe with the option confirm");
+    if (has_ended) throw CallError(CANOPY_NOT_JOINED, "the subscription has ended");
+    return *held;
   }
 
   // The flag is cleared first, so no event can come unnoticed.
@@ -33,9 +49,14 @@ struct Inbox final : Part {
   GroupName group;
   JoinOptions options;
   std::atomic<bool> has_ended = false;
+  std::mutex mutex;  // keeps `held` in step with the queue
+  std::optional<HeldJobs> held;
 };
 
-JoinOptions join_options_from(Options options) {
+JoinOptions join_options_from(Options options, bool is_client) {
+  // For released programs, which are peers, an empty value means none.
+  for (const char* name : {"queue-group", "consumer"})
+    if (is_client && Options(options).text(name) == "") Options::refuse(name, "it is empty");
   JoinOptions chosen = clients::read_join(options);
   chosen.token = options.token();
   options.finish();
@@ -57,14 +78,17 @@ int canopy_start_subscribe(canopy_node* node, const char* group, const char* con
     canopy_subscription*& result = result_place(subscription, "subscription");
     const auto& state = required(node, "node")->node;
     const auto name = canopy::GroupName::parse(required(group, "group"));
-    const canopy::JoinOptions chosen = join_options_from(Options(options));
-    const auto finish = [state, name, chosen, &result, subject = printable(group)](
+    Options given(options);
+    const bool confirms = given.flag("confirm");
+    const canopy::JoinOptions chosen = join_options_from(given, state->is_client);
+    const auto finish = [state, name, chosen, confirms, &result, subject = printable(group)](
                             const boost::system::error_code& error, canopy::Subscription& joined) {
       if (error) throw CallError(error, subject);
       const auto inbox = std::make_shared<Inbox>();
       inbox->group = name;
       inbox->options = chosen;
       inbox->subscription = std::move(joined);
+      if (confirms) inbox->held.emplace(canopy::detail::SubscriptionState::of(inbox->subscription));
       inbox->poll(0);
       state->with_node([&](canopy::Node&) { state->attach(inbox); });
       result = new canopy_subscription{state, inbox};
@@ -85,13 +109,17 @@ int canopy_receive(canopy_subscription* subscription, size_t max_events, int tim
     if (max_events == 0) throw CallError(CANOPY_INVALID, "max_events must be at least 1");
     for (const Deadline deadline(timeout_ms);;) {
       state->require_open();
+      std::unique_lock lock(inbox->mutex);
+      if (inbox->held) inbox->held->require_room();
       auto polled = inbox->poll(max_events);
       if (!polled.events.empty()) {
         auto batch = std::make_unique<EventBatch>(state, inbox->group, std::move(polled.events));
         if (batch->count == 0) continue;
+        if (inbox->held) inbox->held->add(*batch);
         result = batch.release();
         return CANOPY_OK;
       }
+      lock.unlock();
       state->require_open();
       if (polled.is_over) return fail(CANOPY_NOT_JOINED, "the subscription has ended");
       const int left_ms = deadline.left_ms();
@@ -100,6 +128,29 @@ int canopy_receive(canopy_subscription* subscription, size_t max_events, int tim
       pollfd readable{inbox->ready->fd(), POLLIN, 0};
       ::poll(&readable, 1, left_ms);
     }
+  });
+}
+
+int canopy_confirm(canopy_subscription* subscription, uint64_t job) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    const auto& [state, inbox] = *required(subscription, "subscription");
+    state->require_open();
+    const std::lock_guard lock(inbox->mutex);
+    inbox->held_jobs().confirm(job);
+  });
+}
+
+int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint64_t* jobs,
+                                   size_t count) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    const auto& [state, inbox] = *required(subscription, "subscription");
+    state->require_open();
+    std::unique_lock lock(inbox->mutex);
+    inbox->held_jobs().leave({count == 0 ? jobs : required(jobs, "jobs"), count});
+    lock.unlock();
+    inbox->interrupt();
   });
 }
 

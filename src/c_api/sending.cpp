@@ -56,7 +56,7 @@ PublishVerdict read_publish_options(Options& options, PublishOptions& chosen) {
     Headers headers = options.headers();
     clients::PublishChoices given = clients::read_publish(options);
     chosen = std::move(given.options);
-    allows_empty = given.allow_empty;
+    allows_empty = given.allow_empty && !chosen.require_storage;
     chosen.headers = std::move(headers);
     chosen.token = options.token();
     options.finish();
@@ -71,11 +71,12 @@ int publish(const canopy_node& handle, const char* name, std::string_view payloa
   GroupName group = group_named(name);
   PublishOptions chosen;
   const PublishVerdict verdict = read_publish_options(options, chosen);
-  const auto ticket = state.window.enter(checked_size(state, chosen.headers, payload), timeout_ms);
+  std::shared_ptr<Publisher> publisher = handle.publisher();
+  const auto ticket =
+      state.window.enter(checked_size(state, chosen.headers, payload), timeout_ms, *publisher);
   if (!ticket)
     return fail(CANOPY_QUEUE_FULL,
                 "too many messages are unacknowledged: a subscriber or a link is slow");
-  std::shared_ptr<Publisher> publisher = handle.publisher();
   publisher->has_published.store(true, std::memory_order_relaxed);
   auto done = [&state, ticket = *ticket, publisher = std::move(publisher), verdict,
                name = std::string(name)](boost::system::error_code error,
@@ -222,8 +223,10 @@ int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* fa
     state.require_open();
     Publisher& flusher = *node->publisher();
     flusher.state = Publisher::State::flushes;
+    // Released programs, which are peers, may rely on a flush to wait for every thread.
+    const Publisher* only = state.is_client && flusher.has_published ? &flusher : nullptr;
     // While the flush goes on, its failures stay for the next attempt.
-    if (const std::size_t open = state.window.flush(Deadline(timeout_ms), mark))
+    if (const std::size_t open = state.window.flush(Deadline(timeout_ms), mark, only))
       return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", open));
     const FailureCount failed = state.failures().collect(flusher);
     if (failures != nullptr) *failures = failed.count;

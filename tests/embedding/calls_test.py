@@ -46,6 +46,26 @@ class Calls(TwoNodes):
         self.first.create("g")
         self.run_async(main)
 
+    def test_a_task_learns_of_its_own_failures_through_a_thread(self):
+        async def send(group, pause_s):
+            await asyncio.to_thread(self.second.publish, group)
+            await asyncio.sleep(pause_s)
+            try:
+                await asyncio.to_thread(self.second.flush)
+            except canopy.Error as error:
+                return error.code
+
+        async def main():
+            asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+            return await asyncio.gather(send("nobody", 0.2), send("g", 0.1))
+
+        self.first.create("g")
+        self.assertEqual(asyncio.run(main()), [MISSING, None])
+
+    def test_allow_empty_does_not_waive_storage(self):
+        self.assertRaises(canopy.Error, self.second.publish_confirmed, "nobody", allow_empty=True,
+                          require_storage=True)
+
     def test_a_task_learns_of_the_failures_of_one_that_has_ended(self):
         async def send(node):
             await node.publish("nobody")
@@ -169,7 +189,25 @@ service.node = canopy.Node(**{self.joining})"""), "closed\n")
 
 
 class ClientCalls(AsClients, Calls):
-    pass
+    def test_a_flush_does_not_wait_for_a_thread_that_flushes_for_itself(self):
+        node, other = self.second, self.enterContext(ThreadPoolExecutor(1))
+        node.create("g")
+        with self.first.subscribe("jobs", queue_group="w", prefetch=1):
+            other.submit(lambda: [node.flush(), *map(node.publish, ["jobs"] * 2)]).result()
+            node.publish("g")
+            node.flush(WAIT)
+            self.assert_fails(canopy.Code.TIMED_OUT, "may still be delivered", node.close, 0.1)
+
+    def test_requests_to_a_busy_group_hold_up_no_other(self):
+        async def main(node):
+            busy, free = [await node.subscribe(name, requests=1) for name in ("busy", "free")]
+            calls = [asyncio.create_task(node.request(name, timeout=600))
+                     for name in ["busy"] * 500 + ["free"]]
+            for requests in [free] + [busy] * 500:
+                await (await requests.receive_async()).reply_async()
+            await asyncio.gather(*calls)
+
+        self.run_async(main)
 
 
 if __name__ == "__main__":

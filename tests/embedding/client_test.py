@@ -1,6 +1,8 @@
 """What is particular to a Python node that is the client of a daemon."""
 
+import contextlib
 import multiprocessing
+import signal
 import unittest
 
 from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON
@@ -9,6 +11,7 @@ from harness.process import Process, free_port
 from python_case import STORAGE, TOKENS, WAIT, PythonCase, canopy
 
 Code = canopy.Code
+QUICK = ("--scribe-heartbeat", "300ms")
 STUCK_WORKER = """import signal, sys, canopy_p2p as canopy
 jobs = canopy.Node(control=sys.argv[1]).subscribe("jobs", queue_group="w")
 print("joined", flush=True)
@@ -31,6 +34,7 @@ class Clients(PythonCase):
                               ("'leaf-set'", {"server": server, "leaf_set": 8}),
                               ("either it or server", {"server": server, "control": self.folder}),
                               ("needs server", {"server_token": "x"}),
+                              ("at least one", {"server": None, "server_token": None}),
                               ("at least one", {"server": []})):
             self.assert_fails(Code.INVALID, text, canopy.Node, **options)
 
@@ -142,6 +146,64 @@ class Clients(PythonCase):
         daemon.kill()
         node.publish("g")
         self.assert_fails(Code.TIMED_OUT, "1 publish has failed", node.close, 0.2)
+
+    def test_empty_names_and_a_bridge_without_the_right_are_refused(self):
+        node = self.client(self.start_daemon("a"), rights="publish:orders.>")
+        for option in "queue_group", "consumer":
+            self.assert_fails(Code.INVALID, "empty", node.subscribe, "g", **{option: ""})
+        node.open_gateway("127.0.0.1:0", queue="q", allow_anonymous=True)
+        self.assert_fails(Code.DENIED, "watch", node.add_bridge, "g", "q")
+
+    def test_at_most_once_keeps_a_silent_daemons_job_from_other_workers(self):
+        near = self.start_daemon("a")
+        far = self.start_daemon("b", "--join", near.peer_address())
+        node, worker, kinds = self.client(near), self.client(far), {"once": True, "again": False}
+        members = [worker.subscribe(name, queue_group="w", at_most_once=kinds[name])
+                   for name in kinds]
+        once, again = [node.subscribe(member.group, queue_group="w") for member in members]
+        keys = [str(number) for number in range(40)]
+        far.signal(signal.SIGSTOP)
+        for name in kinds:
+            for key in keys:
+                node.publish(name, key, key=key)
+        self.assertRaises(canopy.Timeout, node.flush, 0.1)
+        far.kill()
+        self.assertCountEqual([again.receive(WAIT).data.decode() for _ in keys], keys)
+        with contextlib.suppress(canopy.Timeout):  # the daemon may still hope for a return
+            node.flush(WAIT)
+        self.assertRaises(canopy.Timeout, lambda: [once.receive(0.2) for _ in keys])
+
+    def test_unread_anycasts_go_to_another_subscriber(self):
+        daemon = self.start_daemon("a")
+        node = self.client(daemon)
+        with node.subscribe("g") as first:
+            for text in "abc":
+                self.assertTrue(daemon.succeeds("publish", "g", text, "--to-one"))
+            first.receive(WAIT)
+            other = node.subscribe("g")
+        self.assertCountEqual([other.receive(WAIT).data for _ in "bc"], [b"b", b"c"])
+
+    def test_jobs_fail_if_no_worker_returns_to_a_created_group(self):
+        node = self.client(self.start_daemon("a", *QUICK))
+        node.create("jobs")
+        with node.subscribe("jobs", queue_group="w", prefetch=1) as jobs:
+            for _ in range(20):
+                node.publish("jobs")
+            jobs.receive(WAIT)
+            self.assertRaises(canopy.Timeout, node.flush, 0.2)
+        self.assert_fails(Code.NO_MEMBER, "19 publishes have failed", node.flush, WAIT)
+
+    def test_after_a_restart_publishes_wait_for_other_clients_to_reconnect(self):
+        daemon = self.start_daemon("a")
+        node, worker = [self.enterContext(canopy.Node(control=daemon.control)) for _ in "ab"]
+        node.create("jobs")
+        jobs = worker.subscribe("jobs", queue_group="w", on_loss=lambda _: None)
+        daemon.kill()
+        for number in range(20):
+            node.publish("jobs", str(number))
+        self.assertRaises(canopy.Timeout, node.flush, 0.5)
+        daemon.start()
+        self.assertEqual([int(jobs.receive(WAIT).data) for _ in range(20)], list(range(20)))
 
     def test_the_jobs_of_a_killed_worker_go_to_another(self):
         daemon = self.start_daemon("a")

@@ -34,7 +34,8 @@ _ARGUMENTS = {
     "start_create": "pspip", "start_publish_confirmed": "psszpipp", "start_subscribe": "pspipp",
     "start_commit": "puuip", "start_request": "psszpipp", "start_reply": "pszpip",
     "start_gateway_open": "pppp", "start_bridge_add": "psspip", "call_wait": "pi", "call_free": "p",
-    "poller_open": "pp", "poller_add": "ppu", "poller_take": "pp", "poller_free": "p"}
+    "poller_open": "pp", "poller_add": "ppu", "poller_take": "pp", "poller_free": "p",
+    "confirm": "pu", "confirm_and_unsubscribe": "ppz"}
 
 
 def _declare(library: ctypes.CDLL) -> Any:
@@ -132,6 +133,7 @@ class Handle:
         self.pointer = c_void_p()
         self.place = ctypes.byref(self.pointer)
         self.is_closed = False
+        self.is_client = False
         self._process = os.getpid()
         # A __del__ in Python could swallow a KeyboardInterrupt, so this runs no Python code.
         self._owner = _Owner()

@@ -2,22 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 import functools
-import types
 import weakref
-from collections.abc import Callable
-from typing import Any, Optional, TypeVar, cast
+from typing import Any
 
+from ._callers import Caller
 from ._library import Handle, quick
-
-Method = TypeVar("Method", bound=Callable[..., Any])
-Caller = Optional["asyncio.Task[Any]"]
-
-
-def calling_task() -> Caller:
-    loop = asyncio._get_running_loop()
-    return asyncio.current_task(loop) if loop else None
 
 
 class Publishers:
@@ -51,20 +41,3 @@ class Publishers:
     def _forget(reference: weakref.ref[Publishers], task: Caller) -> None:
         if publishers := reference():
             publishers._handles.pop(task, None)
-
-
-class _CallerMethod(functools.partial[Any]):
-    """As a partial, it still passes `inspect.iscoroutinefunction`."""
-
-    def __call__(self, /, *arguments: Any, **options: Any) -> Any:
-        options["_caller"] = calling_task()
-        return self.func(*arguments, **options)
-
-    def __get__(self, instance: object, _: object = None) -> Any:
-        return self.func if instance is None else types.MethodType(self, instance)
-
-
-def with_caller(method: Method) -> Method:
-    """Passes the task that calls a coroutine method as its `_caller`. The method cannot find that
-    out itself, because `wait_for`, `gather` and `shield` run it in a task of their own."""
-    return cast(Method, _CallerMethod(method))

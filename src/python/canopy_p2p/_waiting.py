@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Iterator
 
@@ -53,6 +54,12 @@ class Readable:
             if not waiting:
                 del self._waiting[loop]
                 loop.remove_reader(descriptor)
+
+    def wake_all(self) -> None:
+        """Any thread may call it."""
+        for loop, waiting in list(self._waiting.items()):
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                loop.call_soon_threadsafe(self._wake, waiting)
 
     @staticmethod
     def _wake(waiting: list[asyncio.Future[None]]) -> None:

@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
+from ._callers import Caller, calling_task, with_caller
 from ._library import Data, Headers, c_text, lib
-from ._publishers import Caller, calling_task, with_caller
 from ._waiting import Turn
 from .errors import Code, Error, Lost
 from .job import Job, OnProgress, Transfer
@@ -18,7 +18,7 @@ from .node import HASTY_CLOSE_S, Node, _closing
 from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, CreateOptions,
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
                       ReceiveFilesOptions, RequestOptions, SendFilesOptions, SubscribeOptions)
-from .subscription import Subscription
+from .subscription import Subscription, confirm_before_close
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -75,7 +75,9 @@ class AsyncNode:
                     _caller: Caller = None) -> None:
         """See `Node.close`."""
         with _closing(self.node._handle):
-            publisher = self.node._publishers.of(_caller or calling_task())
+            caller = _caller or calling_task()
+            confirm_before_close(self.node._handle, caller)
+            publisher = self.node._publishers.of(caller)
             await self.node._close(publisher, timeout).run_async()
 
     async def status(self) -> dict[str, Any]:

@@ -68,7 +68,7 @@ class Receipt(NamedTuple):
 class Message:
     """What a subscription receives."""
 
-    __slots__ = ("group", "data", "epoch", "position", "_flags", "_headers", "_request")
+    __slots__ = ("group", "data", "epoch", "position", "_flags", "_headers", "_request", "_job")
 
     def __init__(self, group: str, data: bytes, epoch: int, position: int, flags: int) -> None:
         self.group = group
@@ -77,6 +77,7 @@ class Message:
         self.position = position
         """With `epoch`, its place in an ordered or durable group, and otherwise 0."""
         self._flags = flags
+        self._job = 0  # its number, if it is a job
         self._headers: list[tuple[str, str]] | None = None
         self._request: tuple[Handle, int] | None = None
 

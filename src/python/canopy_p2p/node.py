@@ -8,14 +8,16 @@ import ctypes
 import functools
 import json
 import os
+import sys
 import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ._call import Call, no_result, text_call
+from ._callers import Caller, calling_task, with_delegating_caller
 from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check, lib, log,
                        milliseconds, quick)
-from ._publishers import Caller, Publishers, calling_task
+from ._publishers import Publishers
 from ._waiting import slices
 from .errors import Code, Error, InvalidArgument, Lost
 from .job import Job, OnProgress, Transfer
@@ -23,7 +25,7 @@ from .message import Receipt, Reply, events_in, headers_at, text_at
 from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, CreateOptions,
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
                       ReceiveFilesOptions, RequestOptions, SendFilesOptions, SubscribeOptions)
-from .subscription import Subscription
+from .subscription import Subscription, confirm_before_close
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -54,6 +56,9 @@ def _closing(handle: Handle, log_as: str = "") -> Iterator[None]:
 @atexit.register
 def _close_all() -> None:
     for handle in list(_open_nodes):
+        # sys.exit() may have interrupted a job, but released programs expect a peer to finish it.
+        if not handle.is_client and not hasattr(sys, "last_value"):
+            confirm_before_close(handle, None)
         with _closing(handle, "at exit"):
             check(lib.canopy_close(handle.pointer, milliseconds(Node.CLOSE_TIMEOUT_S)))
 
@@ -93,6 +98,7 @@ class Node:
         # A __del__ may call this after _close_all, when the module's globals are gone.
         if not self._handle.is_closed:
             with _closing(self._handle):
+                confirm_before_close(self._handle, calling_task())
                 publisher = self._publishers.of(calling_task())
                 self._close(publisher, timeout).run()
 
@@ -109,14 +115,16 @@ class Node:
         """Creates a group unless it exists, like `canopy create`: `mode`, `allow_publish`, ..."""
         self._create(group, timeout, options).run()
 
+    @with_delegating_caller
     def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,
-                timeout: float | None = None, **options: Unpack[PublishOptions]) -> None:
+                timeout: float | None = None, _caller: Caller = None,
+                **options: Unpack[PublishOptions]) -> None:
         """Queues a message, and waits only while too many are unacknowledged.
 
         `flush` and `close` report failures. A group that does not exist is one, unless
         `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage` and `token`.
         """
-        self._publish(calling_task(), group, data, headers, timeout, options)
+        self._publish(_caller or calling_task(), group, data, headers, timeout, options)
 
     def publish_confirmed(self, group: str, data: Data = b"", headers: Headers | None = None, *,
                           timeout: float | None = None,
@@ -124,14 +132,16 @@ class Node:
         """Publishes a message, and waits for its own result, which `flush` does not report."""
         return self._publish_confirmed(group, data, headers, timeout, options).run()
 
-    def flush(self, timeout: float | None = None) -> None:
-        """Waits until all earlier messages are acknowledged, and raises the first failure.
+    @with_delegating_caller
+    def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
+        """Waits until earlier messages are acknowledged, and raises the first failure.
 
         It reports the publishes of this thread or task, of those that have ended, and of threads
         that have never flushed. If it has published nothing since its last flush, it reports all.
+        A client waits only for those publishes, and a peer for all.
         """
         self._publishers.forget_ended()
-        attempt = functools.partial(self._try_flush, calling_task(), ctypes.c_uint64())
+        attempt = functools.partial(self._try_flush, _caller or calling_task(), ctypes.c_uint64())
         if not attempt(0, False) and not any(attempt(ms, False) for ms in slices(timeout)):
             attempt(0, True)
 
@@ -201,6 +211,9 @@ class Node:
         """Feeds a queue of this node's gateway from a group. Adding it again changes nothing."""
         self._add_bridge(group, queue, timeout, options).run()
 
+    def _expect(self, task: Caller) -> None:
+        self._publishers.of(task)
+
     def _open(self, timeout: float | None, options: Mapping[str, Any]) -> Call[Node]:
         def opened() -> Node:
             _open_nodes.add(self._handle)
@@ -208,9 +221,12 @@ class Node:
             self.name, self.address = own["name"], next(iter(own["addresses"]), "")
             return self
 
-        if options.get("server") in ([], ()):  # it would silently start a peer
-            raise InvalidArgument("option server: give at least one URL", Code.INVALID)
+        is_client = bool(options.get("server") or options.get("control"))
+        if not (is_client or options.get("join") or options.get("listen")):
+            if "server" in options or "control" in options:  # it would silently start a lone peer
+                raise InvalidArgument("give at least one server, or control", Code.INVALID)
         self._handle = Handle(lib.canopy_node_free)
+        self._handle.is_client = is_client
         self._publishers = Publishers(self._handle)
         return Call(opened, lib.canopy_start_open, c_options(options), milliseconds(timeout),
                     self._handle.place)

@@ -8,12 +8,14 @@ import select
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Coroutine, Mapping
 from typing import Any
 
 from ._call import Call, no_result
+from ._callers import Caller, calling_task, with_caller, with_delegating_caller
 from ._library import Handle, c_options, c_text, check, milliseconds, quick
 from ._waiting import Readable, Turn, slices
+from ._workers import RunningJobs, worker_of
 from .errors import Closed, Code, Error, Lost, Timeout, error_for
 from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
 
@@ -21,15 +23,22 @@ BATCH_EVENTS = 512
 # It starts at the address 1. Slicing it is several times as fast as ctypes.string_at().
 _MEMORY: Any = ctypes.cast(ctypes.c_void_p(1), ctypes.POINTER(ctypes.c_char))
 
-_subscriptions: weakref.WeakSet[Subscription] = weakref.WeakSet()
+_subscriptions: weakref.WeakValueDictionary[int, Subscription] = weakref.WeakValueDictionary()
 
 
 def _drop_inherited_messages() -> None:
-    for subscription in _subscriptions:
+    for subscription in _subscriptions.values():
         subscription._taken.clear()
+        subscription._jobs.returned.clear()
 
 
 os.register_at_fork(after_in_child=_drop_inherited_messages)
+
+
+def confirm_before_close(node: Handle, closer: Caller) -> None:
+    for reference in _subscriptions.valuerefs():
+        if (subscription := reference()) and subscription._node is node:
+            subscription._confirm_before_close(closer)
 
 
 class Subscription:
@@ -48,7 +57,7 @@ class Subscription:
         """With `presence=True`, the number of members when the latest message was received."""
         self._node = node
         self._on_loss = on_loss
-        # What this object has taken cannot go to another member any more.
+        # What this object has taken can go to another member only when it is closed.
         shares_work = options.get("queue_group") or options.get("requests")
         self._batch_size = 1 if shares_work else BATCH_EVENTS
         self._taken: deque[Message | Error] = deque()
@@ -57,9 +66,13 @@ class Subscription:
         self._turn = Turn()
         self._readable = Readable()
         self._handle = Handle(quick.canopy_subscription_free)
+        self._jobs = RunningJobs(self._handle, self._readable, node.is_client)
+        self._confirms_itself = not options.get("confirm")
+        self._has_had_job = False
         self._join = Call(no_result, quick.canopy_start_subscribe, node.pointer, c_text(group),
-                          c_options(options), milliseconds(timeout), self._handle.place)
-        _subscriptions.add(self)
+                          c_options({**options, "confirm": True}), milliseconds(timeout),
+                          self._handle.place)
+        _subscriptions[id(self)] = self
 
     def __enter__(self) -> Subscription:
         return self
@@ -78,7 +91,7 @@ class Subscription:
 
     def __next__(self) -> Message:
         try:
-            return self._next(False) or self.receive()
+            return self._receive(None, None)
         except Closed:
             if self._handle.is_inherited:
                 raise
@@ -87,35 +100,63 @@ class Subscription:
     def __aiter__(self) -> Subscription:
         return self
 
-    async def __anext__(self) -> Message:
+    def __anext__(self) -> Coroutine[Any, Any, Message]:
+        # Finding the task is too slow for every message of a plain batch.
+        is_plain = self._taken and not self._has_had_job
+        return self._next_async(None if is_plain else calling_task())
+
+    async def _next_async(self, caller: Caller) -> Message:
         try:
-            return await self.receive_async()
+            return await self._receive_async(caller)
         except Closed:
             if self._handle.is_inherited:
                 raise
             raise StopAsyncIteration from None
         finally:
-            del self  # as in receive_async
+            del self  # as in _receive_async
 
-    def receive(self, timeout: float | None = None) -> Message:
-        """Returns the next message. It raises `Timeout`, `Lost`, or `Closed` after the last."""
+    @with_delegating_caller
+    def receive(self, timeout: float | None = None, *, _caller: Caller = None) -> Message:
+        """Returns the next message. It raises `Timeout`, `Lost`, or `Closed` after the last.
+
+        It first confirms the job that this thread or task has received before.
+        """
+        return self._receive(timeout, _caller)
+
+    def _receive(self, timeout: float | None, caller: Caller) -> Message:
+        if self._jobs.running:
+            self._jobs.finish(worker_of(caller or calling_task()))
         if message := self._next(False):
-            return message
+            return self._start(message, caller) if message._job else message
         for wait_ms in slices(timeout):
             if message := self._next(True) or (self._next(True) if self._wait(wait_ms) else None):
-                return message
+                return self._start(message, caller) if message._job else message
         raise Timeout(f"{self.group}: no message has come in time", Code.TIMED_OUT)
 
-    async def receive_async(self) -> Message:
+    @with_caller
+    async def receive_async(self, *, _caller: Caller = None) -> Message:
         """Like `receive`. Cancelling it, as `asyncio.wait_for` does, loses no message."""
         try:
+            return await self._receive_async(_caller)
+        finally:
+            del self  # as in _receive_async
+
+    async def _receive_async(self, caller: Caller) -> Message:
+        try:
+            if self._jobs.running:
+                self._jobs.finish(worker_of(caller or calling_task()))
             if self._turn.is_over():
                 await self._turn.renew()
             while not (message := self._next(True)):
                 await self._readable.wait(self._descriptor())
-            return message
+            return self._start(message, caller) if message._job else message
         finally:
             del self  # or the traceback of a cancelled task would keep it in its group
+
+    def confirm(self, message: Message) -> None:
+        """Finishes a job, from any thread or task. With `confirm=True`, nothing else does."""
+        check(quick.canopy_confirm(self._handle.pointer, message._job))
+        message._job = 0
 
     def commit(self, message: Message, timeout: float | None = 30) -> None:
         """Stores that the `consumer` has processed this message and all before it."""
@@ -126,10 +167,26 @@ class Subscription:
         await self._commit(message, timeout).run_async()
 
     def close(self) -> None:
-        """Leaves the group. A queue group's waiting messages go to other members."""
+        """Leaves the group. Unfinished jobs go to other members."""
+        self._confirm_before_close(calling_task())
         quick.canopy_unsubscribe(self._handle.pointer)
+        self._jobs.running.clear()
+        self._jobs.returned.clear()
         self._taken.clear()
         self._batch = Handle(quick.canopy_events_free)
+
+    def _expect(self, task: Caller) -> None:
+        worker_of(task)
+
+    def _start(self, job: Message, caller: Caller) -> Message:
+        if self._confirms_itself:
+            is_waiting = caller and not caller.done()
+            self._jobs.start(worker_of(caller if is_waiting else calling_task()), job)
+        return job
+
+    def _confirm_before_close(self, closer: Caller) -> None:
+        if self._jobs.running:
+            self._jobs.close(worker_of(closer), worker_of(None))
 
     def _descriptor(self) -> int:
         descriptor = ctypes.c_int()
@@ -165,6 +222,8 @@ class Subscription:
         """KeyboardInterrupt can come between any two steps, so the batch stays until it is read."""
         self._descriptor()  # fails in a child process, where the lock may be held for ever
         with self._taking:
+            if self._jobs.returned:
+                self._taken.append(self._jobs.returned.popleft())
             if self._taken:
                 return True
             batch = self._batch
@@ -184,6 +243,11 @@ class Subscription:
             if kind == MESSAGE:
                 name = groups.get(group) or groups.setdefault(group, text_at(group))
                 message = Message(name, _MEMORY[data - 1:data - 1 + size], epoch, position, flags)
+                if count:
+                    message._job = count
+                    if not self._has_had_job:
+                        self._has_had_job = True
+                        weakref.finalize(self, self._jobs.close).atexit = False
                 if header_count:
                     message._headers = headers_at(headers, header_count)
                 if flags & REQUEST:

@@ -1,0 +1,106 @@
+"""Tracks which thread or task runs each job of a subscription, and confirms the finished jobs."""
+
+from __future__ import annotations
+
+import ctypes
+import sys
+import threading
+import weakref
+from collections import deque
+from typing import Any
+
+from ._callers import Caller
+from ._library import Handle, quick
+from ._waiting import Readable
+from .message import Message
+
+
+class Worker:
+    """A thread or task. When it ends, its jobs are confirmed, unless it has failed."""
+
+    def __init__(self, task: Caller) -> None:
+        self.sources: weakref.WeakSet[RunningJobs] = weakref.WeakSet()
+        self._task = weakref.ref(task) if task else None
+
+    def task(self) -> Caller:
+        return self._task() if self._task else None
+
+    def has_failed(self) -> bool:
+        task: Any = self.task()
+        if task and task.done():
+            # Calling exception() would keep asyncio from logging one that nobody retrieves.
+            return bool(task.cancelled() or getattr(task, "_exception", None))
+        return hasattr(task, "cancelling") and bool(task.cancelling())
+
+    def end(self, failed: bool) -> None:
+        for jobs in list(self.sources):
+            (jobs.put_back if failed else jobs.finish)(self)
+
+
+class _ThreadWatch:
+    """It is destroyed when its thread ends."""
+
+    def __init__(self) -> None:
+        worker = self.worker = Worker(None)
+        weakref.finalize(self, worker.end, False).atexit = False
+        # The public hook, threading.excepthook, belongs to the application, which may replace it.
+        thread: Any = threading.current_thread()
+        report: Any = getattr(thread, "_invoke_excepthook", None)
+        if report:
+            def on_exception(*arguments: object) -> None:
+                worker.end(True)
+                report(*arguments)
+
+            thread._invoke_excepthook = on_exception
+
+
+_thread = threading.local()
+_tasks: weakref.WeakKeyDictionary[Any, Worker] = weakref.WeakKeyDictionary()
+
+
+def worker_of(task: Caller) -> Worker:
+    """Without a task, it is this thread. The first call for a task must be on its loop."""
+    if task is None:
+        if not hasattr(_thread, "watch"):
+            _thread.watch = _ThreadWatch()
+        watch: _ThreadWatch = _thread.watch
+        return watch.worker
+    if task not in _tasks:
+        worker = _tasks[task] = Worker(task)
+        task.add_done_callback(lambda _: worker.end(worker.has_failed()))
+    return _tasks[task]
+
+
+class RunningJobs:
+    """The library hands back whatever is still unconfirmed when the subscription ends."""
+
+    def __init__(self, subscription: Handle, readable: Readable, is_client: bool) -> None:
+        self.running: dict[Worker, list[Message]] = {}
+        self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks
+        self._subscription = subscription
+        self._readable = readable
+        self._is_client = is_client
+
+    def start(self, worker: Worker, job: Message) -> None:
+        worker.sources.add(self)
+        self.running.setdefault(worker, []).append(job)
+
+    def finish(self, worker: Worker) -> None:
+        for job in self.running.pop(worker, ()):
+            quick.canopy_confirm(self._subscription.pointer, job._job)
+
+    def put_back(self, worker: Worker) -> None:
+        self.returned.extend([job for job in self.running.pop(worker, ()) if job._job])
+        self._readable.wake_all()
+
+    def close(self, *closers: Worker) -> None:
+        """Unsubscribes. The closers' jobs are finished, unless an exception is being handled."""
+        done = []
+        for worker in list(self.running):
+            task = worker.task()
+            # Released programs, which are peers, expect any ordinary end to finish all jobs.
+            is_done = not sys.exc_info()[0] and (worker in closers or not self._is_client)
+            if (is_done or (task and task.done())) and not worker.has_failed():
+                done += [job._job for job in self.running.pop(worker, ())]
+        quick.canopy_confirm_and_unsubscribe(self._subscription.pointer,
+                                             (ctypes.c_uint64 * len(done))(*done), len(done))

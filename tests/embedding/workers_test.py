@@ -1,0 +1,139 @@
+"""When a Python worker's jobs are confirmed, and where the unfinished ones go."""
+
+import asyncio
+import contextlib
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON
+from harness.process import Process
+from python_case import WAIT, AsClients, TwoNodes, canopy
+
+
+def numbers(jobs, count):
+    return sorted(int(jobs.receive(WAIT).data) for _ in range(count))
+
+
+class Workers(TwoNodes):
+    def join(self, node, **options):
+        return node.subscribe("jobs", queue_group="w", **options)
+
+    def send(self, count, padding=0):
+        for number in range(count):
+            self.first.publish("jobs", str(number) + " " * padding)
+
+    def assert_gets_only(self, jobs, expected):
+        self.assertEqual(numbers(jobs, len(expected)), expected)
+        self.assertRaises(canopy.Timeout, jobs.receive, 0.2)
+
+    def start_worker(self, script):
+        script = ("import canopy_p2p, signal, threading\n"
+                  f"node = canopy_p2p.Node(**{self.joining})\n"
+                  "jobs = node.subscribe('jobs', queue_group='w', prefetch=3)\n"
+                  f"print('subscribed')\n{script}")
+        worker = self.enterContext(Process(self.folder / "worker.log",
+                                           [SYSTEM_PYTHON, "-uc", script],
+                                           env=ENVIRONMENT | FROM_SOURCE))
+        worker.wait_for_log("subscribed")
+        return worker
+
+    def test_a_close_confirms_the_job_unless_there_is_an_exception(self):
+        for closes_node in False, True:
+            for fails in False, True:
+                node = self.enterContext(canopy.Node(**self.joining))
+                jobs = self.join(node)
+                with contextlib.suppress(KeyboardInterrupt), node if closes_node else jobs:
+                    self.send(3)
+                    numbers(jobs, 2)
+                    other = self.join(self.first)
+                    if fails:
+                        raise KeyboardInterrupt
+                with other:
+                    self.assert_gets_only(other, [1, 2] if fails else [2])
+
+    def test_an_uncaught_exception_returns_the_job(self):
+        worker = self.start_worker("go = node.subscribe('go')\nprint(next(jobs))\nnext(go)\n1 / 0")
+        self.send(1)
+        worker.wait_for_log("Message")
+        other = self.join(self.first)
+        self.first.publish("go", ack="none")
+        self.assert_gets_only(other, [0])
+
+    def test_a_thread_that_ends_confirms_its_job_unless_it_fails(self):
+        jobs = self.join(self.second, prefetch=1)
+        self.send(3)
+        for work in jobs.receive, lambda: jobs.receive() / 0:
+            with mock.patch("threading.excepthook"):
+                thread = threading.Thread(target=work)
+                thread.start()
+                thread.join(WAIT)
+        self.assert_gets_only(jobs, [1, 2])
+
+    def test_the_job_of_a_cancelled_task_goes_to_one_that_waits(self):
+        async def work(started):
+            async for _ in jobs:
+                started.set()
+                await asyncio.sleep(WAIT)
+
+        async def main():
+            stuck = asyncio.create_task(work(started := asyncio.Event()))
+            await started.wait()
+            asyncio.get_running_loop().call_later(0.05, stuck.cancel)
+            self.assertEqual((await asyncio.wait_for(jobs.receive_async(), WAIT)).data, b"0")
+            self.send(20)
+            for _ in range(20):  # these also count as this task's
+                await asyncio.to_thread(jobs.receive, WAIT)
+
+        jobs = self.join(self.second, prefetch=1)
+        self.send(1)
+        asyncio.run(main())
+
+    def test_with_confirm_only_confirmed_jobs_are_finished(self):
+        with self.join(self.second, confirm=True) as jobs:
+            self.send(5)
+            for job in [jobs.receive(WAIT) for _ in range(5)][::2]:
+                jobs.confirm(job)
+            other = self.join(self.first)
+        self.assert_gets_only(other, [1, 3])
+
+    def test_waiting_jobs_survive_a_restart_of_the_only_worker(self):
+        for key in None, "k":
+            with self.join(self.second, prefetch=1) as jobs:
+                for number in range(20):
+                    self.first.publish("jobs", str(number), key=key)
+                numbers(jobs, 1)
+                self.assertRaises(canopy.Timeout, self.first.flush, 0.1)
+            self.assertRaises(canopy.Timeout, self.first.flush, 0.3)
+            with self.join(self.second) as jobs:
+                self.assert_gets_only(jobs, list(range(1, 20)))
+            self.first.flush(WAIT)
+            self.first.create("jobs")
+
+
+class ClientWorkers(AsClients, Workers):
+    def test_slow_jobs_stall_no_thread_and_only_they_return_after_a_kill(self):
+        worker = self.start_worker("""def work():
+    for job in jobs:
+        if int(job.data) in (0, 7, 199):
+            print(f"stuck at {int(job.data)}")
+            signal.pause()
+for _ in range(3):
+    threading.Thread(target=work).start()""")
+        self.send(200, padding=65536)
+        worker.wait_for_log("stuck at 199")
+        other = self.join(self.first)
+        worker.kill()
+        self.assert_gets_only(other, [0, 7, 199])
+
+    def test_a_close_returns_the_job_that_another_thread_is_running(self):
+        with ThreadPoolExecutor(1) as pool, self.join(self.second) as jobs:
+            self.send(1)
+            pool.submit(jobs.receive, WAIT).result()
+            other = self.join(self.first)
+        self.assert_gets_only(other, [0])
+
+
+if __name__ == "__main__":
+    unittest.main()
