@@ -165,6 +165,10 @@ class Fuzz(unittest.TestCase):
             result = fuzz("--hard", "--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)
 
+    def test_a_root_may_run_on_after_its_time_for_departing(self):
+        result = fuzz("--hard", "--plans", "--seeds", "973033")
+        self.assertEqual(result.returncode, 0, result.stderr)
+
     def test_an_unreachable_child_causes_no_storm_of_announcements(self):
         result = fuzz("--hard", "--seeds", "368", "--json")
         self.assertLess(json.loads(result.stdout)["events"], 2_000_000)

@@ -381,6 +381,7 @@ void Scribe::tick() {
   if (parts.departure_deadline <= parts.core.now()) {
     parts.departure_deadline = never;
     parts.left_behind = groups_left_behind();
+    parts.roots.abandon_handovers();
     parts.tree.leave_all();
     parts.tracking.give_up_all();
     if (parts.loans) parts.loans->borrower().abandon_all();

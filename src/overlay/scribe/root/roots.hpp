@@ -132,6 +132,8 @@ class Roots {
   void peer_failed(PeerRef peer);
   void unreachable(PeerRef peer);
   void depart();
+  // The time for departing is over, and the trees of the remaining groups are about to go.
+  void abandon_handovers();
   // Whether a departing node still has to pass states on.
   bool has_copies_to_send() const { return transfers_.has_copies() || review_at_ <= core_.now(); }
   // A newcomer asks whether it has all its copies (catch_up.hpp).

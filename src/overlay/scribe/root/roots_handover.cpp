@@ -193,6 +193,14 @@ void Roots::depart() {
     for (wire::RoutedBody& body : bodies) core_.pastry.route(id, std::move(body));
 }
 
+void Roots::abandon_handovers() {
+  for (auto& [id, record] : registry_.records()) {
+    if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
+    record.successor = {};
+    record.own = record.doubted = false;
+  }
+}
+
 void Roots::send_state_ahead(const Id& id) {
   const RootRecord* record = registry_.find(id);
   if (record && record->own && record->successor) states_.send_ahead(record->successor, id);
