@@ -66,7 +66,7 @@ struct PendingBatch {
   // The logs whose queue groups get stored items, by the hashes of their names. Null is no list.
   std::map<std::uint64_t, wire::AccessRef> log_lists;
   bool has_logs = false;  // that store some of the items as their subjects
-  // In that case, the queue groups that each item was offered to by its own name.
+  // In that case, the queue groups that have a copy of each item by its own name.
   std::set<std::pair<std::uint32_t, std::string>> offered_by_name;
   wire::Reach missed;          // the subtrees that did not confirm
   std::size_t incomplete = 0;  // items

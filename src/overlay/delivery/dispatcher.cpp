@@ -98,24 +98,37 @@ void Dispatcher::dispatch_stored(channel::PendingBatch& pending, std::uint32_t i
   const interest::Targets* targets = index_.find(log, true);
   if (!targets) return;
   pending.log_lists[targets->hash] = list;
+  room_changed_ |=
+      !pending.offered_by_name.empty();  // waiting copies may now use the log's members
   index_.match(pending.creator, pending.items[item].entry.name, matches_);
   for (const auto& [name, members] : targets->queues()) {
     if (!pending.terms.only_queue.empty() && name != pending.terms.only_queue) continue;
-    // A member for the item's own name may have joined while the log was storing it.
-    const bool is_served =
-        has_queue(matches_, name) &&
-        (pending.items[item].duplicate || pending.offered_by_name.contains({item, name}));
+    // The members for the item's own name may have changed while the log was storing it.
+    const bool is_served = pending.items[item].duplicate
+                               ? has_queue(matches_, name)
+                               : pending.offered_by_name.contains({item, name});
     if (!name.empty() && !is_served) offer({&pending, item}, queue_group_of({&targets, 1}, name));
   }
 }
 
+bool Dispatcher::has_live_member(MatchSpan matches, const std::string& queue) {
+  const auto is_live = [this](const interest::Entry* member) {
+    const Destination& destination = channels_.destination_of(*member);
+    return !destination.gone && !destination.is_down();
+  };
+  return std::ranges::any_of(matches, [&](const interest::Targets* targets) {
+    const auto found = std::ranges::find(targets->queues(), queue, &interest::Targets::Queue::name);
+    return found != targets->queues().end() && std::ranges::any_of(found->members, is_live);
+  });
+}
+
 const interest::Targets* Dispatcher::log_with_queue(const std::string& creator, MatchSpan matches,
-                                                    const std::string& queue) const {
-  if (has_queue(matches, queue)) return nullptr;
+                                                    const std::string& queue) {
   for (const interest::Targets* targets : matches) {
     for (const interest::Entry* subject : targets->logs()) {
       const interest::Targets* log = index_.find({subject->log(), creator}, true);
-      if (log && has_queue({&log, 1}, queue)) return log;
+      if (log && has_queue({&log, 1}, queue))
+        return has_live_member(matches, queue) ? nullptr : log;
     }
   }
   return nullptr;
@@ -276,6 +289,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
 
   if (!best) {
     if (silent_member(copy)) return false;
+    copy.pending->offered_by_name.erase({copy.item, queue_group.queue});
     for (const interest::Entry* member : members_) {
       if (!admits(copy, *member)) continue;
       Destination& destination = channels_.destination_of(*member);
@@ -308,6 +322,7 @@ void Dispatcher::assign_waiting(QueueGroup& queue_group) {
       seeks_members_at_ = std::min(seeks_members_at_, now + host_.heartbeat() / 10);
       return host_.env.wake_at(seeks_members_at_);
     }
+    copy.pending->offered_by_name.erase({copy.item, queue_group.queue});
     give_up(copy);
   }
   queue_group.vacant_until = never;

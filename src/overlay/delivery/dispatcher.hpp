@@ -37,7 +37,7 @@ class Dispatcher final : private channel::Sender::Owner {
   // The entries of a log through which this queue group gets a name, unless it matches the name
   // itself.
   const interest::Targets* log_with_queue(const std::string& creator, MatchSpan matches,
-                                          const std::string& queue) const;
+                                          const std::string& queue);
   // The routes of one text.
   struct Fan {
     std::span<channel::Sender::Destination* const> destinations;
@@ -103,6 +103,7 @@ class Dispatcher final : private channel::Sender::Owner {
   void assign_waiting(QueueGroup& queue_group);
   bool awaits_new_member(const Copy& copy);
   void give_up(const Copy& copy);
+  bool has_live_member(MatchSpan matches, const std::string& queue);
   Destination* silent_member(const Copy& copy);
   void keep_for_silent_members(Copy& copy);
   void send_copy(Destination& destination, const Copy& copy);

@@ -128,13 +128,15 @@ TEST_F(NameStates, AWorkerOfALogHandsItsSubjectsBack) {
   EXPECT_EQ(numbers(slow).size() + numbers(other).size(), 50U);
 }
 
-TEST_F(NameStates, AWorkerOfASubjectMayJoinThoseOfItsLogInMidStream) {
+TEST_F(NameStates, AWorkerOfASubjectMayJoinAndLeaveThoseOfItsLog) {
   start(4);
   ASSERT_FALSE(cluster->create(0, "sales", {GroupMode::durable, {}, "sales.>"}));
   const auto& of_log = join(2, "sales", {.queue_group = "w"});
   for (NodeIndex node = 0; node < 4; ++node) stream(node, "sales.eu", 400);
   cluster->run_for(500ms);
-  const auto& of_subject = join(3, "sales.*", {.queue_group = "w"});
+  auto& of_subject = cluster->subscribe(3, "sales.*", {.queue_group = "w"});
+  cluster->run_for(1s);
+  of_subject.leave();
   cluster->run_for(5s);
   EXPECT_EQ(numbers(of_log).size() + numbers(of_subject).size(), 1600U);
 }
