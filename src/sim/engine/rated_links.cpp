@@ -88,7 +88,6 @@ RatedLinks::Step RatedLinks::transmit(NodeIndex from, MonoTime now) {
   connection.backlog -= bytes;
   connection.bytes_sent += bytes;
   connection.sent_at = now;
-  connection.open_at = passed - downstream_queue_max;
   if (bulk) connection.lane_bytes[wire::lane_of(oldest.flight.message)] -= bytes;
   // TCP sends the small messages that have queued together.
   connection.turn_bytes += with_headers(bytes);
@@ -96,6 +95,7 @@ RatedLinks::Step RatedLinks::transmit(NodeIndex from, MonoTime now) {
     host.turns.push_front(to);
   } else {
     connection.turn_bytes = 0;
+    connection.open_at = passed - downstream_queue_max;
     if (connection.backlog != 0) host.turns.push_back(to);
   }
   if (oldest.bytes_left != 0) return {};
