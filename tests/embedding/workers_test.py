@@ -90,6 +90,17 @@ class Workers(TwoNodes):
         self.send(1)
         asyncio.run(main())
 
+    def test_a_task_that_returns_its_job_does_not_confirm_it(self):
+        async def fetch():
+            return await jobs.receive_async()
+
+        with contextlib.suppress(KeyboardInterrupt), self.join(self.second) as jobs:
+            self.send(2)
+            self.assertEqual([asyncio.run(fetch()).data for _ in range(2)], [b"0", b"1"])
+            other = self.join(self.first)
+            raise KeyboardInterrupt
+        self.assert_gets_only(other, [1])
+
     def test_with_confirm_only_confirmed_jobs_are_finished(self):
         with self.join(self.second, confirm=True) as jobs:
             self.send(5)
@@ -132,6 +143,26 @@ for _ in range(3):
             self.send(1)
             pool.submit(jobs.receive, WAIT).result()
             other = self.join(self.first)
+        self.assert_gets_only(other, [0])
+
+    def test_a_job_that_fails_in_a_thread_pool_returns(self):
+        jobs = self.join(self.second, prefetch=1)
+        self.send(1)
+        with ThreadPoolExecutor(1) as pool:
+            self.assertRaises(TypeError, pool.submit(lambda: jobs.receive(WAIT) / 0).result)
+        self.assert_gets_only(jobs, [0])
+
+    def test_a_job_that_fails_behind_a_generator_returns(self):
+        def each(jobs):
+            with jobs:
+                yield from jobs
+
+        jobs = self.join(self.second)
+        self.send(1)
+        with contextlib.suppress(KeyboardInterrupt):
+            for _ in each(jobs):
+                other = self.join(self.first)
+                raise KeyboardInterrupt
         self.assert_gets_only(other, [0])
 
 

@@ -14,6 +14,8 @@ from ._library import Handle, quick
 from ._waiting import Readable
 from .message import Message
 
+POOL_MODULES = ("concurrent.futures.thread", "multiprocessing.pool")
+
 
 class Worker:
     """A thread or task. When it ends, its jobs are confirmed, unless it has failed."""
@@ -32,9 +34,14 @@ class Worker:
             return bool(task.cancelled() or getattr(task, "_exception", None))
         return hasattr(task, "cancelling") and bool(task.cancelling())
 
-    def end(self, failed: bool) -> None:
+    def end(self, failed: bool, may_have_failed: bool = False) -> None:
         for jobs in list(self.sources):
-            (jobs.put_back if failed else jobs.finish)(self)
+            if failed or (may_have_failed and jobs.is_client):
+                jobs.put_back(self)
+            elif isinstance(getattr(self.task(), "_result", None), Message):
+                jobs.pass_on(self)
+            else:
+                jobs.confirm(self)
 
 
 class _ThreadWatch:
@@ -42,9 +49,11 @@ class _ThreadWatch:
 
     def __init__(self) -> None:
         worker = self.worker = Worker(None)
-        weakref.finalize(self, worker.end, False).atexit = False
-        # The public hook, threading.excepthook, belongs to the application, which may replace it.
         thread: Any = threading.current_thread()
+        # A pool catches the exceptions of what it runs, so its threads always end normally.
+        is_pooled = getattr(getattr(thread, "_target", None), "__module__", None) in POOL_MODULES
+        weakref.finalize(self, worker.end, False, is_pooled).atexit = False
+        # The public hook, threading.excepthook, belongs to the application, which may replace it.
         report: Any = getattr(thread, "_invoke_excepthook", None)
         if report:
             def on_exception(*arguments: object) -> None:
@@ -79,13 +88,23 @@ class RunningJobs:
         self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks
         self._subscription = subscription
         self._readable = readable
-        self._is_client = is_client
+        self._anybody = Worker(None)
+        self.is_client = is_client
 
     def start(self, worker: Worker, job: Message) -> None:
         worker.sources.add(self)
         self.running.setdefault(worker, []).append(job)
 
+    def pass_on(self, worker: Worker) -> None:
+        """The task has returned its job, which runs until anybody asks for the next."""
+        self.running.setdefault(self._anybody, []).extend(self.running.pop(worker, ()))
+
     def finish(self, worker: Worker) -> None:
+        """The worker asks for its next job."""
+        self.confirm(worker)
+        self.confirm(self._anybody)
+
+    def confirm(self, worker: Worker) -> None:
         for job in self.running.pop(worker, ()):
             quick.canopy_confirm(self._subscription.pointer, job._job)
 
@@ -96,10 +115,12 @@ class RunningJobs:
     def close(self, *closers: Worker) -> None:
         """Unsubscribes. The closers' jobs are finished, unless an exception is being handled."""
         done = []
+        if closers:
+            closers += (self._anybody,)
         for worker in list(self.running):
             task = worker.task()
             # Released programs, which are peers, expect any ordinary end to finish all jobs.
-            is_done = not sys.exc_info()[0] and (worker in closers or not self._is_client)
+            is_done = not sys.exc_info()[0] and (worker in closers or not self.is_client)
             if (is_done or (task and task.done())) and not worker.has_failed():
                 done += [job._job for job in self.running.pop(worker, ())]
         quick.canopy_confirm_and_unsubscribe(self._subscription.pointer,

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import ctypes
+import itertools
 import os
 import select
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from typing import Any
 
 from ._call import Call, no_result
@@ -86,8 +87,10 @@ class Subscription:
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
-    def __iter__(self) -> Subscription:
-        return self
+    def __iter__(self) -> Iterator[Message]:
+        # `yield from` closes its iterator when an exception drops the generator, and that would
+        # confirm the running job.
+        return map(next, itertools.repeat(self)) if self._node.is_client else self
 
     def __next__(self) -> Message:
         try:
