@@ -50,7 +50,9 @@ class BusyWorkers(NatsCase):
     def test_unread_jobs_outlast_a_reset(self):
         worker = self.worker("jobs")
         client, other = self.client(0, "SUB news 1"), self.client()
-        client.send(*self.jobs("jobs", 5, 2**20), *self.jobs("jobs", 9)[5:])
+        first, *large = self.jobs("jobs", 5, 2**20)
+        client.flush(first)  # the worker has it, so the next four fill the window
+        client.send(*large, *self.jobs("jobs", 9)[5:])
         self.await_published(5)
         client.close()
         for _ in range(8):  # for longer than a connection lingers
