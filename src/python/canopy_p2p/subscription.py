@@ -9,7 +9,7 @@ import select
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Coroutine, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from ._call import Call, no_result
@@ -103,14 +103,10 @@ class Subscription:
     def __aiter__(self) -> Subscription:
         return self
 
-    def __anext__(self) -> Coroutine[Any, Any, Message]:
-        # Finding the task is too slow for every message of a plain batch.
-        is_plain = self._taken and not self._has_had_job
-        return self._next_async(None if is_plain else calling_task())
-
-    async def _next_async(self, caller: Caller) -> Message:
+    @with_caller
+    async def __anext__(self, *, _caller: Caller = None) -> Message:
         try:
-            return await self._receive_async(caller)
+            return await self._receive_async(_caller)
         except Closed:
             if self._handle.is_inherited:
                 raise
