@@ -3,6 +3,7 @@
 
 #include "sim/cluster/peer_cluster.hpp"
 #include "sim/experiments/names_experiment.hpp"
+#include "support/full_run.hpp"
 
 namespace canopy::sim {
 namespace {
@@ -58,8 +59,8 @@ TEST_P(ManyNames, ManyPublishersWithFewSubscribersAreNotLimitedToOneLink) {
 
 // Queues then last longer than every timeout of plans and recovery.
 TEST_P(ManyNames, NothingIsLostWhenAllLinksAreOverloaded) {
-  for (const std::uint32_t subscribers : {4U, 11U})
-    run_without_loss({.names = 120, .publishers = 12, .subscribers = subscribers, .load = 6});
+  run_without_loss({.names = 120, .publishers = 12, .subscribers = 4, .load = 6});
+  if (full_run()) run_without_loss({.names = 120, .publishers = 12, .subscribers = 11, .load = 6});
 }
 
 TEST_P(ManyNames, RepeatedFetchesDoNotFillASlowLink) {
