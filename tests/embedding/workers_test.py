@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
@@ -144,6 +145,14 @@ for _ in range(3):
             pool.submit(jobs.receive, WAIT).result()
             other = self.join(self.first)
         self.assert_gets_only(other, [0])
+
+    def test_the_jobs_of_the_only_worker_wait_for_its_replacement_after_a_kill(self):
+        worker = self.start_worker("signal.pause()")
+        self.send(3)
+        self.first.flush(WAIT)
+        worker.kill()
+        time.sleep(1)  # for which there is no worker
+        self.assert_gets_only(self.join(self.first), [0, 1, 2])
 
     def test_a_job_that_fails_in_a_thread_pool_returns(self):
         jobs = self.join(self.second, prefetch=1)

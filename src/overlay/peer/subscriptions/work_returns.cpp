@@ -81,11 +81,16 @@ void WorkReturns::watch(const std::shared_ptr<State>& subscription) {
 void WorkReturns::add(const State& subscription, const State::Handback& work) {
   const GroupName& group = subscription.group();
   const JoinOptions& options = subscription.options();
+  delivery::Handbacks::Report report = [done = work.done](const auto& outcome) {
+    if (done) done({outcome.passed_on, outcome.discarded, outcome.kept});
+  };
+  // A daemon's client that has vanished needs no outcome, so its jobs can wait for a replacement.
+  // NATS clients, whose subscriptions share an order, expect no jobs from before they subscribed.
+  if (!work.done && options.shared_room && !subscription.order() && subscription.keeps_jobs())
+    report = nullptr;
   handbacks_.add({{group.name, group.creator}, options.queue_group, token_key(options.token)},
                  encode_work(work.runs, !options.queue_group.empty()), work.keepable,
-                 [done = work.done](const delivery::Handbacks::Outcome& outcome) {
-                   if (done) done({outcome.passed_on, outcome.discarded, outcome.kept});
-                 });
+                 std::move(report));
 }
 
 void WorkReturns::depart(Duration time_max, std::function<void()> done) {
