@@ -90,7 +90,9 @@ class Subscription:
     def __iter__(self) -> Iterator[Message]:
         # `yield from` closes its iterator when an exception drops the generator, and that would
         # confirm the running job.
-        return map(next, itertools.repeat(self)) if self._node.is_client else self
+        if self._node.is_client:
+            return map(Subscription.__next__, itertools.repeat(self))
+        return self
 
     def __next__(self) -> Message:
         try:

@@ -4,6 +4,7 @@
 
 #include "canopy/output.hpp"
 #include "canopy/shell_check.hpp"
+#include "canopy/subscriber/join_request.hpp"
 #include "canopy/values.hpp"
 #include "overlay/wire/named_batch.hpp"
 
