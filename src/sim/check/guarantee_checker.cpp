@@ -478,7 +478,15 @@ class GuaranteeChecker {
              (sent.kind == SendKind::publish || !was_behind(one, sent)) &&
              (sent.kind < SendKind::request || (one.responds && !one.may_drop));
     });
-    if (is_wanted || (sent.kind == SendKind::publish && sent.error != errc::no_such_group))
+    // workers.md: a job fails if its last worker leaves and no other comes.
+    const auto left_meanwhile = [&](const SubscriberRecord& one) {
+      return !one.queue_group.empty() && matches(one, sent) &&
+             sent.sent_at - transit_max <= one.ended_at && one.ended_at <= sent.completed_at;
+    };
+    const bool has_no_receiver = sent.error == errc::no_such_group ||
+                                 (sent.error == errc::no_member &&
+                                  std::ranges::any_of(history_.subscribers, left_meanwhile));
+    if (is_wanted || (sent.kind == SendKind::publish && !has_no_receiver))
       find(describe(sent) + " failed: " + sent.error.message());
   }
 
