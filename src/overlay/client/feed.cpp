@@ -15,7 +15,7 @@ constexpr std::chrono::seconds offline_join_time_max{10};
 constexpr std::chrono::milliseconds progress_interval{50};
 // Each Join brings another window, so a queue with this much is read before the next.
 constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
-// Daemons up to 6ba68a43 have no windows, so the connection is not read while a queue is overfull.
+// Daemons up to 0.4.0 have no windows, so the connection is not read while a queue is overfull.
 // After this long, that subscription is suspended instead.
 constexpr std::chrono::seconds overfull_time_max{1};
 // With more running jobs than this, later ones are confirmed only after the earlier ones.

@@ -221,7 +221,7 @@ void Publisher::on_outcome(const PublishOutcome& outcome) {
   PublishResult first = value_of(published);
   if (failure) first.retry_after = std::chrono::milliseconds(failure->retry_after_ms());
   error_code error = failure ? error_of(*failure) : error_code();
-  // Daemons up to 6ba68a43 ignore the option.
+  // Daemons up to 0.4.0 ignore the option.
   if (!error && !first.persisted && find(number)->second.options.require_storage)
     error = explained(errc::no_storage, ErrorCause::not_stored);
   settle(number, count, error, std::move(first));

@@ -76,7 +76,7 @@ void Uplink::on_status(const control::Status& status) {
   };
   if (!is_ready(status, DaemonService::groups))
     return refuse(errc::not_active, "is not in its ring");
-  // Daemons up to ae117b8c cannot take jobs back.
+  // Daemons up to 0.2.0 cannot take jobs back.
   if (!version_.log_labels() || !version_.anycast_streams())
     return refuse(errc::version, "is too old for a client: upgrade canopyd");
   if (!cluster_.empty() && status.cluster() != cluster_)
