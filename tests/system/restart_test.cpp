@@ -172,9 +172,10 @@ class RestartTest : public testing::Test {
     return true;
   }
 
-  // The index of the group's root.
+  // The index of the group's root. Each probe has its own number, because members may get it, even
+  // if they join just after it.
   std::size_t root_of(const std::string& group) {
-    auto request = control::publish_request({group, ""}, "0");
+    auto request = control::publish_request({group, ""}, std::to_string(++published_));
     const auto result = cluster_[0].client().ask<control::Published>(std::move(request)).at(0);
     std::size_t index = 0;
     while (cluster_[index].name() != result.root().name()) ++index;
@@ -288,10 +289,14 @@ void RestartTest::expect_the_root_takes_its_old_place(int signal) {
     EXPECT_TRUE(until(seconds(10) * slowness, [&] {
       return publisher.quiet() && all_have_the_last();
     })) << publisher.failure();
-    EXPECT_EQ(cluster_[root_of(group)].name(), name);
+    // The peer that stood in serves the group until it has handed it back.
+    EXPECT_TRUE(until(seconds(10) * slowness, [&] {
+      return cluster_[root_of(group)].name() == name;
+    })) << cluster_.logs();
     for (const Session& session : sessions) {
       const std::set<std::uint64_t> there(session.told.numbers.begin(), session.told.numbers.end());
-      EXPECT_EQ(there.size(), session.told.numbers.size()) << session.at << " has some twice";
+      EXPECT_EQ(there.size(), session.told.numbers.size())
+          << session.at << " has some twice of " << group;
       if (signal == SIGTERM) expect_all_of(publisher.acknowledged(), session, "acknowledged");
     }
   }

@@ -183,6 +183,26 @@ TEST_F(Recovering, BringsNothingFromBeforeTheJoin) {
   EXPECT_TRUE(member.record().losses.empty());
 }
 
+// Slow links make a fetched message look younger, so one from just before the join may come too.
+TEST_F(Recovering, BringsMessagesAroundTheJoinAtMostOnceWhenTheRootIsKilled) {
+  const NodeIndex root = start_with_root(5);
+  join(3, "news");
+  cluster->send(1, {"news"});
+  cluster->run_for(5s);
+  cluster->send(1, {"news"});
+  cluster->run_for(10ms);
+  const VirtualSubscriber& member = join(2, "news");
+  cluster->run_for(200ms);
+  limit_links(5'000);
+  cluster->kill_and_reset(root);
+  cluster->run_for(10s);
+  cluster->send(1, {"news"});
+  cluster->run_for(5s);
+  EXPECT_EQ(std::ranges::count(numbers(member), 0U), 0);
+  EXPECT_LE(std::ranges::count(numbers(member), 1U), 1);
+  EXPECT_EQ(std::ranges::count(numbers(member), 2U), 1);
+}
+
 TEST_F(Recovering, BringsNothingThatTheRootHasRefused) {
   start_with_root(5);
   ASSERT_FALSE(cluster->create(0, "news", {}));
