@@ -41,8 +41,9 @@ class PythonCase(EmbeddingCase):
         return self.enterContext(canopy.Node(server=[each.console_url() for each in daemons],
                                              server_token=TOKENS[rights], **options))
 
-    def run_python(self, script, *arguments):
-        return self.run_program(SYSTEM_PYTHON, "-c", script, *arguments, **FROM_SOURCE)
+    def run_python(self, script, *arguments, status=0):
+        return self.run_program(SYSTEM_PYTHON, "-c", script, *arguments, status=status,
+                                **FROM_SOURCE)
 
     def assert_fails(self, code, text, call, *arguments, **options):
         with self.assertRaisesRegex(canopy.Error, text) as raised:

@@ -299,7 +299,8 @@ class Process(TwoNodes):
         last_words = self.first.subscribe("g")
         self.run_python(f"import canopy_p2p as c; n = c.Node(**{self.joining}, data='d')\n"
                         "n.open_gateway('127.0.0.1:0', allow_anonymous=True)\n"
-                        "n.publish('g', 'bye'); n.publish('nobody')")
+                        "n.publish('g', 'bye'); n.publish('nobody')",
+                        status=120 if "server" in self.joining else 0)
         self.assertEqual(last_words.receive(WAIT).data, b"bye")
         self.assertIn("at exit: 1 publish has failed", self.errors)
 

@@ -110,6 +110,17 @@ class Workers(TwoNodes):
             other = self.join(self.first)
         self.assert_gets_only(other, [1, 3])
 
+    def test_a_job_can_be_retried_until_it_is_confirmed(self):
+        for explicit in False, True:
+            with self.join(self.second, prefetch=1, confirm=explicit) as jobs:
+                self.send(1)
+                jobs.retry(job := jobs.receive(WAIT))
+                self.assertIs(jobs.receive(WAIT), job)
+                with self.assertLogs("canopy_p2p", "WARNING"):
+                    job.decline()
+                jobs.confirm(job)
+                self.assertRaises(canopy.InvalidArgument, jobs.retry, job)
+
     def test_waiting_jobs_survive_a_restart_of_the_only_worker(self):
         for key in None, "k":
             with self.join(self.second, prefetch=1) as jobs:
@@ -153,6 +164,48 @@ for _ in range(3):
         worker.kill()
         time.sleep(1)  # for which there is no worker
         self.assert_gets_only(self.join(self.first), [0, 1, 2])
+
+    def test_the_jobs_of_the_only_worker_wait_for_its_replacement_after_a_close(self):
+        with self.join(self.second) as jobs:
+            self.send(3)
+            self.first.flush(WAIT)
+            numbers(jobs, 1)
+        time.sleep(1)  # for which there is no worker
+        self.assert_gets_only(self.join(self.first), [1, 2])
+
+    def test_a_job_returns_if_its_loop_ends_with_a_caught_exception(self):
+        def work(jobs):
+            with jobs, contextlib.suppress(KeyboardInterrupt):
+                for job in jobs:
+                    if job.data == b"1":
+                        raise KeyboardInterrupt
+
+        async def work_async(jobs):
+            with jobs, contextlib.suppress(KeyboardInterrupt):
+                async for job in jobs:
+                    if job.data == b"1":
+                        raise KeyboardInterrupt
+
+        for run in work, lambda jobs: asyncio.run(work_async(jobs)):
+            jobs = self.join(self.second)
+            self.send(2)
+            run(jobs)
+            with self.join(self.second) as other:
+                self.assert_gets_only(other, [1])
+
+    def test_a_killed_worker_loses_no_job_whose_result_it_has_not_sent(self):
+        results = self.first.subscribe("results", queue_group="w", prefetch=1)
+        worker = self.start_worker("for job in jobs:\n"
+                                   "    node.publish('results', job.data + b' ' * 32768)\n"
+                                   "    print('done', int(job.data))")
+        self.send(400)
+        worker.wait_for_log("done 399")  # so the waiting results have not stalled it
+        other = self.join(self.first)
+        worker.kill()
+        # Only the first result has been acknowledged, so all later jobs must return.
+        missing = set(range(400)) - set(numbers(results, 1))
+        while missing:
+            missing.discard(int(other.receive(WAIT).data))
 
     def test_a_job_that_fails_in_a_thread_pool_returns(self):
         jobs = self.join(self.second, prefetch=1)

@@ -209,7 +209,8 @@ void ControlSubscriptions::on_progress(const control::Progress& report) {
   for (const control::WorkDone& work : report.work()) {
     const std::string id = std::to_string(work.join());
     session_.confirm(id, work.count(),
-                     {work.unfinished().data(), static_cast<std::size_t>(work.unfinished_size())});
+                     {work.unfinished().data(), static_cast<std::size_t>(work.unfinished_size())},
+                     work.finished());
     if (work.credit() != 0) session_.credit(id, work.credit());
     if (work.hand_back()) session_.hand_back(id, work.may_keep());
   }

@@ -223,15 +223,15 @@ void Feed::track_work(State& state, State::Delivery&& run) {
   }
 }
 
-void Feed::confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished) {
-  const std::uint64_t before = unconfirmed_.messages();
+void Feed::confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished,
+                   std::uint64_t finished) {
   unconfirmed_.confirm(count, unfinished);
   // If a hand-back comes with the confirmation, no job must take the free place before it.
-  if (const std::uint64_t finished = before - unconfirmed_.messages();
-      subscription_ && finished != 0)
+  if (const std::uint64_t freed = unconfirmed_.newly_finished(finished);
+      subscription_ && freed != 0)
     boost::asio::post(session_.hub().node.get_executor(),
-                      [state = State::of(subscription_).shared_from_this(), finished] {
-                        state->finish_jobs(finished);
+                      [state = State::of(subscription_).shared_from_this(), freed] {
+                        state->finish_jobs(freed);
                       });
   if (outlives_group_ && unconfirmed_.messages() == 0) return close();
   resume();
@@ -280,7 +280,13 @@ void Feed::hand_back(bool may_keep) {
   // Reports of earlier losses go ahead of the outcome, after which the client may exit.
   report_losses();
   resume();
-  State::of(subscription_).hand_back({take_work(), keepable, done});
+  State& state = State::of(subscription_);
+  // The command's exit status depends on the outcome. The library, which has a window, needs none,
+  // so its jobs can wait for a replacement as they do after a crash.
+  if (may_keep || recalled_ || sink_->window() == 0 || !state.keeps_jobs())
+    return state.hand_back({take_work(), keepable, done});
+  state.hand_back({take_work()});
+  done({});
 }
 
 // Closing a TCP connection can discard the end of its output, so that gets time to arrive.

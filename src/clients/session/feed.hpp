@@ -21,7 +21,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void retry();
   void drain();
   // See the functions of Session.
-  void confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished);
+  void confirm(std::uint64_t count, std::span<const std::uint64_t> unfinished,
+               std::uint64_t finished);
   void credit(std::size_t bytes);
   void hand_back(bool may_keep);
   bool recall_work(bool overdue);

@@ -201,9 +201,9 @@ void Session::drain(const std::string& id) {
 }
 
 void Session::confirm(const std::string& id, std::uint64_t count,
-                      std::span<const std::uint64_t> unfinished) {
+                      std::span<const std::uint64_t> unfinished, std::uint64_t finished) {
   if (const auto feed = feeds_.find(id); feed != feeds_.end())
-    std::shared_ptr(feed->second)->confirm(count, unfinished);
+    std::shared_ptr(feed->second)->confirm(count, unfinished, finished);
 }
 
 void Session::credit(const std::string& id, std::size_t bytes) {

@@ -166,7 +166,7 @@ class Session {
   // The client has processed `count` messages of work since the subscription began, apart from
   // those with the ascending numbers in `unfinished`.
   void confirm(const std::string& id, std::uint64_t count,
-               std::span<const std::uint64_t> unfinished = {});
+               std::span<const std::uint64_t> unfinished = {}, std::uint64_t finished = 0);
   // Frees a part of Sink::window().
   void credit(const std::string& id, std::size_t bytes);
   // The subscription takes no more work, and the rest goes to other members. If none takes any and

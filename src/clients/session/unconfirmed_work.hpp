@@ -43,11 +43,19 @@ class UnconfirmedWork {
     drop_up_to(count);
   }
 
+  // The client has finished this many messages in all, and may confirm some of them only later.
+  // Returns how many have been finished or confirmed since the last call.
+  std::uint64_t newly_finished(std::uint64_t count) {
+    const std::uint64_t before = finished_;
+    finished_ = std::max({finished_, std::min(count, sent_), sent_ - messages()});
+    return finished_ - before;
+  }
+
   std::vector<Delivery> take() {
     std::vector<Delivery> all;
     for (auto& [number, job] : std::exchange(overtaken_, {})) all.push_back(std::move(job));
     while (!runs_.empty()) all.push_back(runs_.pop());
-    confirmed_ = sent_;
+    confirmed_ = finished_ = sent_;
     bytes_ = 0;
     return all;
   }
@@ -99,6 +107,7 @@ class UnconfirmedWork {
   std::map<std::uint64_t, Delivery> overtaken_;  // unfinished, with numbers up to confirmed_
   std::uint64_t sent_ = 0;
   std::uint64_t confirmed_ = 0;
+  std::uint64_t finished_ = 0;
   std::size_t bytes_ = 0;
 };
 

@@ -232,11 +232,40 @@ void Feed::report() {
   progress.set_bytes(taken.freed_bytes);
   progress.set_anycasts(static_cast<std::uint32_t>(finished));
   control::WorkDone& work = *progress.add_work();
-  if (work_.state == Work::open) confirm_finished(work);
+  const auto running = std::distance(unfinished_.upper_bound(work_.earlier), unfinished_.end());
+  const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
+  if (work_.state == Work::open && last > work_.earlier)
+    work.set_finished(last - work_.earlier - static_cast<std::uint64_t>(running));
   work.set_join(id_);
   work.set_credit(taken.freed_bytes);
   uplink_.report(std::move(progress));
   if (queue_->charged_bytes() <= join_.window()) set_overfull(false);
+  confirm_after_publishes();
+}
+
+// The daemon keeps a job until its results are acknowledged, or a crash would lose both. The
+// worker gets further jobs meanwhile, because its results may be waiting for that very worker.
+void Feed::confirm_after_publishes() {
+  if (confirming_ || work_.state != Work::open || confirmed_ == work_.done) return;
+  confirming_ = true;
+  confirmed_ = work_.done;
+  control::WorkDone work;
+  confirm_finished(work);
+  const auto send = std::bind_front(weakly(&Feed::send_confirmation), work, work_.earlier);
+  // The results may still be in the mailbox.
+  context_.host->post_always(
+      [&publisher = context_.publisher, send] { publisher.when_settled(send); });
+}
+
+void Feed::send_confirmation(const control::WorkDone& work, std::uint64_t earlier) {
+  confirming_ = false;
+  if (state_ != State::joined) return;
+  if (work_.state == Work::open && earlier == work_.earlier) {
+    control::Progress progress;
+    (*progress.add_work() = work).set_join(id_);
+    uplink_.report(std::move(progress));
+  }
+  confirm_after_publishes();
 }
 
 void Feed::confirm_finished(control::WorkDone& work) const {
@@ -308,7 +337,11 @@ void Feed::leave(bool by_exception) {
   if (work_.state == Work::open) {
     control::Progress progress = work_.hand_back(work_.started, false);
     const bool returns_started = by_exception || !unfinished_.empty();
-    if (returns_started) confirm_finished(*progress.mutable_work(0));
+    // A program that is failing may never send the results of its finished jobs.
+    if (returns_started && !context_.publisher.is_settled())
+      progress.mutable_work(0)->clear_count();
+    else if (returns_started)
+      confirm_finished(*progress.mutable_work(0));
     uplink_.report(std::move(progress));
     set_aside_from_ = work_.received;
     abandoned_->own = work_.claimed - work_.started;

@@ -65,6 +65,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
   void on_progress(bool urgent);
   void report();
+  void confirm_after_publishes();
+  void send_confirmation(const control::WorkDone& work, std::uint64_t earlier);
   void confirm_finished(control::WorkDone& work) const;
   void set_overfull(bool overfull);
   void suspend();
@@ -96,6 +98,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::optional<errc> ending_;  // it takes nothing new, and will end for this reason
   // What the subscriber has left behind, until the node's thread passes it on.
   const std::shared_ptr<AbandonedJobs> abandoned_ = std::make_shared<AbandonedJobs>();
+  std::uint64_t confirmed_ = 0;  // work_.done as of the latest confirmation
+  bool confirming_ = false;      // which waits for earlier publishes
   bool overfull_ = false;
 };
 

@@ -83,6 +83,10 @@ void Publisher::expire(std::uint64_t number) {
   for (const auto& [first, batch] : unsent) settle(first, batch.count, errc::timed_out);
 }
 
+void Publisher::when_settled(std::function<void()> done) {
+  is_settled() ? done() : barriers_.push({next_number_, std::move(done)});
+}
+
 void Publisher::flush() {
   while (!paused_ && uplink_.is_online() && pipeline_.has_waiting() &&
          pipeline_.window().has_room()) {
@@ -239,6 +243,8 @@ void Publisher::settle(std::uint64_t number, std::uint32_t count, error_code err
   uplink_.timers().cancel(open.timer);
   bytes_ -= open.bytes;
   open_.erase(found);
+  while (!barriers_.empty() && (is_settled() || barriers_.front().first <= open_.begin()->first))
+    barriers_.pop().second();
 }
 
 void Publisher::break_chain(std::uint64_t chain, std::uint64_t number) {

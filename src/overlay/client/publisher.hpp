@@ -38,6 +38,9 @@ class Publisher {
   // What is published to this chain from now on fails.
   void break_chain(std::uint64_t chain) { break_chain(chain, next_number_); }
 
+  // Calls `done`, possibly at once, when all batches so far have their outcomes.
+  void when_settled(std::function<void()> done);
+
   // Nothing is sent between on_offline() and resume(). Also call resume() after each answer.
   // After an outage, it first gives the subscribers of other clients time to reconnect.
   void on_offline();
@@ -93,6 +96,7 @@ class Publisher {
   // The number from which each is broken. The next daemon would not know.
   std::map<std::uint64_t, std::uint64_t> broken_chains_;
   Fifo<std::uint64_t> broken_order_;
+  Fifo<std::pair<std::uint64_t, std::function<void()>>> barriers_;  // and the number after each
   std::uint64_t next_number_ = 1;
   std::size_t bytes_ = 0;
   std::set<const Lane*> overtaken_;  // those with batches that are set aside

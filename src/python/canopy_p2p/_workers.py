@@ -40,6 +40,8 @@ class Worker:
                 jobs.put_back(self)
             elif isinstance(getattr(self.task(), "_result", None), Message):
                 jobs.pass_on(self)
+            elif self in jobs.looping:
+                jobs.put_back(self)
             else:
                 jobs.confirm(self)
 
@@ -86,13 +88,17 @@ class RunningJobs:
     def __init__(self, subscription: Handle, readable: Readable, is_client: bool) -> None:
         self.running: dict[Worker, list[Message]] = {}
         self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks
+        # They got their job from a client's loop. An exception may have ended that loop, and been
+        # caught, so only asking for the next job finishes it.
+        self.looping: weakref.WeakSet[Worker] = weakref.WeakSet()
         self._subscription = subscription
         self._readable = readable
         self._anybody = Worker(None)
         self.is_client = is_client
 
-    def start(self, worker: Worker, job: Message) -> None:
+    def start(self, worker: Worker, job: Message, in_loop: bool) -> None:
         worker.sources.add(self)
+        (self.looping.add if in_loop else self.looping.discard)(worker)
         self.running.setdefault(worker, []).append(job)
 
     def pass_on(self, worker: Worker) -> None:
@@ -107,9 +113,18 @@ class RunningJobs:
     def confirm(self, worker: Worker) -> None:
         for job in self.running.pop(worker, ()):
             quick.canopy_confirm(self._subscription.pointer, job._job)
+            job._job = 0
 
     def put_back(self, worker: Worker) -> None:
         self.returned.extend([job for job in self.running.pop(worker, ()) if job._job])
+        self._readable.wake_all()
+
+    def retry(self, job: Message) -> None:
+        for jobs in list(self.running.values()):
+            if job in jobs:
+                jobs.remove(job)
+        if job not in self.returned:
+            self.returned.append(job)
         self._readable.wake_all()
 
     def close(self, *closers: Worker) -> None:
@@ -118,6 +133,8 @@ class RunningJobs:
         if closers:
             closers += (self._anybody,)
         for worker in list(self.running):
+            if worker in self.looping:
+                continue
             task = worker.task()
             # Released programs, which are peers, expect any ordinary end to finish all jobs.
             is_done = not sys.exc_info()[0] and (worker in closers or not self.is_client)

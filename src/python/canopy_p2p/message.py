@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ._call import Call
-from ._library import Data, Handle, Headers, c_data, c_options, milliseconds, quick
+from ._library import Data, Handle, Headers, c_data, c_options, log, milliseconds, quick
 from .errors import Code, Error, InvalidArgument
 
 MESSAGE, LOST, NO_LAST, PRESENCE, END, REPLY = range(1, 7)
@@ -120,6 +120,8 @@ class Message:
 
     def decline(self) -> None:
         """Lets another member answer a request. So does dropping the message without a reply."""
+        if self._job and not self.is_request:  # released programs expect no error
+            log.warning("%s: decline() does not return a job: use Subscription.retry()", self.group)
         self._request = None
 
     @contextlib.contextmanager

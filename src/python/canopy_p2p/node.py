@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 
 # After an exception or at exit, a node gets less time to flush.
 HASTY_CLOSE_S = 2
+# Python exits with the same status if it cannot flush its standard output.
+FLUSH_FAILED_STATUS = 120
 
 _c_name = functools.lru_cache(1024)(c_text)
 _open_nodes: weakref.WeakSet[Handle] = weakref.WeakSet()
@@ -53,6 +55,13 @@ def _closing(handle: Handle, log_as: str = "") -> Iterator[None]:
     handle.is_closed = True
 
 
+def _fail_at_exit() -> None:
+    """Python's exit handlers cannot change the exit status, but those of C, which follow, can."""
+    libc = ctypes.CDLL(None)
+    libc["__cxa_atexit"](libc["_exit"], ctypes.c_void_p(FLUSH_FAILED_STATUS), None)
+    libc["__cxa_atexit"](libc.fflush, None, None)
+
+
 @atexit.register
 def _close_all() -> None:
     for handle in list(_open_nodes):
@@ -60,7 +69,10 @@ def _close_all() -> None:
         if not handle.is_client and not hasattr(sys, "last_value"):
             confirm_before_close(handle, None)
         with _closing(handle, "at exit"):
-            check(lib.canopy_close(handle.pointer, milliseconds(Node.CLOSE_TIMEOUT_S)))
+            code = lib.canopy_close(handle.pointer, milliseconds(Node.CLOSE_TIMEOUT_S))
+            if code and handle.is_client and not (handle.is_closed or handle.is_inherited):
+                _fail_at_exit()
+            check(code)
 
 
 class Node:

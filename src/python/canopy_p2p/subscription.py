@@ -9,7 +9,7 @@ import select
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from typing import Any
 
 from ._call import Call, no_result
@@ -17,7 +17,7 @@ from ._callers import Caller, calling_task, with_caller, with_delegating_caller
 from ._library import Handle, c_options, c_text, check, milliseconds, quick
 from ._waiting import Readable, Turn, slices
 from ._workers import RunningJobs, worker_of
-from .errors import Closed, Code, Error, Lost, Timeout, error_for
+from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout, error_for
 from .message import END, LOST, MESSAGE, PRESENCE, REQUEST, Message, events_in, headers_at, text_at
 
 BATCH_EVENTS = 512
@@ -40,6 +40,19 @@ def confirm_before_close(node: Handle, closer: Caller) -> None:
     for reference in _subscriptions.valuerefs():
         if (subscription := reference()) and subscription._node is node:
             subscription._confirm_before_close(closer)
+
+
+class _AsyncLoop:
+    """The iterator of `async for` on a client."""
+
+    def __init__(self, subscription: Subscription) -> None:
+        self._subscription = subscription
+
+    def __aiter__(self) -> _AsyncLoop:
+        return self
+
+    def __anext__(self) -> Any:
+        return self._subscription.__anext__(_in_loop=True)
 
 
 class Subscription:
@@ -69,6 +82,7 @@ class Subscription:
         self._handle = Handle(quick.canopy_subscription_free)
         self._jobs = RunningJobs(self._handle, self._readable, node.is_client)
         self._confirms_itself = not options.get("confirm")
+        self._is_consumer = bool(options.get("consumer"))
         self._has_had_job = False
         self._join = Call(no_result, quick.canopy_start_subscribe, node.pointer, c_text(group),
                           c_options({**options, "confirm": True}), milliseconds(timeout),
@@ -88,27 +102,25 @@ class Subscription:
         self.close()
 
     def __iter__(self) -> Iterator[Message]:
-        # `yield from` closes its iterator when an exception drops the generator, and that would
-        # confirm the running job.
         if self._node.is_client:
-            return map(Subscription.__next__, itertools.repeat(self))
+            return map(Subscription.__next__, itertools.repeat(self), itertools.repeat(True))
         return self
 
-    def __next__(self) -> Message:
+    def __next__(self, _in_loop: bool = False) -> Message:
         try:
-            return self._receive(None, None)
+            return self._receive(None, None, _in_loop)
         except Closed:
             if self._handle.is_inherited:
                 raise
             raise StopIteration from None
 
-    def __aiter__(self) -> Subscription:
-        return self
+    def __aiter__(self) -> AsyncIterator[Message]:
+        return _AsyncLoop(self) if self._node.is_client else self
 
     @with_caller
-    async def __anext__(self, *, _caller: Caller = None) -> Message:
+    async def __anext__(self, *, _caller: Caller = None, _in_loop: bool = False) -> Message:
         try:
-            return await self._receive_async(_caller)
+            return await self._receive_async(_caller, _in_loop)
         except Closed:
             if self._handle.is_inherited:
                 raise
@@ -124,14 +136,14 @@ class Subscription:
         """
         return self._receive(timeout, _caller)
 
-    def _receive(self, timeout: float | None, caller: Caller) -> Message:
+    def _receive(self, timeout: float | None, caller: Caller, in_loop: bool = False) -> Message:
         if self._jobs.running:
             self._jobs.finish(worker_of(caller or calling_task()))
         if message := self._next(False):
-            return self._start(message, caller) if message._job else message
+            return self._start(message, caller, in_loop) if message._job else message
         for wait_ms in slices(timeout):
             if message := self._next(True) or (self._next(True) if self._wait(wait_ms) else None):
-                return self._start(message, caller) if message._job else message
+                return self._start(message, caller, in_loop) if message._job else message
         raise Timeout(f"{self.group}: no message has come in time", Code.TIMED_OUT)
 
     @with_caller
@@ -142,7 +154,7 @@ class Subscription:
         finally:
             del self  # as in _receive_async
 
-    async def _receive_async(self, caller: Caller) -> Message:
+    async def _receive_async(self, caller: Caller, in_loop: bool = False) -> Message:
         try:
             if self._jobs.running:
                 self._jobs.finish(worker_of(caller or calling_task()))
@@ -150,14 +162,22 @@ class Subscription:
                 await self._turn.renew()
             while not (message := self._next(True)):
                 await self._readable.wait(self._descriptor())
-            return self._start(message, caller) if message._job else message
+            return self._start(message, caller, in_loop) if message._job else message
         finally:
             del self  # or the traceback of a cancelled task would keep it in its group
 
     def confirm(self, message: Message) -> None:
         """Finishes a job, from any thread or task. With `confirm=True`, nothing else does."""
+        if self._is_consumer and not message._job:
+            raise InvalidArgument("a consumer stores its position with commit()", Code.INVALID)
         check(quick.canopy_confirm(self._handle.pointer, message._job))
         message._job = 0
+
+    def retry(self, message: Message) -> None:
+        """Leaves a job unfinished, so that this subscription yields it again."""
+        if not message._job:
+            raise InvalidArgument("this message is no job, or has been confirmed", Code.INVALID)
+        self._jobs.retry(message)
 
     def commit(self, message: Message, timeout: float | None = 30) -> None:
         """Stores that the `consumer` has processed this message and all before it."""
@@ -179,10 +199,10 @@ class Subscription:
     def _expect(self, task: Caller) -> None:
         worker_of(task)
 
-    def _start(self, job: Message, caller: Caller) -> Message:
+    def _start(self, job: Message, caller: Caller, in_loop: bool) -> Message:
         if self._confirms_itself:
             is_waiting = caller and not caller.done()
-            self._jobs.start(worker_of(caller if is_waiting else calling_task()), job)
+            self._jobs.start(worker_of(caller if is_waiting else calling_task()), job, in_loop)
         return job
 
     def _confirm_before_close(self, closer: Caller) -> None:
