@@ -207,6 +207,13 @@ for _ in range(3):
         while missing:
             missing.discard(int(other.receive(WAIT).data))
 
+    def test_finished_jobs_do_not_stall_a_worker_that_publishes_further_jobs(self):
+        jobs = self.join(self.second, prefetch=1)
+        self.send(300, padding=50_000)
+        for _ in range(700):
+            self.second.publish("jobs", jobs.receive(WAIT).data, timeout=WAIT)
+        self.assert_gets_only(jobs, list(range(300)))
+
     def test_a_job_that_fails_in_a_thread_pool_returns(self):
         jobs = self.join(self.second, prefetch=1)
         self.send(1)

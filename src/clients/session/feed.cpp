@@ -148,7 +148,7 @@ void Feed::pump() {
   for (int turn = 0; subscription_ && sink_->is_open(); ++turn) {
     if (turn == 2) return pump_poster()();
     if (sink_->congested()) return sink_->when_writable(while_open([this] { pump(); }));
-    awaits_client_ = unconfirmed_.bytes() > sink_->work_window() || is_held();
+    awaits_client_ = unconfirmed_.exceeds(sink_->work_window()) || is_held();
     if (awaits_client_) return;
     State& state = State::of(subscription_);
     const std::size_t room = recalled_ ? SIZE_MAX : window_room();

@@ -20,6 +20,13 @@ class UnconfirmedWork {
   // About as many as the client needs to hold them.
   std::size_t bytes() const noexcept { return bytes_; }
 
+  // A client that has finished all its jobs gets 64 MiB more, because the results that hold up its
+  // confirmations may be further jobs for itself.
+  bool exceeds(std::size_t window) const noexcept {
+    constexpr std::size_t finished_bytes_max = std::size_t{64} << 20;
+    return bytes_ > window + (finished_ == sent_ ? finished_bytes_max : 0);
+  }
+
   void add(Delivery&& run) {
     sent_ += run.count;
     bytes_ += size_of(run);
