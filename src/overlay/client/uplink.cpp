@@ -15,8 +15,8 @@ constexpr std::chrono::seconds round_pause_max{1};
 constexpr std::chrono::seconds leaving_time_max{10};
 // Silence is counted in steps, so the time for which this process was stopped does not count.
 constexpr std::chrono::seconds silence_step{2};
-// The limit doubles while connections keep falling silent: a slow link may be busy with one
-// message.
+// The limit doubles while connections keep falling silent, because a daemon of 0.4.0 sends nothing
+// while a long message reaches it over a slow link.
 constexpr std::chrono::seconds silence_limit_min{8};
 constexpr std::chrono::seconds silence_limit_max{128};
 
@@ -145,6 +145,7 @@ void Uplink::observe() {
 
 void Uplink::watch_silence() {
   after(silence_step, [this] {
+    if (connection_.take_activity()) silence_ = {};
     silence_ += silence_step;
     if (silence_ > silence_max_) {
       silence_max_ = silence_limits_.after_failure(net::mono_now());

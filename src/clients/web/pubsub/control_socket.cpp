@@ -16,6 +16,8 @@ namespace {
 constexpr std::size_t control_message_bytes_max = std::size_t{1} << 20;
 // The client pings as often as the daemon does, also while it takes no messages.
 constexpr auto control_silence_max = 3 * heartbeat_interval;
+// A client that is sending a long message over a slow link hears this often that it is being read.
+constexpr std::chrono::seconds input_pong_interval{2};
 
 class ControlSocket final : public net::Protocol,
                             public node::ControlChannel,
@@ -100,6 +102,10 @@ class ControlSocket final : public net::Protocol,
 
   void on_input() override {
     heard_ = net::mono_now();
+    if (heard_ >= next_pong_ && handlers_ && connection_->unsent() == 0) {
+      next_pong_ = heard_ + input_pong_interval;
+      connection_->write(frame_header(Opcode::pong, 0));
+    }
     connection_->extend_write_deadline();
     reader_->wake();
   }
@@ -135,6 +141,7 @@ class ControlSocket final : public net::Protocol,
   bool refused_ = false;
   MonoTime heard_ = net::mono_now();
   MonoTime next_ping_ = heard_ + heartbeat_interval;
+  MonoTime next_pong_ = heard_ + input_pong_interval;
 };
 
 }  // namespace

@@ -18,7 +18,7 @@ namespace canopy::clients::web {
 
 using net::Connection;
 
-enum class Opcode : std::uint8_t { text = 1, binary = 2, close = 8, ping = 9 };
+enum class Opcode : std::uint8_t { text = 1, binary = 2, close = 8, ping = 9, pong = 10 };
 enum class CloseCode : std::uint16_t { going_away = 1001, policy = 1008, too_large = 1009 };
 
 // Precedes an unfragmented frame of `size` bytes.

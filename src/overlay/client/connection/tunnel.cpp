@@ -1,5 +1,6 @@
 #include "overlay/client/connection/tunnel.hpp"
 
+#include <atomic>
 #include <cstdlib>
 #include <mutex>
 #include <thread>
@@ -153,8 +154,15 @@ class Tunnel::Relay {
     return problem_;
   }
 
+  bool take_activity() { return active_.exchange(false); }
+
  private:
   ServerStream& stream() { return socket_.next_layer(); }
+
+  void note_activity() {
+    silent_intervals_ = 0;
+    active_ = true;
+  }
 
   void prepare_tls() {
     context_.emplace(verifying_context(server_.ca_file));
@@ -229,7 +237,7 @@ class Tunnel::Relay {
     socket_.write_buffer_bytes(tunnel_chunk_bytes);
     socket_.read_message_max(0);  // messages pass through in chunks
     socket_.control_callback(
-        [this](websocket::frame_type, boost::beast::string_view) { silent_intervals_ = 0; });
+        [this](websocket::frame_type, boost::beast::string_view) { note_activity(); });
     receive();
     send();
     keep_alive();
@@ -237,7 +245,7 @@ class Tunnel::Relay {
 
   void receive() {
     receiving_ = true;
-    silent_intervals_ = 0;
+    note_activity();
     socket_.async_read_some(asio::buffer(incoming_), [this](error_code error, std::size_t size) {
       receiving_ = false;
       if (error) return end(error == websocket::error::closed ? "" : error.message());
@@ -292,6 +300,7 @@ class Tunnel::Relay {
   bool receiving_ = false;
   bool pinging_ = false;
   int silent_intervals_ = 0;
+  std::atomic<bool> active_ = false;
   Opened opened_;
   mutable std::mutex mutex_;
   std::string problem_;
@@ -306,5 +315,7 @@ Tunnel::Tunnel(const ServerAddress& server, int descriptor, Opened opened)
 Tunnel::~Tunnel() = default;
 
 std::string Tunnel::problem() const { return relay_->problem(); }
+
+bool Tunnel::take_activity() { return relay_->take_activity(); }
 
 }  // namespace canopy::client
