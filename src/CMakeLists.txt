@@ -13,7 +13,7 @@ canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest o
   overlay/channel overlay/delivery overlay/calls overlay/durable overlay/peer overlay/peer/*
   DEPENDS pastry)
 canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
-canopy_library(files FOLDERS overlay/files overlay/files/host DEPENDS io wire)
+canopy_library(files FOLDERS overlay/files overlay/files/* DEPENDS io wire)
 canopy_library(connection FOLDERS overlay/client/connection DEPENDS links)
 canopy_library(client FOLDERS overlay/client DEPENDS scribe connection)
 canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS client files)

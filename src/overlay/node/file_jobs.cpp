@@ -11,12 +11,12 @@
 #include "io/directories.hpp"
 #include "io/operation.hpp"
 #include "io/signal_guard.hpp"
-#include "overlay/files/dry_run.hpp"
+#include "overlay/files/commands/dry_run.hpp"
+#include "overlay/files/commands/status_query.hpp"
+#include "overlay/files/commands/version_jobs.hpp"
 #include "overlay/files/host/disk.hpp"
 #include "overlay/files/host/loop_env.hpp"
 #include "overlay/files/receiver.hpp"
-#include "overlay/files/status_query.hpp"
-#include "overlay/files/version_jobs.hpp"
 #include "overlay/node/publish_intake.hpp"
 
 namespace canopy::files {

@@ -3,10 +3,10 @@
 
 #include <gtest/gtest.h>
 
+#include "overlay/files/commands/sender.hpp"
+#include "overlay/files/commands/status_query.hpp"
 #include "overlay/files/receiver.hpp"
-#include "overlay/files/sender.hpp"
 #include "overlay/files/simulated_ring.hpp"
-#include "overlay/files/status_query.hpp"
 #include "support/seeds.hpp"
 
 namespace canopy::files {

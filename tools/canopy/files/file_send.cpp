@@ -5,9 +5,9 @@
 #include "canopy/values.hpp"
 #include "common/progress_bar.hpp"
 #include "common/whole_number.hpp"
-#include "overlay/files/dry_run.hpp"
+#include "overlay/files/commands/dry_run.hpp"
+#include "overlay/files/commands/version_jobs.hpp"
 #include "overlay/files/host/disk.hpp"
-#include "overlay/files/version_jobs.hpp"
 
 namespace canopy::tools {
 namespace {

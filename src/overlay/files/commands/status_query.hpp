@@ -2,7 +2,7 @@
 // the right to join the group.
 #pragma once
 
-#include "overlay/files/catalog_query.hpp"
+#include "overlay/files/commands/catalog_query.hpp"
 
 namespace canopy::files {
 

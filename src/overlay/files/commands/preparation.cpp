@@ -1,4 +1,4 @@
-#include "overlay/files/preparation.hpp"
+#include "overlay/files/commands/preparation.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "overlay/files/status_query.hpp"
+#include "overlay/files/commands/status_query.hpp"
 
 #include <algorithm>
 #include <map>

@@ -1,4 +1,4 @@
-#include "overlay/files/pace_watch.hpp"
+#include "overlay/files/commands/pace_watch.hpp"
 
 #include <algorithm>
 #include <utility>

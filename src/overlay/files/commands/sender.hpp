@@ -4,9 +4,9 @@
 
 #include "base/transfer_window.hpp"
 #include "overlay/files/catalog_watch.hpp"
+#include "overlay/files/commands/preparation.hpp"
+#include "overlay/files/commands/schedule.hpp"
 #include "overlay/files/pacer.hpp"
-#include "overlay/files/preparation.hpp"
-#include "overlay/files/schedule.hpp"
 
 namespace canopy::files {
 

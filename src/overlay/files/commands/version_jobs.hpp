@@ -1,9 +1,9 @@
 // The jobs that go back to an earlier version, and that withdraw a transfer.
 #pragma once
 
-#include "overlay/files/catalog_query.hpp"
-#include "overlay/files/sender.hpp"
-#include "overlay/files/version_query.hpp"
+#include "overlay/files/commands/catalog_query.hpp"
+#include "overlay/files/commands/sender.hpp"
+#include "overlay/files/commands/version_query.hpp"
 
 namespace canopy::files {
 

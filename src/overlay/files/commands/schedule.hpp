@@ -5,7 +5,7 @@
 #pragma once
 
 #include "overlay/files/catalog.hpp"
-#include "overlay/files/pace_watch.hpp"
+#include "overlay/files/commands/pace_watch.hpp"
 #include "overlay/files/parcels.hpp"
 
 namespace canopy::files {

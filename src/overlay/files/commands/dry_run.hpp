@@ -2,9 +2,9 @@
 // nothing. If no running receiver has a version of the same names, every path counts as added.
 #pragma once
 
-#include "overlay/files/catalog_query.hpp"
-#include "overlay/files/preparation.hpp"
-#include "overlay/files/version_query.hpp"
+#include "overlay/files/commands/catalog_query.hpp"
+#include "overlay/files/commands/preparation.hpp"
+#include "overlay/files/commands/version_query.hpp"
 
 namespace canopy::files {
 

@@ -1,4 +1,4 @@
-#include "overlay/files/version_query.hpp"
+#include "overlay/files/commands/version_query.hpp"
 
 #include <algorithm>
 

@@ -1,9 +1,9 @@
-#include "overlay/files/dry_run.hpp"
+#include "overlay/files/commands/dry_run.hpp"
 
 #include <algorithm>
 
+#include "overlay/files/commands/sender.hpp"
 #include "overlay/files/exclusion.hpp"
-#include "overlay/files/sender.hpp"
 
 namespace canopy::files {
 namespace {

@@ -1,4 +1,4 @@
-#include "overlay/files/version_jobs.hpp"
+#include "overlay/files/commands/version_jobs.hpp"
 
 #include <algorithm>
 

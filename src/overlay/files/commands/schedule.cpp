@@ -1,4 +1,4 @@
-#include "overlay/files/schedule.hpp"
+#include "overlay/files/commands/schedule.hpp"
 
 namespace canopy::files {
 namespace {

@@ -1,4 +1,4 @@
-#include "overlay/files/sender.hpp"
+#include "overlay/files/commands/sender.hpp"
 
 #include <fmt/format.h>
 
