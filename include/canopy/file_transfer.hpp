@@ -37,6 +37,9 @@ struct ReceiverStatus {
   std::string problem = {};  // why it or its command has failed, or why it makes no progress
   std::string machine = {};  // the receiver's own host name; empty for an earlier release
   CommandState command = CommandState::unknown;
+  // The entries that were never sent, and that a replacement removes from this host, or would.
+  std::uint64_t lost_count = 0;
+  std::vector<std::string> lost = {};  // the first paths; a directory's stands for all below it
 };
 
 // How a path differs from the version that the receivers have.
@@ -70,7 +73,8 @@ struct FileTransfer {
   bool withdrawn = false;
   // The id of the version that was activated, or that a dry run has compared with.
   std::string version = {};
-  std::vector<FileChange> changes = {};  // of a dry run
+  std::vector<FileChange> changes = {};    // of a dry run
+  std::vector<std::string> warnings = {};  // of a sender
 };
 
 using TransferHandler = std::function<void(const FileTransfer&)>;
@@ -114,6 +118,9 @@ struct ReceiveFilesOptions {
   // Starts the application's work on an installed transfer, such as a reload. Commands run one at a
   // time, in the order of sending. One that has not succeeded runs again after a restart.
   std::function<void(const FileTransfer&, CommandDone)> command = {};
+  // Asks the running command to end, because an activation has replaced its transfer. The next one
+  // starts when it has called its CommandDone.
+  TransferHandler cancel_command = {};
 };
 
 struct ActivateFilesOptions {
@@ -144,6 +151,7 @@ struct FileStatus {
   // There are receivers and transfers, all receivers have answered, each has the latest version of
   // everything intact, and no command is outstanding or has failed.
   bool current = false;
+  std::vector<std::string> warnings = {};
 };
 
 }  // namespace canopy

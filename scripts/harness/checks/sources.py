@@ -20,6 +20,7 @@ PARTS = list(dict.fromkeys(layer.split("/")[0] for layer in LAYERS))
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last, unless "" marks their place.
 SUBFOLDERS = {
+    "overlay/files": ["", "commands"],
     "base": ["", "text", "codec", "options"],
     "overlay/pastry": ["state"],
     "overlay/scribe": ["common", "state", "recovery", "flow", "plan", "members", "tree", "order",

@@ -117,8 +117,15 @@ void Download::check_consent() const {
 
 void Download::prepare() {
   check_consent();
-  staging_ = context_.destination->stage(
-      {assembly_.manifest(), context_.newer_names(offer_), is_repair_, context_.installed()});
+  StagingRequest request{assembly_.manifest(), context_.newer_names(offer_), is_repair_,
+                         context_.installed()};
+  if (const TreeOptions& tree = request.manifest->listing().options; tree.replace && !is_repair_)
+    for (const std::string& name : names()) request.replaced[name] = tree.excluded;
+  std::ranges::sort(request.installed, is_newer, &Manifest::offer);
+  for (const auto& installed : request.installed)
+    for (const std::string& name : installed->listing().names())
+      request.previous.emplace(name, installed);
+  staging_ = context_.destination->stage(request);
   streamed_at_ = env_.now();
   if (space_awaited_since_ == never) tell({});
   env_.offload([staging = staging_] { staging->prepare(); },

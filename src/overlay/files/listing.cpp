@@ -71,6 +71,10 @@ bool overlap(const Names& some, const Names& others) {
   return std::ranges::any_of(some, [&](const std::string& name) { return others.contains(name); });
 }
 
+std::string tag_of(std::string_view text) {
+  return std::string(view_of(sha256(text)).substr(0, name_tag_bytes));
+}
+
 Listing Listing::parse(std::string_view encoded, std::size_t block_size) {
   Listing listing;
   listing.block_bytes = block_size;
@@ -99,7 +103,15 @@ Listing Listing::parse(std::string_view encoded, std::size_t block_size) {
                    0,
                    first,
                    listing.blocks,
-                   {listed->modified_s(), listed->modified_ns()}});
+                   {listed->modified_s(), listed->modified_ns()},
+                   listed->sent_order(),
+                   listing.options.times && !listed->untimed(),
+                   listed->unchecked()});
+    if (depth == 0 && listed->replaced_order() != 0) {
+      Replacement& latest = listing.replacements[listed->name()];
+      latest = {listed->replaced_order(), {listed->excluded().begin(), listed->excluded().end()}};
+      check_patterns(latest.excluded);
+    }
     const char* defect = defect_of(*listed, listing.options);
     if (depth != 0 && !all[parent].is_directory()) defect = "is not inside a directory";
     if (!defect && depth < branch.size() && all[branch[depth]].name >= listed->name())

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <ctime>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,6 +20,10 @@ inline constexpr std::size_t depth_max = 128;
 
 using Names = std::set<std::string>;
 bool overlap(const Names& some, const Names& others);
+
+// The catalog knows a top-level name by its tag. Offer::names_hash of a single name starts with it.
+inline constexpr std::size_t name_tag_bytes = 8;
+std::string tag_of(std::string_view text);
 
 // How the sender wants its tree installed.
 struct TreeOptions {
@@ -45,6 +50,9 @@ struct Entry {
   std::uint64_t first_block = 0;
   std::uint64_t end_block = 0;
   std::timespec modified = {};
+  std::uint64_t sent_order = 0;  // as in ListedEntry
+  bool has_time = false;
+  bool unchecked = false;
 
   bool is_file() const noexcept { return kind == ListedEntry::REGULAR; }
   bool is_directory() const noexcept { return kind == ListedEntry::DIRECTORY; }
@@ -55,6 +63,12 @@ struct Extent {
   std::size_t entry = 0;
   std::uint64_t offset = 0;
   std::size_t size = 0;
+};
+
+// A name's latest replacement, in a listing that only adds to it.
+struct Replacement {
+  std::uint64_t order = 0;
+  std::vector<std::string> excluded = {};
 };
 
 struct Listing {
@@ -76,6 +90,7 @@ struct Listing {
 
   TreeOptions options;
   std::vector<Entry> entries;
+  std::map<std::string, Replacement> replacements;  // by top-level name
   std::size_t block_bytes = 0;
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;

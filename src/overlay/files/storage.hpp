@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <span>
 
@@ -67,6 +68,13 @@ struct StagingRequest {
   // A repair deletes nothing, and keeps a copy of what it replaces.
   bool is_repair = false;
   std::vector<std::shared_ptr<const Manifest>> installed = {};  // may have some of the blocks
+  // The names whose directories are swapped, each with the patterns that it leaves alone. The other
+  // names are merged.
+  std::map<std::string, std::vector<std::string>> replaced = {};
+  // By name, the tree that was last installed here. Any other entry below it is the host's own.
+  std::map<std::string, std::shared_ptr<const Manifest>> previous = {};
+  // Empty, or by entry: it stays as it is, like all below it. None is below a replaced name.
+  std::vector<bool> untouched = {};
 };
 
 // Says which partial files are of no more use. Both sets hold values of Offer::names_hash.
@@ -75,6 +83,8 @@ struct SweepRequest {
   Names withdrawn = {};
   bool lists_all = false;  // what is not listed has left the catalog, which was not merely lost
   bool is_last = false;    // the receiver ends, so nothing can be left for later
+  // The tags of names that were withdrawn and then deleted here. Nothing of them need stay.
+  Names gone = {};
 };
 
 class Destination {
@@ -84,6 +94,7 @@ class Destination {
     pending,    // the ids of transfers whose command has not succeeded
     withdrawn,  // those of installed transfers that were withdrawn
     group,      // what is known of the group
+    succeeded,  // the content hashes, in hexadecimal, of versions whose command has succeeded
   };
 
   virtual ~Destination() = default;

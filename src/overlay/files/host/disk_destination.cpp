@@ -13,7 +13,8 @@
 namespace canopy::files {
 namespace {
 
-constexpr std::array mark_folders{"pending", "withdrawn", "group"};  // by Destination::Marks
+// By Destination::Marks.
+constexpr std::array mark_folders{"pending", "withdrawn", "group", "succeeded"};
 constexpr const char* identity_file = "identity";
 
 std::string short_hash(std::string_view text) { return to_hex(view_of(sha256(text)).substr(0, 8)); }

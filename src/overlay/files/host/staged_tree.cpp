@@ -57,7 +57,7 @@ StagedTree::StagedTree(std::shared_ptr<Workspace> owner, StagingRequest given)
       request(std::move(given)),
       listing(request.manifest->listing()),
       stem(to_hex(listing.names_hash())),
-      replaces(listing.options.replace && !request.is_repair),
+      replaces(!request.replaced.empty()),
       plans(listing.entries.size()) {}
 
 void StagedTree::prepare() {
@@ -66,6 +66,7 @@ void StagedTree::prepare() {
     const Entry& entry = listing.entries[i];
     plans[i].skipped = entry.parent == Entry::top ? request.skipped.contains(entry.name)
                                                   : plans[entry.parent].skipped;
+    plans[i].skipped |= !request.untouched.empty() && request.untouched[i];
     if (entry.is_link() && !plans[i].skipped && !listing.options.unsafe_links) check_link(i, names);
   }
   if (replaces) check_swappable(*this);
@@ -134,8 +135,8 @@ void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
   plan.is_mount = plan.exists && entry.is_directory() && parent.has_mount_at(entry.name);
   plan.identical = plan.exists && entry.is_file() && std::cmp_equal(status->st_size, entry.size) &&
                    (!workspace->sets_modes || (status->st_mode & 07777) == installed_mode(entry)) &&
-                   (!listing.options.times || (status->st_mtim.tv_sec == entry.modified.tv_sec &&
-                                               status->st_mtim.tv_nsec == entry.modified.tv_nsec));
+                   (!entry.has_time || (status->st_mtim.tv_sec == entry.modified.tv_sec &&
+                                        status->st_mtim.tv_nsec == entry.modified.tv_nsec));
   plan.stamp = stamp_of(*status);
 }
 
@@ -262,7 +263,7 @@ void StagedTree::confirm_identical(EntryTree& installed, std::size_t index) cons
 void StagedTree::set_time(const OpenFile& parent, std::size_t index) const {
   const Entry& entry = listing.entries[index];
   const std::array<timespec, 2> times{timespec{0, UTIME_OMIT}, entry.modified};
-  if (listing.options.times &&
+  if (entry.has_time &&
       ::utimensat(parent.fd(), entry.name.c_str(), times.data(), AT_SYMLINK_NOFOLLOW) != 0)
     throw_errno("set the time of", listing.path(index));
 }
@@ -302,7 +303,7 @@ bool StagedTree::set_attributes(const OpenFile& directory, std::size_t index) co
   const mode_t mode = (before & 07000) | installed_mode(entry);
   const std::array<timespec, 2> times{timespec{0, UTIME_OMIT}, entry.modified};
   return (!workspace->sets_modes || mode == before || ::fchmod(directory.fd(), mode) == 0) &&
-         (!listing.options.times || ::futimens(directory.fd(), times.data()) == 0);
+         (!entry.has_time || ::futimens(directory.fd(), times.data()) == 0);
 }
 
 void StagedTree::finish_directories() const {
