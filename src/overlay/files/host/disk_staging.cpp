@@ -99,8 +99,7 @@ class DiskStaging final : public Staging {
                      tree_.syncs_singly() && tree_.plans.size() > 1);
     tree_.finish_files();
     if (workspace.keep != 0) keep_files();
-    std::vector<std::string> warnings =
-        tree_.replaces ? swap_into_place(tree_) : merge_into_place(tree_);
+    std::vector<std::string> warnings = merge_into_place(tree_);
     // The files are installed, so what fails from here on cannot fail the transfer.
     const auto finish = [&](const char* what, const Env::Task& step) {
       if (const Problem problem = attempt(step)) warnings.push_back(what + problem.text);

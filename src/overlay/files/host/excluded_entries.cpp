@@ -76,14 +76,14 @@ Names ExcludedEntries::names_in(const OpenFile& directory, const std::string& pa
     for (const std::size_t child : listing.children(*listed))
       names.erase(listing.entries[child].name);
   std::erase_if(names, [&](const std::string& name) {
-    return !is_excluded(listing.options.excluded, fmt::format("{}/{}", path, name),
+    return !is_excluded(patterns(), fmt::format("{}/{}", path, name),
                         is_folder(directory.find(name)));
   });
   return names;
 }
 
 void ExcludedEntries::make_twins(bool sync) {
-  if (tree_.listing.options.excluded.empty()) return;
+  if (patterns().empty()) return;
   make_twins_below(tree_.workspace->open_root(), tree_.listing.path(top_), top_, sync);
 }
 
@@ -108,7 +108,7 @@ void ExcludedEntries::make_twins_below(const OpenFile& parent, const std::filesy
     make_twins_below(from, path / listing.entries[child].name, child, sync);
   }
   for (const std::string& child : unsent) {
-    if (is_excluded(listing.options.excluded, path / child, true)) continue;
+    if (is_excluded(patterns(), path / child, true)) continue;
     // The application may delete its own directories at any time.
     const Problem problem = attempt([&] { make_twins_below(from, path / child, {}, sync); });
     if (problem && from.find(child)) throw FileError(problem.text);
@@ -145,9 +145,7 @@ void ExcludedEntries::update_twins(const OpenFile& from, Names names, const Open
 }
 
 void ExcludedEntries::describe(CarriedEntries& record) const {
-  const Listing& listing = tree_.listing;
-  const std::vector<std::string>& patterns = listing.options.excluded;
-  record.mutable_patterns()->Assign(patterns.begin(), patterns.end());
+  for (const std::string& pattern : patterns()) record.add_patterns(pattern);
   for (const auto& [path, directory] : directories_) {
     record.add_directories(path);
     describe_twins(path, directory.twins, record);

@@ -16,6 +16,9 @@ class ExcludedEntries {
   // For one top-level entry of the tree, which must outlive this object.
   ExcludedEntries(const StagedTree& tree, std::size_t top) : tree_(tree), top_(top) {}
 
+  const std::vector<std::string>& patterns() const {
+    return tree_.request.replaced.at(tree_.listing.path(top_));
+  }
   // Throws if this process may not move the entry to another directory.
   static void check_movable(const OpenFile& directory, const std::string& name);
   // Before the swap. A further call only brings the twins up to date.

@@ -22,7 +22,7 @@ class Merge {
         partial_(tree.open_partial()) {}
 
   std::vector<std::string> run() {
-    tree_.finish_directories();
+    tree_.finish_directories(false);
     tree_.sync_all();
     plan(Entry::top);
     std::ranges::stable_sort(moves_, {}, &Move::rank);
@@ -37,6 +37,8 @@ class Merge {
       for (const auto& [index, mode] : directories_)
         tree_.set_attributes(installed_.directory(index), index);
       sync(moves_.size());
+      if (!tree_.request.replaced.empty())
+        std::ranges::move(swap_into_place(tree_), std::back_inserter(warnings));
     });
     if (problem) throw FileError(problem.text + undo(done));
     return warnings;
@@ -61,7 +63,8 @@ class Merge {
   void plan(std::size_t directory) {
     for (const std::size_t index : listing_.children(directory)) {
       const Entry& entry = listing_.entries[index];
-      if (tree_.plans[index].skipped || tree_.plans[index].identical) continue;
+      const StagedTree::Plan& planned = tree_.plans[index];
+      if (planned.skipped || planned.swapped || planned.identical) continue;
       const auto status = installed_.find(index);
       if (status && entry.is_directory()) {
         directories_.emplace_back(index, installed_.directory(index).status().st_mode & 07777);
@@ -166,6 +169,11 @@ class Merge {
 
 }  // namespace
 
-std::vector<std::string> merge_into_place(StagedTree& tree) { return Merge(tree).run(); }
+std::vector<std::string> merge_into_place(StagedTree& tree) {
+  const bool merges = std::ranges::any_of(tree.listing.children(Entry::top), [&](std::size_t top) {
+    return !tree.plans[top].skipped && !tree.plans[top].swapped;
+  });
+  return merges ? Merge(tree).run() : swap_into_place(tree);
+}
 
 }  // namespace canopy::files

@@ -57,19 +57,20 @@ StagedTree::StagedTree(std::shared_ptr<Workspace> owner, StagingRequest given)
       request(std::move(given)),
       listing(request.manifest->listing()),
       stem(to_hex(listing.names_hash())),
-      replaces(!request.replaced.empty()),
       plans(listing.entries.size()) {}
 
 void StagedTree::prepare() {
-  const Names names = listing.names();
   for (std::size_t i = 0; i < plans.size(); ++i) {
     const Entry& entry = listing.entries[i];
     plans[i].skipped = entry.parent == Entry::top ? request.skipped.contains(entry.name)
                                                   : plans[entry.parent].skipped;
     plans[i].skipped |= !request.untouched.empty() && request.untouched[i];
-    if (entry.is_link() && !plans[i].skipped && !listing.options.unsafe_links) check_link(i, names);
+    plans[i].swapped = entry.parent == Entry::top
+                           ? !plans[i].skipped && request.replaced.contains(entry.name)
+                           : plans[entry.parent].swapped;
+    if (entry.is_link() && !plans[i].skipped && !listing.options.unsafe_links) check_link(i);
   }
-  if (replaces) check_swappable(*this);
+  if (!request.replaced.empty()) check_swappable(*this);
   EntryTree installed = open_installed();
   examine(installed, Entry::top);
   const std::string name = stem + partial_suffix;
@@ -85,11 +86,11 @@ void StagedTree::prepare() {
 }
 
 // The listing has checked the target's text, but it may pass through a link that exists here.
-void StagedTree::check_link(std::size_t index, const Names& own_names) const {
+void StagedTree::check_link(std::size_t index) const {
   const auto target =
       (std::filesystem::path(listing.path(index)).parent_path() / listing.entries[index].target)
           .lexically_normal();
-  if (replaces && own_names.contains(*target.begin())) return;
+  if (request.replaced.contains(*target.begin())) return;
   std::error_code error;
   const auto real = std::filesystem::weakly_canonical(workspace->into / target, error);
   if (!error && *real.lexically_relative(workspace->into).begin() == "..")
@@ -117,7 +118,7 @@ void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
   const auto status = installed.find(index);
   if (!status) return;
   const auto refuse = [&](std::string_view reason) {
-    if (!replaces)
+    if (!plans[index].swapped)
       throw FileError(
           fmt::format("'{}' {}", (workspace->into / listing.path(index)).string(), reason));
   };
@@ -128,7 +129,7 @@ void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
   if (!has_kind(*status, entry)) return;
   Plan& plan = plans[index];
   const OpenFile& parent = installed.parent(index);
-  const int access = entry.is_file() ? R_OK : R_OK | X_OK | (replaces ? 0 : W_OK);
+  const int access = entry.is_file() ? R_OK : R_OK | X_OK | (plan.swapped ? 0 : W_OK);
   plan.exists =
       entry.is_link() || ::faccessat(parent.fd(), entry.name.c_str(), access, AT_EACCESS) == 0;
   if (!plan.exists && entry.is_directory()) refuse("is not writable");
@@ -306,10 +307,11 @@ bool StagedTree::set_attributes(const OpenFile& directory, std::size_t index) co
          (!entry.has_time || ::futimens(directory.fd(), times.data()) == 0);
 }
 
-void StagedTree::finish_directories() const {
+void StagedTree::finish_directories(bool swapped) const {
   EntryTree partial = open_partial();
   for (std::size_t i = 0; i < plans.size(); ++i) {
-    if (plans[i].skipped || !listing.entries[i].is_directory()) continue;
+    if (plans[i].skipped || plans[i].swapped != swapped || !listing.entries[i].is_directory())
+      continue;
     if (!set_attributes(partial.directory(i), i))
       throw_errno("set the mode (which --no-perms skips) or the time of", listing.path(i));
     if (syncs_singly_) partial.directory(i).sync();

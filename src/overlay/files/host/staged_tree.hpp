@@ -14,6 +14,7 @@ class StagedTree {
  public:
   struct Plan {
     bool skipped = false;
+    bool swapped = false;    // its top-level name is replaced, and not merged
     bool exists = false;     // the destination has a usable entry of this name and kind
     bool is_mount = false;   // that directory is on another mount than its parent
     bool identical = false;  // that file is, as far as it has been compared
@@ -34,8 +35,8 @@ class StagedTree {
   void confirm_identical(EntryTree& installed, std::size_t index) const;
   // Gives the partial files their modes and times, and creates the links.
   void finish_files();
-  // The same for the directories, once nothing more is put into them.
-  void finish_directories() const;
+  // The same for the swapped or the merged directories, once nothing more is put into them.
+  void finish_directories(bool swapped) const;
   // For a directory, whose other bits stay. Returns false if it fails.
   bool set_attributes(const OpenFile& directory, std::size_t index) const;
   // Whether each file is synced by itself. Otherwise sync_all() syncs whole file systems.
@@ -46,13 +47,12 @@ class StagedTree {
   const StagingRequest request;
   const Listing& listing;
   const std::string stem;
-  const bool replaces;
   std::vector<Plan> plans;  // by entry
 
  private:
   void examine(EntryTree& installed, std::size_t directory);
   void examine_entry(EntryTree& installed, std::size_t index);
-  void check_link(std::size_t index, const Names& own_names) const;
+  void check_link(std::size_t index) const;
   OpenFile make_directory(const OpenFile& parent, const std::string& name, bool is_left_over,
                           const OpenFile* counterpart, mode_t mode) const;
   void adopt(EntryTree& installed, EntryTree& partial, std::size_t directory, std::size_t mount);
@@ -71,10 +71,11 @@ inline mode_t installed_mode(const Entry& entry) {
   return entry.mode | (entry.is_file() ? 0400 : 0700);
 }
 
-// Installs by renaming each changed entry (merging.cpp). Returns warnings.
+// Installs by renaming each changed entry (merging.cpp). Returns warnings. It ends with
+// swap_into_place() for the replaced names, so that a failure there undoes the merge too.
 std::vector<std::string> merge_into_place(StagedTree& tree);
 
-// Installs by swapping each top-level entry (swapping.cpp). check_swappable() throws if that is
+// Installs by swapping each replaced name (swapping.cpp). check_swappable() throws if that is
 // impossible, and changes nothing.
 void check_swappable(const StagedTree& tree);
 std::vector<std::string> swap_into_place(StagedTree& tree);

@@ -45,7 +45,7 @@ class Survey {
         is_directory && listed && !tree_.listing.entries[*listed].is_directory();
     if (becomes_file) listed.reset();
     bool stays = parent_is_excluded;
-    if (!stays && !listed && is_excluded(tree_.listing.options.excluded, path, is_directory)) {
+    if (!stays && !listed && is_excluded(excluded.patterns(), path, is_directory)) {
       ExcludedEntries::check_movable(directory, name);
       stays = true;
     }
@@ -106,7 +106,7 @@ void complete_tree(const StagedTree& tree, Survey& survey) {
 
 void check_swappable(const StagedTree& tree) {
   for (const std::size_t top : tree.listing.children(Entry::top))
-    if (!tree.plans[top].skipped) Survey(tree, top);
+    if (tree.plans[top].swapped) Survey(tree, top);
   const OpenFile probe = tree.workspace->state().ensure_directory("probe");
   probe.ensure_directory("1");
   probe.ensure_directory("2");
@@ -122,12 +122,12 @@ std::vector<std::string> swap_into_place(StagedTree& tree) {
   tree.sync_all();  // the slow part, so that the survey is recent at the swap
   std::vector<Survey> changed;
   for (const std::size_t top : tree.listing.children(Entry::top)) {
-    if (tree.plans[top].skipped) continue;
+    if (!tree.plans[top].swapped) continue;
     Survey survey(tree, top);
     if (survey.differs) complete_tree(tree, changed.emplace_back(std::move(survey)));
   }
   if (changed.empty()) return {};
-  tree.finish_directories();
+  tree.finish_directories(true);
   const std::string retired =
       tree.workspace->retire_partial(tree.stem, tree.request.manifest->offer().order());
   const OpenFile staged = tree.workspace->retired().open(retired, O_DIRECTORY);
