@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from statistics import median
 
 from harness.bench.costs import ThreadTimes
+from harness.bench.files.one_change import plain_change, replacing_change
 from harness.bench.files.trial import GROUP, TIMEOUT_S, Trial, bytes_received_by, make_input
 from harness.bench.links.network import batch, shaping
 from harness.bench.links.rows import Row
@@ -20,6 +21,7 @@ COPIERS = ("canopy", "libtorrent", "tcp")
 SYSTEMS = (*COPIERS, "relay")
 BLOCK_BYTES = 65536
 SMALL_FILE_BYTES = 5000
+CHANGE_TARGETS = {"cpu_of_rsync": 1.5, "receiver_max_mib": 128}
 
 
 def small_files(trial: Trial) -> Figures:
@@ -141,7 +143,7 @@ class Workload:
 
     def suits_baseline(self) -> bool:
         """Whether it needs no option that release 97d2126f lacks."""
-        return self.measure not in (hashing, versions)
+        return self.measure not in (hashing, versions, plain_change, replacing_change)
 
 
 WORKLOADS = {each.row.name: each for each in [
@@ -167,4 +169,8 @@ WORKLOADS = {each.row.name: each for each in [
                  at_least={"two_cores_gain": 1.7}), 6000, hashing),
     Workload(Row("versions", "1 GB is renamed, and three hosts go back", hosts=4, rate=0,
                  at_most={"moved_by_rename": 0.01, "moved_by_rollback": 0.01}), 1000, versions),
+    Workload(Row("change", "processor seconds for one change among 200,000 files, beside rsync -c",
+                 hosts=2, rate=0, at_most=CHANGE_TARGETS), 200, plain_change),
+    Workload(Row("release", "the same with --replace and --keep 3", hosts=2, rate=0,
+                 at_most=CHANGE_TARGETS), 200, replacing_change),
 ]}
