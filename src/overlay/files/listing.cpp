@@ -31,9 +31,9 @@ TreeOptions options_in(const ListedEntry& entry) {
 }
 
 const char* defect_of(const ListedEntry& entry, const TreeOptions& options) {
-  const std::string& name = entry.name();
+  const std::string_view name = entry.name();
   if (name.empty() || name == "." || name == ".." || name.size() > name_bytes_max ||
-      name.find_first_of(std::string_view("/\0", 2)) != std::string::npos)
+      name.find('/') != std::string::npos || name.find('\0') != std::string::npos)
     return "is not a plain name inside the destination";
   if (name == state_folder) return "has a name that is reserved for receivers";
   if (entry.depth() >= depth_max) return "is more than 128 levels deep";
@@ -51,6 +51,12 @@ const char* defect_of(const ListedEntry& entry, const TreeOptions& options) {
     return "is a link that may lead outside the destination: use --copy-links, --unsafe-links or "
            "--exclude";
   return nullptr;
+}
+
+std::size_t count_entries(queue::ByteReader in) {
+  std::size_t count = 0;
+  while (count < entries_max && !in.text().empty()) ++count;
+  return count;
 }
 
 }  // namespace
@@ -86,51 +92,56 @@ Listing Listing::parse(std::string_view encoded, std::size_t block_size) {
     listing.options = options_in(*first);
     in.text();
   }
+  all.reserve(count_entries(in));
+  ListedEntry listed;
   do {
-    const auto listed = parse_as<ListedEntry>(in.text());
-    if (!in.ok() || !listed || listed->depth() > branch.size() || all.size() == entries_max)
+    const std::string_view text = in.text();
+    if (!in.ok() || !listed.ParseFromArray(text.data(), static_cast<int>(text.size())) ||
+        listed.depth() > branch.size() || all.size() == entries_max)
       throw FileError("the manifest is malformed");
-    const std::size_t depth = listed->depth();
+    const std::size_t depth = listed.depth();
     const std::size_t parent = depth == 0 ? Entry::top : branch[depth - 1];
     const std::uint64_t first = listing.blocks;
-    listing.blocks += (listed->size() + block_size - 1) / block_size;
-    all.push_back({listed->name(),
-                   listed->target(),
-                   listed->kind(),
-                   listed->mode(),
-                   listed->size(),
-                   parent,
-                   0,
-                   first,
-                   listing.blocks,
-                   {listed->modified_s(), listed->modified_ns()},
-                   listed->sent_order(),
-                   listing.options.times && !listed->untimed(),
-                   listed->unchecked()});
-    if (depth == 0 && listed->replaced_order() != 0) {
-      Replacement& latest = listing.replacements[listed->name()];
-      latest = {listed->replaced_order(), {listed->excluded().begin(), listed->excluded().end()}};
+    listing.blocks += (listed.size() + block_size - 1) / block_size;
+    if (listed.kind() == ListedEntry::LINK) listing.targets[all.size()] = listed.target();
+    all.push_back({.name = listed.name(),
+                   .size = listed.size(),
+                   .modified = {listed.modified_s(), listed.modified_ns()},
+                   .sent_order = listed.sent_order(),
+                   .parent = static_cast<std::uint32_t>(parent),
+                   .first_block = static_cast<std::uint32_t>(first),
+                   .end_block = static_cast<std::uint32_t>(listing.blocks),
+                   .kind = listed.kind(),
+                   .mode = static_cast<std::uint16_t>(listed.mode()),
+                   .has_time = listing.options.times && !listed.untimed(),
+                   .unchecked = listed.unchecked()});
+    if (depth == 0 && listed.replaced_order() != 0) {
+      Replacement& latest = listing.replacements[listed.name()];
+      latest = {listed.replaced_order(), {listed.excluded().begin(), listed.excluded().end()}};
       check_patterns(latest.excluded);
     }
-    const char* defect = defect_of(*listed, listing.options);
+    const char* defect = defect_of(listed, listing.options);
     if (depth != 0 && !all[parent].is_directory()) defect = "is not inside a directory";
-    if (!defect && depth < branch.size() && all[branch[depth]].name >= listed->name())
+    if (!defect && depth < branch.size() && all[branch[depth]].name >= listed.name())
       defect = "is listed twice or out of order";
     if (defect)
       throw FileError(fmt::format("'{}' {}", listing.path(all.size() - 1).substr(0, 4096), defect));
+    if (listing.blocks > UINT32_MAX)
+      throw FileError("this is too much for one transfer: send it in parts");
     branch.resize(depth);
     branch.push_back(all.size() - 1);
-    for (const std::size_t index : branch) all[index].end = all.size();
+    for (const std::size_t index : branch) all[index].end = static_cast<std::uint32_t>(all.size());
     listing.files += all.back().is_file() ? 1 : 0;
-    listing.bytes += listed->size();
+    listing.bytes += listed.size();
   } while (!in.finished());
   return listing;
 }
 
 void Listing::append(std::string& encoded, const ListedEntry& entry) {
   queue::ByteWriter out;
-  out.text(entry.SerializeAsString());
+  out.varint(entry.ByteSizeLong());
   encoded += out.view();
+  entry.AppendToString(&encoded);
 }
 
 std::string Listing::encode(const TreeOptions& options) {
@@ -153,8 +164,19 @@ bool Listing::is_below(std::size_t index, const Names& tops) const {
 }
 
 std::string Listing::path(std::size_t index) const {
-  const Entry& entry = entries[index];
-  return entry.parent == Entry::top ? entry.name : path(entry.parent) + '/' + entry.name;
+  std::size_t size = 0;
+  for (std::size_t i = index; i != Entry::top; i = entries[i].parent)
+    size += entries[i].name.size() + 1;
+  std::string joined(size - 1, '/');
+  for (std::size_t i = index; i != Entry::top; i = entries[i].parent) {
+    size -= entries[i].name.size() + 1;
+    entries[i].name.copy(&joined[size], std::string::npos);
+  }
+  return joined;
+}
+
+std::string Listing::target(std::size_t index) const {
+  return entries[index].is_link() ? targets.at(index) : std::string();
 }
 
 std::vector<std::size_t> Listing::children(std::size_t parent) const {
@@ -177,10 +199,16 @@ std::string Listing::names_hash() const {
 
 Extent Listing::extent(std::uint64_t block) const {
   CANOPY_ASSERT(block < blocks);
-  const auto entry = std::ranges::upper_bound(entries, block, {}, &Entry::end_block);
-  const std::uint64_t offset = (block - entry->first_block) * block_bytes;
-  return {static_cast<std::size_t>(entry - entries.begin()), offset,
-          std::min<std::size_t>(block_bytes, entry->size - offset)};
+  const auto holds_block = [&](std::size_t i) {
+    return i < entries.size() && entries[i].first_block <= block && block < entries[i].end_block;
+  };
+  // Threads go through blocks in order, so the last result or its successor usually fits.
+  thread_local std::size_t index = 0;
+  if (!holds_block(index)) ++index;
+  if (!holds_block(index))
+    index = std::ranges::upper_bound(entries, block, {}, &Entry::end_block) - entries.begin();
+  const std::uint64_t offset = (block - entries[index].first_block) * block_bytes;
+  return {index, offset, std::min<std::size_t>(block_bytes, entries[index].size - offset)};
 }
 
 }  // namespace canopy::files

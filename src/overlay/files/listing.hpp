@@ -37,20 +37,20 @@ struct TreeOptions {
 // Whether a link with this target, `depth` directories below the destination, cannot lead outside.
 bool stays_inside(std::string_view target, std::size_t depth);
 
+// A receiver holds two of these for each file during a transfer, so the fields are narrow.
 struct Entry {
-  static constexpr std::size_t top = SIZE_MAX;
+  static constexpr std::size_t top = UINT32_MAX;
 
   std::string name;
-  std::string target;  // of a link
-  ListedEntry::Kind kind = ListedEntry::REGULAR;
-  std::uint32_t mode = 0;
   std::uint64_t size = 0;
-  std::size_t parent = top;
-  std::size_t end = 0;  // the index after its subtree
-  std::uint64_t first_block = 0;
-  std::uint64_t end_block = 0;
   std::timespec modified = {};
   std::uint64_t sent_order = 0;  // as in ListedEntry
+  std::uint32_t parent = top;
+  std::uint32_t end = 0;  // the index after its subtree
+  std::uint32_t first_block = 0;
+  std::uint32_t end_block = 0;
+  ListedEntry::Kind kind = ListedEntry::REGULAR;
+  std::uint16_t mode = 0;
   bool has_time = false;
   bool unchecked = false;
 
@@ -79,6 +79,8 @@ struct Listing {
   static std::string encode(const TreeOptions& options);
 
   std::string path(std::size_t index) const;
+  // Empty unless the entry is a link.
+  std::string target(std::size_t index) const;
   // Of a directory, or of Entry::top.
   std::vector<std::size_t> children(std::size_t parent) const;
   Names names() const;
@@ -90,6 +92,7 @@ struct Listing {
 
   TreeOptions options;
   std::vector<Entry> entries;
+  std::map<std::size_t, std::string> targets;       // of the links, by entry
   std::map<std::string, Replacement> replacements;  // by top-level name
   std::size_t block_bytes = 0;
   std::uint64_t files = 0;

@@ -20,7 +20,7 @@ inline bool is_safe(const Listing& listing) {
       return false;
     if (entry.parent != Entry::top && !listing.entries.at(entry.parent).is_directory())
       return false;
-    const std::string target = (normal.parent_path() / entry.target / "x").lexically_normal();
+    const std::string target = (normal.parent_path() / listing.target(i) / "x").lexically_normal();
     if (entry.is_link() && !listing.options.unsafe_links && !target.starts_with("/into/"))
       return false;
     if (std::exchange(blocks, entry.end_block) != entry.first_block) return false;

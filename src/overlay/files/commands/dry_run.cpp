@@ -21,7 +21,8 @@ bool is_same(const Manifest& sent, std::size_t index, const Manifest& old, std::
   const auto time_of = [](const Entry& each) {
     return std::pair(each.modified.tv_sec, each.modified.tv_nsec);
   };
-  return entry.kind == before.kind && entry.mode == before.mode && entry.target == before.target &&
+  return entry.kind == before.kind && entry.mode == before.mode &&
+         sent.listing().target(index) == old.listing().target(old_index) &&
          sent.file_hash(index) == old.file_hash(old_index) &&
          (!sent.listing().options.times || !entry.is_file() ||
           (old.listing().options.times && time_of(entry) == time_of(before)));

@@ -119,7 +119,8 @@ class DiskDestination final : public Destination {
       if (!status) throw FileError(fmt::format("'{}' is missing", listing.path(i)));
       if (!has_kind(*status, entry) ||
           (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size)) ||
-          (entry.is_link() && links_too && tree.parent(i).link_target(entry.name) != entry.target))
+          (entry.is_link() && links_too &&
+           tree.parent(i).link_target(entry.name) != listing.target(i)))
         throw FileError(fmt::format("'{}' differs from what was sent", listing.path(i)));
     }
   }

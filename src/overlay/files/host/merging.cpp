@@ -73,7 +73,7 @@ class Merge {
         throw FileError(
             fmt::format("'{}' is in the way: it has become a directory", listing_.path(index)));
       } else if (entry.is_link()) {
-        if (installed_.parent(index).link_target(entry.name) != entry.target)
+        if (installed_.parent(index).link_target(entry.name) != listing_.target(index))
           moves_.push_back({index, Rank::link, status.has_value()});
       } else if (status) {
         moves_.push_back({index, Rank::changed, true});

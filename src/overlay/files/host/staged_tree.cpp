@@ -88,7 +88,7 @@ void StagedTree::prepare() {
 // The listing has checked the target's text, but it may pass through a link that exists here.
 void StagedTree::check_link(std::size_t index) const {
   const auto target =
-      (std::filesystem::path(listing.path(index)).parent_path() / listing.entries[index].target)
+      (std::filesystem::path(listing.path(index)).parent_path() / listing.target(index))
           .lexically_normal();
   if (request.replaced.contains(*target.begin())) return;
   std::error_code error;
@@ -280,7 +280,7 @@ void StagedTree::finish_files() {
       continue;
     }
     if (entry.is_link()) {
-      if (::symlinkat(entry.target.c_str(), partial.parent(i).fd(), entry.name.c_str()) != 0)
+      if (::symlinkat(listing.target(i).c_str(), partial.parent(i).fd(), entry.name.c_str()) != 0)
         throw_creation_error(listing.path(i));
       set_time(partial.parent(i), i);
       continue;

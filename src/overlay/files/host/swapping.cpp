@@ -76,7 +76,7 @@ class Survey {
   bool is_same(const OpenFile& directory, const struct stat& status, std::size_t listed) const {
     const Entry& entry = tree_.listing.entries[listed];
     if (entry.is_file()) return tree_.plans[listed].identical;
-    if (entry.is_link()) return directory.link_target(entry.name) == entry.target;
+    if (entry.is_link()) return directory.link_target(entry.name) == tree_.listing.target(listed);
     return S_ISDIR(status.st_mode) &&
            (!tree_.workspace->sets_modes || (status.st_mode & 0777) == installed_mode(entry));
   }
