@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <chrono>
 #include <csignal>
 #include <cstring>
 #include <string_view>
@@ -175,7 +176,7 @@ bool ShellCommand::reap() {
   if (is_terminating_ && (::kill(-pid_, 0) == 0 || signal_marked_processes(mark_, 0, pid_)))
     return false;
   if (from_.is_open()) drain();
-  ::kill(-pid_, SIGKILL);  // what it has left behind
+  if (!spares_background_ || result_.status != 0) ::kill(-pid_, SIGKILL);
   pid_ = -1;
   from_.close();
   const auto done = std::move(done_);
@@ -190,6 +191,11 @@ void ShellCommand::drain() {
     const std::size_t size = from_.read_some(asio::buffer(chunk_), error);
     if (!error && !take(size)) return;
   }
+}
+
+std::string unique_run_mark() {
+  return fmt::format("CANOPY_RUN={}-{}", ::getpid(),
+                     std::chrono::steady_clock::now().time_since_epoch().count());
 }
 
 std::string variable_name(std::string_view prefix, std::string_view key) {

@@ -46,6 +46,10 @@ class ShellCommand {
   // the shell may end before its children have cleaned up. That needs regular calls of reap().
   void terminate() noexcept;
 
+  // When the shell exits, the rest of its process group is killed. After this call, that does not
+  // happen if its status is 0.
+  void spare_background_on_success() noexcept { spares_background_ = true; }
+
   pid_t process_group() const noexcept { return pid_; }
 
   // A child has ended, maybe this one: true if so. done() is called then, which may
@@ -61,6 +65,7 @@ class ShellCommand {
   pid_t pid_ = -1;
   bool has_exited_ = false;  // the shell itself
   bool is_terminating_ = false;
+  bool spares_background_ = false;
   std::string mark_;
   std::size_t output_bytes_max_;
   std::string chunk_;
@@ -70,6 +75,8 @@ class ShellCommand {
   std::shared_ptr<void> alive_ = std::make_shared<char>();
 };
 
+// A mark that no other command has, not even an earlier run of the same one.
+std::string unique_run_mark();
 // The prefix, and the key in upper case with `_` for every character but letters and digits.
 std::string variable_name(std::string_view prefix, std::string_view key);
 // Removes the variables with this prefix: this program may itself be the command for a message.

@@ -27,6 +27,9 @@ class CommandQueue {
   void expect(const std::string& id);
   void add(const FileTransfer& transfer);
   void drop(const std::string& id);
+  // Cancels the running and waiting commands of earlier transfers of the activated names. They
+  // count as failed. A transfer that has further names gets another command for those alone.
+  void cancel_replaced_by(const FileTransfer& activation);
   // Collects a result, and starts the next command.
   void advance();
 
@@ -37,13 +40,15 @@ class CommandQueue {
  private:
   // A command may end on any thread, and after this object.
   struct Run {
-    std::string id;
+    FileTransfer transfer;
+    bool is_cancelled = false;  // its result does not count
     std::string problem;
     std::atomic<bool> is_reported = false;
     std::atomic<bool> has_ended = false;  // `problem` may be read
   };
 
   void set_pending(const std::string& id, bool is_pending);
+  void requeue_without(FileTransfer transfer, const Names& replaced);
   void start_next();
 
   Destination& destination_;

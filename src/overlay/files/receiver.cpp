@@ -255,6 +255,7 @@ void Receiver::on_installed(const Download& installed) {
   const Names names = installed.names();
   FileTransfer transfer = installed.status();
   transfer.names.assign(names.begin(), names.end());
+  if (installed.offer().back_to() != 0) commands_.cancel_replaced_by(transfer);
   commands_.add(transfer);
   if (commands_.size() > waiting_commands_max)
     stop({errc::limit, fmt::format("--exec is {} transfers behind", waiting_commands_max)});

@@ -1,8 +1,6 @@
 // file receive: installs a group's transfers in a directory, and runs a command after each.
 #include <filesystem>
 
-#include <unistd.h>
-
 #include "base/options/option_value.hpp"
 #include "canopy/files/daemon_env.hpp"
 #include "canopy/files/file_commands.hpp"
@@ -36,6 +34,7 @@ class FileReceiving {
       bar_.show("receiving", share_of(transfer.done_bytes, transfer));
     };
     if (given_.exec) options.command = std::bind_front(&FileReceiving::start_command, this);
+    options.cancel_command = std::bind_front(&FileReceiving::cancel_command, this);
     options.repair = !given_.no_repair;
     options.permissions = !given_.no_permissions;
     files::Receiver receiver(env_, files::open_destination(options, env_.here), options);
@@ -68,6 +67,7 @@ class FileReceiving {
 
  private:
   static constexpr std::size_t variable_bytes_max = 100'000;
+  static constexpr std::chrono::seconds kill_delay{2};  // after SIGTERM
 
   void print_event(const char* name, const boost::json::object& details) const {
     boost::json::object object{{"event", name}};
@@ -102,6 +102,14 @@ class FileReceiving {
 
   void reap_command() {
     if (running_ && running_->reap()) running_.reset();
+    if (running_ && env_.now() >= kill_at_) running_->kill();
+  }
+
+  void cancel_command(const FileTransfer& transfer) {
+    if (!running_) return;
+    complain(transfer.label + ": ending --exec, because another version has been activated");
+    kill_at_ = env_.now() + kill_delay;
+    running_->terminate();
   }
 
   void start_command(const FileTransfer& transfer, const CommandDone& done) {
@@ -114,15 +122,16 @@ class FileReceiving {
     const std::string names = fmt::to_string(fmt::join(transfer.names, "\n"));
     if (names.size() <= variable_bytes_max) variables["CANOPY_NAMES"] = names;
     const auto on_exit = [this, done, label = transfer.label](const ShellCommand::Result& result) {
-      if (result.status == 0) return done({});
+      const bool was_cancelled = std::exchange(kill_at_, never) != never;
+      if (result.status == 0 || was_cancelled) return done({});
       command_failed_ = true;
       const std::string problem = fmt::format("--exec exited with status {}", result.status);
       complain(label + ": " + problem);
       done(problem);
     };
     running_.emplace(context_.client.io(), (context_.json ? "exec >&2\n" : "") + *given_.exec,
-                     fmt::format("CANOPY_RUN={}-{}", ::getpid(), transfer.id), "", std::nullopt,
-                     on_exit, variables);
+                     unique_run_mark(), "", std::nullopt, on_exit, variables);
+    running_->spare_background_on_success();
   }
 
   Context& context_;
@@ -131,6 +140,7 @@ class FileReceiving {
   DaemonEnv env_;
   ProgressBar bar_;
   std::optional<ShellCommand> running_;
+  MonoTime kill_at_ = never;  // set while the running command is being cancelled
   bool joined_ = false;
   bool command_failed_ = false;
 };
@@ -173,7 +183,8 @@ GroupCommand::Run declare_file_receive(cli::Command command) {
       "synced. They replace files of the same name; nothing else is deleted without\n"
       "--allow-replace. An interrupted transfer resumes from DIR/.canopy-files.\n\n"
       "COMMAND gets CANOPY_INTO, CANOPY_NAMES (one name per line), CANOPY_PATH (of the first),\n"
-      "CANOPY_GROUP and CANOPY_TRANSFER in its environment.");
+      "CANOPY_GROUP and CANOPY_TRANSFER in its environment. If it succeeds, the processes that it\n"
+      "has started in the background keep running.");
   return [given](Context& context, const GroupCommand& group) {
     return FileReceiving(context, group, *given).run();
   };

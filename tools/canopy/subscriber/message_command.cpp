@@ -3,7 +3,6 @@
 #include <csignal>
 
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include "canopy/shell_command.hpp"
 #include "canopy/stop_signals.hpp"
@@ -47,12 +46,9 @@ void MessageCommand::watch_children() {
 int MessageCommand::run(const std::string& group, const control::Message& message,
                         const wire::Headers& headers, std::string_view payload,
                         const std::function<void()>& meanwhile) {
-  // Other subscribers may be running a command for the same message, so its id cannot be the mark.
-  const std::string mark = fmt::format("CANOPY_RUN={}-{}", ::getpid(),
-                                       std::chrono::steady_clock::now().time_since_epoch().count());
   int status = 0;
   ShellCommand child(
-      io_, command_, mark, payload, std::nullopt,
+      io_, command_, unique_run_mark(), payload, std::nullopt,
       [&status](const ShellCommand::Result& result) { status = result.status; },
       message_variables(group, message, headers));
   while (!child.reap()) {
