@@ -7,7 +7,9 @@ namespace canopy::files {
 namespace {
 
 constexpr std::size_t early_bytes_max = std::size_t{16} << 20;
+// One search covers the bytes of this many full blocks, in up to `check_blocks_max` smaller ones.
 constexpr std::uint64_t blocks_per_check = 64;
+constexpr std::uint64_t check_blocks_max = 512;
 
 // Parses a parcel, but leaves its blocks where they are. Protobuf would copy them. A block in any
 // but the usual encoding stays in the result.
@@ -109,8 +111,7 @@ void Assembly::start_batch() {
 
 void Assembly::finish(Arrival& arrival) {
   received_bytes_ += arrival.bytes;
-  for (const Piece& page : arrival.rest->pages())
-    if (!manifest_->add(page)) on_step_({errc::protocol, "a page of the manifest"});
+  if (!manifest_->add_all(*arrival.rest)) on_step_({errc::protocol, "a page of the manifest"});
   for (Piece& block : *arrival.rest->mutable_blocks()) {
     const std::size_t size = block.data().size() + piece_overhead;
     if (early_bytes_ < early_bytes_max &&
@@ -164,7 +165,11 @@ void Assembly::check_some() {
   if (!early_.empty()) store_early_blocks();
   while (checking_ < manifest_->hashed() && !checks_.is_full()) {
     const std::uint64_t first = checking_;
-    checking_ = std::min(manifest_->hashed(), first + blocks_per_check);
+    const std::uint64_t limit = std::min(manifest_->hashed(), first + check_blocks_max);
+    const Listing& listing = manifest_->listing();
+    for (std::uint64_t size = 0;
+         checking_ < limit && size < blocks_per_check * listing.block_bytes;)
+      size += listing.extent(checking_++).size;
     checks_.run(
         [first, end = checking_, store = Store{manifest_, staging_, tally_}] {
           store.staging->check(first, end, std::bind_front(&Store::mark, &store));

@@ -15,6 +15,16 @@ std::string signed_text(std::uint64_t index, std::string_view data) {
   return (std::to_string(index) + ':').append(data);
 }
 
+// It starts with a letter, and so cannot be taken for the text of one page.
+std::string signed_text(const Parcel& parcel) {
+  std::string text = "pages";
+  for (const Piece& page : parcel.pages()) {
+    text += view_of(sha256(signed_text(page.index(), page.data())));
+    text += view_of(sha256(page.signature()));
+  }
+  return text;
+}
+
 template <class Array>
 Array array_from(std::string_view bytes) {
   Array array{};
@@ -71,6 +81,7 @@ void Manifest::store_hints(std::string_view hints, std::uint64_t first, std::uin
 }
 
 void Manifest::append(std::string_view bytes, const SigningKey& key, std::string_view hints) {
+  key_ = key;
   store(bytes);
   const std::uint64_t blocks = (filled_ - std::min(filled_, offer_.listing_bytes())) / hash_bytes;
   store_hints(hints, std::exchange(hinted_, blocks), blocks);
@@ -79,14 +90,29 @@ void Manifest::append(std::string_view bytes, const SigningKey& key, std::string
   hashed_ = hashed_by(pages());
 }
 
-bool Manifest::add(const Piece& page) {
+void Manifest::sign_pages(Parcel& parcel) const {
+  if (key_ && parcel.pages_size() > 1)
+    parcel.set_pages_signature(key_->sign(signed_text(parcel)).data(), sizeof(Signature));
+}
+
+bool Manifest::is_signed(std::string_view text, std::string_view signature) const {
+  return signature.size() == sizeof(Signature) &&
+         verify(array_from<PublicKey>(offer_.public_key()), text, array_from<Signature>(signature));
+}
+
+bool Manifest::add_all(const Parcel& parcel) {
+  const bool is_verified = !complete() && !parcel.pages_signature().empty() &&
+                           is_signed(signed_text(parcel), parcel.pages_signature());
+  return std::ranges::all_of(parcel.pages(),
+                             [&](const Piece& page) { return add_page(page, is_verified); });
+}
+
+bool Manifest::add_page(const Piece& page, bool is_verified) {
   if (page.index() != pages() || complete()) return true;
-  const auto signature = array_from<Signature>(page.signature());
   if (page.data().size() != std::min(page_bytes_, size_ - filled_) ||
-      !verify(array_from<PublicKey>(offer_.public_key()), signed_text(pages(), page.data()),
-              signature))
+      !(is_verified || is_signed(signed_text(pages(), page.data()), page.signature())))
     return false;
-  signatures_.push_back(signature);
+  signatures_.push_back(array_from<Signature>(page.signature()));
   store(page.data());
   store_hints(page.hints(), hashed_, hashed_by(pages()));
   hashed_ = hashed_by(pages());

@@ -8,6 +8,7 @@
 #include <atomic>
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "base/ed25519.hpp"
 #include "overlay/files/listing.hpp"
@@ -30,7 +31,11 @@ class Manifest {
   void append(std::string_view bytes, const SigningKey& key, std::string_view hints = {});
   // For a receiver: ignores all pages but the next one. Returns false if that is forged. Throws
   // FileError if it completes a listing that is unsafe or contradicts the offer.
-  bool add(const Piece& page);
+  bool add(const Piece& page) { return add_page(page, false); }
+  // The same for each page of a parcel.
+  bool add_all(const Parcel& parcel);
+  // Signs a parcel's pages together, if this is the sender's manifest.
+  void sign_pages(Parcel& parcel) const;
 
   Piece page(std::uint64_t index) const;
   std::uint64_t pages() const noexcept { return signatures_.size(); }
@@ -51,6 +56,8 @@ class Manifest {
   std::string file_hash(std::size_t entry) const;  // equal for files with equal contents
 
  private:
+  bool add_page(const Piece& page, bool is_verified);
+  bool is_signed(std::string_view text, std::string_view signature) const;
   std::string_view page_data(std::uint64_t index) const;
   std::uint64_t hashed_by(std::uint64_t pages) const noexcept;
   void store(std::string_view bytes);
@@ -65,6 +72,7 @@ class Manifest {
   std::unique_ptr<char[]> hints_;
   std::size_t filled_ = 0;
   std::uint64_t hinted_ = 0;
+  std::optional<SigningKey> key_;  // only the sender has it
   std::vector<Signature> signatures_;
   std::atomic<std::uint64_t> hashed_ = 0;
   Listing listing_;

@@ -48,6 +48,7 @@ inline std::uint64_t add_pages(Parcel& parcel, ParcelRoom& room, const Manifest&
     if (!room.take(page.data().size() + page.hints().size())) break;
     *parcel.add_pages() = std::move(page);
   }
+  manifest.sign_pages(parcel);
   return first;
 }
 

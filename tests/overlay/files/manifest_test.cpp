@@ -108,6 +108,34 @@ TEST(FileManifest, OnlyTheSendersPagesAndBlocksAreStored) {
   }
 }
 
+TEST(FileManifest, AParcelsSignatureCoversItsPagesWithTheirOrderAndSignatures) {
+  MemorySource source(FileSet{{"a", std::string(100'000, 'a')}});
+  const SignedManifest sent(source);
+  Parcel whole;
+  for (std::uint64_t i = 0; i < sent.manifest->pages(); ++i)
+    *whole.add_pages() = sent.manifest->page(i);
+  sent.manifest->sign_pages(whole);
+  ASSERT_EQ(whole.pages_signature().size(), sizeof(Signature));
+  const auto pages_taken = [&](const std::function<void(Parcel&)>& change) {
+    Parcel parcel = whole;
+    change(parcel);
+    Manifest received(sent.offer);
+    const bool is_accepted = received.add_all(parcel);
+    EXPECT_EQ(is_accepted, received.complete());
+    return received.pages();
+  };
+  EXPECT_EQ(pages_taken([](Parcel&) {}), 4U);
+  EXPECT_EQ(pages_taken([](Parcel& p) { p.clear_pages_signature(); }), 4U);
+  EXPECT_EQ(pages_taken([](Parcel& p) { p.mutable_pages(2)->mutable_data()->at(5) ^= 1; }), 2U);
+  EXPECT_EQ(pages_taken([](Parcel& p) { p.mutable_pages(2)->mutable_signature()->at(5) ^= 1; }),
+            2U);
+  const auto renumber = [](Parcel& parcel) {
+    parcel.mutable_pages(1)->set_index(2);
+    parcel.mutable_pages(2)->set_index(1);
+  };
+  EXPECT_EQ(pages_taken(renumber), 1U);
+}
+
 TEST(FileManifest, MustHaveTheAnnouncedSize) {
   MemorySource source(FileSet{{"a", "larger than announced"}});
   SignedManifest sent(source);

@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t usual_block_bytes = std::size_t{64} << 10;
 constexpr std::uint64_t usual_blocks_max = std::uint64_t{1} << 20;
 constexpr std::uint64_t hash_job_bytes = std::uint64_t{2} << 20;
-constexpr std::uint64_t hash_job_blocks_max = 128;
+constexpr std::uint64_t hash_job_blocks_max = 2048;
 
 void describe_listing(Offer& offer, std::string_view encoded, std::size_t payload_bytes_max) {
   const std::size_t largest =
