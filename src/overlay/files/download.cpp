@@ -307,8 +307,6 @@ void Download::install(const Env::Task& installed) {
         *receipt.mutable_offer() = offer;
         receipt.mutable_offer()->set_stage(Offer::DELIVERED);
         receipt.mutable_offer()->set_content_hash(manifest->content_hash());
-        for (std::uint64_t i = 0; i < manifest->pages(); ++i)
-          *receipt.add_pages() = manifest->page(i);
         *warnings = staging->install(receipt);
       },
       lifetime_.guard([this, installed, warnings](const Problem& problem) {

@@ -56,7 +56,8 @@ class Staging {
   // Slow. Does some of the syncing ahead of install().
   virtual void write_back() const {}
   // Slow, and not beside parallel calls. Syncs the files, gives them their names, and stores the
-  // receipt. A failure leaves the earlier version. Returns warnings.
+  // receipt, to which it adds the manifest's pages. A failure leaves the earlier version. Returns
+  // warnings.
   virtual std::vector<std::string> install(const Receipt& receipt) = 0;
   // Slow. Frees the space.
   virtual void discard() = 0;

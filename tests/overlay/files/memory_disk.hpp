@@ -86,7 +86,9 @@ struct MemoryDestination final : Destination {
                                                          std::string(manifest->bytes()), partial};
       for (const auto& [name, data] : std::exchange(partial, {}))
         if (!skipped.contains(name)) disk.installed[name] = data;
-      disk.stored[listing.names_hash()] = receipt;
+      Receipt& written = disk.stored[listing.names_hash()] = receipt;
+      for (std::uint64_t i = 0; i < manifest->pages(); ++i)
+        *written.add_pages() = manifest->page(i);
       return {};
     }
     void discard() override { partial.clear(); }

@@ -19,6 +19,8 @@ constexpr std::size_t flush_bytes = std::size_t{2} << 20;
 constexpr std::uint64_t uncached_bytes_min = std::uint64_t{256} << 20;
 constexpr off_t cached_bytes = 16 << 20;
 
+constexpr int receipt_pages_per_write = 64;
+
 bool is_zero(std::string_view data) {
   return data.front() == '\0' && data.substr(1) == data.substr(0, data.size() - 1);
 }
@@ -95,8 +97,7 @@ class DiskStaging final : public Staging {
     // With the draft, a receiver that is interrupted from here on can finish without any other
     // host. An interrupted repair starts again from the receipt.
     const std::string draft = tree_.stem + (tree_.request.is_repair ? repair_suffix : draft_suffix);
-    state.write_file(draft, receipt.SerializeAsString(),
-                     tree_.syncs_singly() && tree_.plans.size() > 1);
+    write_receipt(state.open(draft, O_WRONLY | O_CREAT | O_TRUNC), receipt);
     tree_.finish_files();
     if (workspace.keep != 0) keep_files();
     std::vector<std::string> warnings = merge_into_place(tree_);
@@ -274,6 +275,18 @@ class DiskStaging final : public Staging {
     return (file != nullptr && shifts->try_shift(manifest_, block, *file, data)) ||
            index_.find(block, data, readers) ||
            (file != nullptr && shifts->search(manifest_, block, *file, data));
+  }
+
+  // Concatenated messages parse as one, so the pages need never be copied all at once.
+  void write_receipt(OpenFile file, Receipt part) const {
+    for (std::uint64_t page = 0, offset = 0; page < manifest_.pages(); part.Clear()) {
+      while (page < manifest_.pages() && part.pages_size() < receipt_pages_per_write)
+        *part.add_pages() = manifest_.page(page++);
+      const std::string bytes = part.SerializeAsString();
+      file.write(std::exchange(offset, offset + bytes.size()), bytes);
+    }
+    if (tree_.syncs_singly() && tree_.plans.size() > 1) file.sync();
+    file.close();
   }
 
   void keep_files() {
