@@ -23,7 +23,7 @@ class DiskSource final : public Source {
     check_patterns(options_.exclude);
     if (options_.paths.empty()) throw FileError("there is no path to send");
     for (const std::string& path : options_.paths) add_root(path);
-    for (const auto& [name, path] : roots_) list(name, path);
+    for (const auto& [name, path] : roots_) list(name, path, AT_FDCWD, path);
     if (stamps_.empty()) throw FileError("every path is excluded");
     const TreeOptions tree{options_.replace, has_unsafe_links_, options_.times, options_.sparse,
                            options_.exclude};
@@ -31,14 +31,16 @@ class DiskSource final : public Source {
   }
 
   BlockReader reader(const Listing& listing) const override {
-    const auto open = std::make_shared<std::pair<std::size_t, OpenFile>>(Entry::top, OpenFile());
-    return [this, &listing, open](std::uint64_t block, std::string& data) {
-      auto& [entry, file] = *open;
+    const auto cursor = std::make_shared<Cursor>();
+    return [this, &listing, cursor](std::uint64_t block, std::string& data) {
       const Extent extent = listing.extent(block);
-      if (extent.entry != entry) {
-        const std::string path = path_of(listing, extent.entry);
-        file = OpenFile(AT_FDCWD, path, O_RDONLY, path);
-        entry = extent.entry;
+      const std::size_t entry = extent.entry;
+      OpenFile& file = cursor->file;
+      if (entry != cursor->entry) {
+        const auto [directory, name] = locate(listing, entry, *cursor);
+        file = directory == AT_FDCWD ? OpenFile(directory, name, O_RDONLY, name)
+                                     : cursor->directory.open(name, O_RDONLY);
+        cursor->entry = entry;
       }
       file.read(extent.offset, extent.size, data);
       if (data.size() != extent.size || stamp_of(file.status()) != stamps_[entry])
@@ -47,15 +49,45 @@ class DiskSource final : public Source {
   }
 
   void confirm_unchanged(const Listing& listing) const override {
-    for (std::size_t i = 0; i < stamps_.size(); ++i) {
-      struct stat status {};
-      if (listing.entries[i].is_file() &&
-          (::lstat(path_of(listing, i).c_str(), &status) != 0 || stamp_of(status) != stamps_[i]))
-        throw_changed(listing, i);
-    }
+    Cursor cursor;
+    std::size_t i = 0;
+    attempt([&] {
+      while (i < stamps_.size() && is_unchanged(listing, i, cursor)) ++i;
+    });
+    if (i < stamps_.size()) throw_changed(listing, i);
   }
 
  private:
+  // The latest file and directory stay open, so the kernel need not walk a whole path each time.
+  struct Cursor {
+    std::size_t entry = Entry::top;
+    std::size_t parent = Entry::top;
+    OpenFile file;
+    OpenFile directory;
+  };
+
+  // Returns an entry's directory and name, as openat() takes them.
+  std::pair<int, const std::string&> locate(const Listing& listing, std::size_t index,
+                                            Cursor& cursor) const {
+    if (const auto real = real_paths_.find(index); real != real_paths_.end())
+      return {AT_FDCWD, real->second};
+    const Entry& entry = listing.entries[index];
+    if (entry.parent != cursor.parent) {
+      const std::string path = path_of(listing, entry.parent);
+      cursor.directory = OpenFile(AT_FDCWD, path, O_DIRECTORY | O_PATH, path);
+      cursor.parent = entry.parent;
+    }
+    return {cursor.directory.fd(), entry.name};
+  }
+
+  bool is_unchanged(const Listing& listing, std::size_t index, Cursor& cursor) const {
+    if (!listing.entries[index].is_file()) return true;
+    const auto [directory, name] = locate(listing, index, cursor);
+    struct stat status {};
+    return ::fstatat(directory, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+           stamp_of(status) == stamps_[index];
+  }
+
   static std::string resolved(const std::string& path) {
     std::error_code error;
     std::string real = std::filesystem::canonical(path, error);
@@ -73,28 +105,36 @@ class DiskSource final : public Source {
       throw FileError(fmt::format("two of the paths would both arrive as '{}'", name));
   }
 
-  // `listed` is its path in the transfer, and `path` the one on this disk.
-  void list(const std::string& listed, std::string path) {
+  // `listed` is its path in the transfer, and `given` the one on this disk. `name` is the latter
+  // relative to the directory `parent`.
+  void list(const std::string& listed, const std::string& given, int parent,
+            const std::string& name) {
     if (is_excluded(options_.exclude, listed, false)) return;
     struct stat status {};
-    if (::lstat(path.c_str(), &status) != 0) throw_errno("read", path);
+    if (::fstatat(parent, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
+      throw_errno("read", given);
     const bool is_followed = options_.copy_links && S_ISLNK(status.st_mode);
-    if (is_followed) path = resolved(path);
+    const std::string path = is_followed ? resolved(given) : given;
     if (is_followed && ::lstat(path.c_str(), &status) != 0) throw_errno("read", path);
     if (S_ISDIR(status.st_mode) && is_excluded(options_.exclude, listed, true)) return;
     if (stamps_.size() == entries_max)
       throw FileError(fmt::format("a transfer holds at most {} entries", entries_max));
     if (is_followed || branch_.empty()) real_paths_[stamps_.size()] = path;
     stamps_.push_back(stamp_of(status));
-    Listing::append(encoded_, describe_entry(listed.substr(listed.rfind('/') + 1), path, status));
+    Listing::append(encoded_, describe_entry(branch_.empty() ? listed : name, path, status));
     if (!S_ISDIR(status.st_mode) || branch_.size() == depth_max) return;
     if (std::ranges::count(branch_, path) != 0)
       throw FileError(fmt::format("'{}' is a link to a directory that contains it", listed));
     branch_.push_back(path);
-    const Names children = OpenFile(AT_FDCWD, path, O_DIRECTORY, path).list();
-    for (const std::string& child : children)
-      if (child != state_folder)
-        list(fmt::format("{}/{}", listed, child), fmt::format("{}/{}", path, child));
+    const OpenFile directory(AT_FDCWD, path, O_DIRECTORY, path);
+    std::string child_listed = listed + '/';
+    std::string child_path = path + '/';
+    for (const std::string& child : directory.list()) {
+      if (child == state_folder) continue;
+      child_listed.replace(listed.size() + 1, std::string::npos, child);
+      child_path.replace(path.size() + 1, std::string::npos, child);
+      list(child_listed, child_path, directory.fd(), child);
+    }
     branch_.pop_back();
   }
 
@@ -109,7 +149,9 @@ class DiskSource final : public Source {
       entry.set_modified_ns(static_cast<std::uint32_t>(status.st_mtim.tv_nsec));
     }
     if (S_ISREG(status.st_mode)) {
-      if (::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) != 0) throw_errno("read", path);
+      if (!looks_readable(status, user_) &&
+          ::faccessat(AT_FDCWD, path.c_str(), R_OK, AT_EACCESS) != 0)
+        throw_errno("read", path);
       entry.set_size(static_cast<std::uint64_t>(status.st_size));
     } else if (S_ISLNK(status.st_mode)) {
       entry.set_kind(ListedEntry::LINK);
@@ -134,6 +176,7 @@ class DiskSource final : public Source {
     throw FileError(fmt::format("'{}' changed while it was being sent", listing.path(index)));
   }
 
+  const uid_t user_ = ::geteuid();
   SendFilesOptions options_;
   std::map<std::string, std::string> roots_;       // real paths, by top-level name
   std::map<std::size_t, std::string> real_paths_;  // of those and of followed links, by entry

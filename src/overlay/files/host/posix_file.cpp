@@ -141,17 +141,19 @@ OpenFile OpenFile::open(const std::string& name, int flags, mode_t mode) const {
 OpenFile OpenFile::reopen() const { return {fd_, ".", O_DIRECTORY, path_}; }
 
 Names OpenFile::list() const {
+  Names names;
+  for_each_name([&](std::string_view name) { names.emplace(name); });
+  return names;
+}
+
+void OpenFile::for_each_name(const std::function<void(std::string_view)>& visit) const {
   OpenFile own = reopen();
   const std::unique_ptr<DIR, int (*)(DIR*)> stream(::fdopendir(own.fd_), ::closedir);
   if (!stream) throw_errno("list", path_);
   own.fd_ = -1;
-  Names names;
   for (errno = 0; const dirent* entry = ::readdir(stream.get()); errno = 0)
-    names.emplace(entry->d_name);
+    if (const std::string_view name = entry->d_name; name != "." && name != "..") visit(name);
   if (errno != 0) throw_errno("list", path_);
-  names.erase(".");
-  names.erase("..");
-  return names;
 }
 
 std::optional<struct stat> OpenFile::find(const std::string& name) const {
@@ -259,6 +261,11 @@ std::uint64_t stamp_of(const struct stat& status) {
                           status.st_ctim.tv_sec, status.st_ctim.tv_nsec})
     stamp = mix64(stamp) + static_cast<std::uint64_t>(part);
   return stamp;
+}
+
+bool looks_readable(const struct stat& status, uid_t user) {
+  const mode_t needed = status.st_uid == user ? 0400 : 0044;
+  return (status.st_mode & needed) == needed;
 }
 
 bool has_kind(const struct stat& status, const Entry& entry) {

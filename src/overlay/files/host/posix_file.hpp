@@ -46,6 +46,8 @@ class OpenFile {
   // Nothing if a part of the relative path is missing, or is not a directory.
   std::optional<OpenFile> open_below(const std::filesystem::path& path) const;
   Names list() const;
+  // The same names in no order, without holding them in memory.
+  void for_each_name(const std::function<void(std::string_view)>& visit) const;
   std::optional<struct stat> find(const std::string& name) const;
   // Empty if it is no link.
   std::string link_target(const std::string& name) const;
@@ -75,6 +77,9 @@ inline constexpr std::size_t walk_depth_max = 400;
 
 // Changes whenever a file is written, linked or replaced.
 std::uint64_t stamp_of(const struct stat& status);
+// Whether the mode alone shows that the user may read a file, which saves asking the kernel.
+// Opening it can still fail.
+bool looks_readable(const struct stat& status, uid_t user);
 bool has_kind(const struct stat& status, const Entry& entry);
 // Nothing if the file system or the file has no such extended attribute.
 std::string read_attribute(const OpenFile& file, const char* name);

@@ -42,6 +42,14 @@ std::pair<std::optional<gid_t>, std::string> heritage_of(const OpenFile& directo
           read_attribute(directory, "system.posix_acl_default")};
 }
 
+// `siblings` are entries of one directory, in the listing's order.
+auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings,
+                std::string_view name) {
+  const auto name_of = [&](std::size_t i) -> std::string_view { return listing.entries[i].name; };
+  const auto found = std::ranges::lower_bound(siblings, name, {}, name_of);
+  return found != siblings.end() && name_of(*found) == name ? found : siblings.end();
+}
+
 // Partial entries are created only once, so one that exists has been created under another name.
 [[noreturn]] void throw_creation_error(const std::string& path) {
   if (errno != EEXIST) throw_errno("create", path);
@@ -100,17 +108,30 @@ void StagedTree::check_link(std::size_t index) const {
 
 void StagedTree::examine(EntryTree& installed, std::size_t directory) {
   const std::vector<std::size_t> children = listing.children(directory);
-  Names present;
-  const bool is_listed = !attempt([&] { present = installed.directory(directory).list(); });
+  std::vector<bool> present(children.size());
+  const bool is_listed = !attempt([&] {
+    installed.directory(directory).for_each_name([&](std::string_view name) {
+      const auto child = find_named(listing, children, name);
+      if (child != children.end()) present[child - children.begin()] = true;
+    });
+  });
   bool has_alias = false;
-  for (const std::size_t index : children) {
+  for (std::size_t i = 0; i < children.size(); ++i) {
+    const std::size_t index = children[i];
     if (plans[index].skipped) continue;
     examine_entry(installed, index);
-    has_alias |= is_listed && plans[index].exists && !present.contains(listing.entries[index].name);
+    has_alias |= is_listed && plans[index].exists && !present[i];
     if (plans[index].exists && listing.entries[index].is_directory()) examine(installed, index);
   }
   // Where two names can mean one file, staging them all shows whether two of these do.
-  for (const std::size_t index : children) plans[index].identical &= !has_alias;
+  bool looks_unchanged = true;
+  for (const std::size_t index : children) {
+    Plan& plan = plans[index];
+    if (has_alias) plan.identical = plan.deferred = false;
+    looks_unchanged &= plan.skipped || plan.identical || plan.deferred;
+  }
+  if (directory != Entry::top && !plans[directory].swapped && !plans[directory].is_mount)
+    plans[directory].deferred = looks_unchanged;
 }
 
 void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
@@ -130,8 +151,8 @@ void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
   Plan& plan = plans[index];
   const OpenFile& parent = installed.parent(index);
   const int access = entry.is_file() ? R_OK : R_OK | X_OK | (plan.swapped ? 0 : W_OK);
-  plan.exists =
-      entry.is_link() || ::faccessat(parent.fd(), entry.name.c_str(), access, AT_EACCESS) == 0;
+  plan.exists = entry.is_link() || (entry.size != 0 && looks_readable(*status, user_)) ||
+                ::faccessat(parent.fd(), entry.name.c_str(), access, AT_EACCESS) == 0;
   if (!plan.exists && entry.is_directory()) refuse("is not writable");
   plan.is_mount = plan.exists && entry.is_directory() && parent.has_mount_at(entry.name);
   plan.identical = plan.exists && entry.is_file() && std::cmp_equal(status->st_size, entry.size) &&
@@ -164,22 +185,23 @@ OpenFile StagedTree::make_directory(const OpenFile& parent, const std::string& n
 // Creates the directories, and removes what belongs to another version.
 void StagedTree::adopt(EntryTree& installed, EntryTree& partial, std::size_t directory,
                        std::size_t mount) {
-  std::map<std::string, std::size_t> wanted;
-  for (const std::size_t index : listing.children(directory))
-    if (!plans[index].skipped) wanted.emplace(listing.entries[index].name, index);
+  std::vector<std::size_t> wanted = listing.children(directory);
+  std::erase_if(wanted, [&](std::size_t index) { return plans[index].skipped; });
   const Names leftovers = partial.directory(directory).list();
   for (const std::string& name : leftovers) {
-    const auto found = wanted.find(name);
-    if (found == wanted.end() || plans[found->second].is_mount ||
-        !(listing.entries[found->second].is_directory() ||
-          adopt_file(partial, found->second, mount)))
+    const auto found = find_named(listing, wanted, name);
+    if (found == wanted.end() || plans[*found].is_mount ||
+        !(listing.entries[*found].is_directory() || adopt_file(partial, *found, mount)))
       partial.directory(directory).remove(name);
+    else
+      plans[*found].deferred = false;
   }
-  for (const auto& [name, index] : wanted) {
+  for (const std::size_t index : wanted) {
     const Entry& entry = listing.entries[index];
+    const std::string& name = entry.name;
     const Plan& plan = plans[index];
     if (!plan.identical && !plan.resumed) needed_[mount] += entry.size;
-    if (!entry.is_directory()) continue;
+    if (!entry.is_directory() || plan.deferred) continue;
     const OpenFile* counterpart = plan.exists ? &installed.directory(index) : nullptr;
     if (plan.is_mount && counterpart != nullptr) {
       const OpenFile folder = workspace->open_graft(stem, *counterpart, listing.path(index));
@@ -192,6 +214,17 @@ void StagedTree::adopt(EntryTree& installed, EntryTree& partial, std::size_t dir
     }
     adopt(installed, partial, index, plan.is_mount ? index : mount);
   }
+}
+
+void StagedTree::create_deferred(EntryTree& partial, std::size_t directory) {
+  if (directory == Entry::top || !plans[directory].deferred) return;
+  const Entry& entry = listing.entries[directory];
+  create_deferred(partial, entry.parent);
+  EntryTree installed = open_installed();
+  const OpenFile* counterpart = nullptr;  // somebody may have deleted it
+  attempt([&] { counterpart = &installed.directory(directory); });
+  make_directory(partial.parent(directory), entry.name, false, counterpart, installed_mode(entry));
+  plans[directory].deferred = false;
 }
 
 // A file with further names may be an installed one, which must not be written.
@@ -231,6 +264,10 @@ void StagedTree::check_space() {
 const OpenFile& StagedTree::create_file(EntryTree& partial, std::size_t index) {
   const Entry& entry = listing.entries[index];
   const mode_t mode = installed_mode(entry) | 0200;
+  {
+    const std::lock_guard lock(deferred_mutex_);
+    create_deferred(partial, entry.parent);
+  }
   const OpenFile* file = nullptr;
   if (const Problem problem =
           attempt([&] { file = &partial.file(index, O_RDWR | O_CREAT | O_EXCL, mode); })) {
@@ -274,6 +311,8 @@ void StagedTree::finish_files() {
   EntryTree partial = open_partial();
   for (std::size_t i = 0; i < plans.size(); ++i) {
     const Entry& entry = listing.entries[i];
+    // A directory that has been deleted meanwhile is installed from the partial tree.
+    if (plans[i].deferred && attempt([&] { installed.directory(i); })) create_deferred(partial, i);
     if (plans[i].skipped || entry.is_directory()) continue;
     if (plans[i].identical) {
       confirm_identical(installed, i);
@@ -310,7 +349,8 @@ bool StagedTree::set_attributes(const OpenFile& directory, std::size_t index) co
 void StagedTree::finish_directories(bool swapped) const {
   EntryTree partial = open_partial();
   for (std::size_t i = 0; i < plans.size(); ++i) {
-    if (plans[i].skipped || plans[i].swapped != swapped || !listing.entries[i].is_directory())
+    if (plans[i].skipped || plans[i].deferred || plans[i].swapped != swapped ||
+        !listing.entries[i].is_directory())
       continue;
     if (!set_attributes(partial.directory(i), i))
       throw_errno("set the mode (which --no-perms skips) or the time of", listing.path(i));

@@ -5,6 +5,10 @@
 // belongs on a mount below the destination is staged on that mount.
 #pragma once
 
+#include <mutex>
+
+#include <unistd.h>
+
 #include "overlay/files/host/workspace.hpp"
 #include "overlay/files/storage.hpp"
 
@@ -20,6 +24,7 @@ class StagedTree {
     bool identical = false;  // that file is, as far as it has been compared
     bool staged = false;     // a partial file exists
     bool resumed = false;    // and is from an earlier attempt
+    bool deferred = false;   // its partial directory is created only if a file in it differs
     std::uint64_t stamp = 0;
   };
 
@@ -56,10 +61,13 @@ class StagedTree {
   OpenFile make_directory(const OpenFile& parent, const std::string& name, bool is_left_over,
                           const OpenFile* counterpart, mode_t mode) const;
   void adopt(EntryTree& installed, EntryTree& partial, std::size_t directory, std::size_t mount);
+  void create_deferred(EntryTree& partial, std::size_t directory);
   bool adopt_file(EntryTree& partial, std::size_t index, std::size_t mount);
   void check_space();
   void set_time(const OpenFile& parent, std::size_t index) const;
 
+  const uid_t user_ = ::geteuid();
+  std::mutex deferred_mutex_;  // guards Plan::deferred while files are created
   OpenFile root_;
   EntryTree::Grafts grafts_;
   std::map<std::size_t, std::uint64_t> needed_;  // bytes, by the entry of the mount

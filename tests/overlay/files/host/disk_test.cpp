@@ -60,6 +60,35 @@ TEST_F(FileDisk, AnotherVersionReusesPartialFilesAndLeavesNothingOfTheRest) {
   EXPECT_FALSE(fs::exists(root / "into/tree/vanishes"));
 }
 
+TEST_F(FileDisk, OnlyTheDirectoriesAboveAChangeAreStaged) {
+  for (const std::string side : {"tree/", "into/tree/"}) {
+    put(side + "a/b/file", side.substr(0, 4));
+    put(side + "unchanged/file", "same");
+    fs::create_directories(root / side / "deleted/meanwhile");
+  }
+  fs::permissions(root / "tree/unchanged", fs::perms::owner_all);
+  EXPECT_EQ(stage(), 1U);
+  for (const auto& staged : fs::recursive_directory_iterator(root / "into" / state_folder))
+    EXPECT_NE(staged.path().filename(), "unchanged");
+  EXPECT_EQ(stage(), 0U);
+  fs::remove_all(root / "into/tree/deleted");
+  staging->install({});
+  EXPECT_EQ(get("into/tree/a/b/file"), "tree");
+  EXPECT_EQ(fs::status(root / "into/tree/unchanged").permissions(), fs::perms::owner_all);
+  EXPECT_TRUE(fs::is_directory(root / "into/tree/deleted/meanwhile"));
+}
+
+TEST_F(FileDisk, ALongReceiptHoldsEveryPage) {
+  put("tree/file", std::string(3'000'000, 'x'));
+  stage();
+  staging->install({});
+  const SignedManifest sent(*open_source({.paths = {root / "tree"}}));
+  Manifest restored(sent.offer);
+  const Receipt receipt = destination->receipts().at(0);
+  for (const Piece& page : receipt.pages()) EXPECT_TRUE(restored.add(page));
+  EXPECT_EQ(restored.content_hash(), sent.offer.content_hash());
+}
+
 TEST_F(FileDisk, ExistingLinksAreReplacedAndNotWrittenThrough) {
   put("outside", "old");
   put("into/tree/own", "stays");
