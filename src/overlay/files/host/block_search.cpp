@@ -4,8 +4,10 @@
 #include <cstring>
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #include "base/text.hpp"
+#include "overlay/files/catalog.hpp"
 
 namespace canopy::files {
 namespace {
@@ -19,7 +21,7 @@ constexpr std::int64_t reach_min = 256 << 10;
 constexpr std::int64_t reach_max = 64 << 20;
 constexpr std::int64_t scan_bytes = 1 << 20;
 
-std::uint64_t key_of(const Sha256& hash) {
+std::uint64_t key_of(std::string_view hash) {
   std::uint64_t key = 0;
   std::memcpy(&key, hash.data(), sizeof(key));
   return key;
@@ -56,9 +58,22 @@ void BlockIndex::add(std::shared_ptr<const Manifest> version) {
   const Listing& listing = version->listing();
   weight_ += listing.blocks + 8 * listing.entries.size();
   for (std::uint32_t block = 0; block < listing.blocks; ++block)
-    places_.push_back(
-        {key_of(version->hash(block)), static_cast<std::uint32_t>(versions_.size()), block});
+    places_.push_back({key_of(view_of(version->hash(block))),
+                       static_cast<std::uint32_t>(versions_.size()), block});
   versions_.push_back(std::move(version));
+}
+
+void BlockIndex::add_kept(const Offer& version, std::set<Sha256>& indexed) {
+  weight_ += version.blocks() + 8 * version.files();
+  workspace_.kept.for_each_file(version, [&](std::string_view hashes) {
+    if (hashes.size() == sizeof(Sha256)) return;
+    const Sha256 file = sha256(hashes);
+    if (!indexed.insert(file).second) return;
+    for (std::uint32_t block = 0; block < hashes.size() / sizeof(Sha256); ++block)
+      kept_places_.push_back({key_of(hashes.substr(block * sizeof(Sha256))),
+                              static_cast<std::uint32_t>(kept_files_.size()), block});
+    kept_files_.push_back({file, version.block_bytes()});
+  });
 }
 
 void BlockIndex::build() {
@@ -80,13 +95,16 @@ void BlockIndex::build() {
                : 1;
   };
   std::ranges::stable_sort(candidates, {}, distance);
+  std::set<Sha256> indexed;
   for (const Candidate& each : candidates) {
     if ((distance(each) != 0 && weight_ >= index_weight_max) ||
         (distance(each) == 2 && own.bytes() < indexed_bytes_min))
       break;
-    attempt([&] { add(each.loaded ? each.loaded : workspace_.kept.load(each.offer)); });
+    attempt([&] { each.loaded ? add(each.loaded) : add_kept(each.offer, indexed); });
   }
   std::ranges::stable_sort(places_, {}, &Place::key);
+  std::ranges::stable_sort(kept_places_, {}, &Place::key);
+  attempt([&] { kept_folder_ = workspace_.kept.open_files(); });
   const std::string stem = to_hex(own.names_hash());
   if (!workspace_.state().find(stem + draft_suffix)) return;
   for (const std::string& name : workspace_.retired().list())
@@ -104,18 +122,47 @@ bool BlockIndex::find(std::uint64_t block, std::string& data, Readers& readers) 
                           workspace_.retired().open(interrupted_[i], O_DIRECTORY));
     if (readers.at(key).read(block, data)) return true;
   }
-  if (places_.empty()) return false;
+  return find_installed(block, data, readers) || find_kept(block, data);
+}
+
+bool BlockIndex::find_kept(std::uint64_t block, std::string& data) const {
+  if (!kept_folder_) return false;
+  const Manifest& manifest = *request_.manifest;
   const Sha256 hash = manifest.hash(block);
-  auto place = std::ranges::lower_bound(places_, key_of(hash), {}, &Place::key);
-  const auto end = std::ranges::upper_bound(places_, key_of(hash), {}, &Place::key);
+  const std::uint64_t key = key_of(view_of(hash));
+  const auto has_it = [&, &folder = *kept_folder_](const KeptFile& file, std::uint64_t index) {
+    const std::string name = to_hex(view_of(file.hash));
+    const auto status = folder.find(name);
+    if (!status) return false;
+    const OpenFile copy = folder.open(name, O_RDONLY);
+    const auto size = std::min<std::size_t>(file.block_bytes, status->st_size);
+    if (attempt([&] { copy.read(index * file.block_bytes, size, data); })) data.clear();
+    if (manifest.matches(block, data)) return true;
+    // The next version with this file stores a damaged one again.
+    if (key_of(view_of(sha256(data))) != key) ::unlinkat(folder.fd(), name.c_str(), 0);
+    return false;
+  };
+  auto place = std::ranges::lower_bound(kept_places_, key, {}, &Place::key);
+  const auto end = std::ranges::upper_bound(kept_places_, key, {}, &Place::key);
   for (int tried = 0; place != end && tried < candidates_max; ++tried) {
-    const Manifest& version = *versions_[place->version];
-    if (!readers.contains(place->version))
-      readers.try_emplace(place->version, version, workspace_.kept.open_files(),
+    if (has_it(kept_files_[place->source], place->block)) return true;
+    place = std::ranges::upper_bound(place, end, place->source, {}, &Place::source);
+  }
+  return has_it({sha256(view_of(hash)), block_bytes_max}, 0);
+}
+
+bool BlockIndex::find_installed(std::uint64_t block, std::string& data, Readers& readers) const {
+  const Sha256 hash = request_.manifest->hash(block);
+  auto place = std::ranges::lower_bound(places_, key_of(view_of(hash)), {}, &Place::key);
+  const auto end = std::ranges::upper_bound(places_, key_of(view_of(hash)), {}, &Place::key);
+  for (int tried = 0; place != end && tried < candidates_max; ++tried) {
+    const Manifest& version = *versions_[place->source];
+    if (!readers.contains(place->source))
+      readers.try_emplace(place->source, version, workspace_.kept.open_files(),
                           workspace_.open_root());
-    if (version.hash(place->block) == hash && readers.at(place->version).read(place->block, data))
+    if (version.hash(place->block) == hash && readers.at(place->source).read(place->block, data))
       return true;
-    place = std::ranges::upper_bound(place, end, place->version, {}, &Place::version);
+    place = std::ranges::upper_bound(place, end, place->source, {}, &Place::source);
   }
   return false;
 }

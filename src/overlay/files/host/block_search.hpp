@@ -22,19 +22,29 @@ class BlockIndex {
 
  private:
   struct Place {
-    std::uint64_t key;  // the start of the hash
-    std::uint32_t version;
-    std::uint32_t block;
+    std::uint64_t key;     // the start of the hash
+    std::uint32_t source;  // an installed version, or a kept file
+    std::uint32_t block;   // in that
+  };
+  struct KeptFile {
+    Sha256 hash;
+    std::uint32_t block_bytes;
   };
 
   void build();
   void add(std::shared_ptr<const Manifest> version);
+  void add_kept(const Offer& version, std::set<Sha256>& indexed);
+  bool find_installed(std::uint64_t block, std::string& data, Readers& readers) const;
+  bool find_kept(std::uint64_t block, std::string& data) const;
 
   const Workspace& workspace_;
   const StagingRequest& request_;
   std::once_flag built_;
   std::vector<std::shared_ptr<const Manifest>> versions_;
   std::vector<Place> places_;  // sorted by key
+  std::optional<OpenFile> kept_folder_;
+  std::vector<KeptFile> kept_files_;  // of several blocks; the others are found by their names
+  std::vector<Place> kept_places_;    // sorted by key
   std::size_t weight_ = 0;
   std::vector<std::string> interrupted_;  // retired trees that may be this very version
 };

@@ -1,8 +1,12 @@
 #include "overlay/files/host/kept_versions.hpp"
 
+#include <algorithm>
+#include <charconv>
+
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/codec/bytes.hpp"
 #include "base/text.hpp"
 #include "overlay/files/catalog.hpp"
 
@@ -18,6 +22,50 @@ constexpr const char* unfinished_name = "unfinished";
 void commit_unfinished(const OpenFile& folder, const std::string& name) {
   if (!folder.rename(unfinished_name, folder, name)) throw_errno("write to", folder.path());
 }
+
+[[noreturn]] void throw_damaged_manifest(const OpenFile& file) {
+  throw FileError("'" + file.path() + "' is damaged");
+}
+
+// Reads a file forwards through a small buffer. A result is valid until the next call.
+class WindowReader {
+ public:
+  WindowReader(const OpenFile& file, std::uint64_t offset) : file_(file), offset_(offset) {}
+
+  std::string_view take(std::size_t size) {
+    const std::string_view bytes = peek(size);
+    rest_.remove_prefix(size);
+    offset_ += size;
+    return bytes;
+  }
+
+  // Reads a length and as many bytes, which must lie before the offset `end`.
+  std::string_view text(std::uint64_t end) {
+    queue::ByteReader in(peek(length_bytes_max));
+    const std::uint64_t size = in.varint();
+    take(length_bytes_max - in.rest().size());
+    if (offset_ + size > end) throw_damaged_manifest(file_);
+    return take(size);
+  }
+
+ private:
+  static constexpr std::size_t window_bytes = std::size_t{256} << 10;
+  static constexpr std::size_t length_bytes_max = 5;
+
+  std::string_view peek(std::size_t size) {
+    if (rest_.size() < size) {
+      file_.read(offset_, std::max(size, window_bytes), window_);
+      rest_ = window_;
+    }
+    if (rest_.size() < size) throw_damaged_manifest(file_);
+    return rest_.substr(0, size);
+  }
+
+  const OpenFile& file_;
+  std::uint64_t offset_;
+  std::string window_;
+  std::string_view rest_;
+};
 
 }  // namespace
 
@@ -44,6 +92,24 @@ std::shared_ptr<const Manifest> KeptVersions::load(const Offer& version) const {
   return std::make_shared<Manifest>(
       version, state_.open(kept_folder, O_DIRECTORY)
                    .read_file(to_hex(version.content_hash()) + manifest_suffix));
+}
+
+void KeptVersions::for_each_file(const Offer& version,
+                                 const std::function<void(std::string_view)>& visit) const {
+  const OpenFile file = open_manifest(version.content_hash());
+  WindowReader listing(file, 0);
+  WindowReader hashes(file, version.listing_bytes());
+  ListedEntry entry;
+  std::uint64_t blocks_left = version.blocks();
+  while (blocks_left != 0) {
+    const std::string_view text = listing.text(version.listing_bytes());
+    const bool is_entry =
+        !text.empty() && entry.ParseFromArray(text.data(), static_cast<int>(text.size()));
+    const std::uint64_t blocks = (entry.size() + version.block_bytes() - 1) / version.block_bytes();
+    if (!is_entry || blocks > blocks_left) throw_damaged_manifest(file);
+    blocks_left -= blocks;
+    if (blocks != 0) visit(hashes.take(blocks * sizeof(Sha256)));
+  }
 }
 
 std::optional<OpenFile> KeptVersions::open_files() const {
@@ -100,14 +166,28 @@ void KeptVersions::drop_if(const std::function<bool(const Offer&, std::size_t)>&
       folder.remove(to_hex(version.content_hash()) + suffix);
   }
   if (!may_have_orphans_) return;
-  Names orphans = files->list();
-  for (const Offer& version : remaining) {
-    const auto manifest = load(version);
-    for (std::size_t i = 0; i < manifest->listing().entries.size(); ++i)
-      orphans.erase(file_name(*manifest, i));
-  }
-  for (const std::string& name : orphans) files->remove(name);
+  remove_orphans(*files, remaining);
   may_have_orphans_ = false;
+}
+
+// Files are compared by the first 64 bits of their names, so a collision could only spare one.
+void KeptVersions::remove_orphans(const OpenFile& files, const std::vector<Offer>& versions) const {
+  std::vector<std::uint64_t> used;  // sorted
+  for (const Offer& version : versions) {
+    const auto known = std::ssize(used);
+    for_each_file(version, [&](std::string_view hashes) {
+      used.push_back(queue::ByteReader(view_of(sha256(hashes))).u64());
+    });
+    std::sort(used.begin() + known, used.end());
+    std::inplace_merge(used.begin(), used.begin() + known, used.end());
+    used.erase(std::unique(used.begin(), used.end()), used.end());
+  }
+  files.for_each_name([&](std::string_view name) {
+    const std::string_view digits = name.substr(0, 2 * sizeof(std::uint64_t));
+    std::uint64_t key = 0;
+    std::from_chars(digits.data(), digits.data() + digits.size(), key, 16);
+    if (!std::ranges::binary_search(used, key)) files.remove(std::string(name));
+  });
 }
 
 bool StoredBlocks::read(std::uint64_t block, std::string& data) {

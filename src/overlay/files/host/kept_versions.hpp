@@ -20,6 +20,10 @@ class KeptVersions {
   std::vector<Offer> list() const;  // newest first
   OpenFile open_manifest(const std::string& content_hash) const;
   std::shared_ptr<const Manifest> load(const Offer& version) const;
+  // Gives the concatenated block hashes of each file that has any. It needs far less memory than
+  // a Manifest.
+  void for_each_file(const Offer& version,
+                     const std::function<void(std::string_view)>& visit) const;
   // Nothing if no version has been kept.
   std::optional<OpenFile> open_files() const;
   static std::string file_name(const Manifest& manifest, std::size_t entry);
@@ -31,6 +35,8 @@ class KeptVersions {
   void drop_if(const std::function<bool(const Offer&, std::size_t newer)>& is_unwanted);
 
  private:
+  void remove_orphans(const OpenFile& files, const std::vector<Offer>& versions) const;
+
   const OpenFile& state_;
   bool may_have_orphans_ = true;  // files of no version
 };
