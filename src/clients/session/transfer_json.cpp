@@ -4,6 +4,17 @@
 #include <boost/json/value.hpp>
 
 namespace canopy::clients {
+namespace {
+
+boost::json::object with_warnings(boost::json::object object,
+                                  const std::vector<std::string>& warnings, EscapeText escape) {
+  boost::json::array texts;
+  for (const std::string& warning : warnings) texts.emplace_back(escape(warning));
+  if (!texts.empty()) object["warnings"] = std::move(texts);
+  return object;
+}
+
+}  // namespace
 
 boost::json::object transfer_json(const FileTransfer& transfer, EscapeText escape,
                                   bool all_commands) {
@@ -33,7 +44,7 @@ boost::json::object transfer_json(const FileTransfer& transfer, EscapeText escap
                                           {"path", escape(change.path)},
                                           {"bytes", change.bytes}});
   if (!changes.empty()) object["changes"] = std::move(changes);
-  return object;
+  return with_warnings(std::move(object), transfer.warnings, escape);
 }
 
 boost::json::object file_status_json(const FileStatus& found, EscapeText escape,
@@ -46,11 +57,12 @@ boost::json::object file_status_json(const FileStatus& found, EscapeText escape,
   };
   boost::json::array hosts;
   for (const std::string& host : found.hosts) hosts.emplace_back(escape(host));
-  return {{"complete", found.all_answered},
-          {"current", found.current},
-          {"hosts", std::move(hosts)},
-          {"transfers", rows_of(found.transfers)},
-          {"versions", rows_of(found.versions)}};
+  return with_warnings({{"complete", found.all_answered},
+                        {"current", found.current},
+                        {"hosts", std::move(hosts)},
+                        {"transfers", rows_of(found.transfers)},
+                        {"versions", rows_of(found.versions)}},
+                       found.warnings, escape);
 }
 
 }  // namespace canopy::clients

@@ -136,6 +136,7 @@ void Assembly::end_step(const Problem& problem) {
 
 void Assembly::attach(std::shared_ptr<Staging> staging) {
   staging_ = std::move(staging);
+  checking_ = checked_ = 0;
   tally_ = std::make_shared<Tally>();
   tally_->have = std::vector<std::atomic<bool>>(manifest_->listing().blocks);
 }

@@ -40,6 +40,7 @@ class Assembly {
   bool has_all() const noexcept { return checked_all() && bytes() == manifest_->listing().bytes; }
   // Whether it has all, and nothing is using the staging.
   bool is_finished() const noexcept { return has_all() && parcels_.is_idle() && !may_have_lost_; }
+  bool is_idle() const noexcept { return parcels_.is_idle() && checks_.is_idle(); }
   std::uint64_t bytes() const noexcept { return tally_->bytes; }
   std::uint64_t received_bytes() const noexcept { return received_bytes_; }
 

@@ -79,7 +79,9 @@ void Auditor::start_job() {
         const std::uint64_t end = std::min(listing.blocks, *first + blocks_per_audit_job);
         std::string data;
         for (std::uint64_t block = *first; block < end; ++block)
-          if (!listing.is_below(listing.extent(block).entry, item.skipped)) read(block, data);
+          if (const std::size_t entry = listing.extent(block).entry;
+              !listing.entries[entry].unchecked && !listing.is_below(entry, item.skipped))
+            read(block, data);
       },
       [this](const Problem& problem) {
         if (problem_.empty()) problem_ = problem.text;

@@ -17,16 +17,66 @@ constexpr std::uint64_t listing_bytes_max = std::uint64_t{256} << 20;
 // The best of these is nearer to this peer than to any other in 97 % of rings of 400.
 constexpr std::uint32_t suffix_candidates = 16'384;
 
-// Returns whether `known` has changed its stage.
-bool update(Offer& known, const Offer& heard) {
-  if (known.content_hash().empty()) known.set_content_hash(heard.content_hash());
-  if (heard.stage() <= known.stage()) return false;
-  known.set_stage(heard.stage());
-  known.set_problem(heard.problem());
-  return true;
+constexpr std::size_t untagged_offer_bytes_max = 2048;
+constexpr std::size_t earlier_of_same_names_max = 64;
+
+bool has_valid_tags(const std::string& tags) {
+  return tags.size() % name_tag_bytes == 0 && tags.size() <= tagged_names_max * name_tag_bytes;
+}
+
+Offer* find_copy(std::vector<Offer>& sorted, const Offer& offer) {
+  const auto found = std::ranges::lower_bound(sorted, offer, is_newer);
+  return found != sorted.end() && found->public_key() == offer.public_key() ? &*found : nullptr;
+}
+
+using OfferList = google::protobuf::RepeatedPtrField<Offer>;
+
+// Version 0.4.0 reads only `first`, which has a large offer without its tags.
+void split_offers(const std::vector<Offer>& all, OfferList& first, OfferList& more) {
+  for (const Offer& offer : all) {
+    const bool is_large = offer.ByteSizeLong() > untagged_offer_bytes_max;
+    const bool has_room = std::cmp_less(first.size(), recent_offers_max);
+    if (is_large || !has_room) *more.Add() = offer;
+    if (!has_room) continue;
+    Offer& added = *first.Add() = offer;
+    if (!is_large) continue;
+    added.clear_name_tags();
+    added.clear_tree_tags();
+    added.clear_withdrawn_tags();
+  }
+}
+
+// Undoes that.
+std::vector<Offer> join_offers(OfferList& first, const OfferList& more) {
+  std::vector<Offer> all(more.begin(), more.end());
+  all.insert(all.end(), first.begin(), first.end());
+  std::ranges::stable_sort(all, is_newer);
+  all.erase(std::ranges::unique(all, {}, &Offer::public_key).begin(), all.end());
+  first.Assign(all.begin(), all.end());
+  return all;
 }
 
 }  // namespace
+
+bool update(Offer& known, const Offer& heard) {
+  const std::pair before(known.stage(), known.ByteSizeLong());
+  if (known.content_hash().empty()) known.set_content_hash(heard.content_hash());
+  if (known.name_tags().empty()) known.set_name_tags(heard.name_tags());
+  if (known.tree_tags().empty()) known.set_tree_tags(heard.tree_tags());
+  known.set_whole(known.whole() || heard.whole());
+  known.set_succeeded(known.succeeded() || heard.succeeded());
+  known.set_displaced(known.displaced() || heard.displaced());
+  if (heard.stage() > known.stage()) {
+    known.set_stage(heard.stage());
+    known.set_problem(heard.problem());
+  }
+  if (!heard.withdrawn_tags().empty()) {
+    for (const std::string& tag : tags_of(known))
+      if (is_withdrawn(heard, tag) && !is_withdrawn(known, tag))
+        *known.mutable_withdrawn_tags() += tag;
+  }
+  return before != std::pair(known.stage(), known.ByteSizeLong());
+}
 
 bool is_valid(const Offer& offer) {
   return offer.public_key().size() == sizeof(PublicKey) && offer.secret().size() == secret_bytes &&
@@ -34,7 +84,10 @@ bool is_valid(const Offer& offer) {
          offer.block_bytes() <= block_bytes_max && offer.blocks() <= blocks_max &&
          offer.listing_bytes() != 0 && offer.listing_bytes() <= listing_bytes_max &&
          offer.order() < INT64_MAX && Offer::Stage_IsValid(offer.stage()) &&
-         offer.ByteSizeLong() <= 2048;
+         has_valid_tags(offer.name_tags()) && has_valid_tags(offer.tree_tags()) &&
+         has_valid_tags(offer.withdrawn_tags()) && offer.inherited_files() <= offer.files() &&
+         offer.inherited_bytes() <= offer.bytes() &&
+         offer.ByteSizeLong() <= untagged_offer_bytes_max + 3 * offer.name_tags().size();
 }
 
 bool is_sealed(const Offer& offer) {
@@ -60,8 +113,8 @@ FileTransfer describe(const Offer& offer) {
   return {.id = transfer_id(offer),
           .label = offer.label(),
           .sender = offer.sender(),
-          .files = offer.files(),
-          .bytes = offer.bytes(),
+          .files = offer.files() - offer.inherited_files(),
+          .bytes = offer.bytes() - offer.inherited_bytes(),
           .sent_at_ms = offer.order(),
           .withdrawn = offer.stage() == Offer::WITHDRAWN};
 }
@@ -129,102 +182,182 @@ void choose_suffixes(const Locality& here, Offer& offer) {
   offer.set_reports_suffix(distances[1].second);
 }
 
-std::vector<Offer> Catalog::merge(const Offer& offer) {
-  if (!is_valid(offer)) return {};
-  if (const auto old = std::ranges::find(earlier_, offer.public_key(), &Offer::public_key);
-      old != earlier_.end()) {
-    update(*old, offer);
-    return {};
+std::vector<Offer> Catalog::merge(std::span<const Offer> heard) {
+  bool has_changed = false;
+  for (const Offer& offer : heard) {
+    if (!is_valid(offer)) continue;
+    if (Offer* old = find_copy(earlier_, offer)) {
+      update(*old, offer);
+    } else if (Offer* known = find_copy(offers_, offer)) {
+      has_changed |= update(*known, offer);
+    } else {
+      offers_.insert(std::ranges::upper_bound(offers_, offer, is_newer), offer);
+      has_changed = true;
+    }
   }
-  const auto known = std::ranges::find(offers_, transfer_id(offer), transfer_id);
-  if (known == offers_.end()) {
-    offers_.insert(std::ranges::upper_bound(offers_, offer, is_newer), offer);
-  } else if (!update(*known, offer)) {
-    return {};
-  }
-  // A delivered version stays until a newer one has been delivered too.
-  std::vector<Offer> dropped;
-  for (Offer& each : std::exchange(offers_, {})) {
-    const bool obsolete = std::ranges::any_of(offers_, [&](const Offer& newer) {
-      return replaces(newer, each) &&
-             (newer.stage() == Offer::DELIVERED || each.stage() != Offer::DELIVERED);
-    });
-    (obsolete ? dropped : offers_).push_back(std::move(each));
-  }
-  for (const Offer& each : dropped) add_earlier(each);
-  if (offers_.size() <= offers_max) return dropped;
-  // Failed transfers must not displace those that late receivers need.
-  auto oldest = std::find_if(offers_.rbegin(), offers_.rend(),
-                             [](const Offer& each) { return each.stage() == Offer::ABORTED; });
-  if (oldest == offers_.rend()) {
-    oldest = offers_.rbegin();
-    note_omitted(oldest->order());
-  }
-  dropped.push_back(std::move(*oldest));
-  offers_.erase(std::next(oldest).base());
-  return dropped;
+  return has_changed ? settle() : std::vector<Offer>();
 }
 
-void Catalog::add_earlier(const Offer& offer) {
-  if (!is_valid(offer) || offer.stage() < Offer::DELIVERED || offer.content_hash().empty() ||
-      find(transfer_id(offer)) != nullptr)
-    return;
-  const auto known = std::ranges::find(earlier_, offer.public_key(), &Offer::public_key);
-  if (known != earlier_.end()) return void(update(*known, offer));
-  earlier_.insert(std::ranges::upper_bound(earlier_, offer, is_newer), offer);
-  if (earlier_.size() <= offers_max) return;
-  // Sending one thing often must displace neither other things nor its last different version.
-  const auto excess = [this](const Offer& each) {
-    return std::pair(std::ranges::count(earlier_, each.content_hash(), &Offer::content_hash),
-                     std::ranges::count(earlier_, each.names_hash(), &Offer::names_hash));
-  };
-  earlier_.erase(
-      std::next(std::ranges::max_element(earlier_.rbegin(), earlier_.rend(), {}, excess)).base());
+// A transfer that stands stays until each of its names has a newer one that has been delivered.
+std::vector<Offer> Catalog::settle() {
+  by_id_.clear();
+  latest_.clear();
+  Names seen;
+  std::vector<Offer> replaced;
+  const auto is_decided = [this](const std::string& tag) { return latest_.contains(tag); };
+  for (Offer& each : std::exchange(offers_, {})) {
+    std::vector<std::string> tags = tags_of(each);
+    const bool is_old = !seen.insert(joint_tag(each)).second || offers_.size() >= recent_offers_max;
+    if (is_decided(joint_tag(each)) || std::ranges::all_of(tags, is_decided) ||
+        (is_old && !stands(each))) {
+      replaced.push_back(std::move(each));
+      continue;
+    }
+    tags.push_back(joint_tag(each));
+    for (const std::string& tag : tags)
+      if (was_delivered(each)) latest_.emplace(tag, offers_.size());
+    by_id_[transfer_id(each)] = offers_.size();
+    offers_.push_back(std::move(each));
+  }
+  add_earlier(replaced);
+  return replaced;
+}
+
+void Catalog::add_earlier(std::span<const Offer> heard) {
+  const std::size_t before = earlier_.size();
+  for (const Offer& offer : heard) {
+    if (!is_valid(offer) || !stands(offer) || offer.content_hash().empty() ||
+        find_copy(offers_, offer) != nullptr)
+      continue;
+    if (Offer* known = find_copy(earlier_, offer))
+      update(*known, offer);
+    else
+      earlier_.insert(std::ranges::upper_bound(earlier_, offer, is_newer), offer);
+  }
+  if (earlier_.size() != before) limit_earlier();
+}
+
+// Sending one thing often must displace neither other things nor its own different versions.
+void Catalog::limit_earlier() {
+  std::map<std::string, std::size_t> newer;  // by names hash, and by content hash
+  std::multimap<std::size_t, Offer> by_depth;
+  for (Offer& each : std::exchange(earlier_, {})) {
+    const bool is_repeat = newer[each.content_hash()]++ != 0;
+    const std::size_t depth = newer[each.names_hash() + (is_repeat ? "+" : "")]++;
+    if (depth < earlier_of_same_names_max / (is_repeat ? 2 : 1))
+      by_depth.emplace(depth, std::move(each));
+  }
+  for (auto& [depth, each] : by_depth)
+    if (earlier_.size() < offers_max) earlier_.push_back(std::move(each));
+  std::ranges::sort(earlier_, is_newer);
 }
 
 Announcement Catalog::read(std::string_view payload) {
   if (!payload.starts_with(announcement_prefix)) return {};
   auto parsed = parse_as<Announcement>(payload.substr(announcement_prefix.size()));
-  if (!parsed ||
-      std::cmp_greater(std::max(parsed->offers_size(), parsed->earlier_size()), offers_max))
+  if (!parsed || std::cmp_greater(std::max({parsed->offers_size(), parsed->more_offers_size(),
+                                            parsed->earlier_size(), parsed->more_earlier_size()}),
+                                  offers_max))
     return {};
-  for (const Offer& offer : parsed->offers()) merge(offer);
-  for (const Offer& offer : parsed->earlier()) {
-    // What has replaced it may have been withdrawn before this process saw it delivered.
-    std::erase_if(offers_,
-                  [&](const Offer& each) { return each.public_key() == offer.public_key(); });
-    add_earlier(offer);
-  }
-  note_omitted(parsed->omitted_order());
+  merge(join_offers(*parsed->mutable_offers(), parsed->more_offers()));
+  std::vector<Offer> earlier = join_offers(*parsed->mutable_earlier(), parsed->more_earlier());
+  // What has replaced one of these may no longer be listed.
+  if (std::erase_if(offers_, [&](const Offer& each) { return find_copy(earlier, each); }) != 0)
+    settle();
+  add_earlier(earlier);
+  if (!parsed->knows_more()) parsed->set_dropped_order(parsed->omitted_order());
+  // A receiver may have restored what a sender of 0.4.0 had left out.
+  for (const std::uint64_t order : {std::exchange(dropped_order_, 0), parsed->dropped_order()})
+    if (std::ranges::count(offers_, order, &Offer::order) == 0 &&
+        std::ranges::count(earlier_, order, &Offer::order) == 0)
+      dropped_order_ = std::max(dropped_order_, order);
   return std::move(*parsed);
 }
 
-std::string Catalog::announcement(const std::string& from, std::size_t bytes_max) const {
+std::vector<Offer> Catalog::trim(std::size_t bytes_max) {
+  constexpr std::size_t header_bytes = 64;
+  const auto size_of = [](const Offer& offer) {
+    const std::size_t size = offer.ByteSizeLong() + 4;
+    return size + (size > untagged_offer_bytes_max ? untagged_offer_bytes_max : 0);
+  };
+  std::size_t bytes = header_bytes;
+  for (const auto* list : {&offers_, &earlier_})
+    for (const Offer& offer : *list) bytes += size_of(offer);
+  for (; bytes > bytes_max && !earlier_.empty(); earlier_.pop_back())
+    bytes -= size_of(earlier_.back());
+  std::vector<Offer> needed;
+  while (offers_.size() > (bytes > bytes_max ? 1 : offers_max)) {
+    // Without a withdrawal, an older transfer that has the same name would count again.
+    const auto is_spare = [this](const Offer& each) {
+      const auto is_shared = [&](const std::string& tag) {
+        return version_at(offers_, tag, each.order() - 1) != nullptr;
+      };
+      return !is_needed(each) && (!stands(each) || std::ranges::none_of(tags_of(each), is_shared));
+    };
+    auto oldest = std::find_if(offers_.rbegin(), offers_.rend() - 1, is_spare);
+    if (oldest == offers_.rend() - 1) {
+      oldest = offers_.rbegin();
+      dropped_order_ = std::max(dropped_order_, needed.emplace_back(*oldest).order());
+    }
+    bytes -= size_of(*oldest);
+    offers_.erase(std::next(oldest).base());
+    settle();
+  }
+  return needed;
+}
+
+std::string Catalog::announcement(const std::string& from) const {
   Announcement message;
   message.set_from(from);
-  message.set_omitted_order(omitted_order_);
+  message.set_knows_more(true);
+  message.set_dropped_order(dropped_order_);
+  message.set_omitted_order(offers_.size() > recent_offers_max ? offers_[recent_offers_max].order()
+                                                               : dropped_order_);
   message.set_without_history(without_history_);
-  message.mutable_offers()->Add(offers_.begin(), offers_.end());
-  message.mutable_earlier()->Add(earlier_.begin(), earlier_.end());
-  while (announcement_prefix.size() + message.ByteSizeLong() > bytes_max) {
-    if (!message.earlier().empty()) {
-      message.mutable_earlier()->RemoveLast();
-      continue;
-    }
-    auto& offers = *message.mutable_offers();
-    const auto failed = std::find_if(offers.rbegin(), offers.rend(), [&](const Offer& each) {
-      return each.stage() == Offer::ABORTED && transfer_id(each) != from;
-    });
-    if (failed == offers.rend())
-      message.set_omitted_order(std::max(message.omitted_order(), offers.rbegin()->order()));
-    offers.erase(std::next(failed == offers.rend() ? offers.rbegin() : failed).base());
-  }
+  split_offers(offers_, *message.mutable_offers(), *message.mutable_more_offers());
+  split_offers(earlier_, *message.mutable_earlier(), *message.mutable_more_earlier());
   return std::string(announcement_prefix) + message.SerializeAsString();
 }
 
-const Offer* Catalog::find(std::string_view id) const {
-  const auto found = std::ranges::find(offers_, id, transfer_id);
-  return found == offers_.end() ? nullptr : &*found;
+const Offer* Catalog::find(const std::string& id) const {
+  const auto found = by_id_.find(id);
+  return found == by_id_.end() ? nullptr : &offers_[found->second];
+}
+
+const Offer* Catalog::latest(const std::string& tag) const {
+  const auto found = latest_.find(tag);
+  return found == latest_.end() ? nullptr : &offers_[found->second];
+}
+
+bool Catalog::decides(const Offer& offer, const std::string& tag) const {
+  const Offer* other = latest(tag);
+  return !is_withdrawn(offer, tag) && (other == nullptr || !is_newer(*other, offer));
+}
+
+bool Catalog::is_needed(const Offer& offer) const {
+  return !is_ended(offer) &&
+         std::ranges::any_of(tags_of(offer), [&](auto& tag) { return decides(offer, tag); });
+}
+
+bool Catalog::knows_more_than(const Announcement& heard) const {
+  std::map<std::string, const Offer*> listed;
+  for (const auto* list : {&heard.offers(), &heard.earlier()})
+    for (const Offer& offer : *list) listed[offer.public_key()] = &offer;
+  const auto adds_to_it = [&](const Offer& own) {
+    const Offer* copy = listed[own.public_key()];
+    // A sender of 0.3.0 leaves out the earlier versions.
+    if (copy == nullptr)
+      return was_delivered(own) && (heard.earlier().empty() || by_id_.contains(transfer_id(own)));
+    return (was_delivered(own) && own.stage() > copy->stage()) ||
+           (own.name_tags().size() > name_tag_bytes && copy->name_tags().empty());
+  };
+  return std::ranges::any_of(offers_, adds_to_it) || std::ranges::any_of(earlier_, adds_to_it);
+}
+
+std::vector<Offer> all_versions(const Catalog& catalog) {
+  std::vector<Offer> all;
+  std::ranges::merge(catalog.offers(), catalog.earlier(), std::back_inserter(all), is_newer);
+  return all;
 }
 
 bool mentions(const Announcement& announcement, const Offer& offer) {

@@ -1,4 +1,4 @@
-// The latest transfers of a group, and the names of their companion groups.
+// The histories of a group's names, and the names of their transfers' companion groups.
 //
 // Each announcement carries the whole catalog, so the group's last message tells a late receiver
 // all that it needs, and only those who may publish to the group can add to it. No I/O.
@@ -7,11 +7,14 @@
 #include <algorithm>
 
 #include "overlay/files/env.hpp"
-#include "overlay/wire/file_messages.hpp"
+#include "overlay/files/history.hpp"
 
 namespace canopy::files {
 
-inline constexpr std::size_t offers_max = 32;
+inline constexpr std::size_t offers_max = 1000;
+// Versions up to 0.4.0 list this many. An unfinished transfer is forgotten after as many newer
+// ones.
+inline constexpr std::size_t recent_offers_max = 32;
 inline constexpr std::size_t block_bytes_max = std::size_t{512} << 10;
 
 // Whether its fields are well-formed and within the limits.
@@ -23,6 +26,9 @@ bool is_newer(const Offer& offer, const Offer& other);
 // Whether it is a newer version of the same top-level names.
 bool replaces(const Offer& offer, const Offer& other);
 std::string transfer_id(const Offer& offer);
+// Adds what another copy of the same offer knows. Returns whether that was anything.
+bool update(Offer& known, const Offer& heard);
+// Its files and bytes are those that were sent, without the inherited ones.
 FileTransfer describe(const Offer& offer);
 // The bytes of the slowest receiver that has not failed, or 0.
 std::uint64_t slowest_progress(const std::vector<ReceiverStatus>& receivers);
@@ -45,33 +51,53 @@ void choose_suffixes(const Locality& here, Offer& offer);
 
 class Catalog {
  public:
-  // Ignores an invalid offer. Returns the offers that have had to give way.
-  std::vector<Offer> merge(const Offer& offer);
-  // Merges an announcement and returns it. Any other payload counts as an empty one.
+  // Ignores invalid offers. Returns those that are no longer among offers().
+  std::vector<Offer> merge(std::span<const Offer> heard);
+  std::vector<Offer> merge(const Offer& offer) { return merge({&offer, 1}); }
+  // Merges an announcement, and returns it with all its offers in the first two lists. Any other
+  // payload counts as an empty one.
   Announcement read(std::string_view payload);
-  // Leaves out the oldest offers if they do not fit.
-  std::string announcement(const std::string& from, std::size_t bytes_max) const;
+  // Makes it fit an announcement. Returns the offers that hosts still needed, which go last.
+  std::vector<Offer> trim(std::size_t bytes_max);
+  std::string announcement(const std::string& from) const;
 
-  const std::vector<Offer>& offers() const noexcept { return offers_; }  // newest first
-  const Offer* find(std::string_view id) const;
-  // Up to 32 delivered versions that have been replaced, newest first. Hosts may still keep them.
+  // Newest first: the latest delivered transfer of each name, and those that have come since.
+  const std::vector<Offer>& offers() const noexcept { return offers_; }
+  const Offer* find(const std::string& id) const;
+  // The rest of the histories, newest first. Hosts may still keep these versions.
   const std::vector<Offer>& earlier() const noexcept { return earlier_; }
-  // Adds to them an offer that is not among the latest.
-  void add_earlier(const Offer& offer);
-  // Whether offers have had to give way for lack of room.
-  bool is_full() const noexcept { return offers_.size() == offers_max || omitted_order_ != 0; }
+  // Adds to them the offers that are not among the latest.
+  void add_earlier(std::span<const Offer> heard);
 
-  // These make announcements say that late receivers do not get every transfer.
-  void note_omitted(std::uint64_t order) { omitted_order_ = std::max(omitted_order_, order); }
+  // A name's latest delivered transfer, or null.
+  const Offer* latest(const std::string& tag) const;
+  // Whether the name has neither been withdrawn from the offer, nor has a newer delivered one.
+  bool decides(const Offer& offer, const std::string& tag) const;
+  // Whether a host needs it to be current.
+  bool is_needed(const Offer& offer) const;
+  // Whether an announcement lacks any delivered transfer, or what is known of its names.
+  bool knows_more_than(const Announcement& heard) const;
+
+  // Of the newest offer that was dropped although hosts needed it, or 0.
+  std::uint64_t dropped_order() const noexcept { return dropped_order_; }
+  // Makes announcements say that late receivers do not get every transfer.
   void note_unknown_history() { without_history_ = true; }
 
  private:
+  std::vector<Offer> settle();
+  void limit_earlier();
+
   std::vector<Offer> offers_;
   std::vector<Offer> earlier_;
-  std::uint64_t omitted_order_ = 0;
+  // Both hold indices of `offers_`.
+  std::map<std::string, std::size_t> by_id_;
+  std::map<std::string, std::size_t> latest_;  // by tag
+  std::uint64_t dropped_order_ = 0;
   bool without_history_ = false;
 };
 
+// The catalog's offers and earlier versions, newest first.
+std::vector<Offer> all_versions(const Catalog& catalog);
 // Whether the announcement has this offer anywhere, at its stage or a later one.
 bool mentions(const Announcement& announcement, const Offer& offer);
 

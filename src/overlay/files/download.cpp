@@ -24,6 +24,10 @@ constexpr Duration stream_patience = 15s;
 // nobody has completed.
 constexpr Duration stall_time = 5s;
 constexpr Duration abandon_time = 20s;
+// It then installs the files that were sent without the inherited ones. If it had to do so last
+// time, it waits only briefly once another host has the transfer.
+constexpr Duration inherited_patience = 15s;
+constexpr Duration repeated_inherited_patience = 2s;
 // Long enough for another download to find that its sender has gone.
 constexpr Duration space_patience = 40s;
 
@@ -51,14 +55,18 @@ bool Download::restore(const Receipt& receipt, bool may_repair) {
   });
   if (unreadable || !manifest.complete()) return false;
   offer_.set_content_hash(manifest.content_hash());
+  learn_names();
+  receipt_.set_shortfall(receipt.shortfall());
+  *receipt_.mutable_skipped() = receipt.skipped();
   if (offer_.stage() == Offer::SEALED) {
     offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
     return true;
   }
   const Problem damage = attempt([&] {
-    context_.destination->check_entries(manifest.listing(), context_.newer_names(offer_), false);
+    context_.destination->check_entries(manifest.listing(), context_.skipped_names(*this), false);
   });
-  is_repair_ = damage && may_repair;
+  if (damage.code == errc::unconfirmed) missing_ = damage.text;
+  is_repair_ = (damage || !receipt.shortfall().empty()) && may_repair;
   if (is_repair_) return true;
   serve();
   damage_ = damage.text;
@@ -72,7 +80,9 @@ void Download::tick() {
 }
 
 void Download::on_offer(const Offer& offer, bool from_sender) {
-  offer_.set_stage(std::max(offer_.stage(), offer.stage()));
+  if (offer.stage() > offer_.stage() && fetcher_.has_sent_blocks()) fetcher_.forget_failures();
+  const bool has_changed = update(offer_, offer);
+  if (!has_changed && !from_sender) return;
   sealed_ |= files::is_sealed(offer_);
   if (offer_.stage() == Offer::ABORTED) abandon("the sender has stopped: " + offer.problem());
   if (offer_.stage() == Offer::WITHDRAWN) abandon("it has been withdrawn");
@@ -94,20 +104,48 @@ void Download::wake() {
   }));
 }
 
+void Download::learn_names() {
+  names_ = assembly_.manifest()->listing().names();
+  set_name_tags(offer_, names_, env_.here.payload_bytes_max);
+}
+
+std::vector<std::string> Download::installed_names() const {
+  std::vector<std::string> names;
+  std::set_difference(names_.begin(), names_.end(), receipt_.skipped().begin(),
+                      receipt_.skipped().end(), std::back_inserter(names));
+  return names.empty() ? std::vector(names_.begin(), names_.end()) : names;
+}
+
+void Download::reconsider(bool always) {
+  if (phase_ != Phase::collecting || !staging_) return;
+  const Names planned(receipt_.skipped().begin(), receipt_.skipped().end());
+  restages_ |= always || planned != context_.skipped_names(*this);
+}
+
 void Download::advance() {
-  if (!staging_ && assembly_.manifest()->has_listing() && env_.now() >= prepare_at_) prepare();
+  if (names_.empty() && assembly_.manifest()->has_listing()) learn_names();
+  if (restages_ && staging_) {
+    if (!assembly_.is_idle() || write_back_at_ == never) return;
+    assembly_.detach();
+    staging_.reset();
+    write_back_at_ = never;
+    fetcher_.forget_failures();
+    problem_.clear();
+  }
+  restages_ = false;
+  if (!staging_ && !names_.empty() && env_.now() >= prepare_at_ && !context_.awaits_names(*this))
+    prepare();
   assembly_.check_some();
   if (!assembly_.has_all()) write_back();
   follow_stream();
   can_install() ? context_.changed() : fetch();
 }
 
-void Download::check_consent() const {
+void Download::check_consent(std::uint64_t bytes) const {
   const ReceiveFilesOptions& allowed = context_.options;
   const TreeOptions& wanted = assembly_.manifest()->listing().options;
-  if (allowed.bytes_max != 0 && offer_.bytes() > allowed.bytes_max)
-    throw FileError(
-        fmt::format("its {} bytes exceed --max-size {}", offer_.bytes(), allowed.bytes_max));
+  if (allowed.bytes_max != 0 && bytes > allowed.bytes_max)
+    throw FileError(fmt::format("its {} bytes exceed --max-size {}", bytes, allowed.bytes_max));
   if (wanted.replace && !allowed.allow_replace && !is_repair_)
     throw FileError("it was sent with --replace, and this receiver lacks --allow-replace");
   if (wanted.unsafe_links && !allowed.allow_unsafe_links)
@@ -116,18 +154,16 @@ void Download::check_consent() const {
 }
 
 void Download::prepare() {
-  check_consent();
-  StagingRequest request{assembly_.manifest(), context_.newer_names(offer_), is_repair_,
-                         context_.installed()};
-  if (const TreeOptions& tree = request.manifest->listing().options; tree.replace && !is_repair_)
-    for (const std::string& name : names()) request.replaced[name] = tree.excluded;
-  std::ranges::sort(request.installed, is_newer, &Manifest::offer);
-  for (const auto& installed : request.installed)
-    for (const std::string& name : installed->listing().names())
-      request.previous.emplace(name, installed);
-  staging_ = context_.destination->stage(request);
+  InstallPlan plan = context_.trees.plan(
+      assembly_.manifest(),
+      {context_.skipped_names(*this), is_repair_, context_.options.allow_replace, only_sent_});
+  check_consent(plan.bytes);
+  receipt_ = std::move(plan.receipt);
+  follows_shortfall_ = plan.follows_shortfall;
+  plan.request.installed = context_.installed();
+  staging_ = context_.destination->stage(plan.request);
   streamed_at_ = env_.now();
-  if (space_awaited_since_ == never) tell({});
+  if (space_awaited_since_ == never && assembly_.checked() == 0) tell({});
   env_.offload([staging = staging_] { staging->prepare(); },
                lifetime_.guard(std::bind_front(&Download::on_prepared, this)));
 }
@@ -196,11 +232,18 @@ void Download::fetch() {
     fetcher_.request_pages();
   alone ? fetcher_.request_blocks() : fetcher_.forget_failures();
 
+  if (fetcher_.has_sent_blocks() && !assembly_.has_all() && !only_sent_) {
+    const bool is_hopeless = follows_shortfall_ && offer_.stage() == Offer::DELIVERED;
+    restages_ = only_sent_ =
+        offer_.inherited_bytes() != 0 &&
+        fetcher_.failing_for() > (is_hopeless ? repeated_inherited_patience : inherited_patience);
+  }
   if (fetcher_.failing_for() > abandon_time && sender_lost_ && offer_.stage() != Offer::DELIVERED)
     return abandon("the sender has gone before any host had the files; send them again to resume");
   if (fetcher_.failing_for() < stall_time) return problem_.clear();
-  if (problem_.empty())
-    tell("no running host has an intact copy of the missing blocks; still trying");
+  if (!problem_.empty()) return;
+  tell("no running host has an intact copy of the missing blocks; still trying");
+  context_.changed();
 }
 
 void Download::take(const Buffer& message, const Assembly::OnParcel& done) {
@@ -252,9 +295,11 @@ void Download::report() {
   next.set_receiver(env_.here.host + '/' + context_.destination->identity());
   next.set_host(env_.here.host);
   next.set_machine(env_.here.machine);
+  next.set_knows_inherited(true);
   next.set_attempt(attempt_);
   next.set_number(reported_.number() + 1);
   next.set_problem(abridged(tells_command ? context_.commands.problem(id) : problem_));
+  if (phase_ == Phase::installed) next.set_shortfall(abridged(receipt_.shortfall()));
   next.set_sequence(sequence_);
   next.set_round_trip_us(static_cast<std::uint64_t>(round_trip_.count()));
   reported_ = next;
@@ -296,14 +341,16 @@ void Download::on_report_failed(const Problem& problem) {
   if (silence > reporting_time_max) reporting_ = false;
 }
 
-void Download::install(const Env::Task& installed) {
+void Download::install(bool leaves_gap, const Env::Task& installed) {
+  if (!leaves_gap && receipt_.shortfall().empty()) receipt_.clear_whole_orders();
   phase_ = Phase::installing;
   stream_.reset();
   assembly_.detach();
   const auto warnings = std::make_shared<std::vector<std::string>>();
   env_.offload(
-      [warnings, staging = staging_, manifest = assembly_.manifest(), offer = offer_] {
-        Receipt receipt;
+      [warnings, staging = staging_, manifest = assembly_.manifest(), offer = offer_,
+       planned = receipt_] {
+        Receipt receipt = planned;
         *receipt.mutable_offer() = offer;
         receipt.mutable_offer()->set_stage(Offer::DELIVERED);
         receipt.mutable_offer()->set_content_hash(manifest->content_hash());
@@ -313,6 +360,8 @@ void Download::install(const Env::Task& installed) {
         phase_ = Phase::collecting;
         if (problem) return fail(Phase::refused, problem.text);
         for (const std::string& warning : *warnings) tell(warning);
+        missing_.clear();
+        if (!gap().empty()) tell(gap());
         offer_.set_content_hash(assembly_.manifest()->content_hash());
         serve();
         tell({});
@@ -327,7 +376,7 @@ void Download::serve() {
   offer_.set_stage(std::max(offer_.stage(), Offer::DELIVERED));
   staging_.reset();
   holder_.emplace(env_, context_.destination, assembly_.manifest(), [this](const Problem& problem) {
-    if (problem_.empty() && !overlap(names(), context_.newer_names(offer_))) tell(problem.text);
+    if (problem_.empty() && context_.skipped_names(*this).empty()) tell(problem.text);
   });
 }
 
@@ -352,8 +401,7 @@ void Download::fail(Phase phase, const std::string& reason) {
 void Download::tell(const std::string& problem) {
   problem_ = problem;
   FileTransfer transfer = status();
-  if (phase_ == Phase::installed && problem.empty())
-    for (const std::string& name : names()) transfer.names.push_back(name);
+  if (phase_ == Phase::installed && problem.empty()) transfer.names = installed_names();
   if (context_.options.on_change) context_.options.on_change(transfer);
 }
 
@@ -366,7 +414,8 @@ TransferState Download::state() const {
 FileTransfer Download::status() const {
   FileTransfer transfer = describe(offer_);
   transfer.state = state();
-  transfer.done_bytes = phase_ == Phase::installed ? offer_.bytes() : assembly_.bytes();
+  const std::uint64_t lacking = phase_ == Phase::installed ? 0 : offer_.bytes() - assembly_.bytes();
+  transfer.done_bytes = transfer.bytes - std::min(transfer.bytes, lacking);
   transfer.moved_bytes = assembly_.received_bytes();
   transfer.problem = damage_.empty() ? problem_ : damage_;
   return transfer;

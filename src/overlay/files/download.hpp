@@ -6,6 +6,7 @@
 #include "overlay/files/command_queue.hpp"
 #include "overlay/files/fetcher.hpp"
 #include "overlay/files/holder.hpp"
+#include "overlay/files/installed_trees.hpp"
 
 namespace canopy::files {
 
@@ -25,8 +26,11 @@ class Download {
     std::shared_ptr<Destination> destination;
     const ReceiveFilesOptions& options;
     const CommandQueue& commands;
-    // The top-level names that newer transfers have installed.
-    std::function<Names(const Offer&)> newer_names;
+    const InstalledTrees& trees;
+    // Its top-level names that have newer versions, or have been withdrawn.
+    std::function<Names(const Download&)> skipped_names;
+    // Whether a newer transfer may turn out to have some of its names.
+    std::function<bool(const Download&)> awaits_names;
     std::function<std::vector<std::shared_ptr<const Manifest>>()> installed;
     // Whether another download holds space that it may soon give up.
     std::function<bool(const Download&)> may_free_space;
@@ -47,16 +51,23 @@ class Download {
   void refuse(const std::string& reason) { fail(Phase::refused, reason); }
   bool can_install() const {
     return phase_ == Phase::collecting && sealed_ && assembly_.is_finished() &&
-           write_back_at_ != never;
+           write_back_at_ != never && !restages_;
   }
-  void install(const Env::Task& installed);
+  // Starts again from its partial files, if the names to skip have changed or `always`.
+  void reconsider(bool always);
+  // `leaves_gap` says that the host has missed a transfer whose files this one does not inherit.
+  void install(bool leaves_gap, const Env::Task& installed);
   // Records the result of an audit. One of the contents also replaces what serving has found.
   void set_damage(const std::string& problem, bool of_contents);
 
   Phase phase() const noexcept { return phase_; }
   const Offer& offer() const noexcept { return offer_; }
   std::shared_ptr<const Manifest> manifest() const { return assembly_.manifest(); }
-  Names names() const { return assembly_.manifest()->listing().names(); }
+  const Names& names() const noexcept { return names_; }  // empty until it has the listing
+  std::vector<std::string> installed_names() const;
+  const Receipt& receipt() const noexcept { return receipt_; }  // without the offer and the pages
+  // Why entries of its trees are missing, as far as the start or the installation has shown.
+  const std::string& gap() const { return missing_.empty() ? receipt_.shortfall() : missing_; }
   bool is_repair() const noexcept { return is_repair_; }
   bool is_sealed() const noexcept { return sealed_; }
   // Whether other hosts had the transfer before this one heard of it.
@@ -71,7 +82,8 @@ class Download {
  private:
   void wake();
   void advance();
-  void check_consent() const;
+  void check_consent(std::uint64_t bytes) const;
+  void learn_names();
   void prepare();
   void on_prepared(const Problem& problem);
   void write_back();
@@ -95,6 +107,12 @@ class Download {
   const bool is_catching_up_;
   std::string problem_;
   std::string damage_;  // to the names and sizes of the installed files
+  std::string missing_;
+  Names names_;
+  Receipt receipt_;
+  bool follows_shortfall_ = false;
+  bool only_sent_ = false;
+  bool restages_ = false;
   Assembly assembly_;
   Fetcher fetcher_;
   std::shared_ptr<Staging> staging_;

@@ -13,14 +13,26 @@ bool Downloads::replace(const Offer& offer) const {
   });
 }
 
-Names Downloads::newer_names(const Offer& offer) const {
+Names Downloads::skipped_names(const Catalog& catalog, const Download& older) const {
   Names names;
-  for (const auto& [id, download] : *this) {
-    const bool is_here = download.phase() == Download::Phase::installed ||
-                         (download.is_repair() && download.phase() != Download::Phase::abandoned);
-    if (is_here && is_newer(download.offer(), offer)) names.merge(download.names());
-  }
+  for (const std::string& name : older.names())
+    if (!catalog.decides(older.offer(), tag_of(name))) names.insert(name);
+  // The catalog may not know their names, or that a host has installed them.
+  for (const auto& [id, download] : *this)
+    if (download.is_sealed() && download.phase() != Download::Phase::abandoned &&
+        is_newer(download.offer(), older.offer()))
+      std::ranges::set_intersection(download.names(), older.names(),
+                                    std::inserter(names, names.end()));
   return names;
+}
+
+bool Downloads::awaits_names(const Download& older) const {
+  return std::ranges::any_of(*this, [&](const auto& each) {
+    const Download& other = each.second;
+    return other.phase() == Download::Phase::collecting && other.is_sealed() &&
+           other.names().empty() && !other.is_stalled() && is_newer(other.offer(), older.offer()) &&
+           (other.offer().name_tags().empty() || !other.is_catching_up());
+  });
 }
 
 bool Downloads::is_installing() const {
@@ -39,8 +51,7 @@ std::vector<FileTransfer> Downloads::installed_transfers() const {
   std::vector<FileTransfer> all;
   for (const auto& [id, download] : *this) {
     if (download.phase() != Download::Phase::installed || is_ended(download.offer())) continue;
-    const Names names = download.names();
-    all.emplace_back(download.status()).names.assign(names.begin(), names.end());
+    all.emplace_back(download.status()).names = download.installed_names();
   }
   return all;
 }

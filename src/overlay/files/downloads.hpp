@@ -1,6 +1,7 @@
 // A receiver's downloads, and the questions that concern several of them.
 #pragma once
 
+#include "overlay/files/catalog.hpp"
 #include "overlay/files/download.hpp"
 
 namespace canopy::files {
@@ -8,8 +9,9 @@ namespace canopy::files {
 struct Downloads : std::map<std::string, Download> {  // by transfer id
   // Whether a newer version of the same names is here, or on its way.
   bool replace(const Offer& offer) const;
-  // The top-level names that newer transfers have installed.
-  Names newer_names(const Offer& offer) const;
+  // As in Download::Context.
+  Names skipped_names(const Catalog& catalog, const Download& older) const;
+  bool awaits_names(const Download& older) const;
   bool is_installing() const;
   std::vector<std::shared_ptr<const Manifest>> installed_manifests() const;
   // With their names, and without those that have been withdrawn.

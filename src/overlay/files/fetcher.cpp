@@ -41,18 +41,24 @@ void Fetcher::request_pages() {
 
 // Blocks whose request has failed wait for the next pass, so they do not hold up the others.
 void Fetcher::request_blocks() {
-  if (in_flight_ == 0 && next_block_ == assembly_.checked()) next_block_ = 0;
+  if (in_flight_ == 0 && next_block_ >= assembly_.checked()) {
+    next_block_ = 0;
+    has_sent_blocks_ |= !std::exchange(has_asked_, false) && assembly_.checked_all();
+  }
+  const Listing& listing = assembly_.manifest()->listing();
   while (env_.now() >= paused_until_ && in_flight_ < window_.size() && pacer_.allows(env_.now())) {
     Fetch fetch;
     ParcelRoom room(env_.here);
     for (; next_block_ < assembly_.checked(); ++next_block_) {
       if (!assembly_.lacks(next_block_)) continue;
-      const std::size_t size = assembly_.manifest()->listing().extent(next_block_).size;
+      if (!has_sent_blocks_ && listing.is_inherited(next_block_)) continue;
+      const std::size_t size = listing.extent(next_block_).size;
       if (!room.take(size)) break;
       pacer_.spend(size, env_.now());
       fetch.add_blocks(next_block_);
     }
     if (fetch.blocks().empty()) return;
+    has_asked_ = true;
     send(fetch);
   }
 }

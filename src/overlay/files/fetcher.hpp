@@ -24,7 +24,9 @@ class Fetcher {
 
   // The reply also says whether the transfer is sealed.
   void request_pages();
+  // It asks for inherited blocks only once it has all that were sent.
   void request_blocks();
+  bool has_sent_blocks() const noexcept { return has_sent_blocks_; }
   // For how long no request has had a useful reply, although some have ended.
   Duration failing_for() const { return env_.now() - std::min(failing_since_, env_.now()); }
   void forget_failures() { failing_since_ = never; }
@@ -40,6 +42,8 @@ class Fetcher {
   const Take take_;
   Pacer pacer_;
   bool awaits_pages_ = false;
+  bool has_asked_ = false;  // in this pass through the blocks
+  bool has_sent_blocks_ = false;
   std::size_t in_flight_ = 0;
   std::uint64_t next_block_ = 0;
   TransferWindow window_{2, 32};

@@ -89,6 +89,9 @@ struct Listing {
   std::string names_hash() const;
   // Blocks are numbered through all files, and none spans two.
   Extent extent(std::uint64_t block) const;
+  bool is_inherited(std::uint64_t block) const {
+    return entries[extent(block).entry].sent_order != 0;
+  }
 
   TreeOptions options;
   std::vector<Entry> entries;

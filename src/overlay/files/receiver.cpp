@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "base/text.hpp"
+
 namespace canopy::files {
 namespace {
 
@@ -15,6 +17,14 @@ constexpr const char* restricted_mark = "restricted";
 constexpr std::size_t waiting_commands_max = 1024;
 constexpr Duration maintenance_interval = std::chrono::seconds(1);
 constexpr Duration sweep_interval = std::chrono::seconds(30);
+constexpr Duration restoration_time = std::chrono::milliseconds(2500);
+// Each holds open files.
+constexpr std::ptrdiff_t catch_ups_max = 32;
+
+// For a name that was withdrawn without the others of its transfer.
+std::string withdrawal_mark(const Offer& offer, const std::string& tag) {
+  return transfer_id(offer) + '-' + to_hex(tag);
+}
 
 }  // namespace
 
@@ -27,7 +37,9 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
                destination_,
                options_,
                commands_,
-               std::bind_front(&Downloads::newer_names, &downloads_),
+               trees_,
+               [this](const Download& each) { return downloads_.skipped_names(catalog_, each); },
+               std::bind_front(&Downloads::awaits_names, &downloads_),
                std::bind_front(&Downloads::installed_manifests, &downloads_),
                std::bind_front(&Downloads::may_free_space, &downloads_),
                [this] { env_.post(lifetime_.guard([this] { review(); })); }} {
@@ -40,13 +52,12 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
   std::ranges::sort(receipts, is_newer, &Receipt::offer);
   const Names withdrawn = destination_->marks(Marks::withdrawn);
   for (Receipt& receipt : receipts) restore(std::move(receipt), withdrawn);
-  for (const std::string& id : withdrawn)
-    if (!downloads_.contains(id)) destination_->set_mark(Marks::withdrawn, id, false);
-  // The receipts of any transfers before these have been deleted.
-  if (catalog_.offers().size() == offers_max)
-    catalog_.note_omitted(catalog_.offers().back().order() - 1);
-  for (const Offer& version : destination_->kept()) catalog_.add_earlier(version);
+  for (const std::string& mark : withdrawn)
+    if (!downloads_.contains(mark.substr(0, mark.find('-'))))
+      destination_->set_mark(Marks::withdrawn, mark, false);
+  catalog_.add_earlier(destination_->kept());
   commands_.restore();
+  mark_successes();
 
   const auto on_state = [this](const Problem& problem) {
     awaits_last_ = true;
@@ -63,7 +74,7 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
       CatalogWatch::Handlers{std::bind_front(&Receiver::on_announcement, this), on_state,
                              std::bind_front(&Receiver::on_refused_announcement, this), remember},
       destination_->marks(Marks::group).contains(restricted_mark));
-  status_.emplace(context_, downloads_, [this](const Problem& problem) {
+  status_.emplace(context_, catalog_, downloads_, [this](const Problem& problem) {
     if (problem.is_final()) stop({problem.code, status_group(env_.here) + ": " + problem.text});
   });
 }
@@ -74,7 +85,11 @@ void Receiver::restore(Receipt receipt, const Names& withdrawn) {
   if (!is_valid(offer)) return;
   const std::string id = transfer_id(offer);
   if (withdrawn.contains(id)) offer.set_stage(Offer::WITHDRAWN);
+  for (const std::string& tag : tags_of(offer))
+    if (withdrawn.contains(withdrawal_mark(offer, tag)) && !is_withdrawn(offer, tag))
+      *offer.mutable_withdrawn_tags() += tag;
   catalog_.merge(offer);
+  if (offer.stage() != Offer::SEALED) receipts_[offer.names_hash()] = offer;
   const auto [added, is_new] = downloads_.try_emplace(id, context_, offer);
   if (!is_new) return;
   Download& download = added->second;
@@ -83,6 +98,11 @@ void Receiver::restore(Receipt receipt, const Names& withdrawn) {
     downloads_.erase(added);
     if (offer.stage() != Offer::SEALED) damaged_.insert(id);
     return;
+  }
+  if (offer.stage() != Offer::SEALED) {
+    catalog_.merge(download.offer());
+    trees_.add(download.manifest(), receipt, download.is_repair() && !download.gap().empty());
+    unproven_.insert(id);
   }
   if (download.is_repair()) damaged_.insert(id);
   if (download.phase() != Phase::installed || is_ended(offer) || is_replaced) return;
@@ -101,16 +121,13 @@ void Receiver::restore(Receipt receipt, const Names& withdrawn) {
 // access list lets receivers publish, the first of them restores it after a random delay.
 void Receiver::plan_restoration(const Announcement& heard) {
   const bool is_first = std::exchange(awaits_last_, false);
-  // A sender of release 97d2126f leaves out the earlier versions.
-  const bool lacks_earlier = options_.keep != 0 && !catalog_.earlier().empty() &&
-                             !mentions(heard, catalog_.earlier().front());
-  const bool is_whole =
-      !lacks_earlier && std::ranges::all_of(catalog_.offers(), [&](const Offer& offer) {
-        return offer.stage() < Offer::DELIVERED || mentions(heard, offer);
-      });
-  if (is_whole) {
+  has_list_ = !heard.offers().empty();
+  if (!has_list_ && !catalog_.offers().empty()) trusts_list_at_ = env_.now() + restoration_time;
+  // Only a list that is plainly behind is answered, so receivers cannot keep answering each other.
+  if (catalog_.offers().empty() || !catalog_.knows_more_than(heard)) {
     restore_at_ = never;
-  } else if (is_first || heard.offers().empty() || !heard.from().empty()) {
+  } else if (is_first || !heard.knows_more() || !heard.from().empty() || !has_list_ ||
+             is_newer(catalog_.offers().at(0), heard.offers(0))) {
     const std::chrono::milliseconds delay(4 * static_cast<std::uint8_t>(env_.random_bytes(1)[0]));
     restore_at_ = std::min(restore_at_, env_.now() + delay);
   }
@@ -124,7 +141,7 @@ void Receiver::warn(const std::string& text) const {
 void Receiver::warn_of_gap(const Announcement& heard, std::uint64_t known_order) const {
   if (heard.offers().empty()) return;
   const std::string start = "earlier transfers arrive only if they are sent again: ";
-  if (heard.omitted_order() > known_order)
+  if (catalog_.dropped_order() > known_order)
     warn(fmt::format("{}the group lists only its latest {}", start, heard.offers_size()));
   else if (heard.without_history() && awaits_last_ && heard.offers(0).order() > known_order)
     warn(start + "the latest sender may not join the group, and so could not list them");
@@ -133,6 +150,7 @@ void Receiver::warn_of_gap(const Announcement& heard, std::uint64_t known_order)
 void Receiver::on_announcement(std::string_view payload) {
   const std::uint64_t known_order = catalog_.offers().empty() ? 0 : catalog_.offers()[0].order();
   const Announcement heard = catalog_.read(payload);
+  catalog_.trim(env_.here.payload_bytes_max);
   has_refused_ = false;
   sweep_at_ = std::min(sweep_at_, env_.now() + maintenance_interval);
   warn_of_gap(heard, known_order);
@@ -141,6 +159,9 @@ void Receiver::on_announcement(std::string_view payload) {
     if (!is_valid(offer)) continue;
     const std::string id = transfer_id(offer);
     const bool from_sender = id == heard.from() && !is_ended(offer);
+    if (const auto first = downloads_.find(offer.reissues());
+        first != downloads_.end() && first->second.names().empty())
+      downloads_.erase(first);
     const auto known = downloads_.find(id);
     if (known == downloads_.end()) {
       // A sender whose clock is behind would otherwise wait for receivers without end.
@@ -150,14 +171,23 @@ void Receiver::on_announcement(std::string_view payload) {
                (from_sender || offer.stage() == Offer::DELIVERED)) {
       downloads_.erase(known);
     } else {
-      if (offer.stage() == Offer::WITHDRAWN && !is_ended(known->second.offer())) {
-        commands_.drop(id);
-        attempt([&] { destination_->set_mark(Marks::withdrawn, id, true); });
-      }
+      remember_withdrawal(known->second.offer(), offer);
       known->second.on_offer(offer, from_sender);
     }
   }
   review();
+}
+
+void Receiver::remember_withdrawal(const Offer& known, const Offer& heard) {
+  const auto mark = [this](const std::string& name) {
+    attempt([&] { destination_->set_mark(Marks::withdrawn, name, true); });
+  };
+  if (heard.stage() == Offer::WITHDRAWN && !is_ended(known)) {
+    commands_.drop(transfer_id(heard));
+    return mark(transfer_id(heard));
+  }
+  for (const std::string& tag : tags_of(heard))
+    if (is_withdrawn(heard, tag) && !is_withdrawn(known, tag)) mark(withdrawal_mark(heard, tag));
 }
 
 // A sender that is waiting learns why it is refused.
@@ -166,7 +196,7 @@ void Receiver::on_refused_announcement(std::string_view payload, const std::stri
   const Announcement heard = Catalog().read(payload);
   for (const Offer& offer : heard.offers()) {
     if (!is_valid(offer) || offer.stage() != Offer::SENDING || transfer_id(offer) != heard.from() ||
-        downloads_.size() >= 4 * offers_max)
+        downloads_.size() >= offers_max + 4 * recent_offers_max)
       continue;
     const auto [added, is_new] = downloads_.try_emplace(heard.from(), context_, offer);
     if (is_new) added->second.abandon(reason);
@@ -178,34 +208,59 @@ std::uint64_t Receiver::places() const {
                              : options_.count - std::min(options_.count, installed_count_);
 }
 
-bool Receiver::is_current() const {
+// Whether it has installed the latest transfer of each name. Its own receipts cannot tell.
+bool Receiver::has_all() const {
+  if (awaits_last_ || !has_list_ || trusts_list_at_ != MonoTime()) return false;
   bool has_any = false;
   for (const Offer& offer : catalog_.offers()) {
-    if (is_ended(offer) || downloads_.replace(offer)) continue;
+    if (!catalog_.is_needed(offer)) continue;
     const auto found = downloads_.find(transfer_id(offer));
-    if (found == downloads_.end()) return false;
-    if (found->second.phase() == Phase::abandoned) continue;
-    if (found->second.phase() != Phase::installed) return false;
-    has_any = true;
+    const Phase phase = found == downloads_.end() ? Phase::collecting : found->second.phase();
+    has_any |= phase == Phase::installed;
+    if (phase != Phase::installed && phase != Phase::abandoned && !downloads_.replace(offer))
+      return false;
   }
-  return has_any && !awaits_last_;
+  return has_any;
+}
+
+std::string Receiver::gap() const {
+  for (const auto& [id, download] : downloads_)
+    if (download.phase() == Phase::installed && !download.gap().empty() &&
+        catalog_.is_needed(download.offer()))
+      return download.offer().label() + ": " + download.gap();
+  return {};
 }
 
 bool Receiver::has_enough() const {
-  return places() == 0 || (options_.until_current && is_current());
+  return places() == 0 || (options_.until_current && has_all() && gap().empty());
 }
 
 // The versions of one set of names share their staging area, so only one of them may be active.
 void Receiver::start_downloads() {
   std::uint64_t left = places();
-  for (const Offer& offer : catalog_.offers()) {
-    if (is_ended(offer) || downloads_.replace(offer) || left == 0) continue;
+  std::vector<const Offer*> delivered;
+  const auto start = [this](const Offer& offer) {
     const std::string id = transfer_id(offer);
-    if (damaged_.contains(id) && !options_.repair) continue;
+    if (downloads_.replace(offer) || (damaged_.contains(id) && !options_.repair)) return false;
     const auto added = downloads_.try_emplace(id, context_, offer, damaged_.contains(id)).first;
-    if (added->second.phase() < Phase::installed) --left;
+    return added->second.phase() < Phase::installed;
+  };
+  for (const Offer& offer : catalog_.offers()) {
+    const auto known = downloads_.find(transfer_id(offer));
+    const bool has_ended = known != downloads_.end() && known->second.phase() >= Phase::installed;
+    if (left == 0 || has_ended || !catalog_.is_needed(offer)) continue;
+    if (offer.stage() == Offer::DELIVERED && std::cmp_greater(left, catch_ups_max))
+      delivered.push_back(&offer);
+    else if (!start(offer))
+      continue;
+    --left;
   }
+  for (std::ptrdiff_t active = 0; active < catch_ups_max && !delivered.empty();
+       delivered.pop_back())
+    if (start(*delivered.back()) && !downloads_.at(transfer_id(*delivered.back())).is_stalled())
+      ++active;
   for (auto& [id, download] : downloads_) {
+    if (download.phase() != Phase::collecting) continue;
     if (downloads_.replace(download.offer())) download.abandon(replaced_text);
     if (!catalog_.find(id) && !download.owes_report())
       download.abandon("it is no longer among the group's latest transfers");
@@ -218,8 +273,32 @@ void Receiver::forget_ended_downloads() {
     const Download& download = each.second;
     if (download.phase() <= Phase::installed || download.owes_report()) return false;
     if (downloads_.replace(download.offer())) return true;
-    if (catalog_.find(each.first)) return false;
-    if (download.is_repair()) destination_->forget(download.offer());
+    return catalog_.find(each.first) == nullptr;
+  });
+}
+
+// A receipt stays while the catalog lists its transfer, or a name still has its tree here.
+void Receiver::forget_unused_receipts() {
+  if (awaits_last_ || downloads_.is_installing()) return;
+  Names used;
+  std::erase_if(trees_, [&](const auto& each) {
+    const Offer& own = each.second.manifest->offer();
+    const std::string tag = tag_of(each.first);
+    const Offer* latest = catalog_.latest(tag);
+    if (latest == nullptr || is_newer(own, *latest)) latest = catalog_.latest(joint_tag(own));
+    if (latest == nullptr || (is_withdrawn(*latest, tag) && !destination_->has(each.first)))
+      return true;
+    used.insert(own.names_hash());
+    return false;
+  });
+  std::erase_if(receipts_, [&](const auto& each) {
+    const std::string id = transfer_id(each.second);
+    const Offer* listed = catalog_.find(id);
+    if (used.contains(each.first) || (listed != nullptr && catalog_.is_needed(*listed)) ||
+        (downloads_.contains(id) && downloads_.at(id).owes_report()))
+      return false;
+    destination_->forget(each.second);
+    downloads_.erase(id);
     return true;
   });
 }
@@ -230,21 +309,36 @@ void Receiver::review() {
   const bool ends = options_.count != 0 || options_.until_current;
   bool reporting = false;
   for (auto& [id, download] : downloads_) {
+    download.reconsider(false);
     reporting |= download.phase() == Phase::installed && download.owes_report();
     if (download.phase() == Phase::refused && ends && !download.owes_report())
       return stop({errc::unavailable, download.offer().label() + ": " + download.status().problem});
   }
   if (has_enough() && !reporting && commands_.size() == 0) return stop({});
+  if (options_.until_current && !reporting && commands_.size() == 0 && has_all())
+    return stop({errc::unavailable, "the directory is not current: " + gap()});
   if (Download* ready = downloads_.next_to_install(places(), !awaits_last_);
       ready != nullptr && !downloads_.is_installing())
     install(*ready);
   forget_ended_downloads();
 }
 
+// Only a sender that has tried to inherit says whether its transfer is whole.
+bool Receiver::leaves_gap(const Download& download) const {
+  const Offer& offer = download.offer();
+  if (offer.whole() || offer.tree_tags().empty()) return false;
+  const std::vector<Offer> versions = all_versions(catalog_);
+  return std::ranges::any_of(download.names(), [&](const std::string& name) {
+    const Offer* before = version_at(versions, tag_of(name), offer.order() - 1);
+    return before != nullptr &&
+           (!trees_.contains(name) || trees_.at(name).whole_order < before->order());
+  });
+}
+
 void Receiver::install(Download& download) {
   if (const Problem problem = attempt([&] { commands_.expect(transfer_id(download.offer())); }))
     return download.refuse(problem.text);
-  download.install([this, &download] { on_installed(download); });
+  download.install(leaves_gap(download), [this, &download] { on_installed(download); });
 }
 
 void Receiver::on_installed(const Download& installed) {
@@ -252,34 +346,69 @@ void Receiver::on_installed(const Download& installed) {
   sweep_at_ = {};
   damaged_.erase(transfer_id(installed.offer()));
   catalog_.merge(installed.offer());
-  const Names names = installed.names();
+  trees_.add(installed.manifest(), installed.receipt());
+  receipts_[installed.offer().names_hash()] = installed.offer();
+  unproven_.insert(transfer_id(installed.offer()));
   FileTransfer transfer = installed.status();
-  transfer.names.assign(names.begin(), names.end());
+  transfer.names = installed.installed_names();
   if (installed.offer().back_to() != 0) commands_.cancel_replaced_by(transfer);
   commands_.add(transfer);
   if (commands_.size() > waiting_commands_max)
     stop({errc::limit, fmt::format("--exec is {} transfers behind", waiting_commands_max)});
   // Unfinished downloads of some of these names start over, because their destination has changed.
+  const Names changed(transfer.names.begin(), transfer.names.end());
+  for (auto& [id, other] : downloads_)
+    if (other.phase() == Phase::collecting) other.reconsider(overlap(changed, other.names()));
   std::erase_if(downloads_, [&](const auto& each) {
     const Download& other = each.second;
-    if (other.phase() == Phase::collecting) return overlap(names, other.names());
-    if (other.phase() != Phase::installed || &other == &installed) return false;
-    if (other.offer().names_hash() == installed.offer().names_hash()) return true;
-    if (catalog_.find(each.first) || other.owes_report()) return false;
-    destination_->forget(other.offer());
-    return true;
+    return other.phase() == Phase::installed && &other != &installed &&
+           other.offer().names_hash() == installed.offer().names_hash();
   });
+  mark_successes();
   context_.changed();
+  env_.post(lifetime_.guard([this] { forget_unused_receipts(); }));
+}
+
+void Receiver::mark_successes() {
+  std::erase_if(unproven_, [this](const std::string& id) {
+    const auto found = downloads_.find(id);
+    if (found == downloads_.end() || found->second.phase() != Phase::installed) return true;
+    const Offer& offer = found->second.offer();
+    if (options_.keep != 0 && !is_ended(offer) && commands_.state(id) == CommandState::succeeded)
+      attempt(
+          [&] { destination_->set_mark(Marks::succeeded, to_hex(offer.content_hash()), true); });
+    return commands_.state(id) != CommandState::running;
+  });
+}
+
+SweepRequest Receiver::plan_sweep(bool is_last) {
+  forget_unused_receipts();
+  const bool is_full =
+      catalog_.offers().size() >= recent_offers_max || catalog_.dropped_order() != 0;
+  SweepRequest sweep{.lists_all = !awaits_last_ && is_full, .is_last = is_last};
+  Names present;
+  for (const auto& [name, tree] : trees_)
+    present.insert({tag_of(name), joint_tag(tree.manifest->offer())});
+  for (const Offer& offer : catalog_.offers()) {
+    (offer.stage() == Offer::WITHDRAWN ? sweep.withdrawn : sweep.listed).insert(offer.names_hash());
+    for (const std::string& tag : tags_of(offer)) {
+      if (catalog_.decides(offer, tag) && !is_ended(offer)) present.insert(tag);
+      if (was_delivered(offer) && is_withdrawn(offer, tag)) sweep.gone.insert(tag);
+    }
+  }
+  const bool is_sure = has_list_ && !awaits_last_ && !downloads_.is_installing();
+  std::erase_if(sweep.gone, [&](const auto& tag) { return !is_sure || present.contains(tag); });
+  // Nothing will continue the partial files of a transfer whose names all have newer versions.
+  for (const Offer& offer : catalog_.earlier()) sweep.withdrawn.insert(offer.names_hash());
+  if (is_sure) sweep.present = std::move(present);
+  return sweep;
 }
 
 void Receiver::maintain_disk(bool is_last) {
   std::optional<SweepRequest> sweep;
   if (is_last || env_.now() >= sweep_at_) {
     sweep_at_ = env_.now() + sweep_interval;
-    sweep = {.lists_all = !awaits_last_ && catalog_.is_full(), .is_last = is_last};
-    for (const Offer& offer : catalog_.offers())
-      (offer.stage() == Offer::WITHDRAWN ? sweep->withdrawn : sweep->listed)
-          .insert(offer.names_hash());
+    sweep = plan_sweep(is_last);
   }
   maintain_at_ = never;
   const auto warnings = std::make_shared<std::vector<std::string>>();
@@ -310,6 +439,7 @@ void Receiver::stop(const Problem& reason) {
 
 bool Receiver::run_commands() {
   commands_.advance();
+  mark_successes();
   return commands_.size() != 0;
 }
 
@@ -318,11 +448,15 @@ void Receiver::tick() {
   named_->tick();
   status_->tick();
   if (commands_.size() != 0 && !run_commands()) context_.changed();
+  if (trusts_list_at_ != MonoTime() && env_.now() >= trusts_list_at_) {
+    trusts_list_at_ = {};
+    context_.changed();
+  }
   if (env_.now() >= maintain_at_) maintain_disk(false);
   if (env_.now() >= restore_at_) {
     restore_at_ = never;
-    env_.publish(env_.here.group,
-                 Buffer::copy_of(catalog_.announcement({}, env_.here.payload_bytes_max)), false,
+    catalog_.trim(env_.here.payload_bytes_max);
+    env_.publish(env_.here.group, Buffer::copy_of(catalog_.announcement({})), false,
                  [](const Problem&, std::uint64_t) {});
   }
   for (auto& [id, download] : downloads_) {

@@ -11,9 +11,10 @@ constexpr std::size_t inquiry_nonce_bytes_max = 32;
 
 }  // namespace
 
-StatusService::StatusService(const Download::Context& context, Downloads& downloads,
-                             Env::Done on_state)
+StatusService::StatusService(const Download::Context& context, const Catalog& catalog,
+                             Downloads& downloads, Env::Done on_state)
     : context_(context),
+      catalog_(catalog),
       downloads_(downloads),
       sizes_(context.env, context.destination, false, audit_handlers(false)),
       contents_(context.env, context.destination, true, audit_handlers(true)),
@@ -33,7 +34,7 @@ Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
     std::vector<Auditor::Item> items;
     for (const auto& [id, download] : downloads_)
       if (download.phase() == Download::Phase::installed && !is_ended(download.offer()))
-        items.push_back({download.manifest(), downloads_.newer_names(download.offer())});
+        items.push_back({download.manifest(), context_.skipped_names(download)});
     return items;
   };
   const auto on_result = [this, of_contents](const Auditor::Item& item,
@@ -41,8 +42,7 @@ Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
     const auto found = downloads_.find(transfer_id(item.manifest->offer()));
     if (found == downloads_.end() || found->second.phase() != Download::Phase::installed) return;
     // An installation may have caused the difference.
-    if (!downloads_.is_installing() &&
-        downloads_.newer_names(found->second.offer()) == item.skipped)
+    if (!downloads_.is_installing() && context_.skipped_names(found->second) == item.skipped)
       found->second.set_damage(problem, of_contents);
   };
   return {list, on_result};
@@ -60,6 +60,20 @@ bool StatusService::on_inquiry(const Buffer& payload, const Respond& respond) {
   return true;
 }
 
+// No transfer will bring such a name up to date.
+std::string StatusService::outdated_name(const Download& download) const {
+  for (const std::string& name : download.names()) {
+    const std::string tag = tag_of(name);
+    const Offer* latest = catalog_.latest(tag);
+    const auto tree = context_.trees.find(name);
+    if (latest != nullptr && is_withdrawn(*latest, tag) && tree != context_.trees.end() &&
+        tree->second.manifest == download.manifest() &&
+        !is_same_tree(*latest, download.offer(), tag) && context_.destination->has(name))
+      return name;
+  }
+  return {};
+}
+
 Buffer StatusService::inventory(bool checking, bool verified) const {
   Env& env = context_.env;
   Inventory reply;
@@ -73,7 +87,15 @@ Buffer StatusService::inventory(bool checking, bool verified) const {
     Inventory::Item& item = *reply.add_items();
     if (download.phase() == Download::Phase::installed) {
       item.set_command(static_cast<std::uint32_t>(context_.commands.state(id)));
+      if (!download.receipt().shortfall().empty())
+        transfer.problem = download.receipt().shortfall();
       if (transfer.withdrawn) transfer.problem.clear();
+      if (const std::string name = outdated_name(download); !name.empty()) {
+        item.set_outdated(true);
+        transfer.problem =
+            "'" + name +
+            "' is older than the version that was withdrawn: delete it there, or send it again";
+      }
       if (transfer.problem.empty()) {
         transfer.problem = context_.commands.problem(id);
       } else {

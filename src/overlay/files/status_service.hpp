@@ -9,16 +9,19 @@ namespace canopy::files {
 class StatusService {
  public:
   // The references must outlive this object. `on_state` is as in Env::join.
-  StatusService(const Download::Context& context, Downloads& downloads, Env::Done on_state);
+  StatusService(const Download::Context& context, const Catalog& catalog, Downloads& downloads,
+                Env::Done on_state);
 
   void tick();
 
  private:
   Auditor::Handlers audit_handlers(bool of_contents);
   bool on_inquiry(const Buffer& payload, const Respond& respond);
+  std::string outdated_name(const Download& download) const;
   Buffer inventory(bool checking, bool verified) const;
 
   const Download::Context& context_;
+  const Catalog& catalog_;
   Downloads& downloads_;
   Auditor sizes_;
   Auditor contents_;

@@ -29,6 +29,8 @@ class Source {
   virtual std::string scan() = 0;
   // Parallel. The reader throws if its file has changed since scan().
   virtual BlockReader reader(const Listing& listing) const = 0;
+  // Parallel. Not empty for a block that only the receivers have.
+  virtual std::string_view inherited_hash(std::uint64_t /*block*/) const { return {}; }
   // Slow. Throws if any file has changed since scan().
   virtual void confirm_unchanged(const Listing& listing) const = 0;
 };
@@ -76,6 +78,9 @@ struct StagingRequest {
   std::map<std::string, std::shared_ptr<const Manifest>> previous = {};
   // Empty, or by entry: it stays as it is, like all below it. None is below a replaced name.
   std::vector<bool> untouched = {};
+  bool fills_gaps = false;  // those entries are installed after all where they are missing
+
+  bool is_untouched(std::size_t entry) const { return !untouched.empty() && untouched[entry]; }
 };
 
 // Says which partial files are of no more use. Both sets hold values of Offer::names_hash.
@@ -86,6 +91,7 @@ struct SweepRequest {
   bool is_last = false;    // the receiver ends, so nothing can be left for later
   // The tags of names that were withdrawn and then deleted here. Nothing of them need stay.
   Names gone = {};
+  std::optional<Names> present = {};  // the tags of the names whose versions stay kept
 };
 
 class Destination {
@@ -113,7 +119,9 @@ class Destination {
   // Slow. Removes abandoned partial files, and versions that are no longer kept. Returns warnings.
   virtual std::vector<std::string> sweep(const SweepRequest& /*request*/) { return {}; }
 
-  // Parallel. Throws unless all entries are installed, with their sizes.
+  virtual bool has(const std::string& name) = 0;
+  // Parallel. Throws unless all checked entries are installed, with their sizes. The error is a
+  // MissingEntry if any is missing.
   virtual void check_entries(const Listing& listing, const Names& skipped, bool links_too) = 0;
   // Parallel. The reader throws unless it finds the block intact. It reads a kept copy if there is
   // one, unless `installed_only`.

@@ -170,28 +170,46 @@ TEST(Distribution, TheLaterSenderWinsAlthoughItsClockIsBehind) {
   EXPECT_TRUE(fleet.converge({{"data", "later"}}));
 }
 
-TEST(Distribution, AReceiverRemembersALimitedNumberOfTransfers) {
-  Fleet fleet(1);
-  for (std::size_t i = 0; i < offers_max + 3; ++i)
-    fleet.finish(fleet.send({{std::to_string(i), "x"}}));
-  EXPECT_EQ(fleet.hosts[0].disk->installed.size(), offers_max + 3);
-  EXPECT_EQ(fleet.hosts[0].disk->stored.size(), offers_max);
-}
-
-TEST(Distribution, OnlyReceiversThatMissTransfersAreWarned) {
+// An announcement has 4 KiB here.
+TEST(Distribution, AFullListNamesWhatItDropsAndWarnsOnlyTheReceiversThatMissIt) {
   Fleet fleet(3);
-  for (std::size_t i = 0; i < offers_max + 3; ++i) {
+  std::vector<std::string> warnings;
+  for (int i = 0; i < 35; ++i) {
     if (i == 1) fleet.hosts[1].process.reset();
-    if (i == offers_max + 1) fleet.hosts[2].process.reset();
-    fleet.finish(fleet.send({{std::to_string(i), "x"}}));
+    if (i == 33) fleet.hosts[2].process.reset();
+    for (auto& each : fleet.finish(fleet.send({{std::to_string(i), "x"}})).warnings)
+      warnings.push_back(each);
   }
+  for (std::size_t i = 0; i < warnings.size(); ++i)
+    EXPECT_NE(warnings[i].find("no longer get '" + std::to_string(i) + "'"), std::string::npos);
   for (const int number : {1, 2, 3}) fleet.start(number);
-  fleet.run_for(30s);
+  fleet.run_for(40s);
+  EXPECT_EQ(fleet.hosts[3].disk->installed.size(), 35 - warnings.size());
+  EXPECT_EQ(fleet.hosts[0].disk->stored.size(), 35 - warnings.size());
   fleet.finish(fleet.send({{"last", "x"}}));
   for (const auto& [number, host] : fleet.hosts) {
     EXPECT_EQ(host.gap_warnings, number % 2) << number;
-    EXPECT_EQ(host.disk->installed.size() == offers_max + 4, number % 2 == 0) << number;
+    EXPECT_EQ(host.disk->installed.size() == 36, number % 2 == 0) << number;
   }
+}
+
+TEST(Distribution, AnInterruptedSenderSaysWhetherHostsWillSwitch) {
+  std::set<bool> outcomes;
+  for (Duration time = 0ms; time < 2s; time += 20ms) {
+    Fleet fleet(2);
+    fleet.one_way = 50ms;
+    fleet.finish(fleet.send({{"data", "old"}}));
+    const auto& sender = fleet.send({{"data", "new"}});
+    fleet.run_for(time);
+    if (sender.outcome) break;
+    sender.job->stop({errc::cancelled, "interrupted"});
+    const bool stands = fleet.finish(sender).problem != "interrupted";
+    outcomes.insert(stands);
+    fleet.start(2);
+    fleet.run_for(30s);
+    EXPECT_TRUE(fleet.converge({{"data", stands ? "new" : "old"}})) << time.count();
+  }
+  EXPECT_EQ(outcomes.size(), 2U);
 }
 
 TEST(Distribution, StatusNamesAHostThatHasNotHeardOfTheNewestTransfer) {

@@ -115,6 +115,7 @@ struct MemoryDestination final : Destination {
   void set_mark(Marks kind, const std::string& name, bool is_set) override {
     is_set ? void(marked[kind].insert(name)) : void(marked[kind].erase(name));
   }
+  bool has(const std::string& name) override { return installed.contains(name); }
   void check_entries(const Listing& listing, const Names& /*skipped*/,
                      bool /*links_too*/) override {
     if (!installed.contains(listing.path(0))) throw FileError("missing");

@@ -47,7 +47,7 @@ class FileReceiving {
       }
       reap_command();
     });
-    if (!problem) announce_joined();
+    if (!problem || receiver.has_joined()) announce_joined();
     for (reap_command(); !stop_overdue() && receiver.run_commands(); reap_command())
       context_.reconnector.pause();
     if (running_) complain("--exec has not finished, and runs again when this receiver restarts");

@@ -40,7 +40,9 @@ void complain_of_receivers(const FileTransfer& transfer, bool awaits_commands) {
   for (const ReceiverStatus& each : transfer.receivers) {
     const std::string where =
         each.machine.empty() || each.machine == each.host ? "" : " (on " + each.machine + ")";
-    if (each.state != TransferState::complete)
+    if (each.problem == files::still_installing)
+      complain(fmt::format("{} {}{}", each.host, each.problem, where));
+    else if (each.state != TransferState::complete)
       complain(fmt::format(
           "{} lacks the files: {}{}", each.host,
           each.problem.empty() ? "it had verified " + rounded_size(each.done_bytes) : each.problem,
@@ -105,6 +107,7 @@ int run_sender(Context& context, const GroupCommand& command, const SendFilesOpt
   } else {
     print_sent(transfer, seconds);
   }
+  for (const std::string& warning : transfer.warnings) complain("warning: " + warning);
   complain_of_receivers(transfer, options.wait_for_commands);
   if (problem) complain(problem.text);
   return problem ? 1 : 0;
@@ -168,11 +171,10 @@ GroupCommand::Run declare_file_activate(cli::Command command) {
       .value_name("VERSION");
   declare_waiting(command, *options);
   command.footer(
-      "Without VERSION, it goes back to the version before the group's latest transfer. Running "
-      "it\n"
-      "again therefore undoes it. Receivers need --keep, and one that lacks the version fetches "
-      "it\n"
-      "from the others. `canopy file status` lists the kept versions.");
+      "Without VERSION, it undoes the group's latest transfer. Running it again undoes that in\n"
+      "turn if it has succeeded, and otherwise tries the same version again. Receivers need\n"
+      "--keep, and one that lacks the version fetches it from the others. `canopy file status`\n"
+      "lists the kept versions.");
   return [options, version](Context& context, const GroupCommand& given) {
     return run_sender(context, given, *options, [&](files::Env& env, const TransferHandler& show) {
       return std::make_unique<files::Activation>(

@@ -78,6 +78,7 @@ int show_file_status(Context& context, const GroupCommand& command,
     print_file_status(found);
     if (given.verify && is_current) print_line("all running receivers are current");
   }
+  for (const std::string& warning : found.warnings) complain("warning: " + warning);
   if (!found.all_answered) complain("some receivers may not have answered in time");
   if (!given.verify || is_current) return 0;
   complain(found.hosts.size() < given.require ? fmt::format("only {} of {} receivers are running",

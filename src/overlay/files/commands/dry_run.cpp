@@ -77,7 +77,6 @@ DryRun::DryRun(Env& env, std::shared_ptr<Source> source, SendFilesOptions option
 }
 
 void DryRun::tick() {
-  if (installed_) installed_->tick();
   advance();
   if (options_.on_progress && !outcome_) options_.on_progress(transfers().front());
 }
@@ -87,16 +86,17 @@ void DryRun::advance() {
   const Manifest& manifest = *preparation_->manifest();
   preparation_->hash_some();
   if (!named_.result()) return;
-  if (!std::exchange(has_chosen_, true)) {
-    for (const Offer& offer : named_.catalog.offers())
-      if (!installed_ && offer.names_hash() == manifest.offer().names_hash() &&
-          offer.stage() >= Offer::DELIVERED && !offer.content_hash().empty())
-        installed_.emplace(env_, named_.catalog, offer, Duration::zero());
+  if (!installed_) {
+    TreeQuery::Orders latest;
+    for (const std::string& tag : tags_of(manifest.offer())) latest[tag] = UINT64_MAX;
+    installed_.emplace(env_, all_versions(named_.catalog), latest, Duration::zero());
   }
-  if (!manifest.complete() || (installed_ && !installed_->result())) return;
-  const Manifest* old = installed_ ? installed_->manifest().get() : nullptr;
-  if (old != nullptr) version_ = transfer_id(old->offer());
-  changes_ = find_changes(manifest, old);
+  if (!installed_->advance() || !manifest.complete()) return;
+  std::shared_ptr<const Manifest> old;
+  if (const Offer* newest = installed_->newest())
+    attempt([&] { old = installed_->trees().manifest(*newest); });
+  if (old) version_ = transfer_id(old->offer());
+  changes_ = find_changes(manifest, old.get());
   stop({});
 }
 

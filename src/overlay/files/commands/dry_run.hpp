@@ -1,10 +1,10 @@
 // Lists and hashes a source, and compares it with the version that receivers have. It announces
-// nothing. If no running receiver has a version of the same names, every path counts as added.
+// nothing. If no running receiver has a version of a name, each of its paths counts as added.
 #pragma once
 
 #include "overlay/files/commands/catalog_query.hpp"
 #include "overlay/files/commands/preparation.hpp"
-#include "overlay/files/commands/version_query.hpp"
+#include "overlay/files/commands/tree_query.hpp"
 
 namespace canopy::files {
 
@@ -23,8 +23,7 @@ class DryRun final : public Job {
   const SendFilesOptions options_;
   CatalogQuery named_;
   std::optional<Preparation> preparation_;
-  std::optional<VersionQuery> installed_;
-  bool has_chosen_ = false;
+  std::optional<TreeQuery> installed_;
   std::string version_;
   std::vector<FileChange> changes_;
 };

@@ -14,22 +14,32 @@ constexpr std::uint64_t usual_blocks_max = std::uint64_t{1} << 20;
 constexpr std::uint64_t hash_job_bytes = std::uint64_t{2} << 20;
 constexpr std::uint64_t hash_job_blocks_max = 2048;
 
-void describe_listing(Offer& offer, std::string_view encoded, std::size_t payload_bytes_max) {
-  const std::size_t largest =
-      std::min(block_bytes_max, payload_bytes_max - parcel_overhead - piece_overhead);
+// `block_bytes` is as in Content.
+Listing parse_to_send(std::string_view encoded, std::size_t block_bytes, std::size_t largest) {
+  if (block_bytes > largest)
+    throw FileError("that version was sent with another --limit-payload: send it again");
+  if (block_bytes != 0) return Listing::parse(encoded, block_bytes);
   Listing listing = Listing::parse(encoded, std::min(usual_block_bytes, largest));
   while (listing.bytes / listing.block_bytes > usual_blocks_max && listing.block_bytes < largest)
     listing = Listing::parse(encoded, std::min(2 * listing.block_bytes, largest));
-  const std::size_t others = listing.children(Entry::top).size() - 1;
-  offer.set_label(abridged(listing.entries.front().name, 100) +
-                  (others == 0 ? "" : fmt::format(" and {} more", others)));
-  offer.set_names_hash(listing.names_hash());
-  offer.set_bytes(listing.bytes);
-  offer.set_files(listing.files);
-  offer.set_blocks(listing.blocks);
-  offer.set_block_bytes(static_cast<std::uint32_t>(listing.block_bytes));
-  offer.set_listing_bytes(encoded.size());
-  if (!is_valid(offer)) throw FileError("this is too much for one transfer: send it in parts");
+  return listing;
+}
+
+void describe_content(Offer& offer, const Content& content, std::string_view encoded,
+                      const Locality& here) {
+  const Listing listing = parse_to_send(encoded, content.block_bytes, largest_block(here));
+  describe_listing(offer, listing, encoded.size());
+  set_name_tags(offer, listing.names(), here.payload_bytes_max);
+  offer.set_back_to(content.back_to);
+  offer.set_whole(listing.options.replace || content.block_bytes != 0);
+  std::string paths;
+  for (const Entry& entry : listing.entries) {
+    paths.append(entry.name).append(1, '/').append(std::to_string(entry.end)).append(1, '/');
+    if (entry.sent_order == 0 || !entry.is_file() || !content.source) continue;
+    offer.set_inherited_files(offer.inherited_files() + 1);
+    offer.set_inherited_bytes(offer.inherited_bytes() + entry.size);
+  }
+  if (!listing.options.replace && listing.replacements.empty()) offer.set_paths_tag(tag_of(paths));
 }
 
 std::shared_ptr<Manifest> list_content(Offer offer, const Content& content, const Locality& here,
@@ -40,9 +50,7 @@ std::shared_ptr<Manifest> list_content(Offer offer, const Content& content, cons
   const std::string bytes =
       version != nullptr ? std::string(version->bytes()) : content.source->scan();
   const std::size_t listed = version != nullptr ? version->offer().listing_bytes() : bytes.size();
-  describe_listing(offer, {bytes.data(), listed}, here.payload_bytes_max);
-  if (version != nullptr && version->offer().block_bytes() != offer.block_bytes())
-    throw FileError("that version was sent with another --limit-payload: send it again");
+  describe_content(offer, content, {bytes.data(), listed}, here);
   choose_suffixes(here, offer);
   auto manifest = std::make_shared<Manifest>(std::move(offer));
   manifest->append(bytes, key);
@@ -50,6 +58,25 @@ std::shared_ptr<Manifest> list_content(Offer offer, const Content& content, cons
 }
 
 }  // namespace
+
+std::size_t largest_block(const Locality& here) {
+  return std::min(block_bytes_max, here.payload_bytes_max - parcel_overhead - piece_overhead);
+}
+
+void describe_listing(Offer& offer, const Listing& listing, std::size_t encoded_bytes) {
+  const std::size_t others = listing.children(Entry::top).size() - 1;
+  offer.set_label(abridged(listing.entries.front().name, 100) +
+                  (others == 0 ? "" : fmt::format(" and {} more", others)));
+  offer.set_names_hash(listing.names_hash());
+  offer.set_bytes(listing.bytes);
+  offer.set_files(listing.files);
+  offer.clear_inherited_bytes();
+  offer.clear_inherited_files();
+  offer.set_blocks(listing.blocks);
+  offer.set_block_bytes(static_cast<std::uint32_t>(listing.block_bytes));
+  offer.set_listing_bytes(encoded_bytes);
+  if (!is_valid(offer)) throw FileError("this is too much for one transfer: send it in parts");
+}
 
 Preparation::Preparation(Env& env, Content content, const SendFilesOptions& options,
                          Env::Done on_step)
@@ -86,6 +113,11 @@ void Preparation::hash_some() {
           const BlockReader read = source->reader(manifest->listing());
           std::string data;
           for (std::uint64_t block = first; block < end; ++block) {
+            if (const std::string_view hash = source->inherited_hash(block); !hash.empty()) {
+              found->first += hash;
+              found->second += hint_for({});
+              continue;
+            }
             read(block, data);
             found->first += view_of(sha256(data));
             found->second += hint_for(data);

@@ -10,7 +10,13 @@ namespace canopy::files {
 struct Content {
   std::shared_ptr<Source> source = nullptr;
   std::shared_ptr<const Manifest> version = nullptr;
+  std::size_t block_bytes = 0;  // 0 lets the size of the files decide
+  std::uint64_t back_to = 0;    // as in Offer
 };
+
+std::size_t largest_block(const Locality& here);
+// Sets the fields that follow from the listing. Throws FileError if it is too large.
+void describe_listing(Offer& offer, const Listing& listing, std::size_t encoded_bytes);
 
 class Preparation {
  public:

@@ -44,6 +44,12 @@ bool Schedule::lacks_data(const Follower& follower) const {
          (!report.checked_all() || report.bytes() < listing_.bytes);
 }
 
+// What the receiver certainly lacks of the sender's own files.
+std::uint64_t Schedule::streamable_bytes(const Report& report) const {
+  const std::uint64_t sent = listing_.bytes - manifest_.offer().inherited_bytes();
+  return sent - std::min(sent, report.bytes());
+}
+
 bool Schedule::is_drained(const Follower& follower, MonoTime now) const {
   if (!manifest_.complete() || next_page_ < manifest_.pages() || wanted_bytes_ != 0 ||
       publishing_ != 0 || follower.covered < listing_.blocks)
@@ -61,7 +67,9 @@ void Schedule::enter_round(Follower& follower, MonoTime now) const {
 }
 
 void Schedule::want(std::uint64_t block) {
-  if (!has_blocks_ || std::exchange(needs_[block], Need::wanted) == Need::wanted) return;
+  if (!has_blocks_ || listing_.is_inherited(block) ||
+      std::exchange(needs_[block], Need::wanted) == Need::wanted)
+    return;
   wanted_bytes_ += listing_.extent(block).size;
   next_block_ = std::min(next_block_, block);
 }
@@ -103,7 +111,7 @@ std::optional<Guidance> Schedule::on_report(const Report& report, MonoTime now) 
     follower.in_round = !is_drained(follower, now);
     // One that lacks much waits briefly for the others, who may share another round with it.
     if (!follower.in_round && has_blocks_ &&
-        report.bytes() + round_blocks_min * listing_.block_bytes <= listing_.bytes)
+        streamable_bytes(report) >= round_blocks_min * listing_.block_bytes)
       follower.fetches_from = now + round_patience + overload_delay();
   }
   follower.in_round &= lacks_data(follower);
@@ -146,7 +154,7 @@ void Schedule::start_next_round(MonoTime now) {
   std::multimap<std::uint64_t, Follower*, std::greater<>> by_need;
   for (auto& [id, follower] : followers_) {
     if (lacks_data(follower) && follower.report.checked_all() && is_heard(follower, now))
-      by_need.emplace(listing_.bytes - follower.report.bytes(), &follower);
+      by_need.emplace(streamable_bytes(follower.report), &follower);
   }
   if (by_need.empty() || round_ + 1 == rounds_max || !has_blocks_) return;
   const std::uint64_t least =
@@ -204,8 +212,22 @@ bool Schedule::has_served_one() const {
     const Follower& follower = each.second;
     return follower.report.checked_all() &&
            (follower.report.bytes() == listing_.bytes ||
-            (follower.in_round && follower.covered == listing_.blocks && wanted_bytes_ == 0));
+            ((follower.in_round || manifest_.offer().inherited_bytes() != 0) &&
+             follower.covered == listing_.blocks && wanted_bytes_ == 0));
   });
+}
+
+bool Schedule::has_old_receivers() const {
+  return std::ranges::any_of(followers_,
+                             [](auto& each) { return !each.second.report.knows_inherited(); });
+}
+
+std::vector<std::string> Schedule::shortfalls() const {
+  std::vector<std::string> all;
+  for (const auto& [id, follower] : followers_)
+    if (const Report& report = follower.report; !report.shortfall().empty())
+      all.push_back(report.host() + " is not current: " + report.shortfall());
+  return all;
 }
 
 std::vector<ReceiverStatus> Schedule::receivers(MonoTime now) const {
@@ -215,6 +237,7 @@ std::vector<ReceiverStatus> Schedule::receivers(MonoTime now) const {
     ReceiverStatus status{report.host(), state_from(report.state()),
                           std::min(report.bytes(), listing_.bytes), report.problem(),
                           report.machine()};
+    status.done_bytes -= std::min(status.done_bytes, manifest_.offer().inherited_bytes());
     if (manifest_.offer().awaits_commands()) status.command = command_state_from(report.command());
     const bool is_overdue =
         now > follower.untroubled_at + report_interval() + follower_patience + overload_delay();

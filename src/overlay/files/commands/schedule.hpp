@@ -33,6 +33,9 @@ class Schedule {
   std::multiset<std::string> ready_hosts(MonoTime now) const;
   // Whether some receiver needs nothing more from the sender's files.
   bool has_served_one() const;
+  bool has_old_receivers() const;  // which do not know inherited entries
+  // One text for each receiver that has the files that were sent, but not the whole trees.
+  std::vector<std::string> shortfalls() const;
   std::vector<ReceiverStatus> receivers(MonoTime now) const;
 
  private:
@@ -51,6 +54,7 @@ class Schedule {
   void want(std::uint64_t block);
   void enter_round(Follower& follower, MonoTime now) const;
   void take_needs(Follower& follower);
+  std::uint64_t streamable_bytes(const Report& report) const;
   bool lacks_data(const Follower& follower) const;
   bool is_drained(const Follower& follower, MonoTime now) const;
   void start_next_round(MonoTime now);

@@ -14,7 +14,8 @@ constexpr std::uint64_t hash_lead_bytes = std::uint64_t{64} << 20;
 // A parcel holds what the stream carries in a 16th of this time.
 constexpr Duration rate_interval = 250ms;
 constexpr std::uint32_t reports_at_once = 1024;
-constexpr Duration catalog_wait = 5s;
+// After a restart, daemons may wait five minutes for those that have a newer catalog.
+constexpr Duration catalog_wait = 6min;
 constexpr Duration announce_interval = 5s;
 constexpr Duration retry_pause = 250ms;
 constexpr Duration retry_time_max = 30s;
@@ -38,13 +39,14 @@ Sender::Sender(Env& env, Content content, SendFilesOptions options)
     stop(problem);
     return;
   }
-  phase_ends_at_ = env_.now() + catalog_wait;
+  catalog_due_at_ = env_.now() + catalog_wait;
   // A sender without the right to join starts a new catalog.
   const auto on_state = [this](const Problem& problem) {
     if (!problem.is_final() && problem.code != errc::no_such_group) return;
     named_->leave();
     if (problem.code == errc::denied) catalog_.note_unknown_history();
     on_announcement({});
+    knows_history_ = problem.code != errc::denied;
   };
   named_.emplace(env_,
                  CatalogWatch::Handlers{std::bind_front(&Sender::on_announcement, this), on_state});
@@ -57,10 +59,9 @@ void Sender::on_prepared(const Problem& problem) {
   if (!manifest_) {
     offer_ = preparation_->offer();
     manifest_ = preparation_->manifest();
-    // A second attempt can then tell which version a failed activation was for.
-    if (content_.version) offer_.set_content_hash(manifest_->content_hash());
+    if (given_up_) offer_.set_reissues(transfer_id(*given_up_));
     schedule_.emplace(*manifest_, content_.source != nullptr);
-    open_companions();
+    creates_groups_ ? create_companions() : open_companions();
   }
   wake();
 }
@@ -84,10 +85,12 @@ void Sender::create_companions() {
   creates_groups_ = true;
   reports_.reset();
   const Locality& here = env_.here;
+  const auto creating = std::make_shared<int>(0);
   for (const std::string& group : {status_group(here), repair_group(here, offer_),
                                    stream_group(here, offer_), reports_group(here, offer_)}) {
     ++unanswered_;
-    env_.create(group, lifetime_.guard([this](const Problem& problem) {
+    ++*creating;
+    env_.create(group, lifetime_.guard([this, creating](const Problem& problem) {
       --unanswered_;
       if (problem)
         stop(
@@ -95,7 +98,7 @@ void Sender::create_companions() {
              fmt::format("cannot use the groups '{}._files.>': a sender needs the work and publish "
                          "rights for them, and must be among any --group-creators ({})",
                          env_.here.group, problem.text)});
-      if (unanswered_ == 0 && phase_ != Phase::closing) open_companions();
+      if (--*creating == 0 && phase_ != Phase::closing) open_companions();
     }));
   }
 }
@@ -117,6 +120,8 @@ void Sender::on_announcement(std::string_view payload) {
   const std::string id = transfer_id(offer_);
   if (phase_ == Phase::preparing) {
     phase_ends_at_ = env_.now();
+    catalog_due_at_ = never;
+    knows_history_ = true;
   } else if (std::ranges::any_of(catalog_.offers(),
                                  [this](const Offer& other) { return replaces(other, offer_); })) {
     stop({errc::conflict, "a newer transfer of the same names has replaced this one"});
@@ -131,6 +136,13 @@ void Sender::on_announcement(std::string_view payload) {
 void Sender::announce() {
   for (const Offer& dropped : catalog_.merge(offer_))
     remove_group(repair_group(env_.here, dropped));
+  for (const Offer& dropped : catalog_.trim(env_.here.payload_bytes_max)) {
+    remove_group(repair_group(env_.here, dropped));
+    warnings_.push_back(
+        fmt::format("the group's list is full, so new hosts no longer get '{}': withdraw "
+                    "the names that you do not need, and send it again",
+                    dropped.label()));
+  }
   announce_at_ = env_.now() + announce_interval;
   ++unanswered_;
   const auto done = [this](const Problem& problem, std::uint64_t) {
@@ -141,10 +153,8 @@ void Sender::announce() {
     if (problem) announce_at_ = env_.now() + retry_pause;
     wake();
   };
-  env_.publish(
-      env_.here.group,
-      Buffer::copy_of(catalog_.announcement(transfer_id(offer_), env_.here.payload_bytes_max)),
-      false, lifetime_.guard(done));
+  env_.publish(env_.here.group, Buffer::copy_of(catalog_.announcement(transfer_id(offer_))), false,
+               lifetime_.guard(done));
 }
 
 // Only receivers join the status group. Matching patterns count too, so this is an upper bound.
@@ -186,6 +196,8 @@ bool Sender::on_fetch(const Buffer& payload, const Respond& respond) {
   if (!fetch->blocks().empty() && (!content_.source || !pacer_.allows(env_.now(), fetch_allowance)))
     return false;
   Parcel outline = outline_for(env_.here, *fetch, *manifest_);
+  for (const Piece& block : outline.blocks())
+    if (manifest_->listing().is_inherited(block.index())) return false;
   outline.set_sealed(is_sealed(offer_));
   const std::size_t bytes = block_bytes_in(outline, manifest_->listing());
   moved_bytes_ += bytes;
@@ -207,11 +219,13 @@ bool Sender::on_fetch(const Buffer& payload, const Respond& respond) {
 
 void Sender::tick() {
   if (outcome_) return;
+  if (env_.now() >= catalog_due_at_)
+    stop({errc::timed_out, env_.here.group + ": the group's list of transfers is not available"});
   if (named_) named_->tick();
   for (auto* attachment : {&reports_, &repairs_})
     if (*attachment) (*attachment)->tick();
   if (reports_ && !reports_->joined()) schedule_->excuse_silence(env_.now());
-  if (env_.now() >= announce_at_ && unanswered_ == 0) announce();
+  if (env_.now() >= announce_at_ && unanswered_ == 0 && offer_.order() != 0) announce();
   if (env_.now() >= measured_at_ + rate_interval) {
     measured_at_ = env_.now();
     // The first burst only fills buffers, so the rate must have lasted.
@@ -250,6 +264,7 @@ void Sender::advance() {
     count_hosts();
   }
   if (phase_ == Phase::gathering && has_gathered()) {
+    if (!inherit()) return;
     phase_ = Phase::sending;
     started_at_ = now;
   }
@@ -263,8 +278,43 @@ bool Sender::has_gathered() const {
   const std::multiset<std::string> ready = schedule_->ready_hosts(env_.now());
   if (!members_ || ready.size() < std::max<std::uint64_t>(options_.require, 1)) return false;
   // Receivers may not yet have joined a status group that has just been created.
-  return (Names(ready.begin(), ready.end()).size() >= *members_ && !creates_groups_) ||
+  return (Names(ready.begin(), ready.end()).size() >= *members_ && !creates_groups_ &&
+          ready.size() >= gathered_) ||
          env_.now() >= phase_ends_at_;
+}
+
+// Returns whether the offer can go out as it is. The previous trees come from the receivers, which
+// may have started only after the first announcement.
+bool Sender::inherit() {
+  if (offer_.whole() || !knows_history_) return true;
+  if (!inheritance_) inheritance_.emplace(env_, catalog_, offer_, manifest_);
+  if (!inheritance_->advance()) return false;
+  Inheritance::Result found =
+      inheritance_->result(content_.source, options_.exclude, schedule_->has_old_receivers());
+  inheritance_.reset();
+  if (found.content) {
+    reissue(std::move(*found.content));
+    return false;
+  }
+  offer_.set_whole(found.is_whole);
+  if (!found.warning.empty()) warnings_.push_back(found.warning);
+  return true;
+}
+
+void Sender::reissue(Content content) {
+  given_up_ = offer_;
+  gathered_ = schedule_->ready_hosts(env_.now()).size();
+  remove_group(stream_group(env_.here, offer_));
+  remove_group(reports_group(env_.here, offer_));
+  phase_ = Phase::preparing;
+  phase_ends_at_ = env_.now();
+  members_.reset();
+  reports_.reset();
+  repairs_.reset();
+  schedule_.reset();
+  manifest_.reset();
+  content_ = std::move(content);
+  preparation_.emplace(env_, content_, options_, std::bind_front(&Sender::on_prepared, this));
 }
 
 void Sender::stream_some() {
@@ -318,12 +368,15 @@ void Sender::publish(const Parcel& outline, const Buffer& message) {
 
 void Sender::seal() {
   sealing_ = true;
+  const auto tree_tags = std::make_shared<std::string>();
   env_.offload(
-      [source = content_.source, manifest = manifest_] {
+      [source = content_.source, manifest = manifest_, tree_tags] {
         if (source) source->confirm_unchanged(manifest->listing());
+        if (!manifest->offer().name_tags().empty()) *tree_tags = tree_tags_of(*manifest);
       },
-      lifetime_.guard([this](const Problem& problem) {
-        if (problem) return stop(problem);
+      lifetime_.guard([this, tree_tags](const Problem& problem) {
+        if (problem || phase_ == Phase::closing) return stop(problem);
+        offer_.set_tree_tags(*tree_tags);
         offer_.set_content_hash(manifest_->content_hash());
         set_stage(Offer::SEALED);
       }));
@@ -353,14 +406,25 @@ void Sender::stop(const Problem& reason) {
   const bool announced = std::exchange(phase_, Phase::closing) != Phase::preparing;
   result_ = reason;
   phase_ends_at_ = env_.now() + closing_time;
-  if (offer_.stage() != Offer::DELIVERED) {
+  offer_.set_succeeded(!reason);
+  const bool have_all_failed = offer_.stage() == Offer::SEALED && reason.code == errc::unconfirmed;
+  if (is_sealed(offer_) && !have_all_failed) {
+    if (reason && reason.code != errc::unconfirmed && reason.code != errc::conflict)
+      result_.text +=
+          ", but the transfer stands: hosts install it, and `canopy file status` shows which have";
+  } else {
     offer_.set_problem(abridged(reason.text));
     offer_.set_stage(Offer::ABORTED);
     remove_group(repair_group(env_.here, offer_));
   }
-  if (announced) announce();
   remove_group(stream_group(env_.here, offer_));
   remove_group(reports_group(env_.here, offer_));
+  if (!announced && given_up_) {
+    given_up_->set_stage(offer_.stage());
+    given_up_->set_problem(offer_.problem());
+    offer_ = *given_up_;
+  }
+  if (announced || given_up_) announce();
   wake();
 }
 
@@ -373,6 +437,12 @@ std::vector<FileTransfer> Sender::transfers() const {
   transfer.moved_bytes = moved_bytes_;
   if (content_.version) transfer.version = transfer_id(content_.version->offer());
   if (schedule_) transfer.receivers = schedule_->receivers(env_.now());
+  if (schedule_) transfer.warnings = schedule_->shortfalls();
+  transfer.warnings.insert(transfer.warnings.end(), warnings_.begin(), warnings_.end());
+  for (ReceiverStatus& each : transfer.receivers)
+    if (phase_ == Phase::closing && is_sealed(offer_) && result_.code != errc::conflict &&
+        each.state <= TransferState::running && each.problem.empty())
+      each.problem = still_installing;
   transfer.done_bytes = slowest_progress(transfer.receivers);
   return {transfer};
 }

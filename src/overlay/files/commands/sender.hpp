@@ -4,11 +4,14 @@
 
 #include "base/transfer_window.hpp"
 #include "overlay/files/catalog_watch.hpp"
-#include "overlay/files/commands/preparation.hpp"
+#include "overlay/files/commands/inheritance.hpp"
 #include "overlay/files/commands/schedule.hpp"
 #include "overlay/files/pacer.hpp"
 
 namespace canopy::files {
+
+// The problem of a receiver that was still at work when a sealed transfer's sender stopped.
+inline constexpr std::string_view still_installing = "has not finished yet, and goes on by itself";
 
 class Sender final : public Job {
  public:
@@ -16,7 +19,8 @@ class Sender final : public Job {
   Sender(Env& env, Content content, SendFilesOptions options);
 
   void tick() override;
-  // Tells the receivers first, for up to three seconds.
+  // Tells the receivers first, for up to three seconds. A sealed transfer stands, unless all its
+  // receivers have failed.
   void stop(const Problem& reason) override;
   // Has exactly one element.
   std::vector<FileTransfer> transfers() const override;
@@ -43,16 +47,23 @@ class Sender final : public Job {
   void wake();
   void advance();
   bool has_gathered() const;
+  bool inherit();
+  void reissue(Content content);
   void stream_some();
   void publish(const Parcel& outline, const Buffer& message);
   void seal();
   void finish_if_settled();
 
   Env& env_;
-  const Content content_;
+  Content content_;
   const SendFilesOptions options_;
   std::optional<Preparation> preparation_;
+  std::optional<Inheritance> inheritance_;
   Offer offer_;
+  std::optional<Offer> given_up_;  // the first offer, if there was anything to inherit
+  std::size_t gathered_ = 0;       // its receivers
+  std::vector<std::string> warnings_;
+  bool knows_history_ = false;
   Catalog catalog_;
   std::shared_ptr<Manifest> manifest_;
   std::optional<Schedule> schedule_;
@@ -67,6 +78,7 @@ class Sender final : public Job {
   std::size_t unanswered_ = 0;            // announcements, creations and deletions
   std::optional<std::uint64_t> members_;  // peers with a receiver
   MonoTime phase_ends_at_ = never;        // when the phase stops waiting for others
+  MonoTime catalog_due_at_ = never;
   MonoTime announce_at_ = never;
   MonoTime started_at_{};
   MonoTime publish_after_{};

@@ -56,13 +56,32 @@ double StatusQuery::progress() const {
 void StatusQuery::tick() {
   if (env_.now() >= ask_at_) ask();
   if (!asked_ || !named_.result()) return;
+  note_deliveries();
   const bool has_nobody = asked_->code == errc::no_member || asked_->code == errc::no_such_group;
   stop(has_nobody || !inventories_.empty() ? Problem() : *asked_);
+}
+
+// A sender that was interrupted could not announce them.
+void StatusQuery::note_deliveries() {
+  for (const Inventory& inventory : inventories_) {
+    for (const Inventory::Item& item : inventory.items()) {
+      const Offer* listed = catalog_.find(item.id());
+      if (listed == nullptr || listed->stage() >= Offer::DELIVERED ||
+          state_from(item.state()) != TransferState::complete)
+        continue;
+      Offer delivered = *listed;
+      delivered.set_stage(Offer::DELIVERED);
+      delivered.clear_problem();
+      named_.catalog.merge(delivered);
+    }
+  }
 }
 
 ReceiverStatus StatusQuery::describe_item(const Inventory& inventory,
                                           const Inventory::Item& item) const {
   const Offer* offer = catalog_.find(item.id());
+  for (std::size_t i = 0; offer == nullptr && i < catalog_.earlier().size(); ++i)
+    if (transfer_id(catalog_.earlier()[i]) == item.id()) offer = &catalog_.earlier()[i];
   const auto problem = offer ? decrypt(offer->secret(), item.encrypted_problem()) : std::nullopt;
   ReceiverStatus status{inventory.host(),    state_from(item.state()),
                         item.bytes(),        std::string(problem.value_or("")),
@@ -80,6 +99,7 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
   for (const Offer& offer : catalog_.offers()) {
     FileTransfer& transfer = by_age[{offer.order(), transfer_id(offer)}] = describe(offer);
     transfer.problem = offer.problem();
+    transfer.withdrawn |= stands(offer) && !catalog_.is_needed(offer);
     if (is_ended(offer)) transfer.state = TransferState::failed;
     if (offer.stage() == Offer::DELIVERED) transfer.state = TransferState::complete;
   }
@@ -87,8 +107,10 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
     for (const Inventory::Item& item : inventory.items()) {
       const auto [known, is_new] = by_age.try_emplace({item.order(), item.id()});
       FileTransfer& transfer = known->second;
-      const auto earlier = std::ranges::find(catalog_.earlier(), item.id(), transfer_id);
-      if (is_new && earlier != catalog_.earlier().end()) transfer = describe(*earlier);
+      if (is_new) {
+        const auto earlier = std::ranges::find(catalog_.earlier(), item.id(), transfer_id);
+        if (earlier != catalog_.earlier().end()) transfer = describe(*earlier);
+      }
       transfer.id = item.id();
       transfer.bytes = item.total_bytes();
       transfer.sent_at_ms = item.order();
@@ -98,8 +120,10 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
   }
   std::vector<FileTransfer> all;
   for (auto& [age, transfer] : by_age) {
-    // Older transfers may have been replaced, but every host should have the newest.
-    if (all.empty() && transfer.state != TransferState::failed && !transfer.withdrawn) {
+    // Every host should have the newest transfer, and the latest of each name.
+    const Offer* listed = catalog_.find(transfer.id);
+    if ((all.empty() || (listed != nullptr && was_delivered(*listed))) &&
+        transfer.state != TransferState::failed && !transfer.withdrawn) {
       for (const Inventory& inventory : inventories_) {
         if (std::ranges::count(inventory.items(), transfer.id, &Inventory::Item::id) == 0)
           transfer.receivers.push_back({inventory.host(), TransferState::waiting, 0,
@@ -141,6 +165,8 @@ bool StatusQuery::is_current(const std::vector<FileTransfer>& transfers) const {
     return each.state == TransferState::complete && each.problem.empty() &&
            each.command != CommandState::running && each.command != CommandState::failed;
   };
+  for (const Inventory& inventory : inventories_)
+    if (std::ranges::any_of(inventory.items(), &Inventory::Item::outdated)) return false;
   bool has_any = false;
   for (const FileTransfer& transfer : transfers) {
     const Offer* offer = catalog_.find(transfer.id);
@@ -158,6 +184,10 @@ FileStatus StatusQuery::status() const {
   for (const Inventory& inventory : inventories_) found.hosts.push_back(inventory.host());
   found.all_answered =
       asked_ && asked_->code != errc::timed_out && inventories_.size() == inventories_max_;
+  if (catalog_.dropped_order() != 0)
+    found.warnings.emplace_back(
+        "the group's list has been full, so the names that it dropped are not checked, and new "
+        "hosts get them only if they are sent again");
   found.current = found.all_answered && is_current(found.transfers);
   return found;
 }

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "overlay/files/commands/catalog_query.hpp"
+#include "overlay/files/commands/rollback.hpp"
 #include "overlay/files/commands/sender.hpp"
-#include "overlay/files/commands/version_query.hpp"
 
 namespace canopy::files {
 
@@ -19,11 +19,16 @@ class Activation final : public Job {
   std::vector<FileTransfer> transfers() const override;
 
  private:
+  void look_up();
+  Content content() const;
+
   Env& env_;
   const ActivateFilesOptions options_;
   std::optional<CatalogQuery> named_;
-  std::optional<VersionQuery> version_;
-  std::optional<VersionQuery> installed_;
+  Rollback rollback_;
+  std::uint64_t next_order_ = 0;
+  std::optional<TreeQuery> version_;
+  std::optional<TreeQuery> installed_;
   std::optional<Sender> sender_;
 };
 

@@ -7,27 +7,23 @@
 namespace canopy::files {
 namespace {
 
-constexpr std::size_t asked_versions_max = 4;
+constexpr std::size_t asked_versions_max = 8;
 constexpr Duration version_retry = std::chrono::milliseconds(100);
 
 }  // namespace
 
-std::vector<Offer> all_versions(const Catalog& catalog) {
-  std::vector<Offer> all;
-  std::ranges::merge(catalog.offers(), catalog.earlier(), std::back_inserter(all), is_newer);
-  return all;
-}
-
-VersionQuery::VersionQuery(Env& env, const Catalog& catalog, Offer wanted, Duration patience)
+VersionQuery::VersionQuery(Env& env, std::span<const Offer> versions, Offer wanted,
+                           Duration patience)
     : env_(env),
       wanted_(std::move(wanted)),
       patience_(patience),
       gives_up_at_(env.now() + patience) {
-  for (const Offer& offer : all_versions(catalog))
-    if (offer.names_hash() == wanted_.names_hash() && offer.stage() >= Offer::DELIVERED &&
-        held_.size() < asked_versions_max)
+  const std::vector<std::string> tags = tags_of(wanted_);
+  for (const Offer& offer : versions)
+    if (held_.size() < asked_versions_max && stands(offer) && is_newer(offer, wanted_) &&
+        std::ranges::any_of(tags, [&](const std::string& tag) { return has_tag(offer, tag); }))
       held_.push_back(offer);
-  if (held_.empty()) held_.push_back(wanted_);
+  held_.push_back(wanted_);
 }
 
 void VersionQuery::tick() {
@@ -53,7 +49,7 @@ void VersionQuery::on_piece(const std::optional<Piece>& piece) {
       result_ = {errc::unavailable, "no running receiver keeps version " + transfer_id(wanted_) +
                                         ": see `canopy file status`, and --keep of `receive`"};
     else
-      ask_at_ = env_.now() + version_retry;
+      ask_at_ = env_.now() + (failures_ % held_.size() == 0 ? version_retry : Duration());
     return;
   }
   gives_up_at_ = env_.now() + patience_;

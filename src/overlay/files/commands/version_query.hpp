@@ -7,13 +7,10 @@
 
 namespace canopy::files {
 
-// The catalog's offers and earlier versions, newest first.
-std::vector<Offer> all_versions(const Catalog& catalog);
-
 class VersionQuery {
  public:
   // Gives up after `patience` without progress.
-  VersionQuery(Env& env, const Catalog& catalog, Offer wanted, Duration patience);
+  VersionQuery(Env& env, std::span<const Offer> versions, Offer wanted, Duration patience);
 
   void tick();
   // Nothing until it has ended.
@@ -27,7 +24,7 @@ class VersionQuery {
   Env& env_;
   const Offer wanted_;
   const Duration patience_;
-  std::vector<Offer> held_;  // versions of the same names, whose holders are asked in turn
+  std::vector<Offer> held_;  // versions that share a name with it, whose holders are asked in turn
   std::size_t failures_ = 0;
   std::string bytes_;
   MonoTime ask_at_{};

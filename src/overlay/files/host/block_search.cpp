@@ -8,6 +8,7 @@
 
 #include "base/text.hpp"
 #include "overlay/files/catalog.hpp"
+#include "overlay/files/history.hpp"
 
 namespace canopy::files {
 namespace {
@@ -89,7 +90,9 @@ void BlockIndex::build() {
         0)
       candidates.push_back({version, nullptr});
   const auto distance = [&](const Candidate& each) {
-    if (each.offer.names_hash() != own.names_hash()) return 2;
+    const auto is_shared = [&](const std::string& tag) { return has_tag(own, tag); };
+    if (std::ranges::none_of(tags_of(each.offer), is_shared)) return 2;
+    if (own.back_to() != 0) return 0;  // no sender has its blocks
     return each.offer.bytes() == own.bytes() && each.offer.listing_bytes() == own.listing_bytes()
                ? 0
                : 1;

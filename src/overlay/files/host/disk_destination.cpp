@@ -14,7 +14,7 @@ namespace canopy::files {
 namespace {
 
 // By Destination::Marks.
-constexpr std::array mark_folders{"pending", "withdrawn", "group", "succeeded"};
+constexpr std::array mark_folders{"pending", "withdrawn", "group", succeeded_folder};
 constexpr const char* identity_file = "identity";
 
 std::string short_hash(std::string_view text) { return to_hex(view_of(sha256(text)).substr(0, 8)); }
@@ -46,7 +46,9 @@ class DiskDestination final : public Destination {
       : options_(options),
         workspace_(std::make_shared<Workspace>(
             created_directory(options.into), short_hash(here.group + '@' + here.creator), options)),
-        identity_(read_identity(*workspace_, here)) {}
+        identity_(read_identity(*workspace_, here)) {
+    workspace_->kept.add_name_tags();
+  }
 
   std::string identity() const override { return identity_; }
   void confirm_sole_use() override { workspace()->confirm_sole_use(); }
@@ -96,33 +98,40 @@ class DiskDestination final : public Destination {
       return has(request.listed, stem) || !(request.lists_all || has(request.withdrawn, stem));
     });
     space->remove_unclaimed(abandoned);
-    Names present = space->stems_with(receipt_suffix);
-    present.merge(space->stems_with(draft_suffix));
-    attempt([&] {
-      space->kept.drop_if([&](const Offer& version, std::size_t) {
-        return !present.contains(to_hex(version.names_hash()));
-      });
-    });
+    const auto limit = [&](const std::string& tag) {
+      return !request.present || request.present->contains(tag) ? SIZE_MAX : 0;
+    };
+    attempt([&] { space->kept.trim(limit); });
     space->remove_retired(request.is_last);
     return space->take_warnings();
   }
 
+  bool has(const std::string& name) override {
+    bool exists = true;  // in doubt
+    attempt([&] { exists = workspace()->open_root().find(name).has_value(); });
+    return exists;
+  }
+
   void check_entries(const Listing& listing, const Names& skipped, bool links_too) override {
     EntryTree tree(workspace()->open_root(), listing);
+    std::string changed;
     for (std::size_t i = 0; i < listing.entries.size(); ++i) {
       const Entry& entry = listing.entries[i];
-      if (entry.parent == Entry::top && skipped.contains(entry.name)) {
+      if (entry.unchecked || (entry.parent == Entry::top && skipped.contains(entry.name))) {
         i = entry.end - 1;
         continue;
       }
       const auto status = tree.find(i);
-      if (!status) throw FileError(fmt::format("'{}' is missing", listing.path(i)));
+      if (!status) throw MissingEntry(fmt::format("'{}' is missing", listing.path(i)));
       if (!has_kind(*status, entry) ||
           (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size)) ||
           (entry.is_link() && links_too &&
-           tree.parent(i).link_target(entry.name) != listing.target(i)))
-        throw FileError(fmt::format("'{}' differs from what was sent", listing.path(i)));
+           tree.parent(i).link_target(entry.name) != listing.target(i))) {
+        if (changed.empty()) changed = listing.path(i);
+        i = entry.end - 1;
+      }
     }
+    if (!changed.empty()) throw FileError(fmt::format("'{}' differs from what was sent", changed));
   }
 
   BlockReader reader(const Manifest& manifest, bool installed_only) override {

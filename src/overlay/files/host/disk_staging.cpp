@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "overlay/files/history.hpp"
 #include "overlay/files/host/block_search.hpp"
 #include "overlay/files/host/staged_tree.hpp"
 
@@ -112,8 +113,8 @@ class DiskStaging final : public Staging {
       if (!state.rename(draft, state, tree_.stem + receipt_suffix))
         throw_errno("write to", state.path());
       workspace.remove_partial(tree_.stem);
-      workspace.kept.drop_if([&](const Offer& version, std::size_t newer) {
-        return version.names_hash() == receipt.offer().names_hash() && newer >= workspace.keep;
+      workspace.kept.trim([&](const std::string& tag) {
+        return has_tag(receipt.offer(), tag) || workspace.keep != 0 ? workspace.keep : SIZE_MAX;
       });
     });
     return warnings;
@@ -125,7 +126,7 @@ class DiskStaging final : public Staging {
     tree_.workspace->claim(tree_.stem);
     cursors_.clear();
     tree_.workspace->remove_partial(tree_.stem);
-    tree_.workspace->kept.drop_if([](const Offer&, std::size_t) { return false; });
+    tree_.workspace->kept.trim([](const std::string&) { return SIZE_MAX; });
   }
 
  private:

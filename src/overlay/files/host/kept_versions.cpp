@@ -150,20 +150,39 @@ void KeptVersions::add_version(const Offer& offer, const Manifest& manifest) {
   folder.sync();
 }
 
-void KeptVersions::drop_if(const std::function<bool(const Offer&, std::size_t)>& is_unwanted) {
+void KeptVersions::add_name_tags() {
+  for (Offer& version : list()) {
+    if (!version.name_tags().empty()) continue;
+    attempt([&] {
+      const auto manifest = load(version);
+      set_name_tags(version, manifest->listing().names());
+      if (!version.name_tags().empty()) add_version(version, *manifest);
+    });
+  }
+}
+
+void KeptVersions::trim(const std::function<std::size_t(const std::string&)>& limit) {
   const auto files = open_files();
   if (!files) return;
   const OpenFile folder = state_.open(kept_folder, O_DIRECTORY);
-  std::map<std::string, std::size_t> newer;
+  const Names succeeded =
+      state_.find(succeeded_folder) ? state_.open(succeeded_folder, O_DIRECTORY).list() : Names();
+  const auto has_succeeded = [&](const Offer& version) {
+    return succeeded.contains(to_hex(version.content_hash()));
+  };
+  const std::vector<Offer> versions = list();
+  const Names wanted = versions_to_keep(versions, limit, has_succeeded);
   std::vector<Offer> remaining;
-  for (const Offer& version : list()) {
-    if (!is_unwanted(version, newer[version.names_hash()]++)) {
+  for (const Offer& version : versions) {
+    if (wanted.contains(version.content_hash())) {
       remaining.push_back(version);
       continue;
     }
     may_have_orphans_ = true;
     for (const char* suffix : {offer_suffix, manifest_suffix})
       folder.remove(to_hex(version.content_hash()) + suffix);
+    if (has_succeeded(version))
+      state_.open(succeeded_folder, O_DIRECTORY).remove(to_hex(version.content_hash()));
   }
   if (!may_have_orphans_) return;
   remove_orphans(*files, remaining);

@@ -9,6 +9,8 @@
 
 namespace canopy::files {
 
+inline constexpr const char* succeeded_folder = "succeeded";  // of Destination::Marks::succeeded
+
 class KeptVersions {
  public:
   // Fills the empty copy of an entry. It returns false to leave the entry out.
@@ -31,8 +33,10 @@ class KeptVersions {
   // Stores the files that are not stored yet. Without `sync`, the caller syncs the file system.
   void add_files(const Manifest& manifest, const Copy& copy, bool sync);
   void add_version(const Offer& offer, const Manifest& manifest);
-  // Drops versions, given how many newer ones of the same names remain, and their files.
-  void drop_if(const std::function<bool(const Offer&, std::size_t newer)>& is_unwanted);
+  // Keeps `limit(tag)` trees of each name, as in versions_to_keep(), and frees the other files.
+  void trim(const std::function<std::size_t(const std::string& tag)>& limit);
+  // Migrates the offers that 0.4.0 has stored. One that cannot be changed stays usable.
+  void add_name_tags();
 
  private:
   void remove_orphans(const OpenFile& files, const std::vector<Offer>& versions) const;

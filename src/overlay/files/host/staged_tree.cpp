@@ -72,7 +72,7 @@ void StagedTree::prepare() {
     const Entry& entry = listing.entries[i];
     plans[i].skipped = entry.parent == Entry::top ? request.skipped.contains(entry.name)
                                                   : plans[entry.parent].skipped;
-    plans[i].skipped |= !request.untouched.empty() && request.untouched[i];
+    plans[i].skipped |= !request.fills_gaps && request.is_untouched(i);
     plans[i].swapped = entry.parent == Entry::top
                            ? !plans[i].skipped && request.replaced.contains(entry.name)
                            : plans[entry.parent].swapped;
@@ -118,6 +118,8 @@ void StagedTree::examine(EntryTree& installed, std::size_t directory) {
   bool has_alias = false;
   for (std::size_t i = 0; i < children.size(); ++i) {
     const std::size_t index = children[i];
+    plans[index].skipped |= request.is_untouched(index) && !plans[index].skipped &&
+                            !listing.entries[index].is_directory() && installed.find(index);
     if (plans[index].skipped) continue;
     examine_entry(installed, index);
     has_alias |= is_listed && plans[index].exists && !present[i];
