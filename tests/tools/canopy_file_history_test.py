@@ -70,6 +70,19 @@ class Hotfixes(HistoryCase):
         self.assert_exits(sender)
         self.assert_has("c", self.fixed)
 
+    def test_a_hotfix_without_its_release_is_reported_and_the_next_send_completes_it(self):
+        first = self.receiver(self.second, "b", *KEEPER)
+        self.deploy(self.release)
+        first.kill()
+        self.receiver(self.last, "c")
+        self.assertIn("no running receiver has", self.deploy({"app/conf": "fixed"})["warnings"][0])
+        self.assertIn("without the previous tree", self.status()["warnings"][0])
+        self.see(self.receiver(self.second, "b", *KEEPER), "received app (1 file")
+        self.assertIn("lacks the earlier files", str(self.verify(status=1)))
+        self.deploy({"app/conf": "fixed"}, "--require", "2")
+        self.assert_has("c", self.fixed)
+        self.verify()
+
     def test_a_hotfix_and_its_rollback_touch_nothing_else(self):
         self.receiver(self.second, "b", *KEEPER)
         self.deploy(self.release)

@@ -64,6 +64,7 @@ bool update(Offer& known, const Offer& heard) {
   if (known.name_tags().empty()) known.set_name_tags(heard.name_tags());
   if (known.tree_tags().empty()) known.set_tree_tags(heard.tree_tags());
   known.set_whole(known.whole() || heard.whole());
+  known.set_partial(known.partial() || heard.partial());
   known.set_succeeded(known.succeeded() || heard.succeeded());
   known.set_displaced(known.displaced() || heard.displaced());
   if (heard.stage() > known.stage()) {

@@ -58,6 +58,7 @@ bool Download::restore(const Receipt& receipt, bool may_repair) {
   learn_names();
   receipt_.set_shortfall(receipt.shortfall());
   *receipt_.mutable_skipped() = receipt.skipped();
+  *receipt_.mutable_whole_orders() = receipt.whole_orders();
   if (offer_.stage() == Offer::SEALED) {
     offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
     return true;

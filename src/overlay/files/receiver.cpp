@@ -326,7 +326,7 @@ void Receiver::review() {
 // Only a sender that has tried to inherit says whether its transfer is whole.
 bool Receiver::leaves_gap(const Download& download) const {
   const Offer& offer = download.offer();
-  if (offer.whole() || offer.tree_tags().empty()) return false;
+  if (offer.whole() || (offer.tree_tags().empty() && !offer.partial())) return false;
   const std::vector<Offer> versions = all_versions(catalog_);
   return std::ranges::any_of(download.names(), [&](const std::string& name) {
     const Offer* before = version_at(versions, tag_of(name), offer.order() - 1);

@@ -44,7 +44,11 @@ Sender::Sender(Env& env, Content content, SendFilesOptions options)
   const auto on_state = [this](const Problem& problem) {
     if (!problem.is_final() && problem.code != errc::no_such_group) return;
     named_->leave();
-    if (problem.code == errc::denied) catalog_.note_unknown_history();
+    if (problem.code == errc::denied) {
+      catalog_.note_unknown_history();
+      warnings_.emplace_back(
+          "this sender may not join the group, so new hosts get only this transfer");
+    }
     on_announcement({});
     knows_history_ = problem.code != errc::denied;
   };
@@ -297,7 +301,10 @@ bool Sender::inherit() {
     return false;
   }
   offer_.set_whole(found.is_whole);
-  if (!found.warning.empty()) warnings_.push_back(found.warning);
+  if (found.warning.empty()) return true;
+  warnings_.push_back(found.warning);
+  offer_.set_partial(true);
+  announce();
   return true;
 }
 

@@ -77,6 +77,16 @@ void StatusQuery::note_deliveries() {
   }
 }
 
+// Whether some host has installed a partial transfer over the previous tree. Otherwise that tree
+// may have gone with its hosts, and the transfer is all there is.
+bool StatusQuery::has_earlier_files(const std::string& id) const {
+  return std::ranges::any_of(inventories_, [&](const Inventory& inventory) {
+    const auto item = std::ranges::find(inventory.items(), id, &Inventory::Item::id);
+    return item != inventory.items().end() && !item->lacks_earlier() &&
+           state_from(item->state()) == TransferState::complete;
+  });
+}
+
 ReceiverStatus StatusQuery::describe_item(const Inventory& inventory,
                                           const Inventory::Item& item) const {
   const Offer* offer = catalog_.find(item.id());
@@ -87,7 +97,9 @@ ReceiverStatus StatusQuery::describe_item(const Inventory& inventory,
                         item.bytes(),        std::string(problem.value_or("")),
                         inventory.machine(), command_state_from(item.command())};
   if (status.state != TransferState::complete || !status.problem.empty()) return status;
-  if (inventory.checking())
+  if (item.lacks_earlier() && has_earlier_files(item.id()))
+    status.problem = "it lacks the earlier files that other hosts have: send the whole directory";
+  else if (inventory.checking())
     status.problem = "it has not finished checking its files";
   else if (inquiry_.verify() && !inventory.verified())
     status.problem = "it cannot verify its files: upgrade canopy there";
@@ -188,6 +200,10 @@ FileStatus StatusQuery::status() const {
     found.warnings.emplace_back(
         "the group's list has been full, so the names that it dropped are not checked, and new "
         "hosts get them only if they are sent again");
+  for (const Offer& offer : catalog_.offers())
+    if (offer.partial() && catalog_.is_needed(offer))
+      found.warnings.push_back("only the files of the latest transfer of '" + offer.label() +
+                               "' are checked, because it was sent without the previous tree");
   found.current = found.all_answered && is_current(found.transfers);
   return found;
 }

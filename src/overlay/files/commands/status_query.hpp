@@ -22,6 +22,7 @@ class StatusQuery final : public Job {
 
  private:
   void ask();
+  bool has_earlier_files(const std::string& id) const;
   void note_deliveries();
   ReceiverStatus describe_item(const Inventory& inventory, const Inventory::Item& item) const;
   std::vector<FileTransfer> kept_versions() const;
