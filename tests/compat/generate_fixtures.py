@@ -17,7 +17,7 @@ from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FIXTURES, FOURTH_RELEA
 from databases import Databases
 from http_interface import describe_http
 from library_interface import write_library_fixtures
-from received_files import write_kept_versions, write_received_files
+from received_files import write_kept_hotfix, write_kept_versions, write_received_files
 from stored_state import PEER, STORES, WORKING_QUEUE, StoredData, read_state, token_file
 
 DAYS_AHEAD = 75 * 365
@@ -119,6 +119,7 @@ def main():
         write_received_files(programs, release)
     if is_at_least(release, FIFTH_RELEASE):
         write_kept_versions(programs, release)
+        write_kept_hotfix(programs, release)
         write_library_fixtures(release)
 
 

@@ -8,7 +8,7 @@ from contextlib import ExitStack
 from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, Client
 from harness.paths import temporary_folder
 from mixed_case import MixedCase, main
-from received_files import BLOCK_BYTES, KEEPING, make_sources, receiver, snapshot
+from received_files import BLOCK_BYTES, KEEPING, hotfix_sends, make_sources, receiver, snapshot
 
 
 class FileCases(MixedCase):
@@ -95,6 +95,75 @@ class FifthReleaseTest(FileCases, unittest.TestCase):
                 (self.tree / "added").unlink()
                 other.run("file", "activate", group, "--require", "2")
                 self.assert_copied(*folders)
+
+    def start_keepers(self, stack, group, names=("old-1", "new-1")):
+        folders = [self.folder / f"{group}-{number}" for number in range(len(names))]
+        for name, into in zip(names, folders):
+            stack.enter_context(receiver(self.ends[name], group, into, *KEEPING))
+        return folders
+
+    def catch_up(self, name, group):
+        into = self.folder / f"late-{next(self.numbers)}"
+        self.ends[name].run("file", "receive", group, "--into", into, "--until-current", *KEEPING)
+        return into
+
+    def assert_trees(self, wanted, *folders):
+        for folder in folders:
+            self.assertTrue(snapshot(folder / "tree") == wanted, folder)
+
+    def test_going_back_to_a_hotfix_gives_its_release_too_whoever_has_sent_them(self):
+        sends = hotfix_sends(self.folder)
+        for senders in itertools.product(("old-1", "new-1"), repeat=len(sends)):
+            group = f"files-{next(self.numbers)}"
+            with self.subTest(senders=senders), ExitStack() as stack:
+                folders = self.start_keepers(stack, group)
+                for sender, (words, wanted) in zip(senders, sends):
+                    self.ends[sender].run("file", "send", group, *words, "--require", "2")
+                    self.assert_trees(wanted, *folders)
+                    for asker in ("old-1", "new-1"):
+                        self.ends[asker].run("file", "status", group, "--verify", "--require", "2")
+                self.ends["new-1"].run("file", "activate", group, "--require", "2")
+                self.assert_trees(sends[1][1], *folders, self.catch_up("old-1", group),
+                                  self.catch_up("new-1", group))
+
+    def test_a_hotfix_leaves_alone_the_files_that_it_does_not_have(self):
+        (release, _), (hotfix, _), _ = hotfix_sends(self.folder)
+        for sender in ("old-1", "new-1"):
+            group = f"files-{next(self.numbers)}"
+            with self.subTest(sender=sender), ExitStack() as stack:
+                folders = self.start_keepers(stack, group)
+                self.ends[sender].run("file", "send", group, *release, "--require", "2")
+                for into in folders:
+                    (into / "tree/run").write_text("local")
+                self.ends[sender].run("file", "send", group, *hotfix, "--require", "2")
+                for into in folders:
+                    self.assertEqual((into / "tree/run").read_text(), "local", into)
+                    self.assertEqual((into / "tree/patch").read_text(), "hotfix", into)
+
+    def test_an_upgraded_receiver_goes_back_to_a_release_with_its_hotfix(self):
+        sends = hotfix_sends(self.folder)
+        with ExitStack() as stack:
+            self.start_keepers(stack, "upgraded", ["old-1"])
+            for words, _ in sends:
+                self.ends["old-1"].run("file", "send", "upgraded", *words)
+        with ExitStack() as stack:
+            folders = self.start_keepers(stack, "upgraded", ["new-1"])
+            for _, wanted in sends[1:]:
+                self.ends["new-1"].run("file", "activate", "upgraded", "--require", "1")
+                self.assert_trees(wanted, *folders, self.catch_up("new-1", "upgraded"))
+
+    def test_a_new_host_gets_more_than_32_names(self):
+        days = [self.folder / f"day-{number}" for number in range(36)]
+        with ExitStack() as stack:
+            folders = self.start_keepers(stack, "daily")
+            for day, sender in zip(days, itertools.cycle(("new-1", "old-1"))):
+                day.write_text(day.name)
+                self.ends[sender].run("file", "send", "daily", day, "--require", "2")
+            folders.append(self.catch_up("new-1", "daily"))
+            for into, wanted in (*((each, days) for each in folders),
+                                 (self.catch_up("old-1", "daily"), days[-32:])):
+                self.assertEqual({path.read_text() for path in into.glob("day-*")},
+                                 {day.name for day in wanted}, into)
 
 
 if __name__ == "__main__":

@@ -97,3 +97,35 @@ def write_kept_versions(programs, release):
         (FIXTURES / release / "kept-versions.json").write_text(json.dumps(ids) + "\n")
         with tarfile.open(archive_of(release, "kept-versions"), "w:xz") as archive:
             archive.add(into, into.name)
+
+
+def make_hotfix(folder):
+    """Returns a tree that changes one file of a version, and adds another."""
+    tree = folder / "hotfix/tree"
+    tree.mkdir(parents=True)
+    tree.chmod(0o755)
+    for name in ("VERSION", "patch"):
+        (tree / name).write_text("hotfix")
+        (tree / name).chmod(0o644)
+    return tree
+
+
+def hotfix_sends(folder):
+    """Returns the arguments that send a release, a hotfix and a release, each with its result."""
+    first, hotfix, second = make_version(folder, 0), make_hotfix(folder), make_version(folder, 1)
+    mode, entries = snapshot(first)
+    return [((first, "--replace"), (mode, entries)),
+            ((hotfix,), (mode, entries | snapshot(hotfix)[1])),
+            ((second, "--replace"), snapshot(second))]
+
+
+def write_kept_hotfix(programs, release):
+    """Of two receivers, "hotfixed" has had the first two of hotfix_sends(), and "received" all."""
+    with temporary_ring() as ring, tarfile.open(archive_of(release, "kept-hotfix"), "w:xz") as tar:
+        client = start_peer(ring, programs, "a", [])
+        into = ring.folder / "received"
+        for (words, _), name in zip(hotfix_sends(ring.folder), (None, "hotfixed", "received")):
+            with receiver(client, GROUP, into, *KEEPING):
+                client.run("file", "send", GROUP, *words)
+            if name:
+                tar.add(into, name)

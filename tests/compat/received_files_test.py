@@ -3,10 +3,11 @@
 import tarfile
 import unittest
 
-from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, load_fixture, start_peer,
-                            temporary_ring)
-from received_files import (GROUP, KEEPING, archive_of, make_sources, make_version, partial_weights,
-                            receiver, snapshot)
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, TIMEOUT_S, load_fixture,
+                            start_peer, temporary_ring)
+from harness.waiting import wait_until
+from received_files import (GROUP, KEEPING, archive_of, hotfix_sends, make_sources, make_version,
+                            partial_weights, receiver, snapshot)
 
 
 class FourthReleaseTest(unittest.TestCase):
@@ -58,6 +59,41 @@ class FifthReleaseTest(FourthReleaseTest):
                 self.assertEqual(entries.pop("app.log")[1], b"local")
                 self.assertEqual((mode, entries), snapshot(make_version(folder, number)))
         self.assertEqual(snapshot(self.late / "tree"), (mode, entries))
+
+    def resume_after_hotfix(self, name):
+        """Starts a receiver in that recorded directory. Returns its tree, and hotfix_sends()."""
+        folder = self.into.with_name("kept")
+        with tarfile.open(archive_of(self.release, "kept-hotfix")) as archive:
+            archive.extractall(folder)
+        self.enterContext(receiver(self.client, GROUP, folder / name, *KEEPING))
+        # Only the receiver knows the versions, and it lists them after a random delay.
+        wait_until(lambda: self.client.json("file", "status", GROUP)["versions"],
+                   "the kept versions to be listed", TIMEOUT_S)
+        return folder / name / "tree", hotfix_sends(folder)
+
+    def assert_everywhere(self, tree, wanted):
+        self.assertEqual(snapshot(tree), wanted)
+        self.client.run("file", "status", GROUP, "--verify", "--require", "1")
+        self.client.run("file", "receive", GROUP, "--into", self.late, "--until-current", *KEEPING)
+        self.assertEqual(snapshot(self.late / "tree"), wanted)
+
+    def test_going_back_to_a_kept_hotfix_gives_its_release_too(self):
+        tree, sends = self.resume_after_hotfix("received")
+        for _, wanted in sends[1:]:
+            self.client.run("file", "activate", GROUP, "--require", "1")
+            self.assert_everywhere(tree, wanted)
+
+    def test_going_back_from_an_installed_hotfix_gives_the_release(self):
+        tree, sends = self.resume_after_hotfix("hotfixed")
+        for _, wanted in sends[:2]:
+            self.client.run("file", "activate", GROUP, "--require", "1")
+            self.assert_everywhere(tree, wanted)
+
+    def test_a_plain_send_adds_to_an_installed_hotfix_and_its_release(self):
+        tree, (_, ((hotfix,), (mode, entries)), _) = self.resume_after_hotfix("hotfixed")
+        (hotfix / "patch").rename(hotfix / "another")
+        self.client.run("file", "send", GROUP, hotfix, "--require", "1")
+        self.assert_everywhere(tree, (mode, entries | snapshot(hotfix)[1]))
 
 
 if __name__ == "__main__":
