@@ -46,6 +46,26 @@ class FourthReleaseTest(unittest.TestCase):
 class FifthReleaseTest(FourthReleaseTest):
     release = FIFTH_RELEASE
 
+    def test_retired_trees_move_and_give_back_what_only_they_have(self):
+        folder = self.into.with_name("kept")
+        with tarfile.open(archive_of(self.release, "kept-versions")) as archive:
+            archive.extractall(folder)
+        into = folder / "received"
+        older, newer = sorted(into.glob(".canopy-files/*/retired/*/tree"))
+        (older / "late.log").write_text("late")
+        (newer / "upload").write_text("own")
+        inodes = [tree.stat().st_ino for tree in (older, newer)]
+        with receiver(self.client, GROUP, into, *KEEPING) as process:
+            process.wait_for_log("tree/late.log")
+            self.assertEqual(list(into.glob(".canopy-files/*/retired")), [])
+            self.assertCountEqual(
+                [tree.stat().st_ino for tree in into.glob(".canopy-files-old-*")], inodes)
+            self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
+            self.client.run("file", "activate", GROUP, "--require", "1")
+            self.assertNotIn("place is taken", process.output())
+        for name, text in ("late.log", "late"), ("upload", "own"), ("app.log", "local"):
+            self.assertEqual((into / "tree" / name).read_text(), text)
+
     def test_each_kept_version_can_be_activated_and_served(self):
         folder = self.into.with_name("kept")
         with tarfile.open(archive_of(self.release, "kept-versions")) as archive:

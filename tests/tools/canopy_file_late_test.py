@@ -42,18 +42,17 @@ class LateFiles(FileCase):
     def set_aside(self):
         return [texts(folder) for folder in self.work.glob("b/.canopy-files/*/replaced/*")]
 
-    def test_new_and_renamed_files_reach_the_installed_tree(self):
+    def test_new_files_reach_the_installed_tree(self):
         old = self.replace_under_a_program()
         (old / "data/new").mkdir(0o750)
         for name in ("b.log", "lib/c.log", "data/new/upload", "not-excluded"):
             (old / name).write_text("late")
-        (old / "a.log").rename(old / "rotated.log")
         self.release_until_removed(old)
         self.assertEqual(texts(self.live), {
-            "a.log": "early", "rotated.log": "early", "data/state": "early",
+            "a.log": "early", "data/state": "early",
             "b.log": "late", "lib/c.log": "late", "data/new/upload": "late"})
         self.assertEqual((self.live / "data/new").stat().st_mode & 0o777, 0o750)
-        self.see(self.process, "(4 in all")
+        self.see(self.process, "(2 in all")
 
     def test_what_was_deleted_or_replaced_in_the_installed_tree_does_not_return(self):
         old = self.replace_under_a_program()
@@ -64,26 +63,33 @@ class LateFiles(FileCase):
         self.assertEqual(texts(self.live), {"data/state": "newer"})
         self.assertEqual(self.set_aside(), [])
 
-    def test_a_file_whose_name_is_taken_is_set_aside(self):
+    def test_a_file_whose_name_is_taken_stays_in_the_old_tree(self):
         old = self.replace_under_a_program()
-        # On ext4, the late file gets the inode number that the early one had.
-        for tree, text in ((self.live, "newer"), (old, "late")):
-            (tree / "data/state").unlink()
-            (tree / "data/state").write_text(text)
-        self.release_until_removed(old)
-        self.assertEqual((self.live / "data/state").read_text(), "newer")
-        self.assertEqual(self.set_aside(), [{"app/data/state": "late"}])
+        (old / "a.log").unlink()
+        (old / "a.log").write_text("late")
+        self.release()
         self.see(self.process, "their place is taken or gone")
+        self.assertEqual((self.live / "a.log").read_text(), "early")
+        self.assertEqual((old / "a.log").read_text(), "late")
+        self.assertFalse((old / "lib").exists())
+
+    def test_a_directory_that_a_program_creates_again_is_merged(self):
+        old = self.replace_under_a_program()
+        (old / "data").unlink()
+        self.write(old / "data/upload", "late")
+        self.release_until_removed(old)
+        self.assertEqual(texts(self.live / "data"), {"state": "early", "upload": "late"})
 
     def test_nothing_is_saved_through_a_link(self):
         old = self.replace_under_a_program()
         (self.live / "data").rename(self.work / "outside")
         (self.live / "data").symlink_to(self.work / "outside")
-        (old / "data/upload").write_text("late")
+        (old / "data").unlink()
+        self.write(old / "data/upload", "late")
         self.process.wait_or_kill(0)
         self.assert_exits(self.receiver(self.second, "b", "--allow-replace", "--until-current"))
         self.assertEqual(os.listdir(self.work / "outside"), ["state"])
-        self.assertEqual(self.set_aside(), [{"app/data/upload": "late"}])
+        self.assertEqual(texts(old / "data"), {"upload": "late"})
 
     def test_files_written_while_the_receiver_is_down_are_saved(self):
         old = self.replace_under_a_program()
@@ -107,9 +113,9 @@ class LateFiles(FileCase):
 
     def test_a_receiver_that_ends_saves_the_files_and_warns(self):
         self.make("b/app/lib/code")
-        trees = shlex.quote(str(self.work / "b/.canopy-files")) + "/*/retired/*"
+        trees = shlex.quote(str(self.work / "b")) + "/.canopy-files-old-*"
         process = self.receiver(self.second, "b", "--allow-replace", "--count", "1",
-                                "--exec", f"cd {trees}/app && printf late > b.log")
+                                "--exec", f"cd {trees} && printf late > b.log")
         self.release()
         self.assert_exits(process)
         self.assertEqual(texts(self.work / "b/app"), {"b.log": "late"})
@@ -148,13 +154,12 @@ class LateFiles(FileCase):
             (self.work / "draft").rename(old / "data/state")
 
         written = self.write_during_removal(replace_state)
-        (saved,) = self.set_aside()
-        self.assertIn(written[-1], saved.values())
+        self.assertEqual((self.live / "data/state").read_text(), written[-1])
 
     def test_an_interrupted_removal_loses_nothing(self):
         old = self.replace_under_a_program()
         self.process.wait_or_kill(0)
-        (old.parent / ".canopy-files/held").write_text("late")
+        next(self.work.glob("b/.canopy-files/*")).joinpath("held").write_text("late")
         self.receiver(self.second, "b", "--allow-replace")
         self.release_until_removed(old)
         self.assertEqual(self.set_aside(), [{"unknown-name": "late"}])
@@ -162,12 +167,15 @@ class LateFiles(FileCase):
     def test_a_tree_that_cannot_be_searched_stays(self):
         plain = ["setpriv", "--bounding-set", "-all"] if os.geteuid() == 0 else []
         old = self.replace_under_a_program(before=plain)
-        (old / "data/private").mkdir(0)
-        (old / "data/upload").write_text("late")
+        (old / "lib/c.log").write_text("late")
+        (old / "lib").chmod(0)
+        (old / "b.log").write_text("late")
         self.release()
         self.see(self.process, "is not removed")
-        self.assertTrue((old / "lib/code").exists())
-        self.assertEqual((self.live / "data/upload").read_text(), "late")
+        (old / "lib").chmod(0o755)
+        self.release_until_removed(old)
+        self.assertEqual((self.live / "lib/c.log").read_text(), "late")
+        self.assertEqual((self.live / "b.log").read_text(), "late")
 
 
 if __name__ == "__main__":

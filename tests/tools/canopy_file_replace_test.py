@@ -140,7 +140,7 @@ class RandomVersions(FileCase):
         self.assert_exits(last)
         self.assertTrue(snapshot(self.work / "last/app") == self.versions[-1])
         for into in HOSTS:
-            self.assertLessEqual(len(list((self.work / into).glob("*/*/retired/*"))), 4 * KEEP + 1)
+            self.assertLessEqual(len(self.old_trees(into)), 4 * KEEP + 1)
         print(f"{self.kills} kills, {reader.result()} whole versions read")
 
 

@@ -127,7 +127,7 @@ class Replacing(FileCase):
             worker.result()
         # A call that began before a swap can end in the old tree, which is searched at its removal.
         self.send(self.make("app/lib/code").parent.parent, *flags)
-        eventually(lambda: len(list(self.work.glob("b/*/*/retired/*"))) == 1, "old trees to go")
+        eventually(lambda: len(self.old_trees("b")) == 1, "old trees to go")
         found = [path.name for path in (self.work / "b/app").rglob("*.log")]
         self.assertGreater(len(made), 100)
         self.assertEqual(set(made) - set(found), set())

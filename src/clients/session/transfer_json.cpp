@@ -36,6 +36,11 @@ boost::json::object transfer_json(const FileTransfer& transfer, EscapeText escap
     if (!each.machine.empty()) row["machine"] = escape(each.machine);
     if (all_commands || each.command == CommandState::failed)
       row["command"] = to_string(each.command);
+    if (each.lost_count != 0) {
+      row["lost_count"] = each.lost_count;
+      boost::json::array& lost = row["lost"].emplace_array();
+      for (const std::string& path : each.lost) lost.emplace_back(escape(path));
+    }
     receivers.push_back(std::move(row));
   }
   boost::json::array changes;

@@ -302,6 +302,7 @@ void Download::report() {
   next.set_problem(abridged(tells_command ? context_.commands.problem(id) : problem_));
   if (phase_ == Phase::installed) next.set_shortfall(abridged(receipt_.shortfall()));
   next.set_sequence(sequence_);
+  if (phase_ == Phase::installed) *next.mutable_losses() = context_.destination->losses(offer_);
   next.set_round_trip_us(static_cast<std::uint64_t>(round_trip_.count()));
   reported_ = next;
   reported_at_ = now;

@@ -1,6 +1,7 @@
 #include "overlay/files/exclusion.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <fnmatch.h>
 
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::size_t patterns_max = 256;
 constexpr std::size_t pattern_bytes_max = 1024;
+constexpr std::array<std::string_view, 3> journal_suffixes{"-journal", "-shm", "-wal"};
 
 bool matches_path(std::string pattern, const std::string& path, bool is_directory) {
   if (pattern.ends_with('/')) {
@@ -59,6 +61,33 @@ bool is_excluded(const std::vector<std::string>& patterns, const std::string& pa
   return std::ranges::any_of(patterns, [&](const std::string& pattern) {
     return matches_path(pattern, path, is_directory);
   });
+}
+
+bool is_protected(const std::vector<std::string>& patterns, const std::string& path,
+                  bool is_directory) {
+  if (is_excluded(patterns, path, is_directory)) return true;
+  const auto database = is_directory ? std::nullopt : journal_owner(path);
+  return database && is_excluded(patterns, *database, false);
+}
+
+std::optional<std::string> journal_owner(const std::string& path) {
+  for (const std::string_view suffix : journal_suffixes)
+    if (path.ends_with(suffix)) return path.substr(0, path.size() - suffix.size());
+  return std::nullopt;
+}
+
+std::vector<std::string> likely_journals(const std::vector<std::string>& patterns,
+                                         const std::string& path) {
+  std::vector<std::string> journals;
+  if (journal_owner(path)) return journals;
+  const std::string name = path.substr(path.rfind('/') + 1);
+  const bool is_database =
+      name.find(".db") != std::string::npos || name.find("sqlite") != std::string::npos;
+  for (const std::string_view suffix : journal_suffixes)
+    if (std::string journal = path + std::string(suffix);
+        is_database || is_excluded(patterns, journal, false))
+      journals.push_back(std::move(journal));
+  return journals;
 }
 
 }  // namespace canopy::files

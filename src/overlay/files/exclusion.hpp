@@ -1,6 +1,7 @@
 // The patterns of `--exclude`, which docs/files.md describes.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,5 +16,14 @@ std::string normalize_pattern(std::string pattern);
 // `path` starts with its top-level name. The caller does not look below an excluded directory.
 bool is_excluded(const std::vector<std::string>& patterns, const std::string& path,
                  bool is_directory);
+
+// Whether a replacement leaves it alone: it is excluded, or SQLite's journal of an excluded file.
+bool is_protected(const std::vector<std::string>& patterns, const std::string& path,
+                  bool is_directory);
+// The database, if the name ends with "-journal", "-shm" or "-wal".
+std::optional<std::string> journal_owner(const std::string& path);
+// The journals of an excluded file, if its name or the patterns suggest that it is a database.
+std::vector<std::string> likely_journals(const std::vector<std::string>& patterns,
+                                         const std::string& path);
 
 }  // namespace canopy::files

@@ -35,7 +35,7 @@ const char* defect_of(const ListedEntry& entry, const TreeOptions& options) {
   if (name.empty() || name == "." || name == ".." || name.size() > name_bytes_max ||
       name.find('/') != std::string::npos || name.find('\0') != std::string::npos)
     return "is not a plain name inside the destination";
-  if (name == state_folder) return "has a name that is reserved for receivers";
+  if (is_reserved(name)) return "has a name that is reserved for receivers";
   if (entry.depth() >= depth_max) return "is more than 128 levels deep";
   if (!ListedEntry::Kind_IsValid(entry.kind()) || entry.kind() == ListedEntry::OPTIONS)
     return "is not a file, a directory or a link";
@@ -67,7 +67,7 @@ bool stays_inside(std::string_view target, std::size_t depth) {
   while (!target.empty()) {
     const std::string_view part = target.substr(0, target.find('/'));
     target.remove_prefix(std::min(part.size() + 1, target.size()));
-    if (part == state_folder || (part == ".." && depth == 0)) return false;
+    if (is_reserved(part) || (part == ".." && depth == 0)) return false;
     if (!part.empty() && part != ".") depth = part == ".." ? depth - 1 : 0;
   }
   return true;

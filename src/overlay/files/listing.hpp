@@ -15,6 +15,11 @@ namespace canopy::files {
 
 // A receiver keeps its own files under this name, which no transfer may contain.
 inline constexpr const char* state_folder = ".canopy-files";
+// The same holds for the hidden names of the trees that it has replaced.
+inline constexpr const char* old_tree_prefix = ".canopy-files-old-";
+inline bool is_reserved(std::string_view name) {
+  return name == state_folder || name.starts_with(old_tree_prefix);
+}
 inline constexpr std::size_t entries_max = 2'000'000;
 inline constexpr std::size_t depth_max = 128;
 

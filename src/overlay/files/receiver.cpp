@@ -152,6 +152,7 @@ void Receiver::on_announcement(std::string_view payload) {
   const Announcement heard = catalog_.read(payload);
   catalog_.trim(env_.here.payload_bytes_max);
   has_refused_ = false;
+  if (status_) status_->on_announcement(heard);
   sweep_at_ = std::min(sweep_at_, env_.now() + maintenance_interval);
   warn_of_gap(heard, known_order);
   plan_restoration(heard);

@@ -18,6 +18,7 @@ StatusService::StatusService(const Download::Context& context, const Catalog& ca
       downloads_(downloads),
       sizes_(context.env, context.destination, false, audit_handlers(false)),
       contents_(context.env, context.destination, true, audit_handlers(true)),
+      losses_(context, catalog),
       member_(context.env,
               Interest{status_group(context.env.here),
                        std::bind_front(&StatusService::on_inquiry, this), inquiries_at_once},
@@ -27,6 +28,7 @@ void StatusService::tick() {
   member_.tick();
   sizes_.tick();
   contents_.tick();
+  losses_.tick();
 }
 
 Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
@@ -51,6 +53,10 @@ Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
 bool StatusService::on_inquiry(const Buffer& payload, const Respond& respond) {
   if (!respond) return false;
   const Inquiry inquiry = parse_as<Inquiry>(payload.view()).value_or(Inquiry());
+  if (!inquiry.encrypted_question().empty()) {
+    respond(losses_.answer(inquiry));
+    return true;
+  }
   const bool verify = inquiry.verify();
   (verify ? contents_ : sizes_)
       .ask(inquiry.nonce().substr(0, inquiry_nonce_bytes_max),

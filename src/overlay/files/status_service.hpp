@@ -3,6 +3,7 @@
 
 #include "overlay/files/auditor.hpp"
 #include "overlay/files/downloads.hpp"
+#include "overlay/files/loss_service.hpp"
 
 namespace canopy::files {
 
@@ -13,6 +14,7 @@ class StatusService {
                 Env::Done on_state);
 
   void tick();
+  void on_announcement(const Announcement& heard) { losses_.on_announcement(heard); }
 
  private:
   Auditor::Handlers audit_handlers(bool of_contents);
@@ -25,6 +27,7 @@ class StatusService {
   Downloads& downloads_;
   Auditor sizes_;
   Auditor contents_;
+  LossService losses_;
   Attachment member_;
 };
 

@@ -94,6 +94,12 @@ struct SweepRequest {
   std::optional<Names> present = {};  // the tags of the names whose versions stay kept
 };
 
+struct LossRequest {
+  const LossQuestion& question;
+  std::map<std::string, std::shared_ptr<const Manifest>> previous;  // as in StagingRequest
+  std::function<bool()> is_wanted;  // false once nobody waits for the answer
+};
+
 class Destination {
  public:
   // Sets of names that outlast the process.
@@ -126,6 +132,11 @@ class Destination {
   // Parallel. The reader throws unless it finds the block intact. It reads a kept copy if there is
   // one, unless `installed_only`.
   virtual BlockReader reader(const Manifest& manifest, bool installed_only) = 0;
+
+  // What installing this transfer has removed, although it was never sent.
+  virtual Losses losses(const Offer& /*offer*/) { return {}; }
+  // Parallel. The same for a replacement that has not been sent.
+  virtual Losses foresee_losses(const LossRequest& /*request*/) { return {}; }
 
   // The offers of the kept versions, with their content hashes.
   virtual std::vector<Offer> kept() = 0;

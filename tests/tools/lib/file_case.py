@@ -96,6 +96,9 @@ class FileCase(CanopyCase):
     def assert_nothing_in(self, folder):
         self.assertEqual(os.listdir(self.work / folder), [".canopy-files"])
 
+    def old_trees(self, folder):
+        return list((self.work / folder).glob(".canopy-files-old-*"))
+
     def verify(self, *words, status=0):
         return self.ask(self.first, "file", "status", self.group, "--verify", *words, status=status)
 

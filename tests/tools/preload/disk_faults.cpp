@@ -1,6 +1,7 @@
 // Preloaded into a receiver, this injects the faults that its environment names:
 //
 //   KILL_AT=N         kills the process before its Nth change to the disk
+//   KILL_AT_RENAME=N  the same before its Nth renameat2()
 //   DIRECTORY_SYNC=1  fsync() of a directory fails with EINVAL
 //   CLOSE_FAILS=NAME  close() of a partial file of that name fails with EIO
 //   TRACE=FILE        appends "sync PATH" and "rename NAME" lines
@@ -66,6 +67,8 @@ int close(int fd) {
 }
 
 int renameat2(int from, const char* name, int to, const char* new_name, unsigned flags) noexcept {
+  static std::atomic<long> left = std::strtol(setting("KILL_AT_RENAME").c_str(), nullptr, 10);
+  if (--left == 0) ::kill(::getpid(), SIGKILL);
   trace(std::string("rename ") + new_name);
   return change(SYS_renameat2, from, name, to, new_name, flags);
 }

@@ -57,6 +57,23 @@ void complain_of_receivers(const FileTransfer& transfer, bool awaits_commands) {
   }
 }
 
+// Hosts that lose the same share a line.
+void complain_of_losses(const FileTransfer& transfer, bool is_dry_run) {
+  std::map<std::string, std::vector<ReceiverStatus>> hosts;
+  for (const ReceiverStatus& each : transfer.receivers) {
+    if (is_dry_run && !each.problem.empty())
+      hosts["cannot say what would be lost: " + each.problem].push_back(each);
+    if (each.lost_count == 0) continue;
+    std::string text = fmt::format("{} what was never sent: {}", is_dry_run ? "would lose" : "lost",
+                                   fmt::join(each.lost, ", "));
+    if (each.lost_count > each.lost.size())
+      text += fmt::format(" and {} more", each.lost_count - each.lost.size());
+    hosts[text].push_back(each);
+  }
+  for (const auto& [text, some] : hosts)
+    complain(fmt::format("warning: {} {}", receiver_names(some), text));
+}
+
 boost::json::object result_json(const DaemonEnv& env, const FileTransfer& transfer,
                                 const files::Problem& problem, bool all_commands) {
   boost::json::object result = transfer_json(transfer, all_commands);
@@ -108,7 +125,8 @@ int run_sender(Context& context, const GroupCommand& command, const SendFilesOpt
     print_sent(transfer, seconds);
   }
   for (const std::string& warning : transfer.warnings) complain("warning: " + warning);
-  complain_of_receivers(transfer, options.wait_for_commands);
+  complain_of_losses(transfer, options.dry_run);
+  if (!options.dry_run) complain_of_receivers(transfer, options.wait_for_commands);
   if (problem) complain(problem.text);
   return problem ? 1 : 0;
 }

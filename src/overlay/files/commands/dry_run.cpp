@@ -86,6 +86,12 @@ void DryRun::advance() {
   const Manifest& manifest = *preparation_->manifest();
   preparation_->hash_some();
   if (!named_.result()) return;
+  if (options_.replace) {
+    if (!manifest.complete()) return;
+    if (!losses_) losses_.emplace(env_, named_, manifest);
+    losses_->tick();
+    if (!losses_->has_ended()) return;
+  }
   if (!installed_) {
     TreeQuery::Orders latest;
     for (const std::string& tag : tags_of(manifest.offer())) latest[tag] = UINT64_MAX;
@@ -112,6 +118,7 @@ std::vector<FileTransfer> DryRun::transfers() const {
   if (outcome_) transfer.problem = outcome_->text;
   transfer.version = version_;
   transfer.changes = changes_;
+  if (losses_) losses_->describe(transfer);
   return {transfer};
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "overlay/files/commands/catalog_query.hpp"
+#include "overlay/files/commands/loss_query.hpp"
 #include "overlay/files/commands/preparation.hpp"
 #include "overlay/files/commands/tree_query.hpp"
 
@@ -26,6 +27,7 @@ class DryRun final : public Job {
   std::optional<TreeQuery> installed_;
   std::string version_;
   std::vector<FileChange> changes_;
+  std::optional<LossQuery> losses_;
 };
 
 // A Sender, or with the option `dry_run` a DryRun.

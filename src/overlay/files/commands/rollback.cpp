@@ -37,9 +37,11 @@ Rollback rollback_to(const std::vector<Offer>& versions, const NameTags& tags,
   return rollback;
 }
 
-// The latest order at which one of these names had another tree than it has now, or 0.
+// The latest order at which one of these names had another tree than it has now. If there is
+// none, the order before hosts first lost their own entries, or 0.
 std::uint64_t order_before(const std::vector<Offer>& versions, const NameTags& tags) {
   const Offer* first = nullptr;
+  std::uint64_t before_loss = 0;
   for (const Offer& each : versions) {
     const auto is_its = [&](const std::string& tag) { return stands(each) && has_tag(each, tag); };
     const auto is_live = [&](auto& tag) { return is_its(tag) && !is_withdrawn(each, tag); };
@@ -47,11 +49,13 @@ std::uint64_t order_before(const std::vector<Offer>& versions, const NameTags& t
       const Offer* then = restorable_at(versions, tag, each.order());
       return then != nullptr && !is_same_tree(*then, *version_at(versions, tag), tag);
     };
+    if (first != nullptr && first->displaced() && std::ranges::any_of(tags, is_live))
+      before_loss = each.order();
     if (std::ranges::any_of(tags, is_its)) first = &each;
     if (std::ranges::any_of(tags, is_live) && std::ranges::any_of(tags, differs))
       return each.back_to() == before_first_transfer ? before_first_transfer : each.order();
   }
-  return first != nullptr && first->displaced() ? before_first_transfer : 0;
+  return first != nullptr && first->displaced() ? before_first_transfer : before_loss;
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "overlay/files/commands/schedule.hpp"
 
+#include "overlay/files/losses.hpp"
+
 namespace canopy::files {
 namespace {
 
@@ -250,6 +252,7 @@ std::vector<ReceiverStatus> Schedule::receivers(MonoTime now) const {
       if (!is_heard(follower, now))
         status.problem = "it has stopped answering, and will resume when it is back";
     }
+    put_losses(status, report.losses());
     all.push_back(std::move(status));
   }
   std::ranges::stable_sort(all, {}, &ReceiverStatus::host);

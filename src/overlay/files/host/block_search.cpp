@@ -109,7 +109,8 @@ void BlockIndex::build() {
   std::ranges::stable_sort(kept_places_, {}, &Place::key);
   attempt([&] { kept_folder_ = workspace_.kept.open_files(); });
   const std::string stem = to_hex(own.names_hash());
-  if (!workspace_.state().find(stem + draft_suffix)) return;
+  if (!workspace_.state().find(stem + draft_suffix) || !workspace_.state().find(retired_folder))
+    return;
   for (const std::string& name : workspace_.retired().list())
     if (name.starts_with(stem) && name.find(std::to_string(own.order())) != std::string::npos)
       interrupted_.push_back(name);

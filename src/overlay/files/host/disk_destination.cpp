@@ -9,6 +9,8 @@
 #include "base/text.hpp"
 #include "overlay/files/host/disk.hpp"
 #include "overlay/files/host/disk_staging.hpp"
+#include "overlay/files/host/old_tree_sweep.hpp"
+#include "overlay/files/host/survey.hpp"
 
 namespace canopy::files {
 namespace {
@@ -48,6 +50,7 @@ class DiskDestination final : public Destination {
             created_directory(options.into), short_hash(here.group + '@' + here.creator), options)),
         identity_(read_identity(*workspace_, here)) {
     workspace_->kept.add_name_tags();
+    recover_old_trees(*workspace_);
   }
 
   std::string identity() const override { return identity_; }
@@ -97,12 +100,17 @@ class DiskDestination final : public Destination {
     std::erase_if(abandoned, [&](const std::string& stem) {
       return has(request.listed, stem) || !(request.lists_all || has(request.withdrawn, stem));
     });
-    space->remove_unclaimed(abandoned);
+    const auto tidy = [&](const Env::Task& step) {
+      if (const Problem problem = attempt(step))
+        space->warn_once(problem.text, "cannot free disk space: " + problem.text);
+    };
+    tidy([&] { space->remove_unclaimed(abandoned); });
     const auto limit = [&](const std::string& tag) {
       return !request.present || request.present->contains(tag) ? SIZE_MAX : 0;
     };
-    attempt([&] { space->kept.trim(limit); });
-    space->remove_retired(request.is_last);
+    tidy([&] { space->kept.trim(limit); });
+    recover_old_trees(*space);
+    tidy([&] { sweep_old_trees(*space, request.is_last, request.gone); });
     return space->take_warnings();
   }
 
@@ -141,6 +149,12 @@ class DiskDestination final : public Destination {
     return [blocks, &manifest](std::uint64_t block, std::string& data) {
       if (!blocks->read(block, data)) throw_corrupt(manifest.listing(), block);
     };
+  }
+
+  Losses losses(const Offer& offer) override { return workspace()->losses_of(offer); }
+
+  Losses foresee_losses(const LossRequest& request) override {
+    return survey_losses(workspace()->open_root(), request);
   }
 
   std::vector<Offer> kept() override { return workspace()->kept.list(); }

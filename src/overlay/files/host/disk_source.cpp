@@ -130,7 +130,7 @@ class DiskSource final : public Source {
     std::string child_listed = listed + '/';
     std::string child_path = path + '/';
     for (const std::string& child : directory.list()) {
-      if (child == state_folder) continue;
+      if (is_reserved(child)) continue;
       child_listed.replace(listed.size() + 1, std::string::npos, child);
       child_path.replace(path.size() + 1, std::string::npos, child);
       list(child_listed, child_path, directory.fd(), child);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/text.hpp"
+#include "overlay/files/host/old_tree_sweep.hpp"
 
 namespace canopy::files {
 namespace {
@@ -253,7 +254,7 @@ void StagedTree::check_space() {
     const OpenFile& place = mount == Entry::top ? root_ : grafts_.at(mount);
     if (free_bytes(place) >= most) continue;
     workspace->remove_unclaimed(workspace->stems_with(partial_suffix));
-    workspace->remove_retired(true);
+    sweep_old_trees(*workspace, true);
     const std::uint64_t room = free_bytes(place);
     if (needed > room && !listing.options.sparse)
       throw NoSpace(fmt::format(

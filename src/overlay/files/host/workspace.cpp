@@ -12,19 +12,15 @@
 
 #include "base/text.hpp"
 #include "io/descriptors.hpp"
-#include "overlay/files/host/late_entries.hpp"
+#include "overlay/files/losses.hpp"
 
 namespace canopy::files {
 namespace {
 
 constexpr const char* owner_file = "owner";
 constexpr const char* mounts_suffix = ".mounts";
-constexpr std::int64_t retired_grace_ns = 60'000'000'000;
+constexpr std::size_t warned_keys_max = 10'000;
 constexpr std::size_t aside_folders_max = 10;
-
-std::int64_t unix_time_ns() {
-  return std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
-}
 
 // Separated by null bytes.
 std::vector<std::string> recorded_mounts(const OpenFile& state, const std::string& stem) {
@@ -36,6 +32,10 @@ std::vector<std::string> recorded_mounts(const OpenFile& state, const std::strin
 }
 
 }  // namespace
+
+std::int64_t unix_time_ns() {
+  return std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
+}
 
 std::string random_token() {
   std::random_device device;
@@ -124,54 +124,28 @@ void Workspace::remove_unclaimed(const Names& stems) {
     if (!claims_.contains(stem) || claims_.at(stem).expired()) remove_partial(stem);
 }
 
-std::string Workspace::retire_partial(const std::string& stem, std::uint64_t order) {
-  std::string name = fmt::format("{}-{:020}-{:020}", stem, order, unix_time_ns());
-  if (!state_.rename(stem + partial_suffix, retired(), name))
-    throw_errno("write to", state_.path());
-  return name;
+void Workspace::note_losses(const std::string& tree, const SwapRecord& record) {
+  const std::string key = fmt::format("{} {} {}", record.stem(), record.order(), tree);
+  const std::lock_guard lock(losses_mutex_);
+  if (record.losses().count() == 0)
+    losses_.erase(key);
+  else
+    losses_[key] = record.losses();
 }
 
-// A tree belongs to a kept version if a later transfer than the oldest kept one has replaced it.
-void Workspace::remove_retired(bool at_once) {
-  if (!state_.find("retired")) return;
-  const Names names = retired().list();
-  const Names interrupted = stems_with(draft_suffix);  // their new tree may be among these
-  const std::vector<Offer> versions = kept.list();
-  std::map<std::string, std::size_t> seen;
-  for (auto name = names.rbegin(); name != names.rend(); ++name) {
-    std::string fields = *name;
-    std::ranges::replace(fields, '-', ' ');
-    std::string stem;
-    std::uint64_t order = 0;
-    std::int64_t retired_at = 0;
-    std::istringstream text(fields);
-    text.imbue(std::locale::classic());
-    text >> stem >> order >> retired_at;
-    std::vector<std::uint64_t> orders;  // newest first
-    for (const Offer& version : versions)
-      if (to_hex(version.names_hash()) == stem) orders.push_back(version.order());
-    const std::size_t newer = seen[stem]++;
-    const bool is_kept =
-        newer < 4 * orders.size() && (orders.size() < keep || order > orders.back());
-    const bool may_be_read =
-        !at_once && newer == 0 && std::abs(unix_time_ns() - retired_at) < retired_grace_ns;
-    if (may_be_read || interrupted.contains(stem)) continue;
-    if (!is_kept) searched_.erase(*name);
-    if (!is_kept || searched_.insert(*name).second) save_from_retired(*name, is_kept);
-  }
+Losses Workspace::losses_of(const Offer& offer) const {
+  const std::string start = fmt::format("{} {} ", to_hex(offer.names_hash()), offer.order());
+  Losses all;
+  const std::lock_guard lock(losses_mutex_);
+  for (auto each = losses_.lower_bound(start);
+       each != losses_.end() && each->first.starts_with(start); ++each)
+    add_losses(all, each->second);
+  return all;
 }
 
-// Only a restart tries again, because each attempt can displace an earlier aside folder.
-void Workspace::save_from_retired(const std::string& name, bool is_kept) {
-  if (unsaved_.contains(name)) return;
-  const AfterSaving then = is_kept ? AfterSaving::keep_tree : AfterSaving::remove_tree;
-  const Problem problem = attempt([&] { save_late_entries(*this, name, then, warnings_); });
-  if (!problem) return;
-  unsaved_.insert(name);
-  warnings_.push_back(fmt::format(
-      "the replaced tree '{}/{}' is not removed, because it may hold new excluded files ({}); "
-      "copy what you need from it, and delete it",
-      retired().path(), name, problem.text));
+void Workspace::warn_once(const std::string& key, std::string text) {
+  if (warned_.size() == warned_keys_max) warned_.clear();
+  if (warned_.insert(key).second) warn(std::move(text));
 }
 
 OpenFile Workspace::make_aside_folder() {

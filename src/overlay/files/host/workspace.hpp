@@ -6,6 +6,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <mutex>
 #include <shared_mutex>
 
 #include "overlay/files/host/kept_versions.hpp"
@@ -16,6 +17,7 @@ inline constexpr const char* receipt_suffix = ".receipt";
 inline constexpr const char* draft_suffix = ".draft";    // of a receipt, during the installation
 inline constexpr const char* repair_suffix = ".repair";  // the same during a repair
 inline constexpr const char* partial_suffix = ".partial";
+inline constexpr const char* retired_folder = "retired";
 
 class Workspace {
  public:
@@ -48,15 +50,15 @@ class Workspace {
   // Removes the partial files of these stems, unless they are claimed.
   void remove_unclaimed(const Names& stems);
 
-  // Moves the partial tree to where it stays once it has changed places with the installed one.
-  // Returns its new name in retired().
-  std::string retire_partial(const std::string& stem, std::uint64_t order);
-  OpenFile retired() const { return state_.ensure_directory("retired"); }
-  // Removes the replaced trees of versions that are not kept. Unless `at_once`, the latest one
-  // stays for a minute, so that its readers can finish. A tree's late entries are saved after that
-  // minute, and before it is removed.
-  void remove_retired(bool at_once);
-  // What remove_retired() has had to report since the last call.
+  // Only for an installation that version 0.4.0 has not finished.
+  OpenFile retired() const { return state_.ensure_directory(retired_folder); }
+  // Remembers the losses in an old tree's record for losses_of(). Empty ones are forgotten.
+  void note_losses(const std::string& tree, const SwapRecord& record);
+  Losses losses_of(const Offer& offer) const;
+
+  void warn(std::string text) { warnings_.push_back(std::move(text)); }
+  // For a problem that each sweep finds again. It remembers 10,000 keys.
+  void warn_once(const std::string& key, std::string text);
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
 
   // Returns a new folder for what a repair replaces. Only the latest ten stay.
@@ -68,13 +70,12 @@ class Workspace {
   const std::uint64_t keep;
 
  private:
-  void save_from_retired(const std::string& name, bool is_kept);
-
   OpenFile state_;
   std::string token_;
   std::map<std::string, std::weak_ptr<Claim>> claims_;
-  Names searched_;  // retired trees that have been searched for late entries
-  Names unsaved_;   // those whose late entries could not be saved
+  mutable std::mutex losses_mutex_;
+  std::map<std::string, Losses> losses_;  // by "STEM ORDER TREE"
+  Names warned_;
   std::vector<std::string> warnings_;
 
  public:
@@ -83,5 +84,6 @@ class Workspace {
 
 // Sixteen hexadecimal digits.
 std::string random_token();
+std::int64_t unix_time_ns();
 
 }  // namespace canopy::files

@@ -1,0 +1,44 @@
+// Finds what replacing an installed top-level entry would keep, and what the host would lose. It
+// changes nothing, and does not look into excluded directories.
+#pragma once
+
+#include "overlay/files/host/directory_items.hpp"
+#include "overlay/files/path_set.hpp"
+#include "overlay/files/storage.hpp"
+
+namespace canopy::files {
+
+struct SurveyRules {
+  PathSet incoming = {};
+  PathSet previous = {};  // any other entry is the host's own
+  std::vector<std::string> patterns = {};
+  Names spared = {};  // own entries that stay like excluded ones
+  // Whether an own file equals the incoming one. By default, `incoming` has that as a detail.
+  std::function<bool(const OpenFile& directory, const std::string& name, PathHash)> is_same = {};
+};
+
+// Paths start with the top-level name. That of a directory stands for all below it.
+struct Survey {
+  struct Found {
+    std::string path;
+    bool is_directory = false;
+  };
+
+  // Those nearest to the top come first.
+  Losses losses() const;
+
+  std::vector<Found> staying;  // the excluded entries, or directories that hold nothing else
+  std::vector<Found> lost;
+  bool removes = false;  // anything, also if it was sent
+};
+
+// Throws FileError if an excluded entry could not stay, or either list exceeds `entries_max`.
+Survey survey_tree(const OpenFile& root, const std::string& name, const SurveyRules& rules);
+
+// Throws FileError if something is mounted on or below one of these top-level entries.
+void check_no_mounts(const OpenFile& root, const Names& names);
+
+// Surveys for a dry run.
+Losses survey_losses(const OpenFile& root, const LossRequest& request);
+
+}  // namespace canopy::files

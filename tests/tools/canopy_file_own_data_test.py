@@ -1,0 +1,185 @@
+#!/usr/bin/env python3
+"""`--replace` names and saves what hosts lose that was never sent, and going back restores it."""
+
+import os
+import shutil
+import socket
+import unittest
+
+from lib.daemon_case import eventually
+from lib.file_case import FileCase, snapshot
+
+EXCLUDE = ("--exclude", "/uploads")
+
+
+def lost(result):
+    return [each.get("lost", []) for each in result["receivers"]]
+
+
+class OwnData(FileCase):
+    def start_host(self, keep="3", before=()):
+        self.live = self.work / "b/app"
+        self.host = self.receiver(self.second, "b", "--allow-replace", "--keep", keep,
+                                  before=before)
+
+    def release(self, *flags):
+        return self.send(self.make("app/code", 100).parent, "--replace", *flags)
+
+    def activate(self, *words, status=0):
+        return self.ask(self.first, "file", "activate", self.group, *words, status=status)
+
+    def saved(self):
+        return sorted(name for tree in self.old_trees("b") for _, _, names in os.walk(tree)
+                      for name in names)
+
+    def test_a_forgotten_exclude_is_foreseen_named_and_undone(self):
+        self.start_host()
+        self.receiver(self.last, "c", "--allow-replace")
+        obsolete = self.make("app/obsolete", 1)
+        self.assertEqual(lost(self.release(*EXCLUDE, "--require", "2")), [[], []])
+        self.write("b/app/uploads/a.jpg", "a")
+        before = snapshot(self.live)
+        obsolete.unlink()
+        self.assertEqual(lost(self.release("--dry-run", *EXCLUDE)), [[], []])
+        self.assertEqual(lost(self.release("--dry-run")), [["app/uploads/"], []])
+        self.assertIn("would lose what was never sent: app/uploads/", self.complaint)
+        self.assertEqual(snapshot(self.live), before)
+        self.assertEqual(lost(self.release("--require", "2")), [["app/uploads/"], []])
+        self.assertIn("lost what was never sent: app/uploads/", self.complaint)
+        self.assert_copied(self.work / "app", "b")
+        self.assertEqual(lost(self.activate()), [[], []])
+        self.assertEqual(snapshot(self.live), before)
+
+    def test_a_release_that_changes_only_the_excludes_can_be_undone(self):
+        self.start_host()
+        self.release(*EXCLUDE)
+        self.write("b/app/uploads/a.jpg", "a")
+        before = snapshot(self.live)
+        self.assertEqual(lost(self.send(self.work / "app", "--replace")), [["app/uploads/"]])
+        self.activate()
+        self.assertEqual(snapshot(self.live), before)
+
+    def test_restored_entries_join_newer_ones_and_overwrite_none(self):
+        self.start_host()
+        self.release(*EXCLUDE)
+        for name in ("old", "db", "db-wal"):
+            self.write(f"b/app/uploads/{name}", "old")
+        self.release()
+        for name in ("new", "db"):
+            self.write(f"b/app/uploads/{name}", "new")
+        self.assertEqual(lost(self.activate()), [["app/uploads/db", "app/uploads/db-wal"]])
+        self.assertEqual({path.name: path.read_text() for path in self.live.glob("uploads/*")},
+                         {"old": "old", "new": "new", "db": "new"})
+        self.assertLessEqual({"db", "db-wal"}, set(self.saved()))
+
+    def test_an_overwritten_file_returns_and_stays_through_further_activations(self):
+        self.start_host("4")
+        versions = [self.release()["id"] for _ in range(2)]
+        self.write("b/app/.env", "the host's")
+        self.write("app/.env", "a mistake!")
+        for flags in (["--dry-run"], []):
+            self.assertEqual(lost(self.release(*flags)), [["app/.env"]])
+        self.release()
+        for version in (versions[1], versions[1], versions[0]):
+            self.assertEqual(lost(self.activate(version)), [[]])
+            self.assertEqual((self.live / ".env").read_text(), "the host's")
+
+    def test_the_first_replacement_of_a_directory_is_foreseen_and_undone(self):
+        for name in (".env", "code", "lib/same", "lib/a.log", "uploads/a.jpg"):
+            self.write(f"b/app/{name}", name)
+        self.write("app/lib/same", "lib/same")
+        self.start_host()
+        original = snapshot(self.live)
+        for flags in (["--dry-run"], []):
+            result = self.release(*EXCLUDE, "--exclude", "*.log", *flags)
+            self.assertEqual(lost(result), [["app/.env", "app/code"]])
+        released = snapshot(self.live)
+        for wanted in (original, released, original):
+            self.activate()
+            self.assertEqual(snapshot(self.live), wanted)
+
+    def test_a_host_without_an_original_refuses_to_go_back_to_it(self):
+        self.write("b/app/.env", "mine")
+        self.start_host()
+        self.receiver(self.last, "c", "--allow-replace")
+        self.release("--require", "2")
+        for _ in range(2):
+            self.activate("--require", "2", status=1)
+            self.assertIn("has saved no directory 'app'", self.complaint)
+            self.assert_copied(self.work / "app", "c")
+            self.assertEqual(os.listdir(self.live), [".env"])
+
+    def test_a_long_list_is_counted(self):
+        for number in range(70):
+            self.write(f"b/app/own-{number}", "")
+        self.start_host()
+        for flags in (["--dry-run"], []):
+            (host,) = self.release(*flags)["receivers"]
+            self.assertEqual((host["lost_count"], len(host["lost"])), (70, 50))
+            self.assertIn("and 20 more", self.complaint)
+
+    def test_a_peer_that_may_not_join_learns_no_paths(self):
+        self.canopy(self.second, "create", self.group, "--allow-join", f"peer:{self.second.name}")
+        self.write("b/app/.env", "mine")
+        self.start_host()
+        self.assertEqual(lost(self.release("--dry-run")), [])
+        self.assertIn("not all hosts have said", self.complaint)
+
+    def test_only_ten_later_losses_erase_what_was_saved(self):
+        self.start_host("1")
+        self.release()
+        names = [f"own-{number:02}" for number in range(11)]
+        for name in names:
+            self.assertNotIn("deleting", self.host.output())
+            self.write(f"b/app/{name}", "")
+            self.release()
+        self.see(self.host, "such as 'app/own-00', because ten later")
+        for _ in range(2):
+            self.release()
+        eventually(lambda: self.saved() == ["code", *names[1:]], "only the own files to stay")
+
+    def test_withdrawing_and_deleting_frees_the_old_trees(self):
+        self.start_host()
+        for _ in range(3):
+            self.release()
+        self.assertEqual(len(self.old_trees("b")), 2)
+        shutil.rmtree(self.live)
+        self.canopy(self.first, "file", "withdraw", self.group, "app")
+        eventually(lambda: not self.old_trees("b"), "the old trees to go")
+
+    def start_host_beside_another_user(self):
+        if os.geteuid() != 0:
+            self.skipTest("only root can create another user's files")
+        self.start_host("1", before=["setpriv", "--bounding-set", "-all"])
+
+    def test_the_excluded_entries_of_another_user_move_unread(self):
+        self.start_host_beside_another_user()
+        self.release()
+        paths = [self.make(f"b/app/{name}") for name in ("uploads/private/a", "uploads/b", ".env")]
+        for name in ("uploads/socket", "app.sock"):
+            self.enterContext(socket.socket(socket.AF_UNIX)).bind(str(self.live / name))
+            paths.append(self.live / name)
+        paths += [self.live / "uploads/private", self.live / "uploads"]
+        for path in paths:
+            os.chown(path, 1, 0)
+            path.chmod(0o770 if path.name == "uploads" else 0o600)
+        before = [path.lstat()[:6] for path in paths]
+        for pattern in ("/uploads", "uploads/*"):
+            self.release("--exclude", pattern, "--exclude", ".env", "--exclude", "*.sock")
+            self.assertEqual([path.lstat()[:6] for path in paths], before)
+            self.assertEqual([path for tree in self.old_trees("b") for path in tree.glob("uploads")
+                              if not path.is_symlink()], [])
+
+    def test_a_failed_removal_is_reported(self):
+        self.start_host_beside_another_user()
+        self.release()
+        os.chown(self.make("b/app/cache/page").parent, 1, 1)
+        self.assertEqual(lost(self.release()), [["app/cache/"]])
+        self.see(self.host, "such as 'app/cache/'); they stay in")
+        shutil.rmtree(self.live)
+        self.canopy(self.first, "file", "withdraw", self.group, "app")
+        self.see(self.host, "is not removed")
+
+
+if __name__ == "__main__":
+    unittest.main()
