@@ -45,6 +45,10 @@ Manifest::Manifest(Offer offer)
       size_(offer_.listing_bytes() + offer_.blocks() * hash_bytes),
       page_bytes_(std::min<std::size_t>(page_bytes_max, offer_.block_bytes())) {}
 
+Manifest::Manifest(Offer offer, Listing listing) : Manifest(std::move(offer)) {
+  listing_ = std::move(listing);
+}
+
 Manifest::Manifest(Offer offer, std::string_view bytes) : Manifest(std::move(offer)) {
   if (bytes.size() != size_) throw FileError("the manifest has the wrong size");
   store(bytes);

@@ -24,6 +24,8 @@ class Manifest {
  public:
   // The offer must be valid (catalog.hpp).
   explicit Manifest(Offer offer);
+  // For a sender, which has parsed the listing to make the offer. It must append that listing next.
+  Manifest(Offer offer, Listing listing);
   // A complete one without pages, from trusted bytes. Throws FileError.
   Manifest(Offer offer, std::string_view bytes);
 

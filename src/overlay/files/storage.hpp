@@ -31,6 +31,8 @@ class Source {
   virtual BlockReader reader(const Listing& listing) const = 0;
   // Parallel. Not empty for a block that only the receivers have.
   virtual std::string_view inherited_hash(std::uint64_t /*block*/) const { return {}; }
+  // The same for hashing. It may leave a change to be found by reader() or confirm_unchanged().
+  virtual BlockReader hash_reader(const Listing& listing) const { return reader(listing); }
   // Slow. Throws if any file has changed since scan().
   virtual void confirm_unchanged(const Listing& listing) const = 0;
 };

@@ -25,9 +25,9 @@ Listing parse_to_send(std::string_view encoded, std::size_t block_bytes, std::si
   return listing;
 }
 
-void describe_content(Offer& offer, const Content& content, std::string_view encoded,
-                      const Locality& here) {
-  const Listing listing = parse_to_send(encoded, content.block_bytes, largest_block(here));
+Listing describe_content(Offer& offer, const Content& content, std::string_view encoded,
+                         const Locality& here) {
+  Listing listing = parse_to_send(encoded, content.block_bytes, largest_block(here));
   describe_listing(offer, listing, encoded.size());
   set_name_tags(offer, listing.names(), here.payload_bytes_max);
   offer.set_back_to(content.back_to);
@@ -40,6 +40,7 @@ void describe_content(Offer& offer, const Content& content, std::string_view enc
     offer.set_inherited_bytes(offer.inherited_bytes() + entry.size);
   }
   if (!listing.options.replace && listing.replacements.empty()) offer.set_paths_tag(tag_of(paths));
+  return listing;
 }
 
 std::shared_ptr<Manifest> list_content(Offer offer, const Content& content, const Locality& here,
@@ -50,9 +51,9 @@ std::shared_ptr<Manifest> list_content(Offer offer, const Content& content, cons
   const std::string bytes =
       version != nullptr ? std::string(version->bytes()) : content.source->scan();
   const std::size_t listed = version != nullptr ? version->offer().listing_bytes() : bytes.size();
-  describe_content(offer, content, {bytes.data(), listed}, here);
+  Listing listing = describe_content(offer, content, {bytes.data(), listed}, here);
   choose_suffixes(here, offer);
-  auto manifest = std::make_shared<Manifest>(std::move(offer));
+  auto manifest = std::make_shared<Manifest>(std::move(offer), std::move(listing));
   manifest->append(bytes, key);
   return manifest;
 }
@@ -110,7 +111,7 @@ void Preparation::hash_some() {
     const auto found = std::make_shared<std::pair<std::string, std::string>>();
     hashes_.run(
         [found, first, end = hashing_, source = source_, manifest = manifest_] {
-          const BlockReader read = source->reader(manifest->listing());
+          const BlockReader read = source->hash_reader(manifest->listing());
           std::string data;
           for (std::uint64_t block = first; block < end; ++block) {
             if (const std::string_view hash = source->inherited_hash(block); !hash.empty()) {

@@ -30,22 +30,9 @@ class DiskSource final : public Source {
     return Listing::encode(tree) + std::exchange(encoded_, {});
   }
 
-  BlockReader reader(const Listing& listing) const override {
-    const auto cursor = std::make_shared<Cursor>();
-    return [this, &listing, cursor](std::uint64_t block, std::string& data) {
-      const Extent extent = listing.extent(block);
-      const std::size_t entry = extent.entry;
-      OpenFile& file = cursor->file;
-      if (entry != cursor->entry) {
-        const auto [directory, name] = locate(listing, entry, *cursor);
-        file = directory == AT_FDCWD ? OpenFile(directory, name, O_RDONLY, name)
-                                     : cursor->directory.open(name, O_RDONLY);
-        cursor->entry = entry;
-      }
-      file.read(extent.offset, extent.size, data);
-      if (data.size() != extent.size || stamp_of(file.status()) != stamps_[entry])
-        throw_changed(listing, entry);
-    };
+  BlockReader reader(const Listing& listing) const override { return make_reader(listing, true); }
+  BlockReader hash_reader(const Listing& listing) const override {
+    return make_reader(listing, false);
   }
 
   void confirm_unchanged(const Listing& listing) const override {
@@ -78,6 +65,25 @@ class DiskSource final : public Source {
       cursor.parent = entry.parent;
     }
     return {cursor.directory.fd(), entry.name};
+  }
+
+  // Checking a file costs almost as much as reading a short block.
+  BlockReader make_reader(const Listing& listing, bool checks_short_blocks) const {
+    const auto cursor = std::make_shared<Cursor>();
+    return [this, &listing, cursor, checks_short_blocks](std::uint64_t block, std::string& data) {
+      const auto [entry, offset, size] = listing.extent(block);
+      OpenFile& file = cursor->file;
+      if (entry != cursor->entry) {
+        const auto [directory, name] = locate(listing, entry, *cursor);
+        file = directory == AT_FDCWD ? OpenFile(directory, name, O_RDONLY, name)
+                                     : cursor->directory.open(name, O_RDONLY);
+        cursor->entry = entry;
+      }
+      file.read(offset, size, data);
+      const bool checks = checks_short_blocks || size == listing.block_bytes;
+      if (data.size() != size || (checks && stamp_of(file.status()) != stamps_[entry]))
+        throw_changed(listing, entry);
+    };
   }
 
   bool is_unchanged(const Listing& listing, std::size_t index, Cursor& cursor) const {
@@ -138,9 +144,10 @@ class DiskSource final : public Source {
     branch_.pop_back();
   }
 
-  ListedEntry describe_entry(const std::string& name, const std::string& path,
-                             const struct stat& status) {
-    ListedEntry entry;
+  const ListedEntry& describe_entry(const std::string& name, const std::string& path,
+                                    const struct stat& status) {
+    ListedEntry& entry = described_;
+    entry.Clear();
     entry.set_depth(static_cast<std::uint32_t>(branch_.size()));
     entry.set_name(name);
     entry.set_mode(status.st_mode & 0777);
@@ -182,6 +189,7 @@ class DiskSource final : public Source {
   std::map<std::size_t, std::string> real_paths_;  // of those and of followed links, by entry
   std::vector<std::uint64_t> stamps_;              // by entry
   std::vector<std::string> branch_;                // the directories that are being listed
+  ListedEntry described_;                          // whose strings keep their memory
   std::string encoded_;
   bool has_unsafe_links_ = false;
 };

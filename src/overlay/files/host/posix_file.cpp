@@ -135,7 +135,10 @@ void OpenFile::close() {
 }
 
 OpenFile OpenFile::open(const std::string& name, int flags, mode_t mode) const {
-  return {fd_, name, flags, path_ + '/' + name, mode};
+  std::string path;
+  path.reserve(path_.size() + 1 + name.size());
+  path.append(path_).append(1, '/').append(name);
+  return {fd_, name, flags, std::move(path), mode};
 }
 
 OpenFile OpenFile::reopen() const { return {fd_, ".", O_DIRECTORY, path_}; }

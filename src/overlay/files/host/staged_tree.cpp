@@ -19,8 +19,8 @@ namespace {
 // Above this number of entries, one sync of the file system is cheaper than one for each.
 constexpr std::size_t single_syncs_max = 64;
 
-// syncfs() does not reach the server of a FUSE or network file system.
-bool syncs_as_a_whole(const OpenFile& directory) {
+// False for a FUSE or network file system, whose server syncfs() does not reach.
+bool is_local(const OpenFile& directory) {
   constexpr std::uint32_t zfs_magic = 0x2fc12fc1;
   constexpr std::array<std::uint32_t, 7> local{
       EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC,
@@ -88,9 +88,8 @@ void StagedTree::prepare() {
   EntryTree partial = open_partial();
   needed_[Entry::top] = 0;
   adopt(installed, partial, Entry::top, Entry::top);
-  syncs_singly_ =
-      plans.size() <= single_syncs_max || !syncs_as_a_whole(root_) ||
-      !std::ranges::all_of(grafts_, [](auto& each) { return syncs_as_a_whole(each.second); });
+  syncs_singly_ = plans.size() <= single_syncs_max || !is_local(root_) ||
+                  !std::ranges::all_of(grafts_, [](auto& each) { return is_local(each.second); });
   check_space();
 }
 
@@ -109,24 +108,15 @@ void StagedTree::check_link(std::size_t index) const {
 
 void StagedTree::examine(EntryTree& installed, std::size_t directory) {
   const std::vector<std::size_t> children = listing.children(directory);
-  std::vector<bool> present(children.size());
-  const bool is_listed = !attempt([&] {
-    installed.directory(directory).for_each_name([&](std::string_view name) {
-      const auto child = find_named(listing, children, name);
-      if (child != children.end()) present[child - children.begin()] = true;
-    });
-  });
-  bool has_alias = false;
-  for (std::size_t i = 0; i < children.size(); ++i) {
-    const std::size_t index = children[i];
+  for (const std::size_t index : children) {
     plans[index].skipped |= request.is_untouched(index) && !plans[index].skipped &&
                             !listing.entries[index].is_directory() && installed.find(index);
     if (plans[index].skipped) continue;
     examine_entry(installed, index);
-    has_alias |= is_listed && plans[index].exists && !present[i];
     if (plans[index].exists && listing.entries[index].is_directory()) examine(installed, index);
   }
   // Where two names can mean one file, staging them all shows whether two of these do.
+  const bool has_alias = finds_alias(installed, directory, children);
   bool looks_unchanged = true;
   for (const std::size_t index : children) {
     Plan& plan = plans[index];
@@ -135,6 +125,27 @@ void StagedTree::examine(EntryTree& installed, std::size_t directory) {
   }
   if (directory != Entry::top && !plans[directory].swapped && !plans[directory].is_mount)
     plans[directory].deferred = looks_unchanged;
+}
+
+// Whether an entry exists only under another name, such as one that differs in case.
+bool StagedTree::finds_alias(EntryTree& installed, std::size_t directory,
+                             std::vector<std::size_t> children) const {
+  std::erase_if(children, [&](std::size_t index) { return !plans[index].exists; });
+  std::vector<std::uint64_t> stamps(children.size());
+  std::ranges::transform(children, stamps.begin(), [&](std::size_t i) { return plans[i].stamp; });
+  std::ranges::sort(stamps);
+  bool has_alias = false;
+  attempt([&] {
+    const OpenFile& folder = installed.directory(directory);
+    // On a local file system, two names of one file have the same stamp.
+    if (std::ranges::adjacent_find(stamps) == stamps.end() && is_local(folder)) return;
+    std::size_t present = 0;
+    folder.for_each_name([&](std::string_view name) {
+      present += find_named(listing, children, name) != children.end() ? 1 : 0;
+    });
+    has_alias = present != children.size();
+  });
+  return has_alias;
 }
 
 void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {

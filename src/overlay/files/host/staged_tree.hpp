@@ -56,6 +56,8 @@ class StagedTree {
 
  private:
   void examine(EntryTree& installed, std::size_t directory);
+  bool finds_alias(EntryTree& installed, std::size_t directory,
+                   std::vector<std::size_t> children) const;
   void examine_entry(EntryTree& installed, std::size_t index);
   void check_link(std::size_t index) const;
   OpenFile make_directory(const OpenFile& parent, const std::string& name, bool is_left_over,
