@@ -33,6 +33,7 @@ Listing describe_content(Offer& offer, const Content& content, std::string_view 
   offer.set_back_to(content.back_to);
   offer.set_whole(listing.options.replace || content.block_bytes != 0);
   std::string paths;
+  paths.reserve(encoded.size());
   for (const Entry& entry : listing.entries) {
     paths.append(entry.name).append(1, '/').append(std::to_string(entry.end)).append(1, '/');
     if (entry.sent_order == 0 || !entry.is_file() || !content.source) continue;

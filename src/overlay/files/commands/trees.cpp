@@ -54,7 +54,13 @@ struct InheritingSource final : Source {
 
   std::string scan() override { return std::exchange(encoded, {}); }
   BlockReader reader(const Listing& /*listing*/) const override {
-    return [this, read = source->reader(sent)](std::uint64_t block, std::string& data) {
+    return renumbered(source->reader(sent));
+  }
+  BlockReader hash_reader(const Listing& /*listing*/) const override {
+    return renumbered(source->hash_reader(sent));
+  }
+  BlockReader renumbered(BlockReader inner) const {
+    return [this, read = std::move(inner)](std::uint64_t block, std::string& data) {
       read(places[block].sent_block, data);
     };
   }
@@ -77,6 +83,7 @@ std::string tree_tags_of(const Manifest& manifest) {
   const TreeOptions& options = manifest.listing().options;
   std::string tags;
   std::string tree;
+  tree.reserve(manifest.bytes().size());
   for_each_listed(manifest, [&](ListedEntry& listed, std::size_t index) {
     if (listed.depth() == 0) {
       if (index != 0) tags += tag_of(std::exchange(tree, {}));

@@ -75,6 +75,8 @@ class DiskSource final : public Source {
       OpenFile& file = cursor->file;
       if (entry != cursor->entry) {
         const auto [directory, name] = locate(listing, entry, *cursor);
+        cursor->entry = Entry::top;
+        closing_.add(file.release());
         file = directory == AT_FDCWD ? OpenFile(directory, name, O_RDONLY, name)
                                      : cursor->directory.open(name, O_RDONLY);
         cursor->entry = entry;
@@ -120,7 +122,8 @@ class DiskSource final : public Source {
     if (::fstatat(parent, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
       throw_errno("read", given);
     const bool is_followed = options_.copy_links && S_ISLNK(status.st_mode);
-    const std::string path = is_followed ? resolved(given) : given;
+    const std::string target = is_followed ? resolved(given) : std::string();
+    const std::string& path = is_followed ? target : given;
     if (is_followed && ::lstat(path.c_str(), &status) != 0) throw_errno("read", path);
     if (S_ISDIR(status.st_mode) && is_excluded(options_.exclude, listed, true)) return;
     if (stamps_.size() == entries_max)
@@ -184,6 +187,7 @@ class DiskSource final : public Source {
   }
 
   const uid_t user_ = ::geteuid();
+  mutable CloseBatch closing_;
   SendFilesOptions options_;
   std::map<std::string, std::string> roots_;       // real paths, by top-level name
   std::map<std::size_t, std::string> real_paths_;  // of those and of followed links, by entry

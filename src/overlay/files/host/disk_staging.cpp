@@ -153,6 +153,7 @@ class DiskStaging final : public Staging {
     if (!cursor)
       cursor = std::make_unique<Cursor>(Cursor{tree_.open_installed(), tree_.open_partial()});
     work(*cursor);
+    closing_.flush();
     const std::lock_guard lock(mutex_);
     cursors_.push_back(std::move(cursor));
   }
@@ -192,17 +193,24 @@ class DiskStaging final : public Staging {
     }
   }
 
+  // These two run for every block, and attempt() would allocate each time.
   const OpenFile* installed_file(Cursor& cursor, std::size_t entry) const {
-    const OpenFile* file = nullptr;
-    if (tree_.plans[entry].exists) attempt([&] { file = &cursor.installed.file(entry, O_RDONLY); });
-    return file;
+    try {
+      return tree_.plans[entry].exists ? &cursor.installed.file(entry, closing_) : nullptr;
+    } catch (const FileError&) {
+      return nullptr;
+    }
   }
 
   bool read_installed(Cursor& cursor, std::uint64_t block) const {
     const Extent extent = listing_.extent(block);
     const OpenFile* file = installed_file(cursor, extent.entry);
-    return file != nullptr &&
-           !attempt([&] { file->read(extent.offset, extent.size, cursor.data); });
+    try {
+      if (file != nullptr) file->read(extent.offset, extent.size, cursor.data);
+      return file != nullptr;
+    } catch (const FileError&) {
+      return false;
+    }
   }
 
   ShiftSearch* shifts_of(std::size_t entry) {
@@ -307,6 +315,7 @@ class DiskStaging final : public Staging {
   const Manifest& manifest_;
   const Listing& listing_;
   BlockIndex index_;
+  mutable CloseBatch closing_;
   std::shared_ptr<Workspace::Claim> claim_;
   std::array<std::mutex, 16> entry_mutexes_;
   std::vector<std::uint8_t> in_place_;  // by block

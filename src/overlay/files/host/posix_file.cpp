@@ -320,6 +320,11 @@ const OpenFile& EntryTree::file(std::size_t index, int flags, mode_t mode) {
   return file_;
 }
 
+const OpenFile& EntryTree::file(std::size_t index, CloseBatch& closing) {
+  if (index != file_index_) closing.add(file_.release());
+  return file(index, O_RDONLY);
+}
+
 void EntryTree::close() {
   branch_.clear();
   file_index_ = Entry::top;

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "overlay/files/env.hpp"
+#include "overlay/files/host/close_batch.hpp"
 #include "overlay/files/listing.hpp"
 
 namespace canopy::files {
@@ -39,6 +40,8 @@ class OpenFile {
   void sync() const;
   // Network file systems may report a failed write only now.
   void close();
+  // The caller must close the result.
+  int release() noexcept { return std::exchange(fd_, -1); }
 
   // The rest is for a directory.
   OpenFile open(const std::string& name, int flags, mode_t mode = 0600) const;
@@ -99,6 +102,8 @@ class EntryTree {
   const OpenFile& parent(std::size_t index) { return directory(listing_.entries[index].parent); }
   // `flags` and `mode` apply unless the file is still open.
   const OpenFile& file(std::size_t index, int flags, mode_t mode = 0600);
+  // The same for reading. It leaves closing the previous file to `closing`.
+  const OpenFile& file(std::size_t index, CloseBatch& closing);
   std::optional<struct stat> find(std::size_t index) {
     return parent(index).find(listing_.entries[index].name);
   }
