@@ -28,7 +28,7 @@ SUBFOLDERS = {
     "storage/queue": ["text", "api", "policy", "validation", "format", "state", "handlers"],
     "storage/topic": ["api", "policy", "message", "state", "delivery", "handlers"],
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
-    "overlay/peer": ["common", "subscriptions"],
+    "overlay/peer": ["common", "catalogs", "subscriptions"],
     "overlay/interest": ["directory"],
     "overlay/client": ["connection"],
     "overlay/links": ["tls"],

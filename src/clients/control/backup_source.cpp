@@ -56,7 +56,8 @@ void BackupSource::prepare() {
   fs::create_directories(staging_ / "groups");
   fs::permissions(staging_, fs::perms::owner_all);
   for (const auto& file : fs::directory_iterator(data_ / "groups"))
-    if (file.path().extension() == ".group") stage("groups" / file.path().filename());
+    if (file.path().extension() == ".group" || file.path().extension() == ".catalog")
+      stage("groups" / file.path().filename());
   stage("peers.json");
   stage("storage.json");
   if (!omission_.empty()) {

@@ -15,6 +15,7 @@ struct Parts {
   Parts& operator=(const Parts&) = delete;
 
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
+    if (call.kind() == Call::SYNC_CATALOG) return serve_catalog(from, std::move(call), done);
     const bool is_census = call.kind() >= Call::LIST_GROUPS && call.kind() <= Call::REPORT_TRAFFIC;
     (is_census ? answer_census : serve_log)(from, std::move(call), done);
   }
@@ -26,6 +27,7 @@ struct Parts {
   Inventory inventory{host};
   const calls::Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
   calls::Transport::Serve answer_census = serve_log;  // the node replaces it
+  calls::Transport::Serve serve_catalog = serve_log;  // the peer replaces it
   calls::Transport transport{host.env, host.self, host.is_stopping, link_lane_of,
                              std::bind_front(&Parts::serve, this)};
   Client client{host, transport};

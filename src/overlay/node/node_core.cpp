@@ -11,6 +11,7 @@
 #include "io/listen_error.hpp"
 #include "overlay/client/client.hpp"
 #include "overlay/client/settings.hpp"
+#include "overlay/node/disk/catalog_files.hpp"
 #include "overlay/node/overlay_config.hpp"
 #include "overlay/peer/common/values.hpp"
 
@@ -66,6 +67,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
   payload_bytes_max_ = options.payload_bytes_max;
   const auto credentials = node::load_credentials(tls_);
   std::vector<wire::GroupState> groups;
+  std::vector<durable::CatalogCopy> catalogs;
   node::KnownPeers known;
   if (options.data_directory.empty()) {
     identity.incarnation = static_cast<std::uint64_t>(net::wall_now().time_since_epoch().count());
@@ -75,6 +77,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
     identity = directory_->identity();
     group_files_.emplace(options.data_directory);
     groups = group_files_->read(net::wall_now());
+    catalogs = node::read_catalogs(options.data_directory);
     known = node::read_known_peers(options.data_directory, identity.cluster_uuid);
     if (!is_client_) disk_loop_.emplace("canopy-disk");
   }
@@ -97,7 +100,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
                                                   std::move(executor), options);
   overlay_->tls().start(credentials);
   listen_address_ = format_endpoint(overlay_->bound());
-  overlay_->restore(groups);
+  overlay_->restore(groups, std::move(catalogs));
   if (!identity_.cluster_uuid.is_nil()) overlay_->returned(known);
   self_ = node::to_peer_info(overlay_->self());
   beginning_ = to_beginning(overlay_->first_step());
@@ -185,6 +188,13 @@ node::OverlayHooks NodeCore::hooks() {
         [this, peers] {
           return node::write_known_peers(data_directory_, directory_->identity().cluster_uuid,
                                          peers);
+        },
+        std::move(kept));
+  };
+  hooks.keep_catalog = [this](const Id& group, std::string encoded, Kept kept) {
+    keep(
+        [this, group, encoded = std::move(encoded)] {
+          return node::write_catalog(data_directory_, group, encoded);
         },
         std::move(kept));
   };

@@ -73,12 +73,16 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
                    }),
       started_at_(net::mono_now()) {}
 
-void Overlay::restore(const std::vector<wire::GroupState>& states) {
+void Overlay::restore(const std::vector<wire::GroupState>& states,
+                      std::vector<durable::CatalogCopy> catalogs) {
+  peer_.catalogs().open(std::move(catalogs), hooks_.keep_catalog,
+                        [this] { return bootstrap_.missing_neighbors(); });
   for (const wire::GroupState& state : states) peer_.scribe().restore(state);
 }
 
 void Overlay::returned(const KnownPeers& peers) {
   peer_.scribe().returned();
+  peer_.catalogs().returned();
   bootstrap_.remember(peers);
 }
 

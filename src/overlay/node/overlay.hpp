@@ -51,10 +51,11 @@ namespace canopy::node {
 
 struct OverlayHooks {
   // These put something on disk, if there is a data directory, then call `kept` on the
-  // overlay's thread: the cluster's UUID, definitions of groups, peers to remember.
+  // overlay's thread: the cluster's UUID, definitions of groups, peers to remember, a catalog.
   ClusterRecord::Keep keep_cluster;
   GroupRecord::Keep keep_groups;
   PeerRecord::Keep keep_peers;
+  peer::CatalogStore::Write keep_catalog;
   // The node ends of itself; why, in words for people.
   std::function<void(const std::string& text)> failed;
   // The node has taken settings from its seed.
@@ -75,7 +76,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   Overlay& operator=(const Overlay&) = delete;
 
   // What the disk had of groups, before start().
-  void restore(const std::vector<wire::GroupState>& states);
+  void restore(const std::vector<wire::GroupState>& states,
+               std::vector<durable::CatalogCopy> catalogs);
   // The disk tells of an earlier life in the ring, and of peers from then; before start().
   void returned(const KnownPeers& peers);
   // While this is set, start() waits before it joins the ring.

@@ -8,6 +8,7 @@
 
 #include "base/error_cause.hpp"
 #include "base/text/daemon_groups.hpp"
+#include "overlay/peer/catalogs/catalog_publish.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/request_run.hpp"
@@ -75,11 +76,14 @@ void Messaging::publish(const GroupName& group, wire::Batch batch, std::uint32_t
     return done->report({offset, batch.count, error});
   }
   for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
+  const BatchObserverRef storing = peer::store_before_reporting(memberships_.catalogs(), name,
+                                                                batch, offset, options.token, done);
+  const BatchObserverRef& observer = storing ? storing : done;
   if (!offline_.is_holding() || !is_application_group(name))
-    return send(name, std::move(batch), offset, options, done, std::move(labels));
+    return send(name, std::move(batch), offset, options, observer, std::move(labels));
   const Duration timeout = explicit_timeout(options).value_or(node_.scribe().config().retention);
   offline_.hold(batch.body.size(), timeout, [=, this](errc error) {
-    if (error == errc{}) return send(name, batch, offset, options, done, labels);
+    if (error == errc{}) return send(name, batch, offset, options, observer, labels);
     break_chain(options.chain);
     done->report({offset, batch.count, error});
   });

@@ -17,6 +17,7 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
     interest::KnownLogs& logs = interest_.known_logs();
     is_durable ? logs.confirm(publish.group, publish.name) : logs.forget(publish.group);
   });
+  durable_.serve_catalog = std::bind_front(&CatalogReplicas::serve, &catalogs_);
   index->hide({std::string(placement_group_name), options.cluster});
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "overlay/durable/parts.hpp"
+#include "overlay/peer/catalogs/catalog_replicas.hpp"
 #include "overlay/peer/group_admin.hpp"
 #include "overlay/peer/messaging.hpp"
 #include "overlay/peer/relaying_env.hpp"
@@ -47,6 +48,7 @@ class Peer final : private scribe::Events {
   scribe::Scribe& scribe() noexcept { return overlay_.scribe(); }
   delivery::Parts& interest() noexcept { return interest_; }
   durable::Parts& durable() noexcept { return durable_; }
+  CatalogReplicas& catalogs() noexcept { return catalogs_; }
   node::Memberships& memberships() noexcept { return memberships_; }
 
   std::size_t subscriptions() const noexcept {
@@ -134,7 +136,9 @@ class Peer final : private scribe::Events {
   const node::OperationContext context_;
   durable::Parts durable_;
   delivery::Parts interest_;
-  node::Memberships memberships_{scribe(), interest_, durable_.client, host_, context_.options};
+  CatalogReplicas catalogs_{overlay_, host_, durable_.transport, state_};
+  node::Memberships memberships_{scribe(),  interest_, durable_.client,
+                                 catalogs_, host_,     context_.options};
   node::PatternSubscriptions patterns_{scribe(), interest_, memberships_};
   node::QueueMembers queue_members_{interest_, memberships_};
   node::OfflineHold offline_{context_};

@@ -83,7 +83,8 @@ void PeerCluster::enter_ring(NodeIndex node, NodeIndex seed) {
   trace(node, "start", node);
   if (!subscribers_.empty()) note_fault(FaultKind::start, {node});
   if (logs_.contains(node)) processes_[node]->store_logs(*logs_[node]);
-  size() == 1 ? simulation_.found(node) : simulation_.join(node, {seed_for(node, seed)});
+  const bool is_alone = std::ranges::count(processes_, nullptr) + 1 == std::ssize(processes_);
+  is_alone ? simulation_.found(node) : simulation_.join(node, {seed_for(node, seed)});
   processes_[node]->peer().after_input();
 }
 

@@ -40,10 +40,12 @@ std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamSt
 }  // namespace
 
 Memberships::Memberships(scribe::Scribe& scribe, delivery::Parts& interest, durable::Client& logs,
-                         peer::Host& host, const NodeOptions& options)
+                         peer::CatalogReplicas& catalogs, peer::Host& host,
+                         const NodeOptions& options)
     : scribe_(scribe),
       interest_(interest),
       logs_(logs),
+      catalogs_(catalogs),
       host_(host),
       limits_(options),
       requests_(host.handle(),

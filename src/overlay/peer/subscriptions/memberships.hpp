@@ -39,6 +39,10 @@
 #include "overlay/scribe/scribe.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
+namespace canopy::peer {
+class CatalogReplicas;
+}
+
 namespace canopy::node {
 
 class Memberships {
@@ -46,7 +50,7 @@ class Memberships {
   using Join = Promise<Subscription>;
 
   Memberships(scribe::Scribe& scribe, delivery::Parts& interest, durable::Client& logs,
-              peer::Host& host, const NodeOptions& options);
+              peer::CatalogReplicas& catalogs, peer::Host& host, const NodeOptions& options);
 
   // The creator is filled in. Becomes a member if this node is none yet.
   void join(const wire::GroupName& name, peer::GroupJoin kind, const JoinOptions& options,
@@ -92,6 +96,7 @@ class Memberships {
   std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch, std::uint32_t count);
   void detached(const Id& group, boost::system::error_code reason);
 
+  peer::CatalogReplicas& catalogs() noexcept { return catalogs_; }
   RequestBook& requests() noexcept { return requests_; }
   // Empty while nobody looks at the traffic.
   peer::TrafficMeters& traffic() noexcept { return traffic_; }
@@ -174,6 +179,10 @@ class Memberships {
                         const OnStoredLast& done);
   void last(const Id& id, const std::shared_ptr<State>& subscription,
             boost::system::error_code error, const std::optional<wire::Multicast>& found);
+  struct CatalogSearch;
+  void find_catalog(CatalogSearch search);
+  void give_last(const Id& id, Group& group, Follower& follower,
+                 const std::optional<wire::Multicast>& found);
   void ended(const Id& id, const std::shared_ptr<State>& subscription);
   void drained(const Id& id, const std::shared_ptr<State>& subscription);
   using Found = std::pair<Group*, Follower*>;  // the follower is null if it has ended
@@ -189,6 +198,7 @@ class Memberships {
   scribe::Scribe& scribe_;
   delivery::Parts& interest_;
   durable::Client& logs_;
+  peer::CatalogReplicas& catalogs_;
   peer::Host& host_;
   const NodeOptions& limits_;
   const std::size_t subscriptions_max_ =

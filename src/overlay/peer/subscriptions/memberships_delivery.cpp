@@ -4,6 +4,7 @@
 
 #include "base/find.hpp"
 #include "base/prefetch.hpp"
+#include "overlay/peer/catalogs/catalog_replicas.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/memberships.hpp"
@@ -47,6 +48,8 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   const auto* history = multicast.epoch == 0 ? nullptr : scribe_.history(multicast.group);
   const auto translate = translation(group);
   update_access_version(multicast.group, group);
+  if (multicast.count == 1 && peer::is_catalog(multicast.body.view()))
+    catalogs_.received(group.name, multicast);
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;

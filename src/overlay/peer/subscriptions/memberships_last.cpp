@@ -1,7 +1,8 @@
 // The part of Memberships that finds a name's last message: at its routes, in its tree, at
-// patterns, or in a log that has the name as a subject.
+// patterns, among the stored catalogs, or in a log that has the name as a subject.
 //
 // For such a subject the log decides, because the others also keep repeats and purged messages.
+#include "overlay/peer/catalogs/catalog_replicas.hpp"
 #include "overlay/peer/subscriptions/memberships.hpp"
 
 namespace canopy::node {
@@ -28,6 +29,15 @@ bool log_decides_last(const interest::Index& index, const wire::GroupName& name)
 Duration storing_time(const scribe::Config& config) { return config.heartbeat_interval / 2; }
 
 }  // namespace
+
+struct Memberships::CatalogSearch {
+  Id group;
+  std::weak_ptr<State> subscription;
+  std::optional<wire::Multicast> live;
+  bool has_tree_failed = false;
+  Buffer given = {};
+  Duration pause = std::chrono::milliseconds(500);
+};
 
 void Memberships::begin_last(const Id& id, Follower& follower) {
   follower.await_last();
@@ -102,11 +112,50 @@ void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
                        const std::optional<wire::Multicast>& found) {
   const auto [group, follower] = find(id, subscription);
   if (!follower) return;
+  const bool wants_catalog = peer::is_file_subscriber(follower->subscription().name()) ||
+                             (!found && catalogs_.store().find(id) != nullptr);
+  if (wants_catalog && follower->awaits_last())
+    return find_catalog({id, subscription, found, error.failed()});
   if (error) return follower->no_last_known(scribe_.history(id), translation(*group));
+  give_last(id, *group, *follower, found);
+}
+
+// Repeats while peers that may have a newer catalog are missing, unless the tree has one.
+void Memberships::find_catalog(CatalogSearch search) {
+  const auto [asking_group, asker] = find(search.group, search.subscription.lock());
+  if (asker == nullptr) return;
+  const auto take = [this, search](const std::optional<wire::Multicast>& best,
+                                   peer::Certainty certainty) mutable {
+    const Id& id = search.group;
+    const auto [group, follower] = find(id, search.subscription.lock());
+    if (follower == nullptr) return;
+    if (certainty == peer::Certainty::doubtful) {
+      if (follower->holds_messages()) give_last(id, *group, *follower, std::nullopt);
+    } else if (!best && search.has_tree_failed) {
+      follower->no_last_known(scribe_.history(id), translation(*group));
+    } else if (follower->awaits_last()) {
+      if (best) search.given = best->body;
+      give_last(id, *group, *follower, best);
+    } else if (best && std::exchange(search.given, best->body) != best->body) {
+      if (Message message; to_message(*group, *best, message))
+        follower->subscription().push(std::move(message));
+    }
+    if (certainty == peer::Certainty::complete) return;
+    if (!follower->awaits_last()) {
+      if (!peer::is_file_subscriber(follower->subscription().name())) return;
+      search.pause = std::min<Duration>(2 * search.pause, std::chrono::seconds(30));
+    }
+    host_.after(search.pause, [this, search] { find_catalog(search); });
+  };
+  catalogs_.find(asking_group->name, asker->subscription().options().token, search.live, take);
+}
+
+void Memberships::give_last(const Id& id, Group& group, Follower& follower,
+                            const std::optional<wire::Multicast>& found) {
   std::optional<Message> message;
-  if (found && !to_message(*group, *found, message.emplace())) message.reset();
+  if (found && !to_message(group, *found, message.emplace())) message.reset();
   if (message) message->last = true;
-  follower->last(message, scribe_.history(id), translation(*group));
+  follower.last(message, scribe_.history(id), translation(group));
 }
 
 }  // namespace canopy::node

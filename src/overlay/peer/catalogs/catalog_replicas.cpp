@@ -1,0 +1,322 @@
+#include "overlay/peer/catalogs/catalog_replicas.hpp"
+
+#include "base/boot_mark.hpp"
+#include "overlay/durable/calls.hpp"
+#include "overlay/peer/common/values.hpp"
+#include "overlay/scribe/common/access.hpp"
+
+namespace canopy::peer {
+namespace {
+
+constexpr Duration catalog_read_timeout = std::chrono::seconds(1);
+constexpr Duration catalog_write_timeout = std::chrono::seconds(3);
+// How long a restarted peer waits for all of its neighbours, and for a majority.
+constexpr Duration wait_for_all = std::chrono::seconds(4);
+constexpr Duration wait_for_majority = std::chrono::minutes(5);
+constexpr Duration placement_interval = std::chrono::seconds(2);
+constexpr Duration validation_interval = std::chrono::hours(1);
+constexpr std::size_t catalog_calls_max = 4096;
+constexpr std::size_t catalog_lookups_max = 256;
+
+// Returns a function that must be called `count` times, and then reports the worst result.
+std::function<void(Certainty)> after_all(std::size_t count, std::function<void(Certainty)> done) {
+  const auto state =
+      std::make_shared<std::pair<std::size_t, Certainty>>(count, Certainty::complete);
+  return [state, done = std::move(done)](Certainty certainty) {
+    state->second = std::max(state->second, certainty);
+    if (--state->first == 0) done(state->second);
+  };
+}
+
+Certainty certainty_in(const durable::Answer& answer) {
+  // Other errors are refusals, such as those of older peers.
+  if (durable::error_of(answer) == errc::timed_out) return Certainty::doubtful;
+  return static_cast<Certainty>(
+      std::min(answer.catalog().certainty(), static_cast<std::uint32_t>(Certainty::doubtful)));
+}
+
+}  // namespace
+
+void CatalogReplicas::open(std::vector<CatalogCopy> stored, CatalogStore::Write write,
+                           std::function<std::size_t()> count_missing) {
+  store_.open(std::move(stored), std::move(write));
+  count_missing_ = std::move(count_missing);
+  schedule_review();
+}
+
+void CatalogReplicas::returned() {
+  returned_at_ = env_.now();
+  schedule_review();
+}
+
+// --- This peer's clients ---
+
+void CatalogReplicas::published(const wire::GroupName& name, const std::string& token,
+                                const wire::Multicast& message, Task done) {
+  const Task finish = [once = std::make_shared<Task>(std::move(done))] {
+    if (*once) std::exchange(*once, nullptr)();
+  };
+  env_.after(catalog_write_timeout, finish);
+  look_up(name, [=, this](const wire::GroupState* group) {
+    if (group == nullptr) return finish();
+    // The root may not have been asked, or may have had no access list yet.
+    scribe::AccessControl& access = overlay_.scribe().access_control();
+    const auto proof = access.prove(group->group, wire::Right::publish, node::token_key(token));
+    if (!access.allows(group->access, wire::Right::publish, group->group, overlay_.pastry().self(),
+                       proof))
+      return finish();
+    keep(*group, message, true);
+    const Synced step = after_all(2, [finish](Certainty) { finish(); });
+    sync_with_root(*group, {Push::at_once, true, proof}, step);
+    store_.when_written(group->group, [step] { step(Certainty::complete); });
+  });
+}
+
+void CatalogReplicas::received(const wire::GroupName& name, const wire::Multicast& message) {
+  const bool is_checked = overlay_.scribe().access_version(message.group) != 0;
+  look_up(name, [=, this](const wire::GroupState* group) {
+    if (group != nullptr) keep(*group, message, is_checked);
+  });
+}
+
+void CatalogReplicas::find(const wire::GroupName& name, const std::string& token,
+                           const std::optional<wire::Multicast>& live, const Found& done) {
+  const Id id = scribe::group_id(name, Id::bits);
+  const bool is_live = live && is_catalog(live->body.view());
+  // The tree's copy has been checked against the access list, but not one from a route or a log.
+  const auto in_tree = overlay_.scribe().kept_last(id);
+  const bool is_checked =
+      is_live && in_tree && in_tree->id == live->id && overlay_.scribe().access_version(id) != 0;
+  look_up(name, [=, this](const wire::GroupState* group) {
+    if (group == nullptr) return done(live, is_live ? Certainty::complete : Certainty::doubtful);
+    if (is_live) keep(*group, *live, is_checked);
+    const auto finish = [=, this, state = *group](Certainty certainty) {
+      certainty = is_live ? Certainty::complete : std::max(certainty, own_certainty());
+      if (certainty == Certainty::doubtful && returned_at_ && !std::exchange(has_warned_, true))
+        env_.warn("file commands are waiting for peers that may have a newer list of transfers");
+      const CatalogStore::Entry* best = store_.validate(state);
+      if (best == nullptr || (live && live->body.view() == best->copy.message().batch()))
+        return done(live, certainty);
+      const durable::Chunk& message = best->copy.message();
+      done(wire::Multicast{.group = id,
+                           .id = durable::first_id(message),
+                           .body = Buffer::copy_of(message.batch())},
+           certainty);
+    };
+    const auto proof =
+        overlay_.scribe().access_control().prove(id, wire::Right::join, node::token_key(token));
+    sync_with_root(*group, {Push::no, true, proof}, finish);
+  });
+}
+
+// Gives null if the root does not answer, or if the group has been deleted.
+void CatalogReplicas::look_up(const wire::GroupName& name,
+                              const std::function<void(const wire::GroupState*)>& done) {
+  if (state_ != NodeState::active || open_lookups_ == catalog_lookups_max) return done(nullptr);
+  ++open_lookups_;
+  overlay_.scribe().look(
+      name, [=, this](boost::system::error_code error, const wire::GroupState& state) {
+        --open_lookups_;
+        if (error != errc::no_such_group)
+          return done(error || state.name != name ? nullptr : &state);
+        const wire::GroupState unused{.group = scribe::group_id(name, Id::bits), .name = name};
+        if (error_cause(error) != ErrorCause::deleted) return done(&unused);
+        store_.drop(unused.group);
+        done(nullptr);
+      });
+}
+
+void CatalogReplicas::keep(const wire::GroupState& group, const wire::Multicast& message,
+                           bool is_checked) {
+  CatalogCopy copy;
+  copy.set_name(group.name.name);
+  copy.set_creator(group.name.creator);
+  copy.set_life(group.life);
+  if (is_checked) copy.set_access_mark(scribe::mark_of(group.access));
+  *copy.mutable_message() = durable::to_chunk({.id = message.id, .body = message.body});
+  const CatalogStore::Entry* held = store_.find(group.group);
+  const auto now = static_cast<std::uint64_t>(env_.wall_now().time_since_epoch().count());
+  copy.mutable_message()->set_time(
+      held == nullptr ? now : std::max(now, held->copy.message().time() + 1));
+  adopt(group, std::move(copy));
+}
+
+void CatalogReplicas::adopt(const wire::GroupState& group, CatalogCopy copy) {
+  if (copy.message().batch().size() > overlay_.scribe().config().body_max) return;
+  store_.offer(std::move(copy), group);
+  schedule_review();
+}
+
+// --- Calling ---
+
+// Afterwards, this peer has the better of the two copies, and with a push so has the other.
+void CatalogReplicas::sync_with(const PeerDescriptor& other, const wire::GroupState& group,
+                                Terms terms, const Synced& done) {
+  if (open_calls_ == catalog_calls_max) return done(Certainty::doubtful);
+  durable::Call call = durable::make_call(durable::Call::SYNC_CATALOG, group.name, terms.proof);
+  durable::CatalogSync& sync = *call.mutable_catalog();
+  sync.set_relay(terms.relay);
+  if (const CatalogStore::Entry* own = store_.validate(group)) {
+    sync.set_digest(own->digest);
+    if (terms.push == Push::at_once) *sync.mutable_copy() = own->copy;
+  }
+  const Duration timeout =
+      sync.has_copy() || terms.relay ? catalog_write_timeout : catalog_read_timeout;
+  ++open_calls_;
+  transport_.call(other, std::move(call), timeout, [=, this](const durable::Answer& reply) {
+    --open_calls_;
+    const Certainty certainty = certainty_in(reply);
+    if (reply.error() != 0) {
+      if (!terms.relay) return done(certainty);
+      return sync_with_neighbors(group, terms,
+                                 [=](Certainty own) { done(std::max(own, certainty)); });
+    }
+    if (reply.catalog().has_copy()) adopt(group, reply.catalog().copy());
+    const CatalogStore::Entry* own = store_.validate(group);
+    if (terms.push != Push::if_better || own == nullptr || own->digest == reply.catalog().digest())
+      return done(certainty);
+    sync_with(other, group, {Push::at_once, terms.relay, terms.proof},
+              [=](Certainty pushed) { done(std::max(pushed, certainty)); });
+  });
+}
+
+void CatalogReplicas::sync_with_root(const wire::GroupState& group, const Terms& terms,
+                                     const Synced& done) {
+  const auto go_on = [=, this](const boost::system::result<wire::Peers>& hops) {
+    if (!hops) return done(Certainty::doubtful);
+    if (hops->empty() || hops->back() == overlay_.pastry().self())
+      return sync_with_neighbors(group, terms, done);
+    sync_with(env_.peers()[hops->back()], group, terms, done);
+  };
+  if (const PeerRef root = overlay_.scribe().root_of(group.group)) return go_on(wire::Peers{root});
+  overlay_.pastry().trace(group.group, catalog_read_timeout, go_on);
+}
+
+// Only keepers are given a copy. A search asks the other neighbours too, which may have been
+// keepers.
+void CatalogReplicas::sync_with_neighbors(const wire::GroupState& group, const Terms& terms,
+                                          const Synced& done) {
+  const wire::Peers closest = keepers(group.group);
+  std::map<PeerRef, Push> asked;
+  for (const pastry::Leaf& leaf : overlay_.pastry().lasting_leaves().all()) {
+    const bool is_keeper = std::ranges::count(closest, leaf.peer) != 0;
+    if (is_keeper || terms.push != Push::at_once)
+      asked[leaf.peer] = is_keeper ? terms.push : Push::no;
+  }
+  const Synced step = after_all(asked.size() + 1, done);
+  for (const auto& [other, push] : asked)
+    sync_with(env_.peers()[other], group, {push, false, terms.proof}, step);
+  step(Certainty::complete);
+}
+
+// Empty if the group is too far away for this peer to know them.
+wire::Peers CatalogReplicas::keepers(const Id& group) const {
+  const pastry::Pastry& pastry = overlay_.pastry();
+  const PeerTable& peers = env_.peers();
+  if (pastry.lasting_leaves().full() && !pastry.lasting_leaves().spans(group)) return {};
+  wire::Peers closest;
+  if (!is_transient(peers[pastry.self()])) closest.push_back(pastry.self());
+  for (const pastry::Leaf& leaf : pastry.lasting_leaves().all()) closest.push_back(leaf.peer);
+  std::ranges::sort(
+      closest, [&](PeerRef a, PeerRef b) { return closer_to(group, peers.id(a), peers.id(b)); });
+  closest.resize(std::min<std::size_t>(closest.size(), overlay_.scribe().config().root_replicas));
+  return closest;
+}
+
+// --- Answering ---
+
+void CatalogReplicas::serve(const PeerDescriptor& from, durable::Call&& call,
+                            const durable::OnAnswer& done) {
+  const wire::GroupName name = durable::name_of(call);
+  look_up(name, [this, from, done, asked = std::make_shared<durable::Call>(std::move(call))](
+                    const wire::GroupState* group) {
+    if (group == nullptr) return done(durable::failure(errc::timed_out));
+    answer(from, *asked, *group, done);
+  });
+}
+
+void CatalogReplicas::answer(const PeerDescriptor& from, const durable::Call& call,
+                             const wire::GroupState& group, const durable::OnAnswer& done) {
+  const pastry::Pastry& pastry = overlay_.pastry();
+  const PeerRef caller = env_.peers().intern(from);
+  const bool may_be_holder = pastry.lasting_leaves().contains(caller) ||
+                             closer_to(group.group, from.id, env_.peers().id(pastry.self()));
+  const auto has = [&](wire::Right right) {
+    return may_be_holder || overlay_.scribe().access_control().allows(
+                                group.access, right, group.group, caller, durable::proof_of(call));
+  };
+  const durable::CatalogSync& sync = call.catalog();
+  const bool writes = sync.has_copy();
+  if (!has(writes ? wire::Right::publish : wire::Right::join))
+    return done(durable::failure(errc::denied));
+  if (writes) adopt(group, sync.copy());
+  const Synced step =
+      after_all(2, [this, group, done, writes, known = sync.digest()](Certainty certainty) {
+        durable::Answer reply;
+        durable::CatalogSync& result = *reply.mutable_catalog();
+        result.set_certainty(static_cast<std::uint32_t>(std::max(certainty, own_certainty())));
+        if (const CatalogStore::Entry* own = writes ? nullptr : store_.validate(group)) {
+          result.set_digest(own->digest);
+          if (own->digest != known) *result.mutable_copy() = own->copy;
+        }
+        done(std::move(reply));
+      });
+  const Task skip = [step] { step(Certainty::complete); };
+  // A reader does not wait for any disk. The next review passes on what it has found.
+  sync.relay() ? sync_with_neighbors(group, {writes ? Push::at_once : Push::no}, step) : skip();
+  writes ? store_.when_written(group.group, skip) : skip();
+}
+
+Certainty CatalogReplicas::own_certainty() {
+  const std::size_t missing = count_missing_ ? count_missing_() : 0;
+  if (returned_at_ && missing != 0) {
+    const bool has_majority = missing <= overlay_.pastry().lasting_leaves().size();
+    if (env_.now() < *returned_at_ + (has_majority ? wait_for_all : wait_for_majority))
+      return Certainty::doubtful;
+  }
+  returned_at_.reset();
+  return missing == 0 ? Certainty::complete : Certainty::partial;
+}
+
+// --- Repair ---
+
+void CatalogReplicas::schedule_review() {
+  if ((store_.entries().empty() && !returned_at_) || std::exchange(is_review_scheduled_, true))
+    return;
+  env_.after(placement_interval, [this] {
+    if (state_ > NodeState::active) return;
+    if (state_ == NodeState::active) {
+      own_certainty();  // ends the wait once the neighbours are back
+      std::vector<Id> ids;
+      for (const auto& [id, entry] : store_.entries()) ids.push_back(id);
+      for (const Id& id : ids) review(id);
+    }
+    is_review_scheduled_ = false;
+    schedule_review();
+  });
+}
+
+// Sends nothing unless the copy or its keepers have changed, or its validation is due.
+void CatalogReplicas::review(const Id& id) {
+  if (const wire::GroupState* replica = overlay_.scribe().root_state(id)) store_.validate(*replica);
+  CatalogStore::Entry* entry = store_.find(id);
+  if (entry == nullptr || open_lookups_ >= catalog_lookups_max / 4) return;
+  std::uint64_t placement = 0;
+  for (const PeerRef keeper : keepers(id))
+    placement += boot_mark(env_.peers().id(keeper), env_.peers()[keeper].incarnation);
+  if (std::exchange(entry->placed_on, placement) == placement && env_.now() < entry->review_at)
+    return;
+  entry->review_at = env_.now() + validation_interval;
+  const Synced retry = [this, id](Certainty certainty) {
+    CatalogStore::Entry* same = store_.find(id);
+    if (same != nullptr && certainty == Certainty::doubtful) same->review_at = {};
+  };
+  look_up({entry->copy.name(), entry->copy.creator()}, [=, this](const wire::GroupState* group) {
+    if (group == nullptr) return retry(Certainty::doubtful);
+    if (store_.validate(*group) == nullptr) return;
+    for (const PeerRef keeper : keepers(id))
+      if (keeper != overlay_.pastry().self()) sync_with(env_.peers()[keeper], *group, {}, retry);
+  });
+}
+
+}  // namespace canopy::peer

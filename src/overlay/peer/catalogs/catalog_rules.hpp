@@ -1,0 +1,35 @@
+// Recognizes the catalogs of file groups, and decides which copy counts. Pure functions.
+#pragma once
+
+#include "overlay/wire/durable_messages.hpp"
+#include "overlay/wire/scribe_messages.hpp"
+
+namespace canopy::peer {
+
+using durable::CatalogCopy;
+
+// A content (wire/content.hpp) without headers, and the start of a catalog's payload.
+inline constexpr std::string_view catalog_content_prefix{"\1\0canopy-files 1\n", 17};
+
+inline bool is_catalog(std::string_view content) noexcept {
+  return content.starts_with(catalog_content_prefix);
+}
+
+// The file jobs of every release give their subscriptions one of these names.
+inline bool is_file_subscriber(std::string_view name) noexcept {
+  return name == "canopy file" || name == "files";
+}
+
+bool is_well_formed(const CatalogCopy& copy);
+
+// The copy that knows of a later event wins. If both do, or neither, the later copy wins.
+bool outranks(const CatalogCopy& copy, const CatalogCopy& other);
+
+enum class Validity : std::uint8_t {
+  valid,
+  unknown,  // it belongs to a definition that the root lacks, and which may yet return
+  revoked,  // by the group's deletion, or by its first access list
+};
+Validity validity_of(const CatalogCopy& copy, const wire::GroupState& group);
+
+}  // namespace canopy::peer
