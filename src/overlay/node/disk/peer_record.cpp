@@ -37,7 +37,8 @@ void PeerRecord::look_for_newcomers() {
   KnownPeers nearest = look_();
   nearest.resize(std::min(nearest.size(), known_peers_max));
   const auto is_new = [this](const KnownPeer& peer) {
-    return find_by(peers_, peer.address, &KnownPeer::address) == nullptr;
+    const KnownPeer* known = find_by(peers_, peer.address, &KnownPeer::address);
+    return known == nullptr || (peer.holds_copies && !known->holds_copies);
   };
   if (std::ranges::any_of(nearest, is_new)) look_now();
 }
