@@ -29,12 +29,12 @@ class Restarts(FileCase):
     def version_in(self, folder):
         return (self.work / folder / "app/version").read_text()
 
-    def check_restart(self, how, *token):
+    def check_restart(self, how, *token, asks_early=False):
         holder = self.receiver(self.second, "holder", "--keep", "2")
         outdated = self.receiver(self.first, "outdated")
         self.release("1", "--require", "2", *token)
         outdated.terminate()
-        eventually(lambda: "peer-3" in self.remembered_by_first(), "the peers to be saved")
+        eventually(self.first_remembers_the_others, "the peers to be saved")
         self.stop(signal.SIGTERM, self.first)
         latest = self.release("2", *token)
         self.stop(how, self.last, self.second)
@@ -47,6 +47,8 @@ class Restarts(FileCase):
         eventually(lambda: "may have a newer list" in self.first.output()[seen:]
                    or not outdated.is_running(), "the daemon to withhold its list")
         self.assertTrue(outdated.is_running(), outdated.output())
+        if asks_early:
+            self.assertFalse(self.verify(status=1)["current"])
         self.launch(self.second, self.last)
         self.assertEqual(self.status()["transfers"][0]["id"], latest)
 
@@ -57,19 +59,22 @@ class Restarts(FileCase):
         self.ask(self.last, "file", "activate", self.group, "app", *token)
         self.assertEqual(self.version_in("holder"), "1")
 
-    def remembered_by_first(self):
-        return "".join(path.read_text() for path in self.ring.folder.glob("peer-1/peers.json"))
+    def first_remembers_the_others(self):
+        return any(path.read_text().count('"holds_copies":true') == 2
+                   for path in self.ring.folder.glob("peer-1/peers.json"))
 
     def test_only_one_peer_may_publish(self):
         self.canopy(self.first, "create", self.group, "--allow-publish", "peer:peer-3")
         self.check_restart(signal.SIGTERM)
 
     def test_only_a_token_may_publish(self):
-        self.canopy(self.first, "create", self.group, "--allow-publish", f"token:{SECRET}")
-        self.check_restart(signal.SIGKILL, "--token", SECRET)
+        self.write("secret", "0123456789abcdef0123456789abcdef")
+        secret = self.work / "secret"
+        self.canopy(self.first, "create", self.group, "--allow-publish", f"token:{secret}")
+        self.check_restart(signal.SIGKILL, "--token-file", secret)
 
     def test_nobody_has_created_the_group(self):
-        self.check_restart(signal.SIGKILL)
+        self.check_restart(signal.SIGKILL, asks_early=True)
 
     def test_a_damaged_list_is_replaced_by_that_of_another_daemon(self):
         holder = self.receiver(self.second, "holder")

@@ -8,7 +8,7 @@
 namespace canopy::files {
 namespace {
 
-constexpr Duration dry_run_catalog_time = std::chrono::seconds(5);
+constexpr Duration dry_run_catalog_time = std::chrono::seconds(10);
 
 FileChange change_of(FileChange::Kind kind, const Listing& listing, std::size_t index) {
   const Entry& entry = listing.entries[index];

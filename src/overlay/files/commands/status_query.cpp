@@ -9,6 +9,8 @@ namespace canopy::files {
 namespace {
 
 constexpr Duration inquiry_interval = std::chrono::milliseconds(250);
+// After a restart, a root waits 4 s for a last message before the stored catalog is looked up.
+constexpr Duration status_catalog_time = std::chrono::seconds(10);
 constexpr Duration sizes_time_max = std::chrono::seconds(30);
 constexpr Duration contents_time_max = std::chrono::hours(4);
 
@@ -16,7 +18,7 @@ constexpr Duration contents_time_max = std::chrono::hours(4);
 
 StatusQuery::StatusQuery(Env& env, bool verify)
     : env_(env),
-      named_(env, Env::members_time),
+      named_(env, status_catalog_time),
       ends_at_(env.now() + (verify ? contents_time_max : sizes_time_max)) {
   if (const Problem problem = check_locality(env_.here)) {
     outcome_ = problem;
@@ -204,7 +206,9 @@ FileStatus StatusQuery::status() const {
     if (offer.partial() && catalog_.is_needed(offer))
       found.warnings.push_back("only the files of the latest transfer of '" + offer.label() +
                                "' are checked, because it was sent without the previous tree");
-  found.current = found.all_answered && is_current(found.transfers);
+  const bool lacks_list = named_.result().value_or(Problem()).code == errc::timed_out;
+  if (lacks_list) found.warnings.emplace_back("the group's list of transfers is not available yet");
+  found.current = found.all_answered && !lacks_list && is_current(found.transfers);
   return found;
 }
 
