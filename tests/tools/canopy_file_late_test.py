@@ -32,7 +32,9 @@ class LateFiles(FileCase):
         directory = os.open(self.live, os.O_DIRECTORY)
         self.addCleanup(os.close, directory)
         self.release()
-        return pathlib.Path(f"/proc/self/fd/{directory}").resolve()
+        old = pathlib.Path(f"/proc/self/fd/{directory}").resolve()
+        eventually((old / "a.log").is_symlink, "the link to the new file")
+        return old
 
     def release_until_removed(self, old, times=1):
         for _ in range(times):

@@ -105,6 +105,7 @@ class Services(FileCase):
         self.addCleanup(os.close, directory)
         old = pathlib.Path(f"/proc/self/fd/{directory}")
         self.release()
+        eventually((old / "lib/a.log").is_symlink, "the link to the new file")
         self.assertEqual(old.resolve().parent, self.live.parent)
         self.assertEqual(old.stat().st_mode, self.live.stat().st_mode)
         for name in ("../orders.log", "lib/a.log", "data/b"):

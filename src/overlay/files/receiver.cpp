@@ -345,6 +345,8 @@ void Receiver::install(Download& download) {
 void Receiver::on_installed(const Download& installed) {
   ++installed_count_;
   sweep_at_ = {};
+  // The sweep makes the last links in a replaced tree.
+  if (maintain_at_ != never && options_.allow_replace) maintain_at_ = env_.now() + tick_interval;
   damaged_.erase(transfer_id(installed.offer()));
   catalog_.merge(installed.offer());
   trees_.add(installed.manifest(), installed.receipt());

@@ -1,7 +1,6 @@
 #include "overlay/files/host/entry_mover.hpp"
 
 #include <algorithm>
-#include <thread>
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -17,9 +16,8 @@ constexpr const char* held_entry = "held";
 
 // A rename that began before the swap can still end in the old tree. It fails on a blocker, but
 // would overwrite a link. A new file may be one that a program keeps replacing, so its blocker
-// stays for a moment.
+// stays until the sweep that follows the installation.
 constexpr std::int64_t new_file_age_ns = 200'000'000;
-constexpr std::chrono::milliseconds link_delay{30};
 
 bool is_new_file(const OpenFile& parent, const std::string& name) {
   struct statx status {};
@@ -91,7 +89,7 @@ void EntryMover::move(const std::filesystem::path& path, bool has_placeholder) {
   const bool is_new = is_new_file(from.get(), name);
   if (take_place(from.get(), name, to.get(), name) ||
       (has_placeholder && follow_placeholder(from.get(), path)))
-    is_new ? awaiting_links_.push_back(path) : leave_link(from.get(), path);
+    is_new ? workspace_.awaiting_links[tree_].push_back(path) : leave_link(from.get(), path);
   else if (merge(from.get(), to.get(), path))
     leave_link(from.get(), path);
 }
@@ -154,12 +152,14 @@ void EntryMover::leave_link(const OpenFile& from, const std::filesystem::path& p
     attempt([&] { replace_placeholder(from, name, target); });
 }
 
-void EntryMover::finish() {
-  if (!awaiting_links_.empty()) std::this_thread::sleep_for(link_delay);
-  for (const std::filesystem::path& path : std::exchange(awaiting_links_, {}))
-    if (const auto parent = root_.open_below(path_in(tree_, path).parent_path()))
-      leave_link(*parent, path);
-  clear_held();
+void EntryMover::make_awaited_links(Workspace& workspace) {
+  for (const auto& [tree, paths] : std::exchange(workspace.awaiting_links, {})) {
+    Names conflicts;
+    EntryMover mover(workspace, tree, conflicts);
+    for (const std::filesystem::path& path : paths)
+      if (const auto parent = mover.root_.open_below(path_in(tree, path).parent_path()))
+        mover.leave_link(*parent, path);
+  }
 }
 
 void EntryMover::replace_placeholder(const OpenFile& parent, const std::string& name,

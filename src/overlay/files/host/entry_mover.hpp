@@ -37,7 +37,9 @@ class EntryMover {
   // Two directories are merged. Move a database's journals before the database.
   void move(const std::filesystem::path& path, bool has_placeholder);
   // Call it after the last move().
-  void finish();
+  void finish() { clear_held(); }
+  // Turns the blockers that new files have left in old trees into links.
+  static void make_awaited_links(Workspace& workspace);
   // Replaces a placeholder with a link, or removes it if the target is empty.
   void replace_placeholder(const OpenFile& parent, const std::string& name,
                            const std::string& target);
@@ -54,7 +56,6 @@ class EntryMover {
   const OpenFile root_;
   const std::string tree_;
   Names& conflicts_;
-  std::vector<std::filesystem::path> awaiting_links_;
   std::optional<std::multimap<std::string, std::filesystem::path>> placeholders_;
 };
 

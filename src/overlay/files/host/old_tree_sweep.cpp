@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "overlay/files/history.hpp"
+#include "overlay/files/host/entry_mover.hpp"
 #include "overlay/files/host/old_tree.hpp"
 
 namespace canopy::files {
@@ -97,6 +98,7 @@ void recover_old_trees(Workspace& workspace) {
       if (tree.record.stage() == SwapRecord::SWAPPING)
         run(tree.id + " recovery", [&] { tree.recover(); });
   });
+  run("links", [&] { EntryMover::make_awaited_links(workspace); });
   run("migration", [&] { migrate_retired_folder(workspace); });
 }
 

@@ -68,6 +68,8 @@ class Workspace {
   const std::string folder;
   const bool sets_modes;
   const std::uint64_t keep;
+  // For EntryMover, by old tree. Each sweep empties it.
+  std::map<std::string, std::vector<std::filesystem::path>> awaiting_links;
 
  private:
   OpenFile state_;
