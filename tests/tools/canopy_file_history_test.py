@@ -198,8 +198,8 @@ class SeveralNames(HistoryCase):
         self.verify()
 
     def test_withdrawing_and_deleting_frees_the_kept_versions(self):
-        for version in "12":
-            self.deploy({"model/weights": version * 100_000}, "--replace")
+        self.deploy({"model/weights": "1" * 100_000, "conf": "stays"}, "--replace")
+        self.deploy({"model/weights": "2" * 100_000}, "--replace")
         shutil.rmtree(self.work / "b/model")
         self.withdraw("model")
         eventually(lambda: not self.output_of(["sh", "-c", 'find "$0" -size +90k; true',

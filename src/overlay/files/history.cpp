@@ -70,6 +70,21 @@ const Offer* version_at(std::span<const Offer> versions, std::string_view tag,
   return found == versions.end() ? nullptr : &*found;
 }
 
+bool is_partial(std::span<const Offer> versions, const Offer& offer) {
+  if (offer.whole() || !offer.paths_tag().empty()) return offer.partial();
+  std::uint64_t larger = offer.files() + 1;
+  for (const Offer& each : versions) {
+    if (!stands(each) || each.order() >= offer.order() || each.names_hash() != offer.names_hash())
+      continue;
+    if (each.stage() == Offer::WITHDRAWN) break;
+    if (each.files() >= larger) return true;
+    if (each.whole()) break;
+    // This one may have been a replacement, which would have removed some files.
+    larger = std::max(larger, 2 * offer.files());
+  }
+  return false;
+}
+
 Names versions_to_keep(std::span<const Offer> versions,
                        const std::function<std::size_t(const std::string& tag)>& limit,
                        const std::function<bool(const Offer&)>& has_succeeded) {

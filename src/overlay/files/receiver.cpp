@@ -324,11 +324,11 @@ void Receiver::review() {
   forget_ended_downloads();
 }
 
-// Only a sender that has tried to inherit says whether its transfer is whole.
 bool Receiver::leaves_gap(const Download& download) const {
   const Offer& offer = download.offer();
-  if (offer.whole() || (offer.tree_tags().empty() && !offer.partial())) return false;
+  if (offer.whole() || download.manifest()->listing().options.replace) return false;
   const std::vector<Offer> versions = all_versions(catalog_);
+  if (offer.tree_tags().empty() && !is_partial(versions, offer)) return false;
   return std::ranges::any_of(download.names(), [&](const std::string& name) {
     const Offer* before = version_at(versions, tag_of(name), offer.order() - 1);
     return before != nullptr &&
@@ -350,6 +350,10 @@ void Receiver::on_installed(const Download& installed) {
   damaged_.erase(transfer_id(installed.offer()));
   catalog_.merge(installed.offer());
   trees_.add(installed.manifest(), installed.receipt());
+  if (!installed.receipt().whole_orders().empty() &&
+      is_partial(all_versions(catalog_), installed.offer()))
+    warn("'" + installed.offer().label() +
+         "' was sent without the earlier files, which this host lacks: send the whole directory");
   receipts_[installed.offer().names_hash()] = installed.offer();
   unproven_.insert(transfer_id(installed.offer()));
   FileTransfer transfer = installed.status();

@@ -96,8 +96,8 @@ Buffer StatusService::inventory(bool checking, bool verified) const {
       if (!download.receipt().shortfall().empty())
         transfer.problem = download.receipt().shortfall();
       if (transfer.withdrawn) transfer.problem.clear();
-      item.set_lacks_earlier(download.offer().partial() &&
-                             !download.receipt().whole_orders().empty());
+      item.set_lacks_earlier(!download.receipt().whole_orders().empty() &&
+                             is_partial(all_versions(catalog_), download.offer()));
       if (const std::string name = outdated_name(download); !name.empty()) {
         item.set_outdated(true);
         transfer.problem =

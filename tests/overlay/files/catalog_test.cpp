@@ -54,6 +54,17 @@ TEST(FileCatalog, ListsTheLatestTransferOfEveryNameWhateverTheOrderOfArrival) {
   }
 }
 
+TEST(FileCatalog, TheHotfixesOfAnOlderSenderAreKnownByTheirFewerFiles) {
+  Random random(1);
+  std::vector<Offer> versions;
+  for (const auto& [files, partial] :
+       {std::pair(10, false), {11, false}, {1, true}, {1, true}, {10, false}, {9, true}}) {
+    versions.insert(versions.begin(), delivered_offer(random, versions.size() + 1, {"app"}))
+        ->set_files(files);
+    EXPECT_EQ(is_partial(versions, versions.front()), partial) << versions.size();
+  }
+}
+
 TEST(FileCatalog, WithdrawnNamesGiveWayBeforeAnOlderLiveOne) {
   Random random(1);
   std::vector<Offer> offers{delivered_offer(random, 1, {"app"})};

@@ -134,6 +134,11 @@ std::vector<FileTransfer> StatusQuery::transfers() const {
   }
   std::vector<FileTransfer> all;
   for (auto& [age, transfer] : by_age) {
+    // Receivers remember a transfer that has failed a little longer than the catalog does.
+    if (transfer.label.empty() && !all.empty() && !catalog_.offers().empty() &&
+        std::ranges::count(transfer.receivers, TransferState::complete, &ReceiverStatus::state) ==
+            0)
+      continue;
     // Every host should have the newest transfer, and the latest of each name.
     const Offer* listed = catalog_.find(transfer.id);
     if ((all.empty() || (listed != nullptr && was_delivered(*listed))) &&
@@ -208,6 +213,8 @@ FileStatus StatusQuery::status() const {
                                "' are checked, because it was sent without the previous tree");
   const bool lacks_list = named_.result().value_or(Problem()).code == errc::timed_out;
   if (lacks_list) found.warnings.emplace_back("the group's list of transfers is not available yet");
+  if (!found.transfers.empty() && std::ranges::all_of(found.transfers, &FileTransfer::withdrawn))
+    found.warnings.emplace_back("every transfer has been withdrawn, so no host counts as current");
   found.current = found.all_answered && !lacks_list && is_current(found.transfers);
   return found;
 }

@@ -11,7 +11,8 @@ constexpr Duration installation_patience = std::chrono::seconds(10);
 TreeQuery::TreeQuery(Env& env, std::vector<Offer> versions, const Orders& wanted, Duration patience)
     : env_(env), versions_(std::move(versions)), patience_(patience) {
   for (const auto& [tag, order] : wanted)
-    if (const Offer* version = version_at(versions_, tag, order)) pending_[version].insert(tag);
+    if (const Offer* version = version_at(versions_, tag, order))
+      pending_[version - versions_.data()].insert(tag);
 }
 
 bool TreeQuery::is_below_others(const Names& tags) const {
@@ -22,7 +23,8 @@ bool TreeQuery::advance() {
   if (query_ && query_->result()) take_result();
   if (pending_.empty()) return true;
   if (!query_) {
-    const auto& [version, tags] = *pending_.begin();
+    const auto& [index, tags] = *pending_.begin();
+    const Offer* version = &versions_[index];
     const Duration usual = version->stage() == Offer::SEALED ? installation_patience : patience_;
     query_.emplace(env_, versions_, *version, is_below_others(tags) ? Duration::zero() : usual);
   }
@@ -31,8 +33,9 @@ bool TreeQuery::advance() {
 }
 
 void TreeQuery::take_result() {
-  const auto [version, tags] = *pending_.begin();
-  pending_.erase(version);
+  const auto [index, tags] = *pending_.begin();
+  const Offer* version = &versions_[index];
+  pending_.erase(index);
   const auto manifest = query_->manifest();
   // A sealed version that no host has was never installed.
   bool goes_on = version->stage() == Offer::SEALED;
@@ -48,7 +51,8 @@ void TreeQuery::take_result() {
   query_.reset();
   for (const std::string& tag : goes_on ? tags : Names()) {
     const Offer* before = version_at({version + 1, versions_.data() + versions_.size()}, tag);
-    if (before != nullptr && !is_withdrawn(*before, tag)) pending_[before].insert(tag);
+    if (before != nullptr && !is_withdrawn(*before, tag))
+      pending_[before - versions_.data()].insert(tag);
   }
 }
 

@@ -37,9 +37,9 @@ class TreeQuery {
   Env& env_;
   const std::vector<Offer> versions_;
   const Duration patience_;
-  std::map<const Offer*, Names> pending_;  // newest first
-  std::optional<VersionQuery> query_;      // for the first of them
-  std::vector<Layer> layers_;              // newest first
+  std::map<std::size_t, Names> pending_;  // by the index of the version
+  std::optional<VersionQuery> query_;     // for the first of them
+  std::vector<Layer> layers_;             // newest first
   Names found_;
   Problem problem_;
   std::uint64_t unknown_files_ = 0;

@@ -105,6 +105,7 @@ class DiskDestination final : public Destination {
         space->warn_once(problem.text, "cannot free disk space: " + problem.text);
     };
     tidy([&] { space->remove_unclaimed(abandoned); });
+    space->kept.set_gone(request.gone);
     const auto limit = [&](const std::string& tag) {
       return !request.present || request.present->contains(tag) ? SIZE_MAX : 0;
     };

@@ -95,20 +95,24 @@ std::shared_ptr<const Manifest> KeptVersions::load(const Offer& version) const {
 }
 
 void KeptVersions::for_each_file(const Offer& version,
-                                 const std::function<void(std::string_view)>& visit) const {
+                                 const std::function<void(std::string_view)>& visit,
+                                 const Names& skipped_tags) const {
   const OpenFile file = open_manifest(version.content_hash());
   WindowReader listing(file, 0);
   WindowReader hashes(file, version.listing_bytes());
   ListedEntry entry;
   std::uint64_t blocks_left = version.blocks();
-  while (blocks_left != 0) {
+  for (bool is_skipped = false; blocks_left != 0;) {
     const std::string_view text = listing.text(version.listing_bytes());
     const bool is_entry =
         !text.empty() && entry.ParseFromArray(text.data(), static_cast<int>(text.size()));
     const std::uint64_t blocks = (entry.size() + version.block_bytes() - 1) / version.block_bytes();
     if (!is_entry || blocks > blocks_left) throw_damaged_manifest(file);
     blocks_left -= blocks;
-    if (blocks != 0) visit(hashes.take(blocks * sizeof(Sha256)));
+    if (entry.depth() == 0) is_skipped = skipped_tags.contains(tag_of(entry.name()));
+    if (blocks == 0) continue;
+    const std::string_view own = hashes.take(blocks * sizeof(Sha256));
+    if (!is_skipped) visit(own);
   }
 }
 
@@ -141,6 +145,7 @@ void KeptVersions::add_files(const Manifest& manifest, const Copy& copy, bool sy
 }
 
 void KeptVersions::add_version(const Offer& offer, const Manifest& manifest) {
+  for (const std::string& name : manifest.listing().names()) gone_.erase(tag_of(name));
   const OpenFile folder = state_.ensure_directory(kept_folder);
   const std::string name = to_hex(offer.content_hash());
   folder.write_file(unfinished_name, manifest.bytes(), true);
@@ -194,9 +199,12 @@ void KeptVersions::remove_orphans(const OpenFile& files, const std::vector<Offer
   std::vector<std::uint64_t> used;  // sorted
   for (const Offer& version : versions) {
     const auto known = std::ssize(used);
-    for_each_file(version, [&](std::string_view hashes) {
-      used.push_back(queue::ByteReader(view_of(sha256(hashes))).u64());
-    });
+    for_each_file(
+        version,
+        [&](std::string_view hashes) {
+          used.push_back(queue::ByteReader(view_of(sha256(hashes))).u64());
+        },
+        gone_);
     std::sort(used.begin() + known, used.end());
     std::inplace_merge(used.begin(), used.begin() + known, used.end());
     used.erase(std::unique(used.begin(), used.end()), used.end());

@@ -24,8 +24,8 @@ class KeptVersions {
   std::shared_ptr<const Manifest> load(const Offer& version) const;
   // Gives the concatenated block hashes of each file that has any. It needs far less memory than
   // a Manifest.
-  void for_each_file(const Offer& version,
-                     const std::function<void(std::string_view)>& visit) const;
+  void for_each_file(const Offer& version, const std::function<void(std::string_view)>& visit,
+                     const Names& skipped_tags = {}) const;
   // Nothing if no version has been kept.
   std::optional<OpenFile> open_files() const;
   static std::string file_name(const Manifest& manifest, std::size_t entry);
@@ -35,6 +35,8 @@ class KeptVersions {
   void add_version(const Offer& offer, const Manifest& manifest);
   // Keeps `limit(tag)` trees of each name, as in versions_to_keep(), and frees the other files.
   void trim(const std::function<std::size_t(const std::string& tag)>& limit);
+  // Makes trim() free these names' files, also in versions that stay for other names.
+  void set_gone(const Names& tags) { may_have_orphans_ |= std::exchange(gone_, tags) != tags; }
   // Migrates the offers that 0.4.0 has stored. One that cannot be changed stays usable.
   void add_name_tags();
 
@@ -42,6 +44,7 @@ class KeptVersions {
   void remove_orphans(const OpenFile& files, const std::vector<Offer>& versions) const;
 
   const OpenFile& state_;
+  Names gone_;
   bool may_have_orphans_ = true;  // files of no version
 };
 
