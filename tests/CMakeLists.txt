@@ -94,7 +94,7 @@ endif()
 if(TEST tools.install_test AND "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
   # The first builds the library from its sources. The second repeats tests that measure shares.
   set_tests_properties(tools.install_test tools.canopy_remote_test PROPERTIES RUN_SERIAL ON)
-  set_tests_properties(tools.install_test PROPERTIES TIMEOUT 1800)
+  set_tests_properties(tools.install_test tools.canopy_file_replace_test PROPERTIES TIMEOUT 1800)
 endif()
 if(TEST tools.manual_test)
   # The test runs the program that the manual shows.
