@@ -105,6 +105,38 @@ class Hotfixes(HistoryCase):
         self.catch_up("b")
         self.assert_has("b", {"app/db": "many rows", "app/v": "2"})
 
+    def test_a_file_that_is_excluded_later_does_not_overwrite_that_of_a_new_host(self):
+        self.receiver(self.second, "b", *KEEPER)
+        own = {"app/db": "many rows", "app/var/a": "own"}
+        for into, flags in ("c", []), ("d", ["--replace"]):
+            self.deploy(dict.fromkeys((*own, "app/var/b", "app/lib/db"), "seed"), *flags)
+            self.deploy({"app/v": "2"}, "--exclude", "db", "--exclude", "/var")
+            for path, text in own.items():
+                self.write(f"{into}/{path}", text)
+            self.catch_up(into)
+            self.assert_has(into, own | {"app/v": "2", "app/lib/db": "seed"})
+
+    def test_a_file_that_is_excluded_later_is_named_when_a_replacement_removes_it(self):
+        self.receiver(self.second, "b", *KEEPER)
+        self.deploy({"app/db": "seed"})
+        self.deploy({"app/v": "2"}, "--exclude", "/db")
+        self.write("b/app/db", "many rows")
+        for flags in ["--dry-run"], []:
+            sent = self.deploy({"app/v": "3"}, "--replace", *flags)
+            self.assertEqual([each.get("lost") for each in sent["receivers"]], [["app/db"]])
+        self.activate()
+        self.assert_has("b", {"app/db": "many rows", "app/v": "2"})
+
+    def test_a_hotfix_of_a_file_that_the_release_excludes_can_be_undone(self):
+        self.receiver(self.second, "b", *KEEPER)
+        self.deploy({"app/v": "1"}, "--replace", "--exclude", "/local")
+        self.deploy({"app/local/env": "good", "app/local/db": "seed"})
+        self.write("b/app/local/db", "many rows")
+        self.deploy({"app/local/env": "bad"})
+        for text in "good", "bad":
+            self.activate()
+            self.assert_has("b", {"app/v": "1", "app/local/env": text, "app/local/db": "many rows"})
+
     def test_a_host_that_missed_a_replacement_catches_up_with_it(self):
         self.receiver(self.second, "b", *KEEPER)
         self.deploy({"app/old": "0", "app/code/inner": "0"})

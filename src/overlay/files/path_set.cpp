@@ -23,22 +23,25 @@ PathHash extend_hash(PathHash path, std::uint64_t size, std::uint32_t mode,
                static_cast<std::uint64_t>(modified->tv_nsec));
 }
 
-void PathSet::add_tree(const Listing& listing, const std::string& name, const AddDetails& details) {
+void PathSet::add_tree(const Listing& listing, const std::string& name, const AddDetails& details,
+                       const Omits& omits) {
   for (const std::size_t top : listing.children(Entry::top))
-    if (name.empty() || listing.entries[top].name == name) add_entry(listing, top, 0, details);
+    if (name.empty() || listing.entries[top].name == name)
+      add_entry(listing, top, 0, details, omits);
   std::ranges::sort(values_);
 }
 
 void PathSet::add_entry(const Listing& listing, std::size_t index, PathHash parent,
-                        const AddDetails& details) {
+                        const AddDetails& details, const Omits& omits) {
   const Entry& entry = listing.entries[index];
+  if (omits ? omits(index) : entry.unchecked) return;
   const PathHash path = extend_hash(parent, entry.name);
   add(path, entry.is_directory() ? Fact::directory : Fact::other);
   if (entry.is_link()) add(extend_hash(path, listing.target(index)), Fact::detail);
   if (entry.is_file() && details) details(*this, index, path);
   if (entry.end > index + 1) add(path, Fact::has_entries);
   for (std::size_t child = index + 1; child < entry.end; child = listing.entries[child].end)
-    add_entry(listing, child, path, details);
+    add_entry(listing, child, path, details, omits);
 }
 
 }  // namespace canopy::files

@@ -26,6 +26,9 @@ class PathSet {
     detail,       // of a link's hash with its target, or whatever the creator has added
   };
   using AddDetails = std::function<void(PathSet&, std::size_t file, PathHash)>;
+  // Leaves out an entry and all below it. By default, these are the entries that a later send has
+  // excluded, because they have become the host's own.
+  using Omits = std::function<bool(std::size_t entry)>;
 
   PathSet() = default;
   explicit PathSet(std::vector<std::uint64_t> values) : values_(std::move(values)) {
@@ -33,7 +36,8 @@ class PathSet {
   }
 
   // Adds the tree of one top-level name, or all trees if the name is empty.
-  void add_tree(const Listing& listing, const std::string& name, const AddDetails& details = {});
+  void add_tree(const Listing& listing, const std::string& name, const AddDetails& details = {},
+                const Omits& omits = {});
   // Only within AddDetails.
   void add(PathHash path, Fact fact) { values_.push_back(value_of(path, fact)); }
 
@@ -47,7 +51,7 @@ class PathSet {
     return path ^ static_cast<std::uint64_t>(fact);
   }
   void add_entry(const Listing& listing, std::size_t index, PathHash parent,
-                 const AddDetails& details);
+                 const AddDetails& details, const Omits& omits);
 
   std::vector<std::uint64_t> values_;  // sorted
 };

@@ -149,22 +149,34 @@ void Trees::exclude(const std::vector<std::string>& patterns) {
 void Trees::undo(const Trees& installed, std::uint64_t order) {
   replaces_ = true;
   std::uint64_t own_order = 0;  // of the version of the present name
+  std::uint64_t installed_order = 0;
+  std::string excluded_end;  // the keys before it are in an excluded directory
   for (auto node = nodes_.begin(); node != nodes_.end();) {
     ListedEntry& listed = node->second.listed;
     const std::string name = top_of_key(node->first);
     const auto latest = installed.replacements_.find(name);
     const bool was_replaced = latest != installed.replacements_.end();
+    const auto now = installed.nodes_.find(node->first);
+    const bool is_sent = now != installed.nodes_.end() && !now->second.listed.unchecked();
+    const std::uint64_t sent_order = is_sent ? now->second.listed.sent_order() : 0;
     if (listed.depth() == 0) {
       own_order = listed.sent_order();
+      installed_order = sent_order;
       if (was_replaced) add_patterns(replacements_[name].excluded, latest->second.excluded);
       replaces_ &= replacements_.contains(name);
     }
-    if (was_replaced && is_key_excluded(latest->second.excluded, node->first, listed)) {
+    if (was_replaced && is_key_excluded(latest->second.excluded, node->first, listed))
+      excluded_end = std::max(excluded_end, node->first + '\1');
+    // A plain send can change what the replacement before it excludes. That is undone too.
+    const bool is_undone = is_sent && !listed.unchecked() &&
+                           (sent_order != listed.sent_order() || sent_order == installed_order);
+    // Hosts restore their own copy of what this version excludes and a replacement has removed.
+    const bool is_saved = was_replaced && listed.unchecked() && now == installed.nodes_.end();
+    if ((node->first < excluded_end && !is_undone) || is_saved) {
       node = nodes_.erase(node, end_of_subtree(node));
       continue;
     }
     // Without a swap, hosts leave alone what neither version has sent, or the later one excludes.
-    const auto now = installed.nodes_.find(node->first);
     const bool is_unchanged = !replacements_.contains(name) && now != installed.nodes_.end() &&
                               now->second.listed.sent_order() == listed.sent_order();
     listed.set_unchecked(is_unchanged && now->second.listed.unchecked());

@@ -59,6 +59,14 @@ auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings
       path));
 }
 
+// What a later send has excluded must not replace the data of a host that is new to the name.
+bool is_offered_only(const StagingRequest& request, std::size_t index) {
+  const auto& entries = request.manifest->listing().entries;
+  if (!entries[index].unchecked) return false;
+  while (entries[index].parent != Entry::top) index = entries[index].parent;
+  return !request.previous.contains(entries[index].name);
+}
+
 }  // namespace
 
 StagedTree::StagedTree(std::shared_ptr<Workspace> owner, StagingRequest given)
@@ -111,6 +119,9 @@ void StagedTree::examine(EntryTree& installed, std::size_t directory) {
   for (const std::size_t index : children) {
     plans[index].skipped |= request.is_untouched(index) && !plans[index].skipped &&
                             !listing.entries[index].is_directory() && installed.find(index);
+    if (is_offered_only(request, index) && installed.find(index))
+      for (std::size_t own = index; own < listing.entries[index].end; ++own)
+        plans[own].skipped = true;
     if (plans[index].skipped) continue;
     examine_entry(installed, index);
     if (plans[index].exists && listing.entries[index].is_directory()) examine(installed, index);

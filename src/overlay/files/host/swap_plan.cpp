@@ -83,10 +83,13 @@ void SwapPlan::make_rules() {
   const Listing& listing = tree_.listing;
   rules_.patterns = tree_.request.replaced.at(name_);
   if (previous_ != nullptr) rules_.previous.add_tree(previous_->listing(), name_);
-  rules_.incoming.add_tree(listing, name_, [this](PathSet& set, std::size_t file, PathHash hash) {
-    if (tree_.plans[file].identical && !rules_.previous.has(hash, PathSet::Fact::other))
-      set.add(hash, PathSet::Fact::detail);
-  });
+  rules_.incoming.add_tree(
+      listing, name_,
+      [this](PathSet& set, std::size_t file, PathHash hash) {
+        if (tree_.plans[file].identical && !rules_.previous.has(hash, PathSet::Fact::other))
+          set.add(hash, PathSet::Fact::detail);
+      },
+      [this](std::size_t entry) { return tree_.plans[entry].skipped; });
   if (rules_.patterns.empty()) return;
   old.record.mutable_patterns()->Assign(rules_.patterns.begin(), rules_.patterns.end());
   for (std::size_t i = top + 1; i < listing.entries[top].end;) {
@@ -94,7 +97,8 @@ void SwapPlan::make_rules() {
     if (!is_protected(rules_.patterns, listing.path(i), entry.is_directory()))
       ++i;
     else
-      for (; i < entry.end; ++i) old.record.add_sent(listing.path(i));
+      for (; i < entry.end; ++i)
+        if (!tree_.plans[i].skipped) old.record.add_sent(listing.path(i));
   }
 }
 
