@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, Client
 from harness.paths import temporary_folder
 from mixed_case import MixedCase, main
+from harness.waiting import wait_until
 from received_files import BLOCK_BYTES, KEEPING, hotfix_sends, make_sources, receiver, snapshot
 
 
@@ -151,6 +152,20 @@ class FifthReleaseTest(FileCases, unittest.TestCase):
             for _, wanted in sends[1:]:
                 self.ends["new-1"].run("file", "activate", "upgraded", "--require", "1")
                 self.assert_trees(wanted, *folders, self.catch_up("new-1", "upgraded"))
+
+    def test_a_host_with_only_an_old_hotfix_is_not_current_until_the_next_send(self):
+        (release, _), (hotfix, whole), _ = hotfix_sends(self.folder)
+        new = self.ends["new-1"]
+        with ExitStack() as stack:
+            self.start_keepers(stack, "partial", ["new-1"])
+            for words in release, hotfix:
+                self.ends["old-1"].run("file", "send", "partial", *words)
+            late = self.catch_up("new-1", "partial")
+            stack.enter_context(receiver(new, "partial", late, *KEEPING))
+            wait_until(lambda: "lacks the earlier" in str(new.run("file", "status", "partial")),
+                       "the problem")
+            new.run("file", "send", "partial", *hotfix, "--require", "2")
+            self.assert_trees(whole, late)
 
     def test_a_new_host_gets_more_than_32_names(self):
         days = [self.folder / f"day-{number}" for number in range(36)]

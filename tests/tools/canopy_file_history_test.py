@@ -3,6 +3,7 @@
 
 import itertools
 import shutil
+import signal
 import unittest
 
 from lib.daemon_case import eventually
@@ -85,7 +86,7 @@ class Hotfixes(HistoryCase):
 
     def test_a_hotfix_and_its_rollback_touch_nothing_else(self):
         self.receiver(self.second, "b", *KEEPER)
-        self.deploy(self.release)
+        first = self.deploy(self.release)["id"]
         self.write("b/app/code", "edited")
         shutil.rmtree(self.work / "b/app/lib")
         for text in "fixed", "broken":
@@ -93,6 +94,43 @@ class Hotfixes(HistoryCase):
         self.activate()
         self.assert_has("b", {"app/code": "edited", "app/conf": "fixed"})
         self.verify(status=1)
+        self.activate(first)
+        self.assert_has("b", {"app/code": "edited", "app/conf": "1"})
+
+    def test_what_a_hotfix_excludes_stays_in_the_tree_after_a_rollback(self):
+        self.receiver(self.second, "b", *KEEPER)
+        self.deploy(self.release, "--replace")
+        self.deploy({"app/conf": "fixed"}, "--exclude", "lib")
+        self.write("b/app/lib/x", "own")
+        self.assertIn("'app/lib'", self.activate()["warnings"][0])
+        self.assert_has("b", self.release | {"app/lib/x": "own"})
+        self.catch_up("c")
+        self.assert_has("c", self.release)
+
+    def test_a_hotfix_restores_a_directory_that_was_deleted(self):
+        self.receiver(self.second, "b", *KEEPER)
+        self.deploy(self.release, "--replace")
+        shutil.rmtree(self.work / "b/app")
+        self.deploy({"app/conf": "fixed"})
+        self.assert_has("b", self.fixed)
+
+    def test_a_hotfix_of_a_withdrawn_version_is_reported(self):
+        self.receiver(self.second, "b", *KEEPER)
+        self.deploy(self.release, "--replace")
+        self.withdraw(self.deploy({"app/conf": "broken"})["id"])
+        self.assertIn("was withdrawn", self.deploy({"app/conf": "fixed"})["warnings"][0])
+        self.see(self.receiver(self.last, "c"), "without the earlier files")
+        self.verify(status=1)
+
+    def test_a_stopped_receiver_does_not_hide_the_release(self):
+        nearest = self.receiver(self.first, "a")
+        self.receiver(self.second, "b")
+        self.deploy(self.release, "--require", "2")
+        nearest.signal(signal.SIGSTOP)
+        self.addCleanup(nearest.kill)
+        self.assertNotIn("warnings", self.deploy({"app/conf": "fixed"}))
+        self.catch_up("c")
+        self.assert_has("c", self.fixed)
 
     def test_a_file_that_is_excluded_later_is_neither_checked_nor_repaired(self):
         receiver = self.receiver(self.second, "b", *KEEPER)

@@ -159,6 +159,8 @@ void Download::prepare() {
       assembly_.manifest(),
       {context_.skipped_names(*this), is_repair_, context_.options.allow_replace, only_sent_});
   check_consent(plan.bytes);
+  for (const auto& [name, tree] : plan.request.previous)
+    plan.request.fills_gaps |= !only_sent_ && !context_.destination->has(name);
   receipt_ = std::move(plan.receipt);
   follows_shortfall_ = plan.follows_shortfall;
   plan.request.installed = context_.installed();

@@ -156,6 +156,7 @@ void Receiver::on_announcement(std::string_view payload) {
   sweep_at_ = std::min(sweep_at_, env_.now() + maintenance_interval);
   warn_of_gap(heard, known_order);
   plan_restoration(heard);
+  forget_unused_receipts();
   for (const Offer& offer : heard.offers()) {
     if (!is_valid(offer)) continue;
     const std::string id = transfer_id(offer);

@@ -58,9 +58,10 @@ def exclude_flags(patterns):
     return [f"--exclude={pattern}" for pattern in sorted(patterns)]
 
 
-def rsync(source, target, *flags):
+def rsync(source, target, *flags, listed=""):
     if flags or target.exists():
-        subprocess.run(["rsync", "-rlpqI", *flags, f"{source}/", target], check=True)
+        subprocess.run(["rsync", "-rlpqI", *flags, f"{source}/", target], check=True,
+                       input=listed.encode())
     else:
         shutil.copytree(source, target, symlinks=True)  # the same, and much quicker
 
@@ -108,7 +109,15 @@ class Histories(defaultdict):
         own = entries(target.tree).keys() - target.senders.keys() - entries(latest.tree).keys()
         rsync(target.tree, version.tree, *undone,
               *exclude_flags(latest.excluded | {f"/{path}" for path in own if version.replaces}))
-        version.senders = dict.fromkeys(entries(version.tree), version)
+        # What the latest tree has and excludes stays as it is there.
+        restored = entries(version.tree)
+        left = {path for path in entries(latest.tree).keys() & entries(target.tree).keys()
+                if path not in latest.senders
+                or (path not in restored and latest.senders[path] is target.senders.get(path))}
+        if left:
+            rsync(latest.tree, version.tree, "--no-r", "--dirs", "--files-from=-",
+                  listed="\n".join(left))
+        version.senders = dict.fromkeys(restored.keys() - left, version)
         history.append(version)
 
 

@@ -18,15 +18,18 @@ class Inheritance {
               std::shared_ptr<const Manifest> sent);
 
   // Returns whether the result is ready.
-  bool advance() { return previous_.advance(); }
+  bool advance() { return previous_.advance() && withdrawn_.advance(); }
   // Receivers of 0.4.0 would overwrite inherited files, so with them nothing is inherited.
   Result result(const std::shared_ptr<Source>& source, std::vector<std::string> excluded,
                 bool has_old_receivers) const;
 
  private:
+  bool leaves_withdrawn_files() const;
+
   Env& env_;
   const std::shared_ptr<const Manifest> sent_;
   TreeQuery previous_;
+  TreeQuery withdrawn_;  // only to warn if hosts still have them
 };
 
 }  // namespace canopy::files

@@ -23,10 +23,9 @@ bool TreeQuery::advance() {
   if (query_ && query_->result()) take_result();
   if (pending_.empty()) return true;
   if (!query_) {
-    const auto& [index, tags] = *pending_.begin();
-    const Offer* version = &versions_[index];
+    const Offer* version = &versions_[pending_.begin()->first];
     const Duration usual = version->stage() == Offer::SEALED ? installation_patience : patience_;
-    query_.emplace(env_, versions_, *version, is_below_others(tags) ? Duration::zero() : usual);
+    query_.emplace(env_, versions_, *version, usual);
   }
   query_->tick();
   return false;

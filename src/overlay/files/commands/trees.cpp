@@ -148,7 +148,7 @@ void Trees::exclude(const std::vector<std::string>& patterns) {
 
 void Trees::undo(const Trees& installed, std::uint64_t order) {
   replaces_ = true;
-  std::uint64_t own_order = 0;  // of the version of the present name
+  manifests_.insert(manifests_.end(), installed.manifests_.begin(), installed.manifests_.end());
   std::uint64_t installed_order = 0;
   std::string excluded_end;  // the keys before it are in an excluded directory
   for (auto node = nodes_.begin(); node != nodes_.end();) {
@@ -160,7 +160,6 @@ void Trees::undo(const Trees& installed, std::uint64_t order) {
     const bool is_sent = now != installed.nodes_.end() && !now->second.listed.unchecked();
     const std::uint64_t sent_order = is_sent ? now->second.listed.sent_order() : 0;
     if (listed.depth() == 0) {
-      own_order = listed.sent_order();
       installed_order = sent_order;
       if (was_replaced) add_patterns(replacements_[name].excluded, latest->second.excluded);
       replaces_ &= replacements_.contains(name);
@@ -172,15 +171,22 @@ void Trees::undo(const Trees& installed, std::uint64_t order) {
                            (sent_order != listed.sent_order() || sent_order == installed_order);
     // Hosts restore their own copy of what this version excludes and a replacement has removed.
     const bool is_saved = was_replaced && listed.unchecked() && now == installed.nodes_.end();
-    if ((node->first < excluded_end && !is_undone) || is_saved) {
+    // What the installed tree excludes stays as it is there, so that new hosts still get it.
+    const bool is_left = node->first < excluded_end && !is_undone;
+    if (now != installed.nodes_.end() && now->second.listed.kind() == listed.kind() &&
+        (!is_sent || (is_left && sent_order == listed.sent_order()))) {
+      node->second = now->second;
+      (node++)->second.listed.set_unchecked(true);
+      continue;
+    }
+    if (is_left || is_saved) {
       node = nodes_.erase(node, end_of_subtree(node));
       continue;
     }
-    // Without a swap, hosts leave alone what neither version has sent, or the later one excludes.
-    const bool is_unchanged = !replacements_.contains(name) && now != installed.nodes_.end() &&
-                              now->second.listed.sent_order() == listed.sent_order();
-    listed.set_unchecked(is_unchanged && now->second.listed.unchecked());
-    if (!is_unchanged || (listed.sent_order() == own_order && !listed.unchecked()))
+    // Without a swap, hosts leave alone what has not been sent since this version.
+    listed.clear_unchecked();
+    if (replacements_.contains(name) || sent_order != listed.sent_order() ||
+        sent_order == installed_order)
       listed.clear_sent_order();
     ++node;
   }

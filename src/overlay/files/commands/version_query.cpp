@@ -2,13 +2,16 @@
 
 #include <algorithm>
 
-#include "overlay/files/cipher.hpp"
+#include "overlay/files/parcels.hpp"
 
 namespace canopy::files {
 namespace {
 
 constexpr std::size_t asked_versions_max = 8;
 constexpr Duration version_retry = std::chrono::milliseconds(100);
+// A request without a reply is repeated after this time, and then ever more rarely.
+constexpr Duration version_repeat = std::chrono::seconds(1);
+constexpr int version_requests_max = 6;
 
 }  // namespace
 
@@ -30,20 +33,36 @@ void VersionQuery::tick() {
   if (env_.now() >= ask_at_) ask();
 }
 
+// As in Fetcher: requests pass a holder by only when its places are full.
+void VersionQuery::occupy_hung_holders(const Offer& held) {
+  Fetch empty;
+  empty.set_first_page(UINT64_MAX);
+  for (std::uint32_t i = 0; i < 3 * fetches_per_holder; ++i)
+    env_.request(repair_group(env_.here, held), encrypt(env_, held.secret(), empty), false,
+                 [](const Problem&, const std::vector<Buffer>&) {});
+}
+
 void VersionQuery::ask() {
-  ask_at_ = never;
+  if (requests_ == version_requests_max) return on_piece(std::nullopt);
+  ask_at_ = env_.now() + ++requests_ * version_repeat;
   VersionFetch fetch;
   fetch.set_content_hash(wanted_.content_hash());
   fetch.set_offset(bytes_.size());
   const Offer& held = held_[failures_ % held_.size()];
   const std::string secret = version_secret(held);
+  if (requests_ > 1) occupy_hung_holders(held);
   env_.request(repair_group(env_.here, held), encrypt(env_, secret, fetch), false,
-               lifetime_.guard([this, secret](const Problem&, const std::vector<Buffer>& replies) {
+               lifetime_.guard([this, secret, step = step_](const Problem& problem,
+                                                            const std::vector<Buffer>& replies) {
+                 if (step != step_ || problem.code == errc::timed_out) return;
                  on_piece(replies.empty() ? std::nullopt : decrypt_as<Piece>(secret, replies[0]));
                }));
 }
 
 void VersionQuery::on_piece(const std::optional<Piece>& piece) {
+  ++step_;
+  requests_ = 0;
+  ask_at_ = never;
   if (!piece || piece->data().empty()) {
     if (++failures_ >= held_.size() && env_.now() >= gives_up_at_)
       result_ = {errc::unavailable, "no running receiver keeps version " + transfer_id(wanted_) +

@@ -19,6 +19,7 @@ class VersionQuery {
 
  private:
   void ask();
+  void occupy_hung_holders(const Offer& held);
   void on_piece(const std::optional<Piece>& piece);
 
   Env& env_;
@@ -29,6 +30,8 @@ class VersionQuery {
   std::string bytes_;
   MonoTime ask_at_{};
   MonoTime gives_up_at_;
+  std::uint64_t step_ = 0;  // replies to earlier steps are ignored
+  int requests_ = 0;        // of this step
   std::optional<Problem> result_;
   std::shared_ptr<const Manifest> manifest_;
   Lifetime lifetime_;

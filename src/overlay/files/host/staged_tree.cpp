@@ -59,12 +59,14 @@ auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings
       path));
 }
 
-// What a later send has excluded must not replace the data of a host that is new to the name.
+// What a later send has excluded must not replace the data of a host that is new to the name, or
+// that goes back to an earlier version.
 bool is_offered_only(const StagingRequest& request, std::size_t index) {
   const auto& entries = request.manifest->listing().entries;
   if (!entries[index].unchecked) return false;
   while (entries[index].parent != Entry::top) index = entries[index].parent;
-  return !request.previous.contains(entries[index].name);
+  return request.manifest->offer().back_to() != 0 ||
+         !request.previous.contains(entries[index].name);
 }
 
 }  // namespace
