@@ -267,6 +267,16 @@ class SeveralNames(HistoryCase):
         shutil.rmtree(self.work / "c/app")
         self.verify()
 
+    def test_a_restart_does_not_bring_back_an_older_version_of_a_withdrawn_name(self):
+        self.deploy({"conf/v": "1", "docs/v": "1"})
+        self.deploy({"app/v": "2", "conf/v": "2"})
+        self.withdraw("conf")
+        shutil.rmtree(self.work / "b/conf")
+        self.deploy({"app/v": "3"})
+        self.keeper.kill()
+        self.catch_up("b")
+        self.assert_has("b", {"app/v": "3", "docs/v": "1"})
+
     def test_withdrawing_and_deleting_frees_the_kept_versions(self):
         self.deploy({"model/weights": "1" * 100_000, "conf": "stays"}, "--replace")
         self.deploy({"model/weights": "2" * 100_000}, "--replace")

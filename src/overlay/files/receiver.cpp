@@ -26,6 +26,19 @@ std::string withdrawal_mark(const Offer& offer, const std::string& tag) {
   return transfer_id(offer) + '-' + to_hex(tag);
 }
 
+// A kept version without a receipt may still be the latest of a name that was withdrawn and
+// deleted. Listing it as an earlier one would make the version before it count again.
+std::vector<Offer> replaced_versions(const Catalog& catalog, std::vector<Offer> kept) {
+  std::erase_if(kept, [&](const Offer& version) {
+    const auto is_replaced = [&](const std::string& tag) {
+      const Offer* latest = catalog.latest(tag);
+      return latest != nullptr && is_newer(*latest, version);
+    };
+    return !is_replaced(joint_tag(version)) && !std::ranges::all_of(tags_of(version), is_replaced);
+  });
+  return kept;
+}
+
 }  // namespace
 
 Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFilesOptions options)
@@ -55,7 +68,7 @@ Receiver::Receiver(Env& env, std::shared_ptr<Destination> destination, ReceiveFi
   for (const std::string& mark : withdrawn)
     if (!downloads_.contains(mark.substr(0, mark.find('-'))))
       destination_->set_mark(Marks::withdrawn, mark, false);
-  catalog_.add_earlier(destination_->kept());
+  catalog_.add_earlier(replaced_versions(catalog_, destination_->kept()));
   commands_.restore();
   mark_successes();
 
