@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`--replace` names and saves what hosts lose that was never sent, and going back restores it."""
+"""A transfer names and saves what hosts lose that was never sent, and going back restores it."""
 
 import os
 import shutil
@@ -31,6 +31,10 @@ class OwnData(FileCase):
     def saved(self):
         return sorted(name for tree in self.old_trees("b") for _, _, names in os.walk(tree)
                       for name in names)
+
+    def saved_texts(self, path):
+        return sorted((tree / path).read_text() for tree in self.old_trees("b")
+                      if (tree / path).is_file())
 
     def test_a_forgotten_exclude_is_foreseen_named_and_undone(self):
         self.start_host()
@@ -83,6 +87,87 @@ class OwnData(FileCase):
         for version in (versions[1], versions[1], versions[0]):
             self.assertEqual(lost(self.activate(version)), [[]])
             self.assertEqual((self.live / ".env").read_text(), "the host's")
+
+    def test_the_hosts_database_returns_in_place_of_one_that_was_sent_by_mistake(self):
+        self.start_host()
+        self.release(*EXCLUDE)
+        self.write("b/app/uploads/db", "real")
+        self.write("app/uploads/db", "test")
+        for written in ([], ["app/uploads/db", "app/uploads/db-wal"]):
+            self.assertEqual(lost(self.release()), [["app/uploads/db"]])
+            self.assertIn("in .canopy-files-old-*", self.complaint)
+            for path in written:
+                self.write(f"b/{path}", "used")
+                self.write("b/app/uploads/new", "new")
+            self.assertEqual(lost(self.activate()), [written])
+            self.assertEqual((self.live / "uploads/db").read_text(), "real")
+        self.assertEqual(sorted(os.listdir(self.live / "uploads")), ["db", "new"])
+        self.assertIn("used", self.saved_texts("uploads/db"))
+
+    def test_own_files_that_a_plain_send_overwrites_are_named_and_return(self):
+        self.start_host()
+        self.release("--exclude", ".env")
+        for name in (".env", "etc/own", "etc/other", "same"):
+            self.write(f"b/app/{name}", "mine")
+        for name, text in ((".env", "sent"), ("etc/own", "sent"), ("same", "mine")):
+            self.write(f"app/{name}", text)
+        for flags in (["--dry-run"], []):
+            self.assertEqual(lost(self.send(self.work / "app", *flags)),
+                             [["app/.env", "app/etc/own"]])
+        self.assertEqual(self.saved(), [".env", "own"])
+        self.activate()
+        for name in (".env", "etc/own"):
+            self.assertEqual((self.live / name).read_text(), "mine")
+
+    def test_a_plain_send_saves_sent_files_that_the_host_has_changed(self):
+        self.receiver(self.second, "b")
+        for name, below in (("app", "/db"), ("single", "")):
+            self.write(name + below, "seed")
+            self.send(self.work / name)
+            self.write(f"b/{name}{below}", "used")
+            for flags in (["--dry-run"], []):
+                self.assertEqual(lost(self.send(self.work / name, *flags)), [[name + below]])
+            self.assertEqual(self.saved_texts(below[1:]), ["used"])
+
+    def test_changed_files_are_saved_and_displace_no_own_ones(self):
+        self.start_host("1")
+        self.write("app/db", "seed")
+        self.release()
+        self.write("b/app/own", "mine")
+        self.release()
+        texts = [f"{number:04}" for number in range(11)]
+        for text in texts:
+            self.write("b/app/db", text)
+            self.assertEqual(lost(self.release()), [["app/db"]])
+        eventually(lambda: self.saved().count("db") == 10, "the oldest copy to go")
+        self.assertEqual(self.saved_texts("db"), texts[1:])
+        self.assertEqual(self.saved_texts("own"), ["mine"])
+
+    def test_a_host_that_has_missed_the_undone_release_keeps_its_own_files(self):
+        self.start_host()
+        self.receiver(self.last, "c", "--allow-replace", "--keep", "3")
+        self.release("--require", "2")
+        self.write("b/app/own", "mine")
+        self.host.process.terminate()
+        self.host.process.wait()
+        self.release()
+        self.activate()
+        self.start_host()
+        self.see(self.host, "received")
+        self.assertEqual((self.live / "own").read_text(), "mine")
+
+    def test_a_journal_never_joins_another_database(self):
+        self.start_host()
+        self.write("app/db", "seed")
+        self.release()
+        for name in ("db", "db-wal"):
+            self.write(f"b/app/{name}", "used")
+        self.assertEqual(lost(self.release()), [["app/db", "app/db-wal"]])
+        self.activate()
+        self.assertFalse((self.live / "db-wal").exists())
+        self.write("app/db-wal", "test")
+        self.release("--exclude", "db")
+        self.assertFalse((self.live / "db-wal").exists())
 
     def test_the_first_replacement_of_a_directory_is_foreseen_and_undone(self):
         for name in (".env", "code", "lib/same", "lib/a.log", "uploads/a.jpg"):

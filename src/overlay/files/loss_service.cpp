@@ -71,7 +71,7 @@ void LossService::search(Question& question) {
       [found, previous, destination = context_.destination,
        is_allowed = context_.options.allow_replace, asked = std::exchange(question.parts, {}),
        is_wanted = question.lifetime.guard([] { return true; })] {
-        if (!is_allowed) throw FileError("this receiver lacks --allow-replace");
+        if (!is_allowed && !asked.merges()) throw FileError("this receiver lacks --allow-replace");
         *found = destination->foresee_losses({asked, previous, is_wanted});
       },
       question.lifetime.guard([&question, found](const Problem& problem) {

@@ -1,5 +1,7 @@
 #include "overlay/files/path_set.hpp"
 
+#include <filesystem>
+
 #include "base/mix.hpp"
 
 namespace canopy::files {
@@ -11,6 +13,12 @@ PathHash extend_hash(PathHash parent, std::string_view bytes) {
     for (const char byte : bytes.substr(at, 8)) word = word << 8 | static_cast<std::uint8_t>(byte);
     hash = mix64(hash ^ word);
   }
+  return hash;
+}
+
+PathHash hash_of_path(const std::string& path) {
+  PathHash hash = 0;
+  for (const auto& part : std::filesystem::path(path)) hash = extend_hash(hash, part.native());
   return hash;
 }
 

@@ -13,6 +13,7 @@ using PathHash = std::uint64_t;
 
 // Adds one name, or other bytes. The parent of a top-level name is 0.
 PathHash extend_hash(PathHash parent, std::string_view bytes);
+PathHash hash_of_path(const std::string& path);
 // Of a file's attributes. `modified` is null if its time does not matter.
 PathHash extend_hash(PathHash path, std::uint64_t size, std::uint32_t mode,
                      const std::timespec* modified);

@@ -68,6 +68,7 @@ void complain_of_losses(const FileTransfer& transfer, bool is_dry_run) {
                                    fmt::join(each.lost, ", "));
     if (each.lost_count > each.lost.size())
       text += fmt::format(" and {} more", each.lost_count - each.lost.size());
+    if (!is_dry_run) text += " (saved under --into, in .canopy-files-old-*)";
     hosts[text].push_back(each);
   }
   for (const auto& [text, some] : hosts)

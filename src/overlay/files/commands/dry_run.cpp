@@ -86,7 +86,7 @@ void DryRun::advance() {
   const Manifest& manifest = *preparation_->manifest();
   preparation_->hash_some();
   if (!named_.result()) return;
-  if (options_.replace) {
+  if (options_.replace || !named_.catalog.offers().empty()) {
     if (!manifest.complete()) return;
     if (!losses_) losses_.emplace(env_, named_, manifest);
     losses_->tick();

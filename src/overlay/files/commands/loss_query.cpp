@@ -67,6 +67,7 @@ void LossQuery::make_parts(const Manifest& manifest) {
   used = room;
   LossQuestion& last = part_for(0);
   last.set_is_last(true);
+  last.set_merges(!listing.options.replace);
   last.set_times(listing.options.times);
   last.set_block_bytes(listing.block_bytes);
 }

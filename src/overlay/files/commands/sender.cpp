@@ -191,7 +191,8 @@ bool Sender::on_report(const Buffer& payload, const Respond& respond) {
   if (phase_ == Phase::closing && state != TransferState::complete) return false;
   auto guidance = schedule_->on_report(*report, env_.now());
   if (!guidance) return false;
-  if (report->losses().count() != 0) offer_.set_displaced(true);
+  if (report->losses().count() != 0 && (options_.replace || offer_.back_to() != 0))
+    offer_.set_displaced(true);
   if (state == TransferState::complete && offer_.stage() == Offer::SEALED)
     set_stage(Offer::DELIVERED);
   guidance->set_sealed(is_sealed(offer_));

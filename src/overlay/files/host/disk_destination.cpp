@@ -155,7 +155,7 @@ class DiskDestination final : public Destination {
   Losses losses(const Offer& offer) override { return workspace()->losses_of(offer); }
 
   Losses foresee_losses(const LossRequest& request) override {
-    return survey_losses(workspace()->open_root(), request);
+    return survey_losses(*workspace(), request);
   }
 
   std::vector<Offer> kept() override { return workspace()->kept.list(); }

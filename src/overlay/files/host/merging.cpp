@@ -6,7 +6,11 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "overlay/files/host/entry_mover.hpp"
+#include "overlay/files/host/old_tree.hpp"
+#include "overlay/files/host/sent_files.hpp"
 #include "overlay/files/host/staged_tree.hpp"
+#include "overlay/files/losses.hpp"
 
 namespace canopy::files {
 namespace {
@@ -30,6 +34,8 @@ class Merge {
         tree_.request.is_repair ? put_aside() : std::vector<std::string>();
     std::size_t done = 0;
     const Problem problem = attempt([&] {
+      if (!tree_.request.is_repair)
+        for (const std::size_t top : listing_.children(Entry::top)) save_own_files(top);
       // This may fail in a directory of another user, which then keeps its attributes.
       for (const auto& [index, mode] : directories_)
         tree_.set_attributes(installed_.directory(index), index);
@@ -41,6 +47,7 @@ class Merge {
         std::ranges::move(swap_into_place(tree_), std::back_inserter(warnings));
     });
     if (problem) throw FileError(problem.text + undo(done));
+    finish_saving(warnings);
     return warnings;
   }
 
@@ -109,6 +116,78 @@ class Merge {
     return warnings;
   }
 
+  // Links the host's own and changed files that will be overwritten into an old tree.
+  void save_own_files(std::size_t top) {
+    const Entry& named = listing_.entries[top];
+    const auto previous = tree_.request.previous.find(named.name);
+    if (previous == tree_.request.previous.end()) return;
+    std::optional<SentFiles> sent;
+    std::vector<Move> own;
+    Names changed;
+    for (const Move& move : moves_) {
+      if (!move.is_occupied || move.index < top || move.index >= named.end) continue;
+      if (!sent) sent.emplace(*tree_.workspace, *previous->second);
+      const PathHash path = hash_of_path(listing_.path(move.index));
+      if (sent->find(path) != nullptr) {
+        if (!sent->is_changed(installed_.parent(move.index), name_of(move), path)) continue;
+        changed.insert(listing_.path(move.index));
+      }
+      own.push_back(move);
+    }
+    if (own.empty()) return;
+    OldTree& old =
+        saved_.emplace_back(*tree_.workspace, named.name, tree_.request.manifest->offer().order());
+    old.record.set_stem(tree_.stem);
+    old.record.set_stage(SwapRecord::STRIPPED);
+    old.record.set_is_from_merge(true);
+    old.record.mutable_changed()->Assign(changed.begin(), changed.end());
+    for (const Move& move : own) {
+      old.record.add_saved(listing_.path(move.index));
+      add_loss(*old.record.mutable_losses(), listing_.path(move.index));
+    }
+    old.store();
+    if (!named.is_directory()) {
+      unsaved_.emplace_back(saved_.size() - 1, own.front());
+      return;
+    }
+    copy_ownership(installed_.directory(top),
+                   tree_.workspace->open_root().ensure_directory(old.id));
+    for (const Move& move : own) {
+      const OpenFile folder = folder_in(old, move);
+      if (attempt([&] { installed_.parent(move.index).link_or_copy(name_of(move), folder); }))
+        unsaved_.emplace_back(saved_.size() - 1, move);
+      if (tree_.syncs_singly()) folder.sync();
+    }
+    tree_.sync_all();
+  }
+
+  OpenFile folder_in(const OldTree& old, const Move& move) const {
+    const OpenFile root = tree_.workspace->open_root();
+    auto folder =
+        mirror_parent(root, old.record.name(), root, path_in(old.id, listing_.path(move.index)));
+    if (!folder) throw_errno("save", listing_.path(move.index));
+    return std::move(*folder);
+  }
+
+  // A top-level file, or another user's unreadable one, is moved once it has been replaced.
+  void finish_saving(std::vector<std::string>& warnings) {
+    for (const auto& each : unsaved_) {
+      const Move& move = each.second;
+      const Problem problem = attempt([&] {
+        const OldTree& old = saved_[each.first];
+        if (!backups(move).rename(name_of(move), folder_in(old, move),
+                                  path_in(old.id, listing_.path(move.index)).filename()))
+          throw_errno("save", listing_.path(move.index));
+      });
+      if (problem) warnings.push_back(problem.text);
+    }
+    for (const OldTree& old : saved_)
+      warnings.push_back(
+          fmt::format("files that were never sent have been overwritten ({} in all, such as '{}'); "
+                      "they stay in '{}'",
+                      old.record.saved_size(), old.record.saved(0), old.path()));
+  }
+
   void apply(const Move& move) {
     const std::string& name = name_of(move);
     const OpenFile backup = move.is_occupied ? backups(move) : OpenFile();
@@ -156,6 +235,12 @@ class Merge {
       sync(moves);
     });
     if (!failure.empty()) return "; two versions are now mixed: " + failure;
+    for (OldTree& old : saved_) {
+      attempt([&] {
+        tree_.workspace->open_root().remove(old.id);
+        old.forget();
+      });
+    }
     return moves == 0 ? "" : "; the earlier version has been restored";
   }
 
@@ -164,6 +249,8 @@ class Merge {
   EntryTree installed_;
   EntryTree partial_;
   std::vector<Move> moves_;
+  std::vector<OldTree> saved_;
+  std::vector<std::pair<std::size_t, Move>> unsaved_;        // each with its index in `saved_`
   std::vector<std::pair<std::size_t, mode_t>> directories_;  // that exist, with their modes
 };
 

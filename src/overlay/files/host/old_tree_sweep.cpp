@@ -22,9 +22,14 @@ class NameSweep {
   void add_version(const Offer& version) { orders_.push_back(version.order()); }
   void sweep(OldTree& tree) {
     const SwapRecord& record = tree.record;
-    const std::size_t newer = trees_++;
+    const std::size_t newer = trees_;
+    trees_ += record.is_from_merge() ? 0 : 1;
     const bool has_own = tree.holds_own_data();
-    with_own_data_ += has_own ? 1 : 0;
+    // A program that rewrites sent files in every version must not displace other data.
+    const bool is_only_changed =
+        record.conflicts().empty() && record.saved_size() == record.changed_size();
+    std::size_t& alike = is_only_changed ? with_changed_files_ : with_own_data_;
+    alike += has_own ? 1 : 0;
     if (record.stage() == SwapRecord::SWAPPING ||
         (!at_once_ && newer == 0 &&
          std::abs(unix_time_ns() - record.swapped_at_ns()) < old_tree_grace_ns))
@@ -33,7 +38,7 @@ class NameSweep {
     // it.
     const bool is_kept = newer < trees_per_version_max * orders_.size() &&
                          (orders_.size() < workspace_.keep || record.order() > orders_.back());
-    const bool keeps_own = has_own && with_own_data_ <= trees_with_own_data_max;
+    const bool keeps_own = has_own && alike <= trees_with_own_data_max;
     if (is_kept || (keeps_own && record.is_original())) {
       if (record.stage() != SwapRecord::WHOLE || record.patterns().empty()) return;
       tree.move_late_entries();
@@ -83,6 +88,7 @@ class NameSweep {
   std::vector<std::uint64_t> orders_;  // of the kept versions
   std::size_t trees_ = 0;
   std::size_t with_own_data_ = 0;
+  std::size_t with_changed_files_ = 0;
   std::size_t restored_ = 0;
 };
 

@@ -65,25 +65,27 @@ class Surveyor {
     const Fact kind = item.is_directory ? Fact::directory : Fact::other;
     place.is_listed = rules_.incoming.has(place.hash, kind);
     place.is_own = !rules_.previous.has(place.hash, kind);
+    if (rules_.merges && !place.is_listed) return;
     if (place.is_listed && !item.is_directory &&
-        (!place.is_own || is_same(parent, item, place.hash)))
+        ((!place.is_own && (item.is_link || !rules_.sent)) || is_same(parent, item, place.hash)))
       return;
     place.is_top = above.path.empty();
     place.path = place.is_top ? item.name : above.path + '/' + item.name;
     const bool changes_kind =
         rules_.incoming.has(place.hash, item.is_directory ? Fact::other : Fact::directory);
-    const bool is_spared =
-        place.is_own && !place.is_listed && !changes_kind && rules_.spared.contains(place.path);
+    const bool is_spared = place.is_own && !place.is_listed && !changes_kind &&
+                           (rules_.spares_all || rules_.spared.contains(place.path));
     place.is_excluded =
         above.is_excluded || is_spared ||
         (!place.is_top && is_protected(rules_.patterns, place.path, item.is_directory));
     const std::size_t staying = found_.staying.size();
-    if (place.is_excluded && !place.is_listed && (item.is_directory || !changes_kind))
+    if (place.is_excluded && !place.is_listed && (item.is_directory || !changes_kind) &&
+        !rules_.yielding.contains(place.path))
       keep(parent, item, place);
     else if (item.is_directory)
       visit_directory(parent, item, place);
     else
-      remove(item, place);
+      remove(parent, item, place);
     if (changes_kind && found_.staying.size() > staying)
       throw FileError(
           fmt::format("the directory '{}' holds excluded data, so a file or link cannot replace it",
@@ -102,7 +104,7 @@ class Surveyor {
       if (!parent.find(item.name)) return;
       // Only a pattern such as "uploads/*" matches this name.
       if (!place.is_excluded && !is_excluded(rules_.patterns, place.path + "/\1\1\1", false))
-        return remove(item, place);
+        return remove(parent, item, place);
       if (!may_move_whole) immovable_ = place.path;
       return keep(parent, item, place);
     }
@@ -114,7 +116,7 @@ class Surveyor {
     if (found_.staying.size() == staying) {
       if (place.is_listed) return;
       if (place.is_own) found_.lost.resize(lost);
-      remove(item, place);
+      remove(parent, item, place);
     } else if (removed_ == removed && may_move_whole) {
       found_.staying.resize(staying);
       immovable_ = immovable;
@@ -136,9 +138,13 @@ class Surveyor {
     found_.staying.push_back({place.path, item.is_directory});
   }
 
-  void remove(const DirectoryItem& item, const Place& place) {
+  void remove(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
     ++removed_;
-    if (place.is_own) found_.lost.push_back({place.path, item.is_directory});
+    if (place.is_own)
+      found_.lost.push_back({place.path, item.is_directory, rules_.yielding.contains(place.path)});
+    else if (!item.is_directory && !item.is_link && rules_.sent &&
+             rules_.sent->is_changed(parent, item.name, place.hash))
+      found_.lost.push_back({place.path, false, true});
   }
 
   const SurveyRules& rules_;
@@ -202,7 +208,8 @@ void check_no_mounts(const OpenFile& root, const Names& names) {
   }
 }
 
-Losses survey_losses(const OpenFile& root, const LossRequest& request) {
+Losses survey_losses(const Workspace& workspace, const LossRequest& request) {
+  const OpenFile root = workspace.open_root();
   const LossQuestion& asked = request.question;
   const Names names(asked.names().begin(), asked.names().end());
   const auto is_plain = [](const std::string& name) {
@@ -215,14 +222,19 @@ Losses survey_losses(const OpenFile& root, const LossRequest& request) {
   SurveyRules rules{.incoming = PathSet(std::vector(asked.facts().begin(), asked.facts().end())),
                     .patterns = {asked.patterns().begin(), asked.patterns().end()}};
   check_patterns(rules.patterns);
-  check_no_mounts(root, names);
+  rules.merges = asked.merges();
+  if (!rules.merges) check_no_mounts(root, names);
   rules.is_same =
       std::bind_front(has_asked_contents, std::cref(request), std::cref(rules.incoming));
   Losses losses;
   for (const std::string& name : names) {
     rules.previous = {};
-    if (request.previous.contains(name))
-      rules.previous.add_tree(request.previous.at(name)->listing(), name);
+    rules.sent.reset();
+    const Manifest* previous =
+        request.previous.contains(name) ? request.previous.at(name).get() : nullptr;
+    if (rules.merges && previous == nullptr) continue;
+    if (previous != nullptr) rules.previous.add_tree(previous->listing(), name);
+    if (previous != nullptr) rules.sent.emplace(workspace, *previous);
     add_losses(losses, survey_tree(root, name, rules).losses());
   }
   return losses;

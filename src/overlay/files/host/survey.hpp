@@ -3,6 +3,7 @@
 #pragma once
 
 #include "overlay/files/host/directory_items.hpp"
+#include "overlay/files/host/sent_files.hpp"
 #include "overlay/files/path_set.hpp"
 #include "overlay/files/storage.hpp"
 
@@ -13,7 +14,11 @@ struct SurveyRules {
   PathSet previous = {};  // any other entry is the host's own
   std::vector<std::string> patterns = {};
   Names spared = {};  // own entries that stay like excluded ones
-  // Whether an own file equals the incoming one. By default, `incoming` has that as a detail.
+  bool spares_all = false;
+  Names yielding = {};                 // entries that do not stay, even if they are excluded
+  bool merges = false;                 // only what is overwritten is lost
+  std::optional<SentFiles> sent = {};  // finds the changed files of `previous`
+  // Whether a file equals the incoming one. By default, `incoming` has that as a detail.
   std::function<bool(const OpenFile& directory, const std::string& name, PathHash)> is_same = {};
 };
 
@@ -22,6 +27,7 @@ struct Survey {
   struct Found {
     std::string path;
     bool is_directory = false;
+    bool is_changed = false;  // a sent file, or its journal
   };
 
   // Those nearest to the top come first.
@@ -39,6 +45,6 @@ Survey survey_tree(const OpenFile& root, const std::string& name, const SurveyRu
 void check_no_mounts(const OpenFile& root, const Names& names);
 
 // Surveys for a dry run.
-Losses survey_losses(const OpenFile& root, const LossRequest& request);
+Losses survey_losses(const Workspace& workspace, const LossRequest& request);
 
 }  // namespace canopy::files

@@ -16,6 +16,25 @@ namespace {
 // In this order, a database stays blocked until its journals have moved.
 using MoveOrder = std::set<std::string, std::greater<>>;
 
+// The listed paths below `name` that the patterns protect.
+std::vector<std::string> protected_paths(const Listing& listing, const std::string& name,
+                                         const std::vector<std::string>& patterns,
+                                         const PathSet::Omits& omits) {
+  std::vector<std::string> paths;
+  for (const std::size_t top : listing.children(Entry::top)) {
+    if (patterns.empty() || listing.entries[top].name != name) continue;
+    for (std::size_t i = top + 1; i < listing.entries[top].end;) {
+      const Entry& entry = listing.entries[i];
+      if (!is_protected(patterns, listing.path(i), entry.is_directory()))
+        ++i;
+      else
+        for (; i < entry.end; ++i)
+          if (!omits(i)) paths.push_back(listing.path(i));
+    }
+  }
+  return paths;
+}
+
 }  // namespace
 
 SwapPlan::SwapPlan(const StagedTree& tree, std::size_t entry, const std::vector<OldTree>& earlier)
@@ -58,6 +77,7 @@ bool SwapPlan::is_needed() {
   if (old.record.restores_original() && has_original_installed_) return !exists;
   make_rules();
   for (const OldTree* source : sources_) plan_restoration(*source);
+  make_room();
   return !old.record.restorations().empty() || has_listed_changes() ||
          survey_tree(tree_.workspace->open_root(), name_, rules_).removes;
 }
@@ -83,29 +103,26 @@ void SwapPlan::make_rules() {
   const Listing& listing = tree_.listing;
   rules_.patterns = tree_.request.replaced.at(name_);
   if (previous_ != nullptr) rules_.previous.add_tree(previous_->listing(), name_);
+  const auto is_skipped = [this](std::size_t entry) { return tree_.plans[entry].skipped; };
   rules_.incoming.add_tree(
       listing, name_,
       [this](PathSet& set, std::size_t file, PathHash hash) {
-        if (tree_.plans[file].identical && !rules_.previous.has(hash, PathSet::Fact::other))
-          set.add(hash, PathSet::Fact::detail);
+        if (tree_.plans[file].identical) set.add(hash, PathSet::Fact::detail);
       },
-      [this](std::size_t entry) { return tree_.plans[entry].skipped; });
-  if (rules_.patterns.empty()) return;
+      is_skipped);
+  // A host that has missed all that is undone keeps what the others get back.
+  rules_.spares_all = previous_ != nullptr && previous_->offer().whole() && sources_.empty() &&
+                      previous_->offer().order() == tree_.request.manifest->offer().back_to();
   old.record.mutable_patterns()->Assign(rules_.patterns.begin(), rules_.patterns.end());
-  for (std::size_t i = top + 1; i < listing.entries[top].end;) {
-    const Entry& entry = listing.entries[i];
-    if (!is_protected(rules_.patterns, listing.path(i), entry.is_directory()))
-      ++i;
-    else
-      for (; i < entry.end; ++i)
-        if (!tree_.plans[i].skipped) old.record.add_sent(listing.path(i));
-  }
+  for (const std::string& path : protected_paths(listing, name_, rules_.patterns, is_skipped))
+    old.record.add_sent(path);
 }
 
 // What an earlier activation has restored stays, so that repeating it changes nothing.
 void SwapPlan::plan_restoration(const OldTree& source) {
   const SwapRecord& record = source.record;
   MoveOrder paths(record.saved().begin(), record.saved().end());
+  for (const std::string& path : record.changed()) paths.erase(path);
   for (const std::string& path : record.restored()) {
     paths.erase(path);
     rules_.spared.insert(path);
@@ -117,10 +134,13 @@ void SwapPlan::plan_restoration(const OldTree& source) {
       paths.insert(name_ + '/' + child);
     rules_.spared.insert(record.moved().begin(), record.moved().end());
   }
+  const auto is_sent = [this](const std::string& path) {
+    return rules_.incoming.has(hash_of_path(path), PathSet::Fact::other);
+  };
   for (const std::string& path : paths) {
-    PathHash hash = 0;
-    for (const auto& part : std::filesystem::path(path)) hash = extend_hash(hash, part.native());
-    if (path == name_ || rules_.incoming.has(hash, PathSet::Fact::other) || !source.holds(path))
+    // A journal would damage the database that is sent.
+    if (path == name_ || is_sent(path) || is_sent(journal_owner(path).value_or(path)) ||
+        !source.holds(path))
       continue;
     SwapRecord::Restoration& added = *old.record.add_restorations();
     added.set_tree(source.id);
@@ -128,14 +148,38 @@ void SwapPlan::plan_restoration(const OldTree& source) {
   }
 }
 
+// What the undone version has sent gives way to the entries that return, even if it is excluded.
+void SwapPlan::make_room() {
+  Names returning;
+  for (const SwapRecord::Restoration& each : old.record.restorations())
+    returning.insert(each.path());
+  if (returning.empty() || previous_ == nullptr) return;
+  const Listing& undone = previous_->listing();
+  const auto is_own = [&](std::size_t entry) { return undone.entries[entry].unchecked; };
+  for (const std::string& path : protected_paths(undone, name_, rules_.patterns, is_own)) {
+    Names branch;
+    for (std::filesystem::path above = path; !above.empty(); above = above.parent_path())
+      branch.insert(above);
+    if (!overlap(branch, returning)) continue;
+    rules_.yielding.merge(branch);
+    for (const std::string& journal : likely_journals({"*"}, path)) rules_.yielding.insert(journal);
+  }
+  for (const std::string& path : rules_.yielding) old.record.add_sent(path);
+}
+
 void SwapPlan::make_placeholders() {
   const OpenFile root = tree_.workspace->open_root();
+  if (previous_ != nullptr) rules_.sent.emplace(*tree_.workspace, *previous_);
   const Survey survey = survey_tree(root, name_, rules_);
+  rules_.sent.reset();
   *old.record.mutable_losses() = survey.losses();
-  for (const Survey::Found& each : survey.lost) old.record.add_saved(each.path);
+  for (const Survey::Found& each : survey.lost) {
+    old.record.add_saved(each.path);
+    if (each.is_changed) old.record.add_changed(each.path);
+  }
   MoveOrder files;
   MoveOrder directories;
-  for (const auto& [path, is_directory] : survey.staying) {
+  for (const auto& [path, is_directory, is_changed] : survey.staying) {
     (is_directory ? directories : files).insert(path);
     if (is_directory) continue;
     // Journals come and go, so they need placeholders even while they do not exist.

@@ -29,6 +29,7 @@ class SwapPlan {
   bool has_listed_changes() const;
   void make_rules();
   void plan_restoration(const OldTree& source);
+  void make_room();
   void add_placeholder(const std::string& holder, const std::string& tree,
                        const std::filesystem::path& path);
 
