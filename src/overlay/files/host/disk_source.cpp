@@ -117,7 +117,7 @@ class DiskSource final : public Source {
   // relative to the directory `parent`.
   void list(const std::string& listed, const std::string& given, int parent,
             const std::string& name) {
-    if (is_protected(options_.exclude, listed, false)) return;
+    if (is_excluded(options_.exclude, listed, false)) return;
     struct stat status {};
     if (::fstatat(parent, name.c_str(), &status, AT_SYMLINK_NOFOLLOW) != 0)
       throw_errno("read", given);
@@ -125,7 +125,7 @@ class DiskSource final : public Source {
     const std::string target = is_followed ? resolved(given) : std::string();
     const std::string& path = is_followed ? target : given;
     if (is_followed && ::lstat(path.c_str(), &status) != 0) throw_errno("read", path);
-    if (S_ISDIR(status.st_mode) && is_protected(options_.exclude, listed, true)) return;
+    if (is_protected(options_.exclude, listed, S_ISDIR(status.st_mode))) return;
     if (stamps_.size() == entries_max)
       throw FileError(fmt::format("a transfer holds at most {} entries", entries_max));
     if (is_followed || branch_.empty()) real_paths_[stamps_.size()] = path;
