@@ -4,6 +4,7 @@
 import os
 import shutil
 import socket
+import sqlite3
 import unittest
 
 from lib.daemon_case import eventually
@@ -35,6 +36,39 @@ class OwnData(FileCase):
     def saved_texts(self, path):
         return sorted((tree / path).read_text() for tree in self.old_trees("b")
                       if (tree / path).is_file())
+
+    def test_a_file_that_is_written_into_an_old_tree_is_saved(self):
+        self.start_host("1")
+        for _ in range(2):
+            self.release()
+        (old,) = self.old_trees("b")
+        (old / "upload").write_text("late")
+        self.release()
+        self.see(self.host, "such as 'app/upload'")
+        self.assertEqual(os.listdir(old), ["upload"])
+
+    def test_a_database_is_not_overwritten_under_its_journal(self):
+        self.start_host()
+        self.send(self.make("app/data", 0).parent)
+        database = sqlite3.connect(self.live / "data")
+        self.addCleanup(database.close)
+        database.executescript("pragma journal_mode=wal; create table t(x)")
+        before = snapshot(self.live)
+        self.send(self.work / "app", status=1)
+        self.assertIn("changes in 'data-wal'", self.complaint)
+        self.host.kill()
+        self.assert_exits(self.receiver(self.second, "b", "--until-current"), 1)
+        self.assertEqual(snapshot(self.live), before)
+
+    def test_a_hotfix_of_the_original_directories_replaces_nothing_on_a_new_host(self):
+        self.start_host()
+        for host in "bc":
+            self.write(f"{host}/app/own", host)
+        self.release()
+        self.activate()
+        self.send(self.make("hotfix/app/fix").parent)
+        self.assert_exits(self.receiver(self.last, "c", "--allow-replace", "--until-current"))
+        self.assertCountEqual(os.listdir(self.work / "c/app"), ["fix", "own"])
 
     def test_a_forgotten_exclude_is_foreseen_named_and_undone(self):
         self.start_host()

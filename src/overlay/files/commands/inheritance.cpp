@@ -21,6 +21,7 @@ TreeQuery::Orders trees_to_inherit(const std::vector<Offer>& versions, const Off
     if (before == nullptr || is_withdrawn(*before, tag) != withdrawn ||
         before->content_hash().empty())
       continue;
+    if (before->back_to() == before_first_transfer) continue;  // each host has its own tree
     const bool has_same_paths = before->whole() && before->paths_tag() == offer.paths_tag();
     const bool was_replaced = before->whole() && before->paths_tag().empty();
     if (was_replaced || (directories.contains(tag) && !has_same_paths)) wanted[tag] = offer.order();

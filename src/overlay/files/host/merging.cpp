@@ -83,12 +83,34 @@ class Merge {
         if (installed_.parent(index).link_target(entry.name) != listing_.target(index))
           moves_.push_back({index, Rank::link, status.has_value()});
       } else if (status) {
+        check_no_journal(index);
         moves_.push_back({index, Rank::changed, true});
       } else {
         const bool has_links =
             std::any_of(&entry, &entry + (entry.end - index), std::mem_fn(&Entry::is_link));
         moves_.push_back({index, has_links ? Rank::added_with_links : Rank::added, false});
       }
+    }
+  }
+
+  // SQLite would apply the host's journal to the new file, and so corrupt it.
+  void check_no_journal(std::size_t index) {
+    const Entry& entry = listing_.entries[index];
+    const OpenFile& parent = installed_.parent(index);
+    for (const auto& [suffix, magic] :
+         {std::pair("-wal", "\x37\x7f\x06"), {"-journal", "\xd9\xd5\x05"}}) {
+      const std::string name = entry.name + suffix;
+      std::string start;
+      attempt([&] {
+        if (const auto status = parent.find(name); status && S_ISREG(status->st_mode))
+          parent.open(name, O_RDONLY).read(0, 3, start);
+      });
+      const auto is_sent = [&](std::size_t each) { return listing_.entries[each].name == name; };
+      if (start == magic && std::ranges::none_of(listing_.children(entry.parent), is_sent))
+        throw FileError(
+            fmt::format("'{}' is a database with changes in '{}', so overwriting it would corrupt "
+                        "it: send with --exclude for it, or close it",
+                        listing_.path(index), name));
     }
   }
 

@@ -83,9 +83,10 @@ void OldTree::add_conflicts(const Names& paths) {
     record.add_conflicts(each);
     if (record.stage() == SwapRecord::SWAPPING) add_loss(*record.mutable_losses(), each);
   }
-  workspace_->warn(fmt::format(
-      "entries stay in '{}', because their place is taken or gone ({} in all, such as '{}')",
-      path(), added.size(), *added.begin()));
+  workspace_->warn(
+      fmt::format("entries stay in '{}', because their place is taken or gone, or they are not "
+                  "excluded ({} in all, such as '{}')",
+                  path(), added.size(), *added.begin()));
   attempt([this] { store(); });
 }
 
@@ -211,6 +212,7 @@ void OldTree::give_up_own_data() {
   }
   record.clear_saved();
   record.clear_conflicts();
+  record.set_gives_up_all(true);
 }
 
 }  // namespace canopy::files

@@ -38,6 +38,14 @@ void OldTreeWalk::note(const Problem& problem) {
   if (!problem_) problem_ = problem;
 }
 
+bool OldTreeWalk::is_after_swap(const struct stat& status) const {
+  constexpr std::int64_t clock_tick_ns = 10'000'000;  // file times may lag by this much
+  constexpr std::int64_t second_ns = 1'000'000'000;
+  const timespec& time = status.st_mtim;
+  return time.tv_sec > 0 && time.tv_sec <= unix_time_ns() / second_ns &&
+         time.tv_sec * second_ns + time.tv_nsec > record_.swapped_at_ns() - clock_tick_ns;
+}
+
 void OldTreeWalk::visit(const OpenFile& parent, const DirectoryItem& item, const std::string& path,
                         bool is_below_excluded, Deletes deletes) {
   const bool matches = is_below_excluded ||
@@ -65,10 +73,18 @@ void OldTreeWalk::visit_directory(const OpenFile& parent, const std::string& nam
                          : parent.open_to_empty(name, std::ranges::count(path, '/'));
   if (!inner) return;
   std::string child = path + '/';
-  for (const DirectoryItem& item : items_in(*inner)) {
+  const auto items = items_in(*inner);
+  const bool may_have_new_files = deletes != Deletes::nothing && !matches && !record_.is_undone() &&
+                                  !record_.gives_up_all() && is_after_swap(inner->status());
+  for (const DirectoryItem& item : items) {
     child.resize(path.size() + 1);
+    child += item.name;
     try {
-      visit(*inner, item, child += item.name, matches, deletes);
+      const auto status = may_have_new_files ? inner->find(item.name) : std::nullopt;
+      if (status && S_ISREG(status->st_mode) && status->st_nlink == 1 && is_after_swap(*status) &&
+          !saved_.contains(child) && !is_protected(patterns_, child, false))
+        conflicts_.insert(child);
+      visit(*inner, item, child, matches, deletes);
     } catch (const FileError& error) {
       note({errc::unavailable, error.what()});
     }

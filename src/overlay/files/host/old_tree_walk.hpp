@@ -1,5 +1,5 @@
 // Searches or empties an old tree, in which programs may still create entries. It never deletes an
-// excluded entry, but moves it to the installed tree.
+// excluded entry, but moves it to the installed tree. Any other new file stays, as a conflict.
 #pragma once
 
 #include "overlay/files/host/entry_mover.hpp"
@@ -28,6 +28,7 @@ class OldTreeWalk {
              bool is_below_excluded, Deletes deletes);
   void visit_directory(const OpenFile& parent, const std::string& name, const std::string& path,
                        bool matches, Deletes deletes);
+  bool is_after_swap(const struct stat& status) const;
   void note(const Problem& problem);
 
   Workspace& workspace_;
