@@ -127,7 +127,7 @@ class Mirror:
     def __init__(self, folder):
         self.folder = folder
         self.version = None
-        self.deleted = set()  # every entry that a replacement has deleted here, with its path
+        self.deleted = set()  # the own entries that were deleted or overwritten, with their paths
         self.undo = None, {}  # the version before this one, and what the host has lost since
 
     def catch_up(self, history, found, is_own):
@@ -139,21 +139,25 @@ class Mirror:
         flags = []
         if replacements := [each for each in missed if each.replaces]:
             flags = ["--delete", *(f"--filter=P {each}" for each in replacements[-1].excluded)]
+        # A host may keep its copy of a file that was sent once and is now excluded.
+        flags += exclude_flags(f"/{path}" for path in entries(latest.tree).keys() & before.keys()
+                               if path not in latest.senders and found.get(path) == before[path])
         rsync(latest.tree, self.folder, *flags)
         after = entries(self.folder)
-        lost = {path: before[path] for path in before if is_own(path) and path not in after}
-        self.deleted.update(lost.items())
+        lost = {path: before[path] for path in before if is_own(path) and path not in found}
+        self.deleted.update(each for each in before.items() - after.items() if is_own(each[0]))
         if len(missed) == 1 and latest.back_to and latest.back_to is self.undo[0]:
-            self.restore(self.undo[1])
+            self.restore(self.undo[1].items(), after)
         # A host that goes further back, or skips versions, may have more of its own data.
         if latest.back_to or len(missed) > 1:
-            self.restore(dict(found.items() & self.deleted))
+            self.restore(found.items() & self.deleted, entries(latest.tree))
         sent = self.version.senders if self.version else ()
         self.undo = self.version, {path: lost[path] for path in lost if path not in sent}
         self.version = latest
 
-    def restore(self, lost):
-        for name, (mode, content) in sorted(lost.items()):
-            if not (path := self.folder / name).exists():
-                path.mkdir() if stat.S_ISDIR(mode) else path.write_bytes(content)
+    def restore(self, lost, taken):
+        for name, (mode, content) in sorted(lost):
+            if name not in taken:
+                path = self.folder / name
+                path.mkdir(exist_ok=True) if stat.S_ISDIR(mode) else path.write_bytes(content)
                 path.chmod(stat.S_IMODE(mode))
