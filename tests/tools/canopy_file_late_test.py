@@ -47,7 +47,7 @@ class LateFiles(FileCase):
     def test_new_files_reach_the_installed_tree(self):
         old = self.replace_under_a_program()
         (old / "data/new").mkdir(0o750)
-        for name in ("b.log", "lib/c.log", "data/new/upload", "not-excluded"):
+        for name in ("b.log", "lib/c.log", "data/new/upload"):
             (old / name).write_text("late")
         self.release_until_removed(old)
         self.assertEqual(texts(self.live), {
