@@ -141,6 +141,20 @@ class FifthReleaseTest(FileCases, unittest.TestCase):
                     self.assertEqual((into / "tree/run").read_text(), "local", into)
                     self.assertEqual((into / "tree/patch").read_text(), "hotfix", into)
 
+    def test_going_back_leaves_an_excluded_file_alone_on_an_old_receiver_that_came_late(self):
+        (release, _), (hotfix, _), _ = hotfix_sends(self.folder)
+        with ExitStack() as stack:
+            folders = self.start_keepers(stack, "excluding", ["new-1"])
+            for words in release, (*hotfix, "--exclude", "/run"):
+                self.ends["new-1"].run("file", "send", "excluding", *words)
+            folders.append(self.catch_up("old-1", "excluding"))
+            stack.enter_context(receiver(self.ends["old-1"], "excluding", folders[1], *KEEPING))
+            for into in folders:
+                (into / "tree/run").write_text("local")
+            self.ends["new-1"].run("file", "activate", "excluding", "--require", "2")
+            for into in folders:
+                self.assertEqual((into / "tree/run").read_text(), "local", into)
+
     def test_an_upgraded_receiver_goes_back_to_a_release_with_its_hotfix(self):
         sends = hotfix_sends(self.folder)
         with ExitStack() as stack:
