@@ -267,6 +267,19 @@ class SeveralNames(HistoryCase):
         shutil.rmtree(self.work / "c/app")
         self.verify()
 
+    def test_a_host_stays_outdated_when_it_gets_the_rest_of_a_withdrawn_names_transfer(self):
+        self.deploy({"app/v": "1", "conf/v": "1"})
+        self.catch_up("c")
+        self.deploy({"app/v": "2", "conf/v": "2"})
+        self.withdraw("conf")
+        for _ in range(2):
+            receiver = self.receiver(self.last, "c")
+            eventually(lambda: [each["state"] for transfer in self.status()["transfers"]
+                                for each in transfer["receivers"]] == ["complete", "failed"],
+                       "the host to have only the later transfer, and to be outdated")
+            self.assertIn("older than the version that was withdrawn", str(self.verify(status=1)))
+            receiver.kill()
+
     def test_a_restart_does_not_bring_back_an_older_version_of_a_withdrawn_name(self):
         self.deploy({"conf/v": "1", "docs/v": "1"})
         self.deploy({"app/v": "2", "conf/v": "2"})

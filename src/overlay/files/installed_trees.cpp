@@ -29,7 +29,12 @@ void InstalledTrees::add(const std::shared_ptr<const Manifest>& manifest, const 
   int index = -1;
   for (const std::string& name : manifest->listing().names()) {
     ++index;
-    if (skipped.contains(name)) continue;
+    if (skipped.contains(name)) {
+      if (std::count(receipt.outdated().begin(), receipt.outdated().end(), name) == 0) continue;
+      // Until a restart, the older tree itself is still known.
+      try_emplace(name, InstalledTree{.manifest = manifest, .is_outdated = true});
+      continue;
+    }
     InstalledTree& tree = (*this)[name];
     if (tree.manifest && is_newer(tree.manifest->offer(), manifest->offer())) continue;
     const bool is_short = index < receipt.whole_orders_size();
@@ -47,8 +52,14 @@ InstallPlan InstalledTrees::plan(const std::shared_ptr<const Manifest>& manifest
     const std::string name(listing.entries[top].name);
     const InstalledTree had = contains(name) ? at(name) : InstalledTree();
     plan.receipt.add_whole_orders(had.whole_order);
-    if (terms.skipped.contains(name)) continue;
-    if (had.manifest) plan.request.previous[name] = had.manifest;
+    if (terms.skipped.contains(name)) {
+      if (had.is_outdated ||
+          (had.manifest && replaces(manifest->offer(), had.manifest->offer()) &&
+           !is_same_tree(manifest->offer(), had.manifest->offer(), tag_of(name))))
+        plan.receipt.add_outdated(name);
+      continue;
+    }
+    if (had.manifest && !had.is_outdated) plan.request.previous[name] = had.manifest;
     plan.follows_shortfall |= had.manifest && had.whole_order < had.manifest->offer().order();
     plan.request.fills_gaps |= had.lacks_entries && !terms.only_sent && !terms.is_repair;
     const auto latest = listing.replacements.find(name);

@@ -12,6 +12,7 @@ struct InstalledTree {
   // shortfall.
   std::uint64_t whole_order = 0;
   bool lacks_entries = false;  // as found at the start
+  bool is_outdated = false;    // the host has an older tree than the manifest's, without a receipt
 };
 
 struct InstallTerms {

@@ -72,9 +72,14 @@ std::string StatusService::outdated_name(const Download& download) const {
     const std::string tag = tag_of(name);
     const Offer* latest = catalog_.latest(tag);
     const auto tree = context_.trees.find(name);
-    if (latest != nullptr && is_withdrawn(*latest, tag) && tree != context_.trees.end() &&
-        tree->second.manifest == download.manifest() &&
-        !is_same_tree(*latest, download.offer(), tag) && context_.destination->has(name))
+    if (latest == nullptr || !is_withdrawn(*latest, tag) || tree == context_.trees.end()) continue;
+    const Offer& own = tree->second.manifest == download.manifest()
+                           ? download.offer()
+                           : tree->second.manifest->offer();
+    if (own.names_hash() == download.offer().names_hash() &&
+        (tree->second.is_outdated ||
+         (own.public_key() != latest->public_key() && !is_same_tree(*latest, own, tag))) &&
+        context_.destination->has(name))
       return name;
   }
   return {};
