@@ -127,7 +127,7 @@ class RandomDeployments(FileCase):
         self.chance, self.fate = random.Random(SEED), random.Random(SEED)
         self.numbers = itertools.count()
         self.histories = Histories(self.work / "model")
-        self.withdrawn = {}  # the last version of each name that has none now
+        self.withdrawn = {}  # the version that each name had when it was last withdrawn
         self.steps, self.kills = [], 0
         self.whole = []  # the trees of "app" since it was last changed in place
         self.held = []  # open directories of "app", with their trees
@@ -276,6 +276,16 @@ class RandomDeployments(FileCase):
                 remove(part / path)
         return part
 
+    def revive(self, part):
+        """After a withdrawal, hosts become current only if a plain send has all the old paths."""
+        last = self.withdrawn[part.name]
+        remove(part)
+        shutil.copytree(last.tree, part, symlinks=True)
+        (part / "version").write_text(str(next(self.numbers)))
+        for host in self.hosts:
+            if host.mirror(part.name).version is not last:
+                host.delete(part.name)
+
     def choose_names(self, replaces):
         return self.chance.sample(NAMES[:2] if replaces else NAMES, self.chance.choice((1, 1, 2)))
 
@@ -285,8 +295,11 @@ class RandomDeployments(FileCase):
         excluded += ["/data"] * replaces
         sources = [self.edit(name) if replaces else self.part_of(self.edit(name)) for name in names]
         for source in sources:
+            if not replaces and source.name in self.withdrawn and not self.histories[source.name]:
+                self.revive(source)
+                excluded = []
+        for source in sources:
             self.histories.send(source, replaces, excluded)
-            self.withdrawn.pop(source.name, None)
         if "app" in names:
             self.expect_change_of_app()
         return [*sources, *["--replace"] * replaces, *exclude_flags(excluded)]
@@ -386,7 +399,8 @@ class RandomDeployments(FileCase):
         host.receiver = None
 
     def arrive(self, host):
-        outdated = [name for name, last in self.withdrawn.items() if host.mirror(name).version
+        outdated = [name for name, last in self.withdrawn.items()
+                    if not self.histories[name] and host.mirror(name).version
                     and entries(host.folder / name)["version"] != entries(last.tree)["version"]]
         if self.chance.random() < 0.5 and not outdated:
             self.finish(self.start("once", self.receive_command(host, "--until-current")), 0)
