@@ -51,7 +51,8 @@ std::vector<Offer> join_offers(OfferList& first, const OfferList& more) {
   std::vector<Offer> all(more.begin(), more.end());
   all.insert(all.end(), first.begin(), first.end());
   std::ranges::stable_sort(all, is_newer);
-  all.erase(std::ranges::unique(all, {}, &Offer::public_key).begin(), all.end());
+  const auto is_copy = [](const Offer& one, const Offer& next) { return !is_newer(one, next); };
+  all.erase(std::unique(all.begin(), all.end(), is_copy), all.end());
   first.Assign(all.begin(), all.end());
   return all;
 }

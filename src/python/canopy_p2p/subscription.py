@@ -115,7 +115,9 @@ class Subscription:
             raise StopIteration from None
 
     def __aiter__(self) -> AsyncIterator[Message]:
-        return _AsyncLoop(self) if self._node.is_client else self
+        if self._node.is_client:
+            return _AsyncLoop(self)
+        return self
 
     @with_caller
     async def __anext__(self, *, _caller: Caller = None, _in_loop: bool = False) -> Message:

@@ -47,7 +47,8 @@ def is_idle(receiver: Process) -> bool:
 
 def canopy_seconds(trial: Trial, flags: list[str]) -> Figures:
     receiver = trial.receivers[1]
-    roles = {"receiver": [receiver], "daemons": list(trial.run.daemons.values())}
+    roles: dict[str, list[Process]] = {"receiver": [receiver],
+                                       "daemons": list(trial.run.daemons.values())}
 
     def spent(role: str) -> float:
         return sum(each.cpu_ns() for each in roles[role]) / 1e9

@@ -151,7 +151,7 @@ void CatalogReplicas::adopt(const wire::GroupState& group, CatalogCopy copy) {
 
 // Afterwards, this peer has the better of the two copies, and with a push so has the other.
 void CatalogReplicas::sync_with(const PeerDescriptor& other, const wire::GroupState& group,
-                                Terms terms, const Synced& done) {
+                                const Terms& terms, const Synced& done) {
   if (open_calls_ == catalog_calls_max) return done(Certainty::doubtful);
   durable::Call call = durable::make_call(durable::Call::SYNC_CATALOG, group.name, terms.proof);
   durable::CatalogSync& sync = *call.mutable_catalog();

@@ -57,7 +57,7 @@ class CatalogReplicas {
                const std::function<void(const wire::GroupState*)>& done);
   void keep(const wire::GroupState& group, const wire::Multicast& message, bool is_checked);
   void adopt(const wire::GroupState& group, CatalogCopy copy);
-  void sync_with(const PeerDescriptor& other, const wire::GroupState& group, Terms terms,
+  void sync_with(const PeerDescriptor& other, const wire::GroupState& group, const Terms& terms,
                  const Synced& done);
   void sync_with_root(const wire::GroupState& group, const Terms& terms, const Synced& done);
   void sync_with_neighbors(const wire::GroupState& group, const Terms& terms, const Synced& done);
