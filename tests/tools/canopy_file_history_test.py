@@ -106,6 +106,9 @@ class Hotfixes(HistoryCase):
         self.assert_has("b", self.release | {"app/lib/x": "own"})
         self.catch_up("c")
         self.assert_has("c", self.release)
+        self.deploy({"app/lib/x": "sent after all"})
+        self.assertIn("new hosts may lack them", self.activate()["warnings"][0])
+        self.assert_has("b", self.release | {"app/lib/x": "own"})
 
     def test_a_hotfix_restores_a_directory_that_was_deleted(self):
         self.receiver(self.second, "b", *KEEPER)
@@ -318,6 +321,16 @@ class Recovery(HistoryCase):
         for version in "good", "bad":
             self.activate("--wait-exec")
             self.assert_has("b", {"app/v": version})
+
+    def test_a_second_attempt_brings_the_same_tree_as_the_first(self):
+        self.receiver(self.second, "b", *KEEPER, "--exec", "false")
+        self.deploy({"app/v": "1", "app/conf": "1"}, "--replace")
+        self.deploy({"app/v": "2"}, "--exclude", "conf")
+        self.deploy({"app/v": "3", "app/conf": "3"}, "--replace")
+        for into in "cd":
+            self.activate("--wait-exec", status=1)
+            self.catch_up(into)
+            self.assert_has(into, {"app/v": "2", "app/conf": "1"})
 
     def test_the_last_version_whose_command_succeeded_stays_kept(self):
         self.receiver(self.second, "b", *KEEPER, "--exec", IS_GOOD)

@@ -31,7 +31,10 @@ Rollback rollback_to(const std::vector<Offer>& versions, const NameTags& tags,
       return &each == version || (version->whole() && each.whole() && was_delivered(each) &&
                                   is_same_tree(each, *version, tag));
     });
-    rollback.trees[tag] = kept->order();
+    // A second attempt must not take the first for a version whose excludes it has to respect.
+    const Offer* installed = version_at(versions, tag);
+    const bool is_repeated = installed->back_to() == order && was_delivered(*installed);
+    rollback.trees[tag] = is_repeated ? installed->order() : kept->order();
   }
   if (rollback.trees.empty()) throw FileError("the group no longer lists that version");
   return rollback;

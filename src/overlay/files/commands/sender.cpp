@@ -63,11 +63,6 @@ void Sender::on_prepared(const Problem& problem) {
   if (!manifest_) {
     offer_ = preparation_->offer();
     manifest_ = preparation_->manifest();
-    const Listing& listing = manifest_->listing();
-    if (const auto left = std::ranges::find_if(listing.entries, &Entry::unchecked);
-        content_.version && left != listing.entries.end())
-      warnings_.push_back("files that a later send has excluded do not go back, such as '" +
-                          listing.path(left - listing.entries.begin()) + "'");
     if (given_up_) offer_.set_reissues(transfer_id(*given_up_));
     schedule_.emplace(*manifest_, content_.source != nullptr);
     creates_groups_ ? create_companions() : open_companions();

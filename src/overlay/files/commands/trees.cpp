@@ -162,9 +162,10 @@ void Trees::exclude(const std::vector<std::string>& patterns) {
   }
 }
 
-void Trees::undo(const Trees& installed, std::uint64_t order) {
+std::string Trees::undo(const Trees& installed, std::uint64_t order) {
   replaces_ = true;
   manifests_.insert(manifests_.end(), installed.manifests_.begin(), installed.manifests_.end());
+  std::string left_alone;
   std::uint64_t installed_order = 0;
   std::string excluded_end;  // the keys before it are in an excluded directory
   for (auto node = nodes_.begin(); node != nodes_.end();) {
@@ -191,11 +192,13 @@ void Trees::undo(const Trees& installed, std::uint64_t order) {
     const bool is_left = node->first < excluded_end && !is_undone;
     if (now != installed.nodes_.end() && now->second.listed.kind() == listed.kind() &&
         (!is_sent || (is_left && sent_order == listed.sent_order()))) {
+      if (left_alone.empty()) left_alone = node->first;
       node->second = now->second;
       (node++)->second.listed.set_unchecked(true);
       continue;
     }
     if (is_left || is_saved) {
+      if (left_alone.empty()) left_alone = node->first;
       node = nodes_.erase(node, end_of_subtree(node));
       continue;
     }
@@ -210,6 +213,8 @@ void Trees::undo(const Trees& installed, std::uint64_t order) {
     replacement.order = order;
     replaces_ &= replacement.excluded == replacements_.begin()->second.excluded;
   }
+  std::ranges::replace(left_alone, '\0', '/');
+  return left_alone;
 }
 
 void Trees::clear_directories() {

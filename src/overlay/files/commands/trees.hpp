@@ -18,8 +18,8 @@ class Trees {
   // Leaves the inherited entries that match to the hosts, and protects them from a later swap.
   void exclude(const std::vector<std::string>& patterns);
   // Prepares going back to these trees. Names that have ever been replaced are replaced as of
-  // `order`, and what the installed trees exclude is left alone.
-  void undo(const Trees& installed, std::uint64_t order);
+  // `order`, and what the installed trees exclude is left alone. Returns one such path, if any.
+  std::string undo(const Trees& installed, std::uint64_t order);
   // Leaves only the top-level directories.
   void clear_directories();
 

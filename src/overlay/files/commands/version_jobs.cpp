@@ -60,7 +60,7 @@ void Activation::look_up() {
   installed_.emplace(env_, versions, latest, keeper_patience);
 }
 
-Content Activation::content() const {
+Content Activation::content() {
   if (version_->problem()) throw FileError(version_->problem().text);
   const std::string id = transfer_id(rollback_.version);
   if (version_->newest() == nullptr || is_newer(rollback_.version, *version_->newest()))
@@ -69,7 +69,7 @@ Content Activation::content() const {
   const bool is_fragment =
       version_->unknown_files() >= std::max<std::uint64_t>(2 * trees.files(), 1);
   // If no receiver has the latest version, there is nothing of it to undo.
-  trees.undo(installed_->trees(), next_order_);
+  left_alone_ = trees.undo(installed_->trees(), next_order_);
   if (is_fragment && trees.has_replacement())
     throw FileError("version " + id +
                     " only added to a larger one, which no running receiver keeps");
@@ -83,7 +83,11 @@ void Activation::stop(const Problem& reason) {
 }
 
 std::vector<FileTransfer> Activation::transfers() const {
-  return sender_ ? sender_->transfers() : std::vector{with_outcome({}, outcome_)};
+  auto all = sender_ ? sender_->transfers() : std::vector{with_outcome({}, outcome_)};
+  if (!left_alone_.empty())
+    all.front().warnings.push_back("excluded files such as '" + left_alone_ +
+                                   "' are left to each host, and new hosts may lack them");
+  return all;
 }
 
 Withdrawal::Withdrawal(Env& env, WithdrawFilesOptions options)

@@ -20,12 +20,13 @@ class Activation final : public Job {
 
  private:
   void look_up();
-  Content content() const;
+  Content content();
 
   Env& env_;
   const ActivateFilesOptions options_;
   std::optional<CatalogQuery> named_;
   Rollback rollback_;
+  std::string left_alone_;
   std::uint64_t next_order_ = 0;
   std::optional<TreeQuery> version_;
   std::optional<TreeQuery> installed_;
