@@ -195,11 +195,13 @@ TEST(Distribution, AFullListNamesWhatItDropsAndWarnsOnlyTheReceiversThatMissIt) 
 
 TEST(Distribution, AnInterruptedSenderSaysWhetherHostsWillSwitch) {
   std::set<bool> outcomes;
-  for (Duration time = 0ms; time < 2s; time += 20ms) {
+  for (Duration time = 0ms; time < 20s; time += 40ms) {
     Fleet fleet(2);
     fleet.one_way = 50ms;
     fleet.finish(fleet.send({{"data", "old"}}));
-    const auto& sender = fleet.send({{"data", "new"}});
+    fleet.loss = 0.3;
+    const std::string data = noise(fleet.random, 30'000);
+    const auto& sender = fleet.send({{"data", data}});
     fleet.run_for(time);
     if (sender.outcome) break;
     sender.job->stop({errc::cancelled, "interrupted"});
@@ -207,7 +209,7 @@ TEST(Distribution, AnInterruptedSenderSaysWhetherHostsWillSwitch) {
     outcomes.insert(stands);
     fleet.start(2);
     fleet.run_for(30s);
-    EXPECT_TRUE(fleet.converge({{"data", stands ? "new" : "old"}})) << time.count();
+    EXPECT_TRUE(fleet.converge({{"data", stands ? data : "old"}})) << time.count();
   }
   EXPECT_EQ(outcomes.size(), 2U);
 }

@@ -219,6 +219,12 @@ bool Schedule::has_served_one() const {
   });
 }
 
+bool Schedule::has_whole_copy() const {
+  return std::ranges::any_of(followers_, [this](const auto& each) {
+    return each.second.report.checked_all() && each.second.report.bytes() == listing_.bytes;
+  });
+}
+
 bool Schedule::has_old_receivers() const {
   return std::ranges::any_of(followers_,
                              [](auto& each) { return !each.second.report.knows_inherited(); });

@@ -186,6 +186,7 @@ bool Sender::on_report(const Buffer& payload, const Respond& respond) {
   if (phase_ == Phase::closing && state != TransferState::complete) return false;
   auto guidance = schedule_->on_report(*report, env_.now());
   if (!guidance) return false;
+  seal_if_due();
   if (report->losses().count() != 0 && (options_.replace || offer_.back_to() != 0))
     offer_.set_displaced(true);
   if (state == TransferState::complete && offer_.stage() == Offer::SEALED)
@@ -277,7 +278,7 @@ void Sender::advance() {
   if (phase_ == Phase::sending) stream_some();
   if (schedule_->wanted_bytes() <= hash_lead_bytes) preparation_->hash_some();
   if (phase_ != Phase::sending) return;
-  if (!sealing_ && manifest_->complete() && schedule_->has_served_one()) seal();
+  if (!sealing_ && manifest_->complete() && schedule_->has_served_one()) confirm_source();
 }
 
 bool Sender::has_gathered() const {
@@ -384,7 +385,14 @@ void Sender::publish(const Parcel& outline, const Buffer& message) {
                }));
 }
 
-void Sender::seal() {
+// A sealed transfer stands, so the hosts must be able to finish it without this sender.
+void Sender::seal_if_due() {
+  if (!is_confirmed_ || offer_.stage() != Offer::SENDING || !schedule_->has_whole_copy()) return;
+  offer_.set_content_hash(manifest_->content_hash());
+  set_stage(Offer::SEALED);
+}
+
+void Sender::confirm_source() {
   sealing_ = true;
   const auto tree_tags = std::make_shared<std::string>();
   env_.offload(
@@ -395,8 +403,10 @@ void Sender::seal() {
       lifetime_.guard([this, tree_tags](const Problem& problem) {
         if (problem || phase_ == Phase::closing) return stop(problem);
         offer_.set_tree_tags(*tree_tags);
-        offer_.set_content_hash(manifest_->content_hash());
-        set_stage(Offer::SEALED);
+        is_confirmed_ = true;
+        seal_if_due();
+        // Receivers store the tags, and may learn of the seal from their guidance first.
+        if (offer_.stage() == Offer::SENDING) announce();
       }));
 }
 

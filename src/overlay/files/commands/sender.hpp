@@ -51,7 +51,8 @@ class Sender final : public Job {
   void reissue(Content content);
   void stream_some();
   void publish(const Parcel& outline, const Buffer& message);
-  void seal();
+  void confirm_source();
+  void seal_if_due();
   void finish_if_settled();
 
   Env& env_;
@@ -74,6 +75,7 @@ class Sender final : public Job {
   Problem result_;
   bool awake_ = false;
   bool sealing_ = false;
+  bool is_confirmed_ = false;
   bool creates_groups_ = false;
   std::size_t unanswered_ = 0;            // announcements, creations and deletions
   std::optional<std::uint64_t> members_;  // peers with a receiver
