@@ -12,11 +12,12 @@ canopy_library(pastry FOLDERS overlay/pastry overlay/pastry/* DEPENDS wire)
 canopy_library(scribe FOLDERS overlay/scribe overlay/scribe/* overlay/interest overlay/interest/*
   overlay/channel overlay/delivery overlay/calls overlay/durable overlay/peer overlay/peer/*
   DEPENDS pastry)
-canopy_library(links FOLDERS overlay/links overlay/links/* DEPENDS io wire)
-canopy_library(files FOLDERS overlay/files overlay/files/* DEPENDS io wire)
-canopy_library(connection FOLDERS overlay/client/connection DEPENDS links)
-canopy_library(client FOLDERS overlay/client DEPENDS scribe connection)
-canopy_library(node FOLDERS overlay/node overlay/node/* DEPENDS client files)
+canopy_library(links FOLDERS node/links node/links/* DEPENDS io wire)
+canopy_library(files FOLDERS files files/* DEPENDS io wire)
+canopy_library(connection FOLDERS node/client/connection DEPENDS links)
+canopy_library(client FOLDERS node/client DEPENDS scribe connection)
+canopy_library(node FOLDERS node node/disk node/bootstrap node/diagnostics node/convert
+  DEPENDS client files)
 
 canopy_library(clients FOLDERS clients/options clients/session clients/control DEPENDS node)
 canopy_library(daemon FOLDERS daemon DEPENDS clients)
@@ -33,14 +34,14 @@ target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/actions.cpp
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
   clients/options/call_options.cpp clients/options/option_reader.cpp
   clients/session/rights.cpp clients/session/transfer_json.cpp overlay/interest/syntax.cpp
-  overlay/node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  node/convert/replay_text.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Beast compiles slowly.
-set_source_files_properties(overlay/client/connection/tunnel.cpp
+set_source_files_properties(node/client/connection/tunnel.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # Programs that send no files need not link their code.
-set_source_files_properties(overlay/node/file_jobs.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(node/file_jobs.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # For programs that embed Canopy with pub-sub alone.
 add_library(canopy::node ALIAS canopy_node)

@@ -1,6 +1,6 @@
 #include "c_api/held_jobs.hpp"
 
-#include "overlay/client/publisher.hpp"
+#include "node/client/publisher.hpp"
 #include "overlay/interest/index.hpp"
 
 namespace canopy::c_api {

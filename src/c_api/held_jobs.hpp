@@ -5,7 +5,7 @@
 #include <span>
 
 #include "c_api/events.hpp"
-#include "overlay/client/feed_queue.hpp"
+#include "node/client/feed_queue.hpp"
 
 namespace canopy::c_api {
 

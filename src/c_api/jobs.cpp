@@ -8,7 +8,7 @@
 #include "c_api/node_state.hpp"
 #include "c_api/options.hpp"
 #include "clients/session/transfer_json.hpp"
-#include "overlay/files/pacer.hpp"
+#include "files/pacer.hpp"
 
 namespace canopy::c_api {
 namespace {

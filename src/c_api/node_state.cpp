@@ -2,7 +2,7 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 
 namespace canopy::c_api {
 namespace {

@@ -11,8 +11,8 @@
 #include "daemon/daemon_settings.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
-#include "overlay/node/bootstrap/advertise.hpp"
-#include "overlay/node/overlay_config.hpp"
+#include "node/bootstrap/advertise.hpp"
+#include "node/overlay_config.hpp"
 
 namespace canopy::c_api {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "overlay/node/convert/access_text.hpp"
+#include "node/convert/access_text.hpp"
 
 namespace canopy::c_api {
 namespace {

@@ -11,9 +11,9 @@
 #include "daemon/daemon_log.hpp"
 #include "io/durable_file.hpp"
 #include "io/tcp_listener.hpp"
-#include "overlay/node/disk/data_directory.hpp"
-#include "overlay/node/overlay_config.hpp"
-#include "overlay/node/peer_tls.hpp"
+#include "node/disk/data_directory.hpp"
+#include "node/overlay_config.hpp"
+#include "node/peer_tls.hpp"
 
 namespace canopy::node {
 namespace {

@@ -32,7 +32,7 @@
 #include "io/file_limit.hpp"
 #include "io/listen_error.hpp"
 #include "io/log.hpp"
-#include "overlay/node/diagnostics/counter_watch.hpp"
+#include "node/diagnostics/counter_watch.hpp"
 
 namespace canopy::node {
 namespace {

@@ -10,9 +10,9 @@
 #include "base/text.hpp"
 #include "base/uuid.hpp"
 #include "clients/control/control_path.hpp"
-#include "overlay/links/local_access.hpp"
-#include "overlay/node/convert/access_text.hpp"
-#include "overlay/node/overlay_config.hpp"
+#include "node/convert/access_text.hpp"
+#include "node/links/local_access.hpp"
+#include "node/overlay_config.hpp"
 
 namespace canopy::node {
 namespace {

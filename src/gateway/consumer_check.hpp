@@ -5,7 +5,7 @@
 #include <tuple>
 
 #include "gateway/log_usage.hpp"
-#include "overlay/node/diagnostics/gateway_facts.hpp"
+#include "node/diagnostics/gateway_facts.hpp"
 
 namespace canopy::node {
 

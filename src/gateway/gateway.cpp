@@ -6,7 +6,7 @@
 #include "gateway/gateway_core.hpp"
 #include "io/operation.hpp"
 #include "io/signal_guard.hpp"
-#include "overlay/node/node_core.hpp"
+#include "node/node_core.hpp"
 
 namespace canopy {
 namespace {

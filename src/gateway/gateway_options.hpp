@@ -9,7 +9,7 @@
 #include "gateway/aws/credentials.hpp"
 #include "gateway/aws/front.hpp"
 #include "gateway/aws/http_server.hpp"
-#include "overlay/node/diagnostics/shared_settings.hpp"
+#include "node/diagnostics/shared_settings.hpp"
 #include "storage/queue/api/limits.hpp"
 
 namespace canopy::node {

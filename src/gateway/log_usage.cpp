@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "node/convert/replay_text.hpp"
 #include "overlay/durable/inventory.hpp"
-#include "overlay/node/convert/replay_text.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/scribe/common/access.hpp"
 

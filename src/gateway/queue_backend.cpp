@@ -5,7 +5,7 @@
 #include "gateway/gateway_options.hpp"
 #include "gateway/storage_settings.hpp"
 #include "io/entropy.hpp"
-#include "overlay/node/node_core.hpp"
+#include "node/node_core.hpp"
 #include "storage/partition/blocking_call.hpp"
 #include "storage/queue/format/partition_ops.hpp"
 

@@ -7,7 +7,7 @@
 #include "base/text/excerpt.hpp"
 #include "io/clock.hpp"
 #include "io/log.hpp"
-#include "overlay/node/diagnostics/gateway_assessment.hpp"
+#include "node/diagnostics/gateway_assessment.hpp"
 
 namespace canopy::node {
 namespace {

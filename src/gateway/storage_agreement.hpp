@@ -12,7 +12,7 @@
 #include <canopy/detail/node_ref.hpp>
 
 #include "base/time.hpp"
-#include "overlay/node/diagnostics/gateway_facts.hpp"
+#include "node/diagnostics/gateway_facts.hpp"
 
 namespace canopy::node {
 

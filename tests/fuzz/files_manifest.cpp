@@ -1,6 +1,6 @@
 // The listing in a transfer's manifest, and the announcement that precedes it.
-#include "../overlay/files/listing_invariants.hpp"
-#include "overlay/files/catalog.hpp"
+#include "../files/listing_invariants.hpp"
+#include "files/catalog.hpp"
 
 using namespace canopy::files;
 

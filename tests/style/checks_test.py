@@ -58,7 +58,7 @@ class LayersTest(CheckTest):
 
     def test_keeps_the_overlay_and_the_storage_apart(self):
         self.plant("src/storage/queue/queue.cpp", '#include "overlay/wire/frame.hpp"\n')
-        self.plant("src/overlay/node/node.cpp", '#include "storage/store/log.hpp"\n')
+        self.plant("src/node/node.cpp", '#include "storage/store/log.hpp"\n')
         self.assert_caught("check-layers", "queue.cpp:1:", "node.cpp:1:")
 
     def test_catches_a_crowded_folder(self):
@@ -67,25 +67,25 @@ class LayersTest(CheckTest):
         self.assert_caught("check-layers", "src/base:1: 61 files")
 
     def test_catches_the_network_in_the_simulator(self):
-        self.plant("src/sim/world.hpp", HEADER + '#include "overlay/links/link.hpp"\n')
-        self.assert_caught("check-layers", "src/sim/world.hpp:4:", "overlay/links/link.hpp")
+        self.plant("src/sim/world.hpp", HEADER + '#include "node/links/link.hpp"\n')
+        self.assert_caught("check-layers", "src/sim/world.hpp:4:", "node/links/link.hpp")
 
     def test_catches_a_test_that_reaches_below_its_layer(self):
-        self.plant("tests/overlay/pastry/node_test.cpp", '#include "overlay/node/node.hpp"\n')
+        self.plant("tests/overlay/pastry/node_test.cpp", '#include "node/node.hpp"\n')
         self.assert_caught("check-layers", "tests/overlay/pastry/node_test.cpp:1:")
 
     def test_catches_protobuf_outside_wire(self):
         self.plant("src/overlay/wire/codec.cpp", '#include "overlay.pb.h"\n')
         self.assert_clean("check-layers")
-        self.plant("src/overlay/links/link.cpp", '#include "overlay.pb.h"\n')
-        self.assert_caught("check-layers", "src/overlay/links/link.cpp:1:", "Protobuf")
+        self.plant("src/node/links/link.cpp", '#include "overlay.pb.h"\n')
+        self.assert_caught("check-layers", "src/node/links/link.cpp:1:", "Protobuf")
 
     def test_catches_an_internal_include_in_a_public_header(self):
         self.plant("include/canopy/node.hpp", HEADER + '#include "base/id.hpp"\n')
         self.assert_caught("check-layers", "include/canopy/node.hpp:4:")
 
     def test_catches_a_public_header_below_the_node(self):
-        self.plant("src/overlay/node/node.cpp", "#include <canopy/node.hpp>\n")
+        self.plant("src/node/node.cpp", "#include <canopy/node.hpp>\n")
         self.plant("src/overlay/pastry/node.cpp", "#include <canopy/error.hpp>\n")
         self.assert_clean("check-layers")
         self.plant("src/overlay/scribe/world.cpp", "#include <canopy/node.hpp>\n")
@@ -196,7 +196,7 @@ class StyleTest(CheckTest):
         self.assert_catches_line("#include <format>", "g++ 12")
         self.assert_catches_line("assert(x);", "CANOPY_ASSERT")
         self.assert_catches_line("#if 0", "delete it")
-        self.assert_catches_line('spdlog::warn("x");', "io/log.hpp", "src/overlay/node/node.cpp")
+        self.assert_catches_line('spdlog::warn("x");', "io/log.hpp", "src/node/node.cpp")
 
     def test_catches_the_world_in_sans_io_layers(self):
         self.assert_catches_line("auto t = std::chrono::steady_clock::now();", "reads a clock")
@@ -223,9 +223,9 @@ class StyleTest(CheckTest):
         self.assert_accepts_line("auto n = 1'000; auto& r = env.random();")
 
     def test_accepts_clocks_and_threads_where_they_belong(self):
-        self.plant("tests/overlay/links/link_test.cpp", "int tested;\n")
+        self.plant("tests/node/links/link_test.cpp", "int tested;\n")
         self.assert_accepts_line("std::thread t(std::chrono::steady_clock::now());",
-                                 "src/overlay/links/link.cpp")
+                                 "src/node/links/link.cpp")
 
     def test_catches_strangers_in_the_tree(self):
         self.plant("notes.txt", "x\n")

@@ -15,7 +15,7 @@
 #include <canopy/access.hpp>
 #include <canopy/error.hpp>
 
-#include "overlay/node/convert/access_text.hpp"
+#include "node/convert/access_text.hpp"
 #include "system/lib/cluster.hpp"
 #include "system/lib/figures.hpp"
 #include "system/lib/told.hpp"

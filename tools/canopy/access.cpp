@@ -14,7 +14,7 @@
 #include "canopy/values.hpp"
 #include "clients/control/control_values.hpp"
 #include "clients/session/rights.hpp"
-#include "overlay/node/convert/access_text.hpp"
+#include "node/convert/access_text.hpp"
 #include "overlay/peer/common/values.hpp"
 
 namespace canopy::tools {

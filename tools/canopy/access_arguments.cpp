@@ -5,7 +5,7 @@
 #include "base/list_text.hpp"
 #include "canopy/failure.hpp"
 #include "canopy/output.hpp"
-#include "overlay/node/convert/access_text.hpp"
+#include "node/convert/access_text.hpp"
 
 namespace canopy::tools {
 

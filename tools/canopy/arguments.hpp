@@ -19,7 +19,7 @@
 #include "canopy/queues/queue_arguments.hpp"
 #include "canopy/queues/topic_arguments.hpp"
 #include "canopy/request_arguments.hpp"
-#include "overlay/client/connection/server_address.hpp"
+#include "node/client/connection/server_address.hpp"
 #include "overlay/wire/content.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 

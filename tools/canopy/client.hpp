@@ -18,7 +18,7 @@
 #include <canopy/error.hpp>
 
 #include "canopy/failure.hpp"
-#include "overlay/client/connection/connection.hpp"
+#include "node/client/connection/connection.hpp"
 
 namespace canopy::tools {
 

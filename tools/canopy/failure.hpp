@@ -1,7 +1,7 @@
 // A Failure ends the program with status 1, and a UsageError with status 2.
 #pragma once
 
-#include "overlay/client/connection/failure.hpp"
+#include "node/client/connection/failure.hpp"
 
 namespace canopy::tools {
 

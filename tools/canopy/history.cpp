@@ -5,7 +5,7 @@
 #include "canopy/durable/retention.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
-#include "overlay/node/convert/replay_text.hpp"
+#include "node/convert/replay_text.hpp"
 
 template <>
 struct canopy::control::AnswerField<canopy::control::History> {

@@ -22,7 +22,7 @@
 #include "canopy/publisher/resumed_import.hpp"
 #include "common/progress_bar.hpp"
 #include "io/clock.hpp"
-#include "overlay/client/connection/publish_pipeline.hpp"
+#include "node/client/connection/publish_pipeline.hpp"
 #include "overlay/durable/calls.hpp"
 
 namespace canopy::tools {

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "canopy/client.hpp"
-#include "overlay/client/connection/reconnecting.hpp"
+#include "node/client/connection/reconnecting.hpp"
 
 namespace canopy::tools {
 

@@ -9,7 +9,7 @@ import sys
 LAYERS = ["base", "io", "io/http",
           "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/interest",
           "overlay/channel", "overlay/delivery", "overlay/calls", "overlay/durable", "overlay/peer",
-          "overlay/links", "overlay/files", "overlay/files/host", "overlay/client", "overlay/node",
+          "files", "files/host", "node/links", "node/client", "node",
           "storage/store", "storage/queue", "storage/topic", "storage/placement",
           "storage/postgres", "storage/partition", "storage/dispatch",
           "gateway/aws", "gateway/cluster", "gateway/bridges", "gateway/topics", "gateway/durable",
@@ -20,7 +20,7 @@ PARTS = list(dict.fromkeys(layer.split("/")[0] for layer in LAYERS))
 # The subfolders of a layer, in order: each may include only those before it. The files directly in
 # the layer's folder come last, unless "" marks their place.
 SUBFOLDERS = {
-    "overlay/files": ["", "commands"],
+    "files": ["", "commands"],
     "base": ["", "text", "codec", "options"],
     "overlay/pastry": ["state"],
     "overlay/scribe": ["common", "state", "recovery", "flow", "plan", "members", "tree", "order",
@@ -30,9 +30,9 @@ SUBFOLDERS = {
     "clients/web": ["transport", "access", "pubsub", "metrics", "routes"],
     "overlay/peer": ["common", "catalogs", "subscriptions"],
     "overlay/interest": ["directory"],
-    "overlay/client": ["connection"],
-    "overlay/links": ["tls"],
-    "overlay/node": ["disk", "bootstrap", "diagnostics", "convert"],
+    "node/client": ["connection"],
+    "node/links": ["tls"],
+    "node": ["disk", "bootstrap", "diagnostics", "convert"],
     "sim": ["topology", "engine", "model", "check", "cluster", "scenario", "fuzz", "experiments",
             "failures"],
 }
@@ -41,7 +41,7 @@ SUBFOLDERS = {
 SANS_IO = ["base", "overlay/wire", "overlay/pastry", "overlay/scribe", "overlay/interest",
            "overlay/channel", "overlay/delivery", "overlay/calls", "overlay/durable",
            "overlay/peer", "storage/queue", "storage/topic", "storage/placement",
-           "gateway/durable", "sim", "overlay/files"]
+           "gateway/durable", "sim", "files"]
 
 CPP_FOLDERS = ["docs/examples/embedding", "include", "src", "tests", "tools"]
 TEXT_FOLDERS = CPP_FOLDERS + ["proto", "scripts", ".ci"]

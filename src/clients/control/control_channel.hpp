@@ -2,7 +2,7 @@
 // The functions have the contracts of net::FrameChannel. One thread.
 #pragma once
 
-#include "overlay/links/frame_channel.hpp"
+#include "node/links/frame_channel.hpp"
 
 namespace canopy::node {
 

@@ -25,7 +25,7 @@
 #include "clients/session/hub.hpp"
 #include "clients/session/tokens.hpp"
 #include "io/log_limit.hpp"
-#include "overlay/links/local_socket.hpp"
+#include "node/links/local_socket.hpp"
 
 namespace canopy::node {
 

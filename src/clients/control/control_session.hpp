@@ -18,7 +18,7 @@
 #include "clients/control/control_outbox.hpp"
 #include "clients/control/control_server.hpp"
 #include "clients/control/control_subscriptions.hpp"
-#include "overlay/node/publish_handlers.hpp"
+#include "node/publish_handlers.hpp"
 #include "overlay/wire/control_codec.hpp"
 
 namespace canopy::node {

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/for_each_name.hpp"
-#include "overlay/node/convert/access_text.hpp"
+#include "node/convert/access_text.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/wire/control_requests.hpp"

@@ -6,8 +6,8 @@
 
 #include "base/options/option_value.hpp"
 #include "io/http/tls_context.hpp"
-#include "overlay/links/tls/x509.hpp"
-#include "overlay/node/bootstrap/advertise.hpp"
+#include "node/bootstrap/advertise.hpp"
+#include "node/links/tls/x509.hpp"
 
 namespace canopy::clients::nats {
 namespace {

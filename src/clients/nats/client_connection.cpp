@@ -9,7 +9,7 @@
 #include "base/text/excerpt.hpp"
 #include "clients/nats/expectations.hpp"
 #include "io/log.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 
 namespace canopy::clients::nats {
 namespace {

@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "overlay/node/shared_index.hpp"
+#include "node/shared_index.hpp"
 
 namespace canopy::clients::nats {
 

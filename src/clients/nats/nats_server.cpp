@@ -7,7 +7,7 @@
 #include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
-#include "overlay/node/bootstrap/advertise.hpp"
+#include "node/bootstrap/advertise.hpp"
 
 namespace canopy::clients::nats {
 namespace {

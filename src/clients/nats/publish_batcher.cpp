@@ -4,7 +4,7 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 #include "overlay/peer/operation_context.hpp"
 #include "overlay/wire/named_batch.hpp"
 

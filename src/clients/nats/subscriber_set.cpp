@@ -6,7 +6,7 @@
 #include "base/text/excerpt.hpp"
 #include "clients/nats/parser.hpp"
 #include "io/log.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/arrival_order.hpp"
 #include "overlay/wire/named_batch.hpp"

@@ -9,7 +9,7 @@
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/options/option_reader.hpp"
-#include "overlay/node/convert/replay_text.hpp"
+#include "node/convert/replay_text.hpp"
 #include "overlay/peer/subscriptions/join_kind.hpp"
 #include "overlay/wire/log_labels.hpp"
 

@@ -1,6 +1,6 @@
 #include "clients/session/cluster_verbs.hpp"
 
-#include "overlay/node/convert/replay_text.hpp"
+#include "node/convert/replay_text.hpp"
 #include "overlay/peer/common/values.hpp"
 
 namespace canopy::clients {

@@ -8,7 +8,7 @@
 
 #include "clients/session/feed_merger.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 #include "overlay/peer/subscriptions/head_starts.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 

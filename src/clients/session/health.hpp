@@ -4,7 +4,7 @@
 #include <boost/json/object.hpp>
 
 #include "clients/session/hub.hpp"
-#include "overlay/node/health_queries.hpp"
+#include "node/health_queries.hpp"
 
 namespace canopy::clients {
 

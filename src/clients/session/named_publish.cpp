@@ -6,7 +6,7 @@
 
 #include "base/text.hpp"
 #include "clients/session/session.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 #include "overlay/wire/named_batch.hpp"
 
 namespace canopy::clients {

@@ -4,7 +4,7 @@
 #include "clients/session/route_text.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 
 namespace canopy::clients {
 namespace {

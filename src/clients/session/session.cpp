@@ -12,7 +12,7 @@
 #include "clients/session/feed_merger.hpp"
 #include "clients/session/verbs.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/publish_intake.hpp"
+#include "node/publish_intake.hpp"
 
 namespace canopy::clients {
 

@@ -15,7 +15,7 @@
 #include "clients/session/fields.hpp"
 #include "clients/session/hub.hpp"
 #include "clients/session/permissions.hpp"
-#include "overlay/node/publish_handlers.hpp"
+#include "node/publish_handlers.hpp"
 #include "overlay/peer/subscriptions/client_progress.hpp"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/log_labels.hpp"

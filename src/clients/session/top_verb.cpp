@@ -6,8 +6,8 @@
 
 #include "base/text.hpp"
 #include "clients/session/cluster_verbs.hpp"
-#include "overlay/node/health_queries.hpp"
-#include "overlay/node/traffic.hpp"
+#include "node/health_queries.hpp"
+#include "node/traffic.hpp"
 
 namespace canopy::clients {
 namespace {

@@ -12,7 +12,7 @@
 #include "clients/session/cluster_verbs.hpp"
 #include "clients/session/field_options.hpp"
 #include "clients/session/id_text.hpp"
-#include "overlay/node/convert/replay_text.hpp"
+#include "node/convert/replay_text.hpp"
 
 namespace canopy::clients {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/options/option_value.hpp"
 #include "io/http/tls_context.hpp"
-#include "overlay/node/bootstrap/advertise.hpp"
+#include "node/bootstrap/advertise.hpp"
 
 namespace canopy::node {
 

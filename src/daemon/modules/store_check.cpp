@@ -14,8 +14,8 @@
 #include "base/text/excerpt.hpp"
 #include "clients/control/backup_files.hpp"
 #include "io/clock.hpp"
-#include "overlay/node/disk/data_directory.hpp"
-#include "overlay/node/disk/group_files.hpp"
+#include "node/disk/data_directory.hpp"
+#include "node/disk/group_files.hpp"
 #include "storage/store/check.hpp"
 #include "storage/store/recovery.hpp"
 

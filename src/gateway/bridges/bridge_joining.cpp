@@ -5,7 +5,7 @@
 #include "base/error_cause.hpp"
 #include "base/text_reader.hpp"
 #include "gateway/bridges/bridge.hpp"
-#include "overlay/node/bridge_announcement.hpp"
+#include "node/bridge_announcement.hpp"
 
 namespace canopy::detail {
 

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/text.hpp"
-#include "overlay/node/convert/access_text.hpp"
+#include "node/convert/access_text.hpp"
 
 namespace canopy::node {
 

@@ -1,6 +1,6 @@
 #include "gateway/bridges/local_publishes.hpp"
 
-#include "overlay/node/node_core.hpp"
+#include "node/node_core.hpp"
 
 namespace canopy::detail {
 

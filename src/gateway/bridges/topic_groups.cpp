@@ -6,7 +6,7 @@
 
 #include "base/error_cause.hpp"
 #include "io/entropy.hpp"
-#include "overlay/node/diagnostics/missing_groups_query.hpp"
+#include "node/diagnostics/missing_groups_query.hpp"
 #include "storage/queue/api/bridged_message.hpp"
 
 namespace canopy::node {

@@ -8,7 +8,7 @@
 #include "gateway/cluster/storage_commands.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
-#include "overlay/node/node_core.hpp"
+#include "node/node_core.hpp"
 #include "storage/dispatch/courier.hpp"
 #include "storage/dispatch/definition_copies.hpp"
 #include "storage/dispatch/postgres_catalogue_store.hpp"

@@ -9,7 +9,7 @@
 
 #include <canopy/gateway.hpp>
 
-#include "overlay/node/diagnostics/gateway_facts.hpp"
+#include "node/diagnostics/gateway_facts.hpp"
 #include "storage/partition/service.hpp"
 #include "storage/queue/api/limits.hpp"
 #include "storage/queue/format/format_version.hpp"

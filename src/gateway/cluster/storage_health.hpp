@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "overlay/node/diagnostics/gateway_facts.hpp"
+#include "node/diagnostics/gateway_facts.hpp"
 #include "storage/dispatch/pool_set.hpp"
 
 namespace canopy::routing {

@@ -1,4 +1,4 @@
-#include "overlay/node/disk/group_files.hpp"
+#include "node/disk/group_files.hpp"
 
 #include <chrono>
 #include <filesystem>

@@ -14,7 +14,7 @@
 #include <canopy/access.hpp>
 #include <canopy/error.hpp>
 
-#include "overlay/node/node_core.hpp"
+#include "node/node_core.hpp"
 #include "storage/store/scratch_directory.hpp"
 
 namespace canopy::detail {

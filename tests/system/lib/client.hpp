@@ -12,7 +12,7 @@
 
 #include <boost/asio/io_context.hpp>
 
-#include "overlay/links/local_socket.hpp"
+#include "node/links/local_socket.hpp"
 #include "overlay/wire/control_codec.hpp"
 #include "support/control_requests.hpp"
 

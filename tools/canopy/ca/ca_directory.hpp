@@ -11,7 +11,7 @@
 #include <dirent.h>
 
 #include "canopy/ca/bundle.hpp"
-#include "overlay/links/tls/certificate_authority.hpp"
+#include "node/links/tls/certificate_authority.hpp"
 
 namespace canopy::tools {
 

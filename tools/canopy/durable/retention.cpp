@@ -4,7 +4,7 @@
 #include "base/options/option_value.hpp"
 #include "canopy/output.hpp"
 #include "canopy/values.hpp"
-#include "overlay/node/convert/replay_text.hpp"
+#include "node/convert/replay_text.hpp"
 
 namespace canopy::tools {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/text.hpp"
 #include "common/escaped.hpp"
 #include "common/large_buffers.hpp"
-#include "overlay/files/catalog.hpp"
+#include "files/catalog.hpp"
 
 namespace canopy::tools {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "canopy/commands.hpp"
 #include "canopy/stop_signals.hpp"
-#include "overlay/files/host/loop_env.hpp"
+#include "files/host/loop_env.hpp"
 
 namespace canopy::tools {
 

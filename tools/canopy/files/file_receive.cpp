@@ -9,8 +9,8 @@
 #include "canopy/values.hpp"
 #include "common/progress_bar.hpp"
 #include "common/whole_number.hpp"
-#include "overlay/files/host/disk.hpp"
-#include "overlay/files/receiver.hpp"
+#include "files/host/disk.hpp"
+#include "files/receiver.hpp"
 
 namespace canopy::tools {
 namespace {

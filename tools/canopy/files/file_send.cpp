@@ -5,9 +5,9 @@
 #include "canopy/values.hpp"
 #include "common/progress_bar.hpp"
 #include "common/whole_number.hpp"
-#include "overlay/files/commands/dry_run.hpp"
-#include "overlay/files/commands/version_jobs.hpp"
-#include "overlay/files/host/disk.hpp"
+#include "files/commands/dry_run.hpp"
+#include "files/commands/version_jobs.hpp"
+#include "files/host/disk.hpp"
 
 namespace canopy::tools {
 namespace {

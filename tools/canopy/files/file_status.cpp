@@ -7,7 +7,7 @@
 #include "canopy/values.hpp"
 #include "common/progress_bar.hpp"
 #include "common/whole_number.hpp"
-#include "overlay/files/commands/status_query.hpp"
+#include "files/commands/status_query.hpp"
 
 namespace canopy::tools {
 namespace {

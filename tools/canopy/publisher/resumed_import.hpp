@@ -3,7 +3,7 @@
 #pragma once
 
 #include "canopy/commands.hpp"
-#include "overlay/client/connection/publish_backlog.hpp"
+#include "node/client/connection/publish_backlog.hpp"
 
 namespace canopy::tools {
 

@@ -14,7 +14,7 @@
 #include "canopy/publisher/line_tally.hpp"
 #include "canopy/queues/queue_commands.hpp"
 #include "io/clock.hpp"
-#include "overlay/client/connection/request_window.hpp"
+#include "node/client/connection/request_window.hpp"
 
 namespace canopy::tools {
 

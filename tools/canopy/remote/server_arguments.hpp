@@ -5,7 +5,7 @@
 #include <string>
 
 #include "common/cli.hpp"
-#include "overlay/client/connection/server_address.hpp"
+#include "node/client/connection/server_address.hpp"
 
 namespace canopy::tools {
 

@@ -8,7 +8,7 @@
 #include "canopy/client.hpp"
 #include "canopy/reconnector.hpp"
 #include "canopy/subscriber/subscriber_output.hpp"
-#include "overlay/client/connection/commit_tracker.hpp"
+#include "node/client/connection/commit_tracker.hpp"
 
 namespace canopy::tools {
 

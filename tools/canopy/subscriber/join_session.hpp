@@ -8,7 +8,7 @@
 #include "canopy/subscriber/join_printer.hpp"
 #include "canopy/subscriber/join_state.hpp"
 #include "canopy/subscriber/work_ledger.hpp"
-#include "overlay/client/connection/resume_point.hpp"
+#include "node/client/connection/resume_point.hpp"
 
 namespace canopy::tools {
 

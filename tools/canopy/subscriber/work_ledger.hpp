@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "canopy/subscriber/subscriber_output.hpp"
-#include "overlay/client/connection/work_account.hpp"
+#include "node/client/connection/work_account.hpp"
 
 namespace canopy::tools {
 

@@ -6,7 +6,7 @@
 
 #include "io/clock.hpp"
 #include "io/process_usage.hpp"
-#include "overlay/node/diagnostics/assessment.hpp"
+#include "node/diagnostics/assessment.hpp"
 #include "storage/queue/api/arn.hpp"
 
 namespace canopy::clients::web {

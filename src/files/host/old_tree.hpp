@@ -1,0 +1,52 @@
+// A top-level entry that `--replace` has swapped out. It stays directly in the destination, under a
+// hidden name, so that ".." means the same for the programs that run in it. Its record is stored
+// before the swap, so a restarted receiver can finish that. For the thread of Env::offload.
+#pragma once
+
+#include "files/host/workspace.hpp"
+
+namespace canopy::files {
+
+class OldTree {
+ public:
+  // With a new hidden name. Nothing is stored yet.
+  OldTree(Workspace& workspace, const std::string& name, std::uint64_t order);
+  // Oldest first.
+  static std::vector<OldTree> load_all(Workspace& workspace);
+
+  std::string path() const { return workspace_->into / id; }
+  // Whether this path, which starts with the installed name, is here and is no placeholder.
+  bool holds(const std::string& entry) const;
+  // Whether it has the only copy of something that was never sent.
+  bool holds_own_data() const;
+  void store() const;
+  void forget();
+
+  // Directly after the swap: exchanges the excluded entries with their placeholders.
+  void move_excluded();
+  // After that: restores what an activation brings back, and stores the result.
+  void finish_swap();
+  // Finishes an interrupted swap, or returns its new tree to the partial files.
+  void recover();
+  // Moves the excluded entries that programs have created here since the swap.
+  void move_late_entries();
+  // Deletes all but the host's own data, and the tree itself if it has none. Throws FileError.
+  void strip();
+  // Lets strip() delete the host's own data.
+  void give_up_own_data();
+
+  std::string id;  // the hidden name
+  SwapRecord record;
+
+ private:
+  OldTree(Workspace& workspace, std::string hidden_name, SwapRecord stored);
+  void restore_from(OldTree& source);
+  void add_conflicts(const Names& paths);
+
+  Workspace* workspace_;
+};
+
+// Turns the folder "retired" of version 0.4.0 into old trees (retired_folder.cpp).
+void migrate_retired_folder(Workspace& workspace);
+
+}  // namespace canopy::files

@@ -1,0 +1,395 @@
+#include "files/host/staged_tree.hpp"
+
+#include <algorithm>
+#include <array>
+#include <linux/magic.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "base/text.hpp"
+#include "files/host/old_tree_sweep.hpp"
+
+namespace canopy::files {
+namespace {
+
+// Above this number of entries, one sync of the file system is cheaper than one for each.
+constexpr std::size_t single_syncs_max = 64;
+
+// False for a FUSE or network file system, whose server syncfs() does not reach.
+bool is_local(const OpenFile& directory) {
+  constexpr std::uint32_t zfs_magic = 0x2fc12fc1;
+  constexpr std::array<std::uint32_t, 7> local{
+      EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC,
+      TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC, zfs_magic};
+  struct statfs disk {};
+  return ::fstatfs(directory.fd(), &disk) == 0 &&
+         std::ranges::count(local, static_cast<std::uint32_t>(disk.f_type)) != 0;
+}
+
+std::uint64_t free_bytes(const OpenFile& directory) {
+  struct statvfs disk {};
+  const bool is_known = ::fstatvfs(directory.fd(), &disk) == 0 && disk.f_blocks != 0;
+  return is_known ? disk.f_bavail * disk.f_frsize : UINT64_MAX;
+}
+
+// The group and the ACL that a directory passes on to new entries.
+std::pair<std::optional<gid_t>, std::string> heritage_of(const OpenFile& directory) {
+  const struct stat status = directory.status();
+  return {(status.st_mode & S_ISGID) != 0 ? std::optional(status.st_gid) : std::nullopt,
+          read_attribute(directory, "system.posix_acl_default")};
+}
+
+// `siblings` are entries of one directory, in the listing's order.
+auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings,
+                std::string_view name) {
+  const auto name_of = [&](std::size_t i) -> std::string_view { return listing.entries[i].name; };
+  const auto found = std::ranges::lower_bound(siblings, name, {}, name_of);
+  return found != siblings.end() && name_of(*found) == name ? found : siblings.end();
+}
+
+// Partial entries are created only once, so one that exists has been created under another name.
+[[noreturn]] void throw_creation_error(const std::string& path) {
+  if (errno != EEXIST) throw_errno("create", path);
+  throw FileError(fmt::format(
+      "this file system cannot tell '{}' from another name, such as one that differs in case",
+      path));
+}
+
+// What a later send has excluded must not replace the data of a host that is new to the name, or
+// that goes back to an earlier version.
+bool is_offered_only(const StagingRequest& request, std::size_t index) {
+  const auto& entries = request.manifest->listing().entries;
+  if (!entries[index].unchecked) return false;
+  while (entries[index].parent != Entry::top) index = entries[index].parent;
+  return request.manifest->offer().back_to() != 0 ||
+         !request.previous.contains(entries[index].name);
+}
+
+}  // namespace
+
+StagedTree::StagedTree(std::shared_ptr<Workspace> owner, StagingRequest given)
+    : workspace(std::move(owner)),
+      request(std::move(given)),
+      listing(request.manifest->listing()),
+      stem(to_hex(listing.names_hash())),
+      plans(listing.entries.size()) {}
+
+void StagedTree::prepare() {
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    const Entry& entry = listing.entries[i];
+    plans[i].skipped = entry.parent == Entry::top ? request.skipped.contains(entry.name)
+                                                  : plans[entry.parent].skipped;
+    plans[i].skipped |= !request.fills_gaps && request.is_untouched(i);
+    plans[i].swapped = entry.parent == Entry::top
+                           ? !plans[i].skipped && request.replaced.contains(entry.name)
+                           : plans[entry.parent].swapped;
+    if (entry.is_link() && !plans[i].skipped && !listing.options.unsafe_links) check_link(i);
+  }
+  if (!request.replaced.empty()) check_swappable(*this);
+  EntryTree installed = open_installed();
+  examine(installed, Entry::top);
+  const std::string name = stem + partial_suffix;
+  root_ = make_directory(workspace->state(), name, workspace->state().find(name).has_value(),
+                         &installed.directory(Entry::top), 0700);
+  EntryTree partial = open_partial();
+  needed_[Entry::top] = 0;
+  adopt(installed, partial, Entry::top, Entry::top);
+  syncs_singly_ = plans.size() <= single_syncs_max || !is_local(root_) ||
+                  !std::ranges::all_of(grafts_, [](auto& each) { return is_local(each.second); });
+  check_space();
+}
+
+// The listing has checked the target's text, but it may pass through a link that exists here.
+void StagedTree::check_link(std::size_t index) const {
+  const auto target =
+      (std::filesystem::path(listing.path(index)).parent_path() / listing.target(index))
+          .lexically_normal();
+  if (request.replaced.contains(*target.begin())) return;
+  std::error_code error;
+  const auto real = std::filesystem::weakly_canonical(workspace->into / target, error);
+  if (!error && *real.lexically_relative(workspace->into).begin() == "..")
+    throw FileError(
+        fmt::format("'{}' is a link that leads outside the destination", listing.path(index)));
+}
+
+void StagedTree::examine(EntryTree& installed, std::size_t directory) {
+  const std::vector<std::size_t> children = listing.children(directory);
+  for (const std::size_t index : children) {
+    plans[index].skipped |= request.is_untouched(index) && !plans[index].skipped &&
+                            !listing.entries[index].is_directory() && installed.find(index);
+    if (is_offered_only(request, index) && installed.find(index))
+      for (std::size_t own = index; own < listing.entries[index].end; ++own)
+        plans[own].skipped = true;
+    if (plans[index].skipped) continue;
+    examine_entry(installed, index);
+    if (plans[index].exists && listing.entries[index].is_directory()) examine(installed, index);
+  }
+  // Where two names can mean one file, staging them all shows whether two of these do.
+  const bool has_alias = finds_alias(installed, directory, children);
+  bool looks_unchanged = true;
+  for (const std::size_t index : children) {
+    Plan& plan = plans[index];
+    if (has_alias) plan.identical = plan.deferred = false;
+    looks_unchanged &= plan.skipped || plan.identical || plan.deferred;
+  }
+  if (directory != Entry::top && !plans[directory].swapped && !plans[directory].is_mount)
+    plans[directory].deferred = looks_unchanged;
+}
+
+// Whether an entry exists only under another name, such as one that differs in case.
+bool StagedTree::finds_alias(EntryTree& installed, std::size_t directory,
+                             std::vector<std::size_t> children) const {
+  std::erase_if(children, [&](std::size_t index) { return !plans[index].exists; });
+  std::vector<std::uint64_t> stamps(children.size());
+  std::ranges::transform(children, stamps.begin(), [&](std::size_t i) { return plans[i].stamp; });
+  std::ranges::sort(stamps);
+  bool has_alias = false;
+  attempt([&] {
+    const OpenFile& folder = installed.directory(directory);
+    // On a local file system, two names of one file have the same stamp.
+    if (std::ranges::adjacent_find(stamps) == stamps.end() && is_local(folder)) return;
+    std::size_t present = 0;
+    folder.for_each_name([&](std::string_view name) {
+      present += find_named(listing, children, name) != children.end() ? 1 : 0;
+    });
+    has_alias = present != children.size();
+  });
+  return has_alias;
+}
+
+void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
+  const Entry& entry = listing.entries[index];
+  const auto status = installed.find(index);
+  if (!status) return;
+  const auto refuse = [&](std::string_view reason) {
+    if (!plans[index].swapped)
+      throw FileError(
+          fmt::format("'{}' {}", (workspace->into / listing.path(index)).string(), reason));
+  };
+  if (entry.is_directory() && S_ISLNK(status->st_mode))
+    refuse("is a link, which could lead outside the destination: move it away");
+  if (entry.is_directory() != S_ISDIR(status->st_mode))
+    refuse("is in the way: a directory and a file replace each other only with --replace");
+  if (!has_kind(*status, entry)) return;
+  Plan& plan = plans[index];
+  const OpenFile& parent = installed.parent(index);
+  const int access = entry.is_file() ? R_OK : R_OK | X_OK | (plan.swapped ? 0 : W_OK);
+  plan.exists = entry.is_link() || (entry.size != 0 && looks_readable(*status, user_)) ||
+                ::faccessat(parent.fd(), entry.name.c_str(), access, AT_EACCESS) == 0;
+  if (!plan.exists && entry.is_directory()) refuse("is not writable");
+  plan.is_mount = plan.exists && entry.is_directory() && parent.has_mount_at(entry.name);
+  plan.identical = plan.exists && entry.is_file() && std::cmp_equal(status->st_size, entry.size) &&
+                   (!workspace->sets_modes || (status->st_mode & 07777) == installed_mode(entry)) &&
+                   (!entry.has_time || (status->st_mtim.tv_sec == entry.modified.tv_sec &&
+                                        status->st_mtim.tv_nsec == entry.modified.tv_nsec));
+  plan.stamp = stamp_of(*status);
+}
+
+// Entries inherit a group and an ACL from where they are created. A directory that has to pass on
+// those of its installed counterpart is therefore created in that one, and then moved.
+OpenFile StagedTree::make_directory(const OpenFile& parent, const std::string& name,
+                                    bool is_left_over, const OpenFile* counterpart,
+                                    mode_t mode) const {
+  const auto status = is_left_over ? parent.find(name) : std::nullopt;
+  if (!status || !S_ISDIR(status->st_mode)) {
+    if (status) parent.remove(name);
+    if (::mkdirat(parent.fd(), name.c_str(), mode) != 0)
+      throw_creation_error(parent.path() + '/' + name);
+  }
+  OpenFile made = parent.open(name, O_DIRECTORY);
+  if (counterpart == nullptr || heritage_of(*counterpart) == heritage_of(made)) return made;
+  const std::string heir = fmt::format("{}-{}", state_folder, workspace->folder);
+  if (::mkdirat(counterpart->fd(), heir.c_str(), mode) != 0 && errno != EEXIST) return made;
+  parent.remove(name);
+  if (!counterpart->rename(heir, parent, name)) throw_errno("create", parent.path() + '/' + name);
+  return parent.open(name, O_DIRECTORY);
+}
+
+// Creates the directories, and removes what belongs to another version.
+void StagedTree::adopt(EntryTree& installed, EntryTree& partial, std::size_t directory,
+                       std::size_t mount) {
+  std::vector<std::size_t> wanted = listing.children(directory);
+  std::erase_if(wanted, [&](std::size_t index) { return plans[index].skipped; });
+  const Names leftovers = partial.directory(directory).list();
+  for (const std::string& name : leftovers) {
+    const auto found = find_named(listing, wanted, name);
+    if (found == wanted.end() || plans[*found].is_mount ||
+        !(listing.entries[*found].is_directory() || adopt_file(partial, *found, mount)))
+      partial.directory(directory).remove(name);
+    else
+      plans[*found].deferred = false;
+  }
+  for (const std::size_t index : wanted) {
+    const Entry& entry = listing.entries[index];
+    const std::string& name = entry.name;
+    const Plan& plan = plans[index];
+    if (!plan.identical && !plan.resumed) needed_[mount] += entry.size;
+    if (!entry.is_directory() || plan.deferred) continue;
+    const OpenFile* counterpart = plan.exists ? &installed.directory(index) : nullptr;
+    if (plan.is_mount && counterpart != nullptr) {
+      const OpenFile folder = workspace->open_graft(stem, *counterpart, listing.path(index));
+      const std::string graft = workspace->graft_name(stem);
+      grafts_[index] =
+          make_directory(folder, graft, folder.find(graft).has_value(), counterpart, 0700);
+    } else {
+      make_directory(partial.directory(directory), name, leftovers.contains(name), counterpart,
+                     installed_mode(entry));
+    }
+    adopt(installed, partial, index, plan.is_mount ? index : mount);
+  }
+}
+
+void StagedTree::create_deferred(EntryTree& partial, std::size_t directory) {
+  if (directory == Entry::top || !plans[directory].deferred) return;
+  const Entry& entry = listing.entries[directory];
+  create_deferred(partial, entry.parent);
+  EntryTree installed = open_installed();
+  const OpenFile* counterpart = nullptr;  // somebody may have deleted it
+  attempt([&] { counterpart = &installed.directory(directory); });
+  make_directory(partial.parent(directory), entry.name, false, counterpart, installed_mode(entry));
+  plans[directory].deferred = false;
+}
+
+// A file with further names may be an installed one, which must not be written.
+bool StagedTree::adopt_file(EntryTree& partial, std::size_t index, std::size_t mount) {
+  const Entry& entry = listing.entries[index];
+  const auto status = partial.find(index);
+  if (!status || !entry.is_file() || !has_kind(*status, entry) || status->st_nlink > 1 ||
+      std::cmp_greater(status->st_size, entry.size))
+    return false;
+  const OpenFile& parent = partial.parent(index);
+  if (workspace->sets_modes)
+    parent.open(entry.name, O_RDONLY).set_mode(installed_mode(entry) | 0200);
+  if (listing.options.sparse) parent.open(entry.name, O_WRONLY).resize(entry.size);
+  plans[index].identical = false;
+  plans[index].staged = plans[index].resumed = true;
+  needed_[mount] += entry.size - std::min<std::uint64_t>(entry.size, status->st_blocks * 512);
+  return true;
+}
+
+void StagedTree::check_space() {
+  // Files that look identical may differ after all, and a kept copy may need as much again.
+  const std::uint64_t most = listing.bytes * (workspace->keep == 0 ? 1 : 2);
+  for (const auto& [mount, needed] : needed_) {
+    const OpenFile& place = mount == Entry::top ? root_ : grafts_.at(mount);
+    if (free_bytes(place) >= most) continue;
+    workspace->remove_unclaimed(workspace->stems_with(partial_suffix));
+    sweep_old_trees(*workspace, true);
+    const std::uint64_t room = free_bytes(place);
+    if (needed > room && !listing.options.sparse)
+      throw NoSpace(fmt::format(
+          "not enough disk space in '{}': {} bytes are needed, and {} are free",
+          (mount == Entry::top ? workspace->into : workspace->into / listing.path(mount)).string(),
+          needed, room));
+  }
+}
+
+const OpenFile& StagedTree::create_file(EntryTree& partial, std::size_t index) {
+  const Entry& entry = listing.entries[index];
+  const mode_t mode = installed_mode(entry) | 0200;
+  {
+    const std::lock_guard lock(deferred_mutex_);
+    create_deferred(partial, entry.parent);
+  }
+  const OpenFile* file = nullptr;
+  if (const Problem problem =
+          attempt([&] { file = &partial.file(index, O_RDWR | O_CREAT | O_EXCL, mode); })) {
+    if (!partial.find(index)) throw FileError(problem.text);
+    errno = EEXIST;
+    throw_creation_error(listing.path(index));
+  }
+  plans[index].staged = true;
+  if (workspace->sets_modes) file->set_mode(mode);
+  if (listing.options.sparse) file->resize(entry.size);
+  return *file;
+}
+
+// Adding or removing a hard link changes the stamp too.
+void StagedTree::confirm_identical(EntryTree& installed, std::size_t index) const {
+  const Entry& entry = listing.entries[index];
+  const auto status = installed.find(index);
+  if (status && stamp_of(*status) == plans[index].stamp) return;
+  bool is_same = status && has_kind(*status, entry) && std::cmp_equal(status->st_size, entry.size);
+  std::string data;
+  for (std::uint64_t block = entry.first_block; is_same && block < entry.end_block; ++block) {
+    const Extent extent = listing.extent(block);
+    installed.file(index, O_RDONLY).read(extent.offset, extent.size, data);
+    is_same = request.manifest->matches(block, data);
+  }
+  if (!is_same)
+    throw FileError(
+        fmt::format("'{}' was changed on this host during the transfer", listing.path(index)));
+}
+
+void StagedTree::set_time(const OpenFile& parent, std::size_t index) const {
+  const Entry& entry = listing.entries[index];
+  const std::array<timespec, 2> times{timespec{0, UTIME_OMIT}, entry.modified};
+  if (entry.has_time &&
+      ::utimensat(parent.fd(), entry.name.c_str(), times.data(), AT_SYMLINK_NOFOLLOW) != 0)
+    throw_errno("set the time of", listing.path(index));
+}
+
+void StagedTree::finish_files() {
+  EntryTree installed = open_installed();
+  EntryTree partial = open_partial();
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    const Entry& entry = listing.entries[i];
+    // A directory that has been deleted meanwhile is installed from the partial tree.
+    if (plans[i].deferred && attempt([&] { installed.directory(i); })) create_deferred(partial, i);
+    if (plans[i].skipped || entry.is_directory()) continue;
+    if (plans[i].identical) {
+      confirm_identical(installed, i);
+      continue;
+    }
+    if (entry.is_link()) {
+      if (::symlinkat(listing.target(i).c_str(), partial.parent(i).fd(), entry.name.c_str()) != 0)
+        throw_creation_error(listing.path(i));
+      set_time(partial.parent(i), i);
+      continue;
+    }
+    if (!plans[i].staged) create_file(partial, i);
+    if (const auto status = partial.find(i);
+        !status || std::cmp_not_equal(status->st_size, entry.size))
+      throw FileError(
+          fmt::format("'{}' was changed on this host during the transfer", listing.path(i)));
+    if (workspace->sets_modes && (entry.mode & 0200) == 0)
+      partial.file(i, O_RDWR).set_mode(installed_mode(entry));
+    set_time(partial.parent(i), i);
+    if (syncs_singly_) partial.file(i, O_RDWR).sync();
+  }
+  partial.close();
+}
+
+bool StagedTree::set_attributes(const OpenFile& directory, std::size_t index) const {
+  const Entry& entry = listing.entries[index];
+  const mode_t before = directory.status().st_mode & 07777;
+  const mode_t mode = (before & 07000) | installed_mode(entry);
+  const std::array<timespec, 2> times{timespec{0, UTIME_OMIT}, entry.modified};
+  return (!workspace->sets_modes || mode == before || ::fchmod(directory.fd(), mode) == 0) &&
+         (!entry.has_time || ::futimens(directory.fd(), times.data()) == 0);
+}
+
+void StagedTree::finish_directories(bool swapped) const {
+  EntryTree partial = open_partial();
+  for (std::size_t i = 0; i < plans.size(); ++i) {
+    if (plans[i].skipped || plans[i].deferred || plans[i].swapped != swapped ||
+        !listing.entries[i].is_directory())
+      continue;
+    if (!set_attributes(partial.directory(i), i))
+      throw_errno("set the mode (which --no-perms skips) or the time of", listing.path(i));
+    if (syncs_singly_) partial.directory(i).sync();
+  }
+}
+
+void StagedTree::sync_all() const {
+  if (syncs_singly_) return;
+  if (::syncfs(root_.fd()) != 0) throw_errno("sync", workspace->into.string());
+  for (const auto& [index, graft] : grafts_)
+    if (::syncfs(graft.fd()) != 0) throw_errno("sync", listing.path(index));
+}
+
+}  // namespace canopy::files

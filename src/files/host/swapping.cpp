@@ -1,0 +1,121 @@
+// Installs a staged tree by exchanging each replaced top-level entry with the installed one, in one
+// step. The new tree gets hard links to the identical files, and takes over the excluded entries.
+#include <list>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "files/host/swap_plan.hpp"
+
+namespace canopy::files {
+namespace {
+
+using SwapPlans = std::list<SwapPlan>;
+
+SwapPlans plan_swaps(const StagedTree& tree, const std::vector<OldTree>& earlier) {
+  SwapPlans plans;
+  Names names;
+  for (const std::size_t top : tree.listing.children(Entry::top))
+    if (tree.plans[top].swapped)
+      names.insert(plans.emplace_back(tree, top, earlier).old.record.name());
+  check_no_mounts(tree.workspace->open_root(), names);
+  return plans;
+}
+
+// StagedTree::finish_files() has just confirmed the identical files.
+void complete_tree(const StagedTree& tree, std::size_t top) {
+  EntryTree installed = tree.open_installed();
+  EntryTree partial = tree.open_partial();
+  for (std::size_t i = top; i < tree.listing.entries[top].end; ++i) {
+    const Entry& entry = tree.listing.entries[i];
+    if (entry.is_directory() && tree.plans[i].exists && installed.find(i)) {
+      const OpenFile& directory = partial.directory(i);
+      copy_ownership(installed.directory(i), directory);
+      if (const mode_t mode = directory.status().st_mode; (mode & 0700) != 0700)
+        ::fchmod(directory.fd(), (mode & 07777) | 0700);
+    }
+    if (tree.plans[i].identical) installed.parent(i).link_or_copy(entry.name, partial.parent(i));
+  }
+}
+
+// The new tree waits under the hidden name that the old one will have.
+void move_beside(const StagedTree& tree, SwapPlan& plan, const OpenFile& root) {
+  plan.make_placeholders();
+  EntryTree partial = tree.open_partial();
+  const std::string& name = plan.old.record.name();
+  if (const auto status = partial.find(plan.top)) plan.old.record.set_new_inode(status->st_ino);
+  plan.old.store();
+  if (!partial.parent(plan.top).rename(name, root, plan.old.id, RENAME_NOREPLACE))
+    throw_errno("replace", name);
+}
+
+// A program may already have written to the new tree, so that becomes an old one.
+void undo_swap(SwapPlan& plan, const OpenFile& root) {
+  SwapRecord& record = plan.old.record;
+  if (!root.rename(record.name(), root, plan.old.id,
+                   plan.exists ? RENAME_EXCHANGE : RENAME_NOREPLACE))
+    return plan.old.recover();
+  record.set_stage(SwapRecord::WHOLE);
+  record.set_is_undone(true);
+  record.set_is_original(false);
+  record.clear_saved();
+  record.clear_losses();
+  plan.old.store();
+  plan.old.move_late_entries();
+}
+
+// Swaps all names or none.
+void swap_all(const StagedTree& tree, SwapPlans& plans) {
+  const OpenFile root = tree.workspace->open_root();
+  auto next = plans.begin();
+  const Problem problem = attempt([&] {
+    for (SwapPlan& plan : plans) move_beside(tree, plan, root);
+    for (; next != plans.end(); ++next) {
+      const std::string& name = next->old.record.name();
+      if (!root.rename(next->old.id, root, name, next->exists ? RENAME_EXCHANGE : RENAME_NOREPLACE))
+        throw_errno("replace", name);
+    }
+  });
+  if (!problem) return;
+  std::for_each(plans.begin(), next,
+                [&](SwapPlan& plan) { attempt([&] { undo_swap(plan, root); }); });
+  std::for_each(next, plans.end(), [](SwapPlan& plan) { attempt([&] { plan.old.recover(); }); });
+  throw FileError(problem.text);
+}
+
+}  // namespace
+
+void check_swappable(const StagedTree& tree) {
+  plan_swaps(tree, OldTree::load_all(*tree.workspace));
+  const OpenFile probe = tree.workspace->state().ensure_directory("probe");
+  probe.ensure_directory("1");
+  probe.ensure_directory("2");
+  const bool can_swap = probe.rename("1", probe, "2", RENAME_EXCHANGE);
+  tree.workspace->state().remove("probe");
+  if (!can_swap)
+    throw FileError(
+        fmt::format("the file system of '{}' cannot swap directories, which --replace needs",
+                    tree.workspace->into.string()));
+}
+
+std::vector<std::string> swap_into_place(StagedTree& tree) {
+  Workspace& workspace = *tree.workspace;
+  const std::vector<OldTree> earlier = OldTree::load_all(workspace);
+  SwapPlans plans = plan_swaps(tree, earlier);
+  plans.remove_if([](SwapPlan& plan) { return !plan.is_needed(); });
+  for (const SwapPlan& plan : plans) complete_tree(tree, plan.top);
+  if (!plans.empty()) tree.finish_directories(true);
+  tree.sync_all();  // the slow part, so that the survey is recent at the swap
+  swap_all(tree, plans);
+  // The files are installed. The next sweep repeats what fails from here on.
+  for (const auto step : {&OldTree::move_excluded, &OldTree::finish_swap})
+    for (SwapPlan& plan : plans)
+      if (const Problem problem = attempt([&] { (plan.old.*step)(); }))
+        workspace.warn("cannot finish the replacement: " + problem.text);
+  for (const SwapPlan& plan : plans) plan.set_attributes();
+  workspace.open_root().sync();
+  return workspace.take_warnings();
+}
+
+}  // namespace canopy::files

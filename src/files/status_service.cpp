@@ -1,0 +1,139 @@
+#include "files/status_service.hpp"
+
+#include "files/catalog.hpp"
+#include "files/cipher.hpp"
+
+namespace canopy::files {
+namespace {
+
+constexpr std::uint32_t inquiries_at_once = 16;
+constexpr std::size_t inquiry_nonce_bytes_max = 32;
+
+}  // namespace
+
+StatusService::StatusService(const Download::Context& context, const Catalog& catalog,
+                             Downloads& downloads, Env::Done on_state)
+    : context_(context),
+      catalog_(catalog),
+      downloads_(downloads),
+      sizes_(context.env, context.destination, false, audit_handlers(false)),
+      contents_(context.env, context.destination, true, audit_handlers(true)),
+      losses_(context, catalog),
+      member_(context.env,
+              Interest{status_group(context.env.here),
+                       std::bind_front(&StatusService::on_inquiry, this), inquiries_at_once},
+              std::move(on_state)) {}
+
+void StatusService::tick() {
+  member_.tick();
+  sizes_.tick();
+  contents_.tick();
+  losses_.tick();
+}
+
+Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
+  const auto list = [this] {
+    std::vector<Auditor::Item> items;
+    for (const auto& [id, download] : downloads_)
+      if (download.phase() == Download::Phase::installed && !is_ended(download.offer()))
+        items.push_back({download.manifest(), context_.skipped_names(download)});
+    return items;
+  };
+  const auto on_result = [this, of_contents](const Auditor::Item& item,
+                                             const std::string& problem) {
+    const auto found = downloads_.find(transfer_id(item.manifest->offer()));
+    if (found == downloads_.end() || found->second.phase() != Download::Phase::installed) return;
+    // An installation may have caused the difference.
+    if (!downloads_.is_installing() && context_.skipped_names(found->second) == item.skipped)
+      found->second.set_damage(problem, of_contents);
+  };
+  return {list, on_result};
+}
+
+bool StatusService::on_inquiry(const Buffer& payload, const Respond& respond) {
+  if (!respond) return false;
+  const Inquiry inquiry = parse_as<Inquiry>(payload.view()).value_or(Inquiry());
+  if (!inquiry.encrypted_question().empty()) {
+    respond(losses_.answer(inquiry));
+    return true;
+  }
+  const bool verify = inquiry.verify();
+  (verify ? contents_ : sizes_)
+      .ask(inquiry.nonce().substr(0, inquiry_nonce_bytes_max),
+           [this, respond, verify](bool is_finished) {
+             respond(inventory(!is_finished, is_finished && verify));
+           });
+  return true;
+}
+
+// No transfer will bring such a name up to date.
+std::string StatusService::outdated_name(const Download& download) const {
+  for (const std::string& name : download.names()) {
+    const std::string tag = tag_of(name);
+    const Offer* latest = catalog_.latest(tag);
+    const auto tree = context_.trees.find(name);
+    if (latest == nullptr || !is_withdrawn(*latest, tag) || tree == context_.trees.end()) continue;
+    const Offer& own = tree->second.manifest == download.manifest()
+                           ? download.offer()
+                           : tree->second.manifest->offer();
+    if (own.names_hash() == download.offer().names_hash() &&
+        (tree->second.is_outdated ||
+         (own.public_key() != latest->public_key() && !is_same_tree(*latest, own, tag))) &&
+        context_.destination->has(name))
+      return name;
+  }
+  return {};
+}
+
+Buffer StatusService::inventory(bool checking, bool verified) const {
+  Env& env = context_.env;
+  Inventory reply;
+  reply.set_host(env.here.host);
+  reply.set_machine(env.here.machine);
+  reply.set_checking(checking);
+  reply.set_verified(verified);
+  const auto is_too_large = [&] { return reply.ByteSizeLong() > env.here.payload_bytes_max; };
+  for (const auto& [id, download] : downloads_) {
+    FileTransfer transfer = download.status();
+    Inventory::Item& item = *reply.add_items();
+    if (download.phase() == Download::Phase::installed) {
+      item.set_command(static_cast<std::uint32_t>(context_.commands.state(id)));
+      if (!download.receipt().shortfall().empty())
+        transfer.problem = download.receipt().shortfall();
+      if (transfer.withdrawn) transfer.problem.clear();
+      item.set_lacks_earlier(!download.receipt().whole_orders().empty() &&
+                             is_partial(all_versions(catalog_), download.offer()));
+      if (const std::string name = outdated_name(download); !name.empty()) {
+        item.set_outdated(true);
+        transfer.problem =
+            "'" + name +
+            "' is older than the version that was withdrawn: delete it there, or send it again";
+      }
+      if (transfer.problem.empty()) {
+        transfer.problem = context_.commands.problem(id);
+      } else {
+        transfer.state = TransferState::failed;
+        transfer.done_bytes = 0;
+      }
+    }
+    item.set_id(id);
+    item.set_order(download.offer().order());
+    item.set_state(static_cast<std::uint32_t>(transfer.state));
+    item.set_bytes(transfer.done_bytes);
+    item.set_total_bytes(transfer.bytes);
+    item.set_withdrawn(transfer.withdrawn);
+    if (!transfer.problem.empty())
+      item.set_encrypted_problem(
+          encrypt_text(env, download.offer().secret(), abridged(transfer.problem)));
+    if (is_too_large()) reply.mutable_items()->RemoveLast();
+  }
+  attempt([&] {
+    for (const Offer& version : context_.destination->kept()) {
+      reply.add_kept(version_tag(version));
+      if (is_too_large()) reply.mutable_kept()->RemoveLast();
+    }
+  });
+  return Buffer::copy_of(reply.SerializeAsString());
+}
+
+}  // namespace canopy::files

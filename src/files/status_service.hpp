@@ -1,0 +1,34 @@
+// Answers `canopy file status` for a receiver, after checking its files.
+#pragma once
+
+#include "files/auditor.hpp"
+#include "files/downloads.hpp"
+#include "files/loss_service.hpp"
+
+namespace canopy::files {
+
+class StatusService {
+ public:
+  // The references must outlive this object. `on_state` is as in Env::join.
+  StatusService(const Download::Context& context, const Catalog& catalog, Downloads& downloads,
+                Env::Done on_state);
+
+  void tick();
+  void on_announcement(const Announcement& heard) { losses_.on_announcement(heard); }
+
+ private:
+  Auditor::Handlers audit_handlers(bool of_contents);
+  bool on_inquiry(const Buffer& payload, const Respond& respond);
+  std::string outdated_name(const Download& download) const;
+  Buffer inventory(bool checking, bool verified) const;
+
+  const Download::Context& context_;
+  const Catalog& catalog_;
+  Downloads& downloads_;
+  Auditor sizes_;
+  Auditor contents_;
+  LossService losses_;
+  Attachment member_;
+};
+
+}  // namespace canopy::files

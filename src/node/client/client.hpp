@@ -1,0 +1,80 @@
+// What a Node runs instead of a peer if NodeOptions::client is set: its life cycle and its
+// messaging. queries.hpp has the other operations. For the node's thread.
+#pragma once
+
+#include <canopy/options.hpp>
+#include <canopy/request.hpp>
+
+#include "node/client/calls.hpp"
+#include "node/client/feed.hpp"
+
+namespace canopy::client {
+
+template <class... Results>
+using Done = const std::shared_ptr<Promise<Results...>>&;
+
+class Client final : private Uplink::Events {
+ public:
+  struct Hooks {
+    std::function<void(const std::string& text)> failed;  // to start
+    std::function<void(std::size_t bytes)> limit_payload;
+  };
+
+  Client(boost::asio::io_context& io, NodeOptions options, std::vector<DaemonAddress> daemons,
+         std::shared_ptr<const peer::HostHandle> host, boost::asio::any_io_executor executor,
+         Hooks hooks);
+  ~Client();
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+
+  // These are as in Node.
+  void start(Done<> done);
+  void stop(Done<> done);
+  void wait(Done<> done);
+  void join(const GroupName& group, JoinOptions options, Done<Subscription> done);
+  // Sets `id` for cancel_request().
+  void request(const GroupName& group, const Payload& payload, const RequestOptions& options,
+               const std::shared_ptr<wire::MessageId>& id, Done<RequestResult> done);
+  void cancel_request(const wire::MessageId& id);
+  void reply(const std::shared_ptr<detail::OpenRequest>& request, const Payload& payload,
+             const ReplyOptions& options, Done<> done);
+
+  void publish(Publication terms, const wire::Batch& batch);
+  void break_chain(std::uint64_t chain) { publisher_.break_chain(chain); }
+
+  // Why no operation on this group, if any, can start.
+  error_code refusal(const GroupName* group, bool may_be_long = false) const;
+  // It is `joining` while no daemon is connected.
+  NodeState state() const noexcept;
+  const std::string& name() const noexcept { return options_.name; }
+  Calls& calls() noexcept { return calls_; }
+  Uplink& uplink() noexcept { return uplink_; }
+
+ private:
+  void on_online() override;
+  void on_offline() override;
+  void on_round_failed(const Failure& problems) override;
+  void after_answer() override;
+
+  std::size_t payload_limit() const;
+  void stop_if_settled();
+  void fail_all(error_code error);
+  // `outcome` is that of stop().
+  void close(error_code outcome);
+
+  const NodeOptions options_;
+  const Hooks hooks_;
+  Uplink uplink_;
+  Calls calls_{uplink_};
+  Publisher publisher_;
+  FeedContext subscriptions_;
+  NodeState state_ = NodeState::created;
+  std::shared_ptr<Promise<>> starting_;
+  std::vector<std::shared_ptr<Promise<>>> stopping_;
+  std::vector<std::shared_ptr<Promise<>>> waiting_;
+  error_code failure_;
+  bool rejoining_ = false;  // publishes wait for this node's own subscriptions
+  bool saying_goodbye_ = false;
+};
+
+}  // namespace canopy::client

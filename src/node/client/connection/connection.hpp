@@ -1,0 +1,100 @@
+// A connection to a local or remote daemon, which matches the answers of the control protocol with
+// their requests. It never blocks, and can be opened again. For the thread of its io_context.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "node/client/connection/tunnel.hpp"
+#include "node/links/frame_channel.hpp"
+#include "overlay/wire/control_codec.hpp"
+#include "overlay/wire/control_requests.hpp"
+
+namespace canopy::client {
+
+struct DaemonAddress {
+  std::string name;  // the socket's path, or the server's URL
+  std::optional<ServerAddress> server = {};
+  Duration connect_time_max = std::chrono::seconds(5);
+};
+
+class Connection {
+ public:
+  using Handler = std::function<void(const control::AnswerEnvelope& answer, bool more)>;
+  // `is_usage` is set if the problem is a UsageError.
+  using Opened = std::function<void(const std::optional<Failure>& problem, bool is_usage)>;
+
+  // `observer` is called after each answer, and when the daemon hangs up.
+  Connection(boost::asio::io_context& io, DaemonAddress address,
+             std::function<void()> observer = {});
+  ~Connection();
+  Connection(const Connection&) = delete;
+  Connection& operator=(const Connection&) = delete;
+
+  // Its token is the latest that was read from the token file.
+  const DaemonAddress& address() const noexcept { return address_; }
+  void set_address(DaemonAddress address) { address_ = std::move(address); }
+
+  // Disconnects, and connects again. `opened` is never called within this call.
+  void open(Opened opened);
+  // Forgets all requests, and an open() in progress.
+  void disconnect();
+
+  // Returns the request's id. The handler gets each answer. Throws Failure if the request does not
+  // fit a frame.
+  std::uint64_t start(control::RequestEnvelope request, Handler handler);
+  // Ends a request, if it is in progress. Its handler is not called again.
+  void cancel(std::uint64_t id);
+  // The same, but the daemon is not told.
+  void forget(std::uint64_t id) { handlers_.erase(id); }
+  bool is_idle() const noexcept { return handlers_.empty(); }
+
+  // Sends a request that has no answer. Returns false, and sends nothing, if the daemon is behind.
+  bool notify(control::RequestEnvelope request);
+  // The same, but the request is queued if the daemon is behind.
+  void send(control::RequestEnvelope request);
+
+  // While it does not read, the daemon holds back its answers.
+  void set_reading(bool reading) {
+    reading ? channel_->resume_reading() : channel_->pause_reading();
+  }
+
+  // Whether a remote daemon has sent anything since the last call, such as a part of a message.
+  bool take_activity() { return tunnel_ && tunnel_->take_activity(); }
+  bool hung_up() const noexcept { return hung_up_; }
+  // Whether the daemon has given a reason for that, or has sent something malformed.
+  bool was_refused() const noexcept { return refusal_.has_value(); }
+  Failure hangup() const;
+
+ private:
+  void open_socket();
+  void open_tunnel();
+  void on_tunnel(const std::optional<Failure>& problem);
+  void finish_opening(const std::optional<Failure>& problem, bool is_usage = false);
+  void on_frame(const wire::Frame& frame);
+  void flush();
+
+  boost::asio::io_context& io_;
+  DaemonAddress address_;
+  const std::function<void()> observer_;
+  std::shared_ptr<Opened> opening_;  // the steps of an attempt hold it weakly
+  boost::asio::steady_timer opening_timer_;
+  std::optional<Tunnel> tunnel_;
+  std::shared_ptr<net::FrameChannel> channel_;
+  std::map<std::uint64_t, std::shared_ptr<Handler>> handlers_;  // a handler may remove itself
+  std::deque<wire::EncodedFrame> outbox_;
+  std::uint64_t next_id_ = 1;
+  bool hung_up_ = true;
+  std::string hangup_reason_;
+  bool answered_ = false;  // on any connection so far
+  std::optional<Failure> refusal_;
+};
+
+}  // namespace canopy::client

@@ -1,0 +1,37 @@
+// Connects a local socket to the control protocol of a remote daemon, over a WebSocket.
+//
+// It has a thread of its own, so it keeps sending and pinging while its owner is busy. It reads
+// from one side only as fast as the other takes the bytes.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "node/client/connection/failure.hpp"
+#include "node/client/connection/server_address.hpp"
+
+namespace canopy::client {
+
+class Tunnel {
+ public:
+  using Opened = std::function<void(std::optional<Failure>)>;
+
+  // Starts to connect, and calls `opened` on its own thread. Takes the descriptor, a connected Unix
+  // socket, and closes it when the connection ends. Throws UsageError.
+  Tunnel(const ServerAddress& server, int descriptor, Opened opened);
+  ~Tunnel();
+  Tunnel(const Tunnel&) = delete;
+  Tunnel& operator=(const Tunnel&) = delete;
+
+  // Why the connection broke. Empty while it is open, and if the daemon closed it.
+  std::string problem() const;
+  // Whether any bytes have arrived since the last call.
+  bool take_activity();
+
+ private:
+  class Relay;
+  std::unique_ptr<Relay> relay_;
+};
+
+}  // namespace canopy::client

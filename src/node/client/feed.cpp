@@ -1,0 +1,399 @@
+#include "node/client/feed.hpp"
+
+#include "base/error_text.hpp"
+#include "io/log.hpp"
+#include "node/client/connection/reconnecting.hpp"
+#include "node/client/join_terms.hpp"
+
+namespace canopy::client {
+namespace {
+
+using Work = WorkAccount::State;
+
+constexpr std::chrono::seconds first_join_time_max{60};
+constexpr std::chrono::seconds offline_join_time_max{10};
+constexpr std::chrono::milliseconds progress_interval{50};
+// Each Join brings another window, so a queue with this much is read before the next.
+constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
+// Daemons up to 0.4.0 have no windows, so the connection is not read while a queue is overfull.
+// After this long, that subscription is suspended instead.
+constexpr std::chrono::seconds overfull_time_max{1};
+// With more running jobs than this, later ones are confirmed only after the earlier ones.
+constexpr int unfinished_listed_max = 4096;
+
+}  // namespace
+
+template <class Member>
+auto Feed::weakly(Member member) {
+  return [weak = weak_from_this(), member](const auto&... arguments) {
+    if (const auto self = weak.lock()) std::invoke(member, *self, arguments...);
+  };
+}
+
+template <class Member>
+auto Feed::posting(Member member) {
+  return [host = context_.host, call = weakly(member)](auto... arguments) {
+    host->post_always([call, arguments...] { call(arguments...); });
+  };
+}
+
+Feed::Feed(FeedContext& context, const GroupName& group, JoinOptions options,
+           std::shared_ptr<Promise<Subscription>> joined)
+    : context_(context),
+      uplink_(context.uplink),
+      options_(std::move(options)),
+      join_(join_for(group, options_)),
+      joined_(std::move(joined)),
+      work_{.shares = !options_.queue_group.empty()} {}
+
+void Feed::set_state(State state) {
+  if (state_ == State::joining) --context_.joining;
+  if (state == State::joining) ++context_.joining;
+  state_ = state;
+}
+
+void Feed::set_timer(Duration time, void (Feed::*member)()) {
+  uplink_.timers().cancel(timer_);
+  timer_ = uplink_.timers().after(time, weakly(member));
+}
+
+// --- Joining ---
+
+void Feed::start() {
+  context_.feeds.insert(shared_from_this());
+  set_timer(uplink_.is_online() ? first_join_time_max : offline_join_time_max, &Feed::time_out);
+  subscribe();
+}
+
+void Feed::time_out() { end(with_text(errc::timed_out, {}, "timed out waiting for a daemon")); }
+
+void Feed::subscribe() {
+  if (state_ != State::waiting || !uplink_.is_online()) return;
+  if (joined_ && joined_->claimed()) return end(errc::cancelled);
+  const bool has_windows = uplink_.version().library_options();
+  if (queue_ && queue_->charged_bytes() > (has_windows ? rejoin_bytes_max : join_.window() / 2))
+    return;
+  if (const char* option = has_windows ? nullptr : new_option_of(options_))
+    return end(too_old_for(option));
+  auto request = control::request(&control::Request::mutable_join, join_);
+  control::Join& join = *request.header.mutable_join();
+  resume_.prepare(join);
+  if (log_end_ != 0 && has_windows) {
+    join.set_until_end(false);
+    join.set_until_kind(static_cast<std::uint32_t>(ReplayStart::Kind::position));
+    join.set_until_value(log_end_);
+  }
+  try {
+    id_ = uplink_.connection().start(std::move(request), weakly(&Feed::on_answer));
+  } catch (const Failure&) {
+    return end(errc::too_large);
+  }
+  set_state(State::joining);
+}
+
+void Feed::on_joined(const control::Answer& answer) {
+  set_state(State::joined);
+  uplink_.timers().cancel(timer_);
+  replies_ = std::make_shared<OwedReplies>(uplink_, id_, weakly(&Feed::end_if_due));
+  if (queue_) return;
+  if (options_.until_end && !options_.until)
+    uplink_.connection().start(
+        control::group_request(&control::Request::mutable_history, {join_.name(), join_.creator()},
+                               options_.token),
+        weakly(&Feed::on_history));
+  abandoned_->group = join_.name();
+  const auto abandoned = [&publisher = context_.publisher, host = context_.host, member = options_,
+                          left = abandoned_](const Jobs& jobs) {
+    for (const FeedQueue::Delivery& run : jobs) left->count += run.count;
+    host->post_always([&publisher, member, jobs, left] {
+      for (const FeedQueue::Delivery& run : jobs) left->count -= run.count;
+      pass_on(publisher, member, jobs, left->own);
+    });
+  };
+  queue_ = std::make_shared<FeedQueue>(
+      context_.executor, value_of(answer.joined().group()), options_, join_.window(),
+      FeedQueue::Hooks{posting(&Feed::on_progress), posting(&Feed::drain), abandoned});
+  queue_->set_mode(mode_of(answer.joined().mode()));
+  queue_->set_has_subjects(answer.joined().pattern() && !options_.pattern);
+  queue_->set_new_consumer_at(answer.joined().new_consumer_at());
+  queue_->set_position({answer.position().epoch(), answer.position().sequence()});
+  queue_->on_end([leave = posting(&Feed::leave)] { leave(std::uncaught_exceptions() != 0); });
+  std::exchange(joined_, nullptr)->complete({}, Subscription(queue_));
+}
+
+// A token may lack the right to ask. The end at the time of each Join then applies.
+void Feed::on_history(const control::AnswerEnvelope& answer, bool /*more*/) {
+  log_end_ = answer.header.history().last();
+}
+
+void Feed::on_failure(const control::Failure& failure) {
+  if (uplink_.note_shutdown(failure)) return on_offline();
+  if (!queue_ || !is_temporary(Failure(failure.text(), failure.error())))
+    return end(error_of(failure));
+  on_offline();
+  set_timer(retry_pause, &Feed::subscribe);
+}
+
+void Feed::on_offline() {
+  set_state(State::waiting);
+  set_overfull(false);
+  if (replies_) replies_->end_all();
+  work_.disconnected();
+  restore_jobs();
+  if (ending_) end(*ending_);
+}
+
+// --- Receiving ---
+
+void Feed::on_answer(const control::AnswerEnvelope& answer, bool /*more*/) {
+  const control::Answer& header = answer.header;
+  const bool may_have_missed = resume_.note(header);
+  work_.note(header);
+  if (header.has_failure()) return on_failure(header.failure());
+  if (header.has_joined()) {
+    on_joined(header);
+    if (may_have_missed) on_notice(ResumePoint::unknown_loss().header);
+  } else if (state_ != State::joined) {
+    end(errc::protocol);
+  } else if (message_count(header) != 0) {
+    on_messages(answer);
+  } else if (header.has_done()) {
+    end({}, {header.position().epoch(), header.position().sequence()});
+  } else if (header.recall()) {
+    hand_back_waiting();
+  } else if (header.has_handed_back()) {
+    restore_jobs();
+    end_if_due();
+  } else {
+    on_notice(header);
+  }
+}
+
+void Feed::on_messages(const control::AnswerEnvelope& answer) {
+  const control::Answer& header = answer.header;
+  auto [run, count] = run_in(answer, queue_->group());
+  if (count == 0) return;
+  if (header.message().has_reply_within_ms())
+    run.request = replies_->open(header.message(), queue_, context_.host);
+  queue_->charge(run, count, wire::flow_bytes(answer.body.size(), count));
+  if (run.anycast && run.request)
+    queue_->take(run);
+  else if ((run.anycast || work_.shares) && work_.state == Work::asked)
+    set_aside_.push_back({std::move(run), count});
+  else
+    queue_->push(std::move(run), count,
+                 header.position().epoch() == 0 ? header.position().sequence() : 0);
+  if (!uplink_.version().library_options() && queue_->charged_bytes() > join_.window())
+    set_overfull(true);
+}
+
+void Feed::on_notice(const control::Answer& answer) {
+  const StreamPosition position{answer.position().epoch(), answer.position().sequence()};
+  if (answer.has_lost()) {
+    const control::Lost& lost = answer.lost();
+    if (!lost.on_the_way()) queue_->count_lost(lost.count());
+    queue_->push(Lost{lost.count(), lost.on_the_way(), control::cause_of(lost.cause())}, position);
+  } else if (answer.has_gap()) {
+    const Gap gap{answer.gap().epoch(), answer.gap().first(), answer.gap().last(),
+                  control::cause_of(answer.gap().cause())};
+    gap.cause == LossCause::slow_subscriber ? queue_->miss(gap) : queue_->push(gap);
+  } else if (answer.has_presence()) {
+    queue_->push(value_of(answer.presence()));
+  } else if (answer.has_no_last()) {
+    queue_->push(NoLast{});
+  } else if (answer.has_request_ended()) {
+    const control::RequestEnded& ended = answer.request_ended();
+    replies_->end(from_proto(ended.id()), error_of(ended.error(), 0, ended.text()));
+    queue_->drop_ended_requests();
+    end_if_due();
+  } else if (position.epoch != 0 && position.sequence != 0) {
+    queue_->skip_to(position);
+  }
+}
+
+// --- Flow control ---
+
+void Feed::on_progress(bool urgent) {
+  if (urgent)
+    report();
+  else
+    uplink_.timers().after(progress_interval, weakly(&Feed::report));
+}
+
+void Feed::report() {
+  FeedQueue::Progress taken = queue_->take_progress();
+  unfinished_ = std::move(taken.unfinished);
+  work_.started = taken.jobs_started;
+  const std::uint64_t finished = taken.jobs_done - std::min(taken.jobs_done, work_.done);
+  work_.done += finished;
+  if (state_ == State::waiting && !ending_) set_timer({}, &Feed::subscribe);
+  if (state_ != State::joined || (finished == 0 && taken.freed_bytes == 0)) return;
+  control::Progress progress;
+  progress.set_bytes(taken.freed_bytes);
+  progress.set_anycasts(static_cast<std::uint32_t>(finished));
+  control::WorkDone& work = *progress.add_work();
+  const auto running = std::distance(unfinished_.upper_bound(work_.earlier), unfinished_.end());
+  const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
+  if (work_.state == Work::open && last > work_.earlier)
+    work.set_finished(last - work_.earlier - static_cast<std::uint64_t>(running));
+  work.set_join(id_);
+  work.set_credit(taken.freed_bytes);
+  uplink_.report(std::move(progress));
+  if (queue_->charged_bytes() <= join_.window()) set_overfull(false);
+  confirm_after_publishes();
+}
+
+// The daemon keeps a job until its results are acknowledged, or a crash would lose both. The
+// worker gets further jobs meanwhile, because its results may be waiting for that very worker.
+void Feed::confirm_after_publishes() {
+  if (confirming_ || work_.state != Work::open || confirmed_ == work_.done) return;
+  confirming_ = true;
+  confirmed_ = work_.done;
+  control::WorkDone work;
+  confirm_finished(work);
+  const auto send = std::bind_front(weakly(&Feed::send_confirmation), work, work_.earlier);
+  // The results may still be in the mailbox.
+  context_.host->post_always(
+      [&publisher = context_.publisher, send] { publisher.when_settled(send); });
+}
+
+void Feed::send_confirmation(const control::WorkDone& work, std::uint64_t earlier) {
+  confirming_ = false;
+  if (state_ != State::joined) return;
+  if (work_.state == Work::open && earlier == work_.earlier) {
+    control::Progress progress;
+    (*progress.add_work() = work).set_join(id_);
+    uplink_.report(std::move(progress));
+  }
+  confirm_after_publishes();
+}
+
+void Feed::confirm_finished(control::WorkDone& work) const {
+  const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
+  work.set_count(last - std::min(last, work_.earlier));
+  const int listed_max = uplink_.version().library_options() ? unfinished_listed_max : 0;
+  for (const std::uint64_t number : unfinished_) {
+    if (number <= work_.earlier) continue;
+    if (work.unfinished_size() == listed_max) return work.set_count(number - 1 - work_.earlier);
+    work.add_unfinished(number - work_.earlier);
+  }
+}
+
+void Feed::set_overfull(bool overfull) {
+  if (std::exchange(overfull_, overfull) == overfull) return;
+  overfull ? ++context_.overfull : --context_.overfull;
+  overfull ? set_timer(overfull_time_max, &Feed::suspend) : uplink_.timers().cancel(timer_);
+  uplink_.connection().set_reading(context_.overfull == 0);
+}
+
+// It resumes as after an outage, once it has been read.
+void Feed::suspend() {
+  if (work_.state == Work::open) hand_back(work_.received, false);
+  uplink_.connection().cancel(id_);
+  on_offline();
+}
+
+// --- Ending ---
+
+void Feed::hand_back_waiting() {
+  if (work_.state != Work::open && work_.state != Work::recalled) return;
+  set_aside_ = queue_->take_jobs();
+  report();
+  hand_back(work_.started, true);
+}
+
+// Queues the jobs again that were set aside, apart from those that the daemon has taken back.
+void Feed::restore_jobs() {
+  if (!queue_) return;
+  std::uint64_t number = set_aside_from_;
+  Jobs jobs = std::exchange(set_aside_, {});
+  std::erase_if(jobs, [&](const auto& run) {
+    return std::exchange(number, number + run.count) >= work_.received;
+  });
+  if (ending_ == errc::not_joined) return pass_on(context_.publisher, options_, jobs, UINT64_MAX);
+  for (FeedQueue::Delivery& run : jobs)
+    queue_->push(std::get<Message>(std::move(run.event)), run.count);
+  if (work_.discarded != 0)
+    queue_->push(Lost{std::exchange(work_.discarded, 0), true, LossCause::not_subscribed});
+}
+
+void Feed::drain() {
+  if (ending_) return;
+  ending_ = errc::cancelled;
+  if (work_.state == Work::open) hand_back(work_.received, true);
+  end_if_due();
+}
+
+void Feed::leave(bool by_exception) {
+  ending_ = errc::not_joined;
+  report();
+  Jobs only_here;
+  unfinished_.clear();
+  for (auto& [number, job] : queue_->take_abandoned()) {
+    unfinished_.insert(number);
+    if (work_.state != Work::open || number <= work_.earlier) only_here.push_back({std::move(job)});
+  }
+  pass_on(context_.publisher, options_, only_here, UINT64_MAX);
+  if (work_.state == Work::open) {
+    control::Progress progress = work_.hand_back(work_.started, false);
+    const bool returns_started = by_exception || !unfinished_.empty();
+    // A program that is failing may never send the results of its finished jobs.
+    if (returns_started && !context_.publisher.is_settled())
+      progress.mutable_work(0)->clear_count();
+    else if (returns_started)
+      confirm_finished(*progress.mutable_work(0));
+    uplink_.report(std::move(progress));
+    set_aside_from_ = work_.received;
+    abandoned_->own = work_.claimed - work_.started;
+    // Without jobs, no outcome matters, and later operations find the membership gone.
+    if (!returns_started && work_.claimed == work_.received && replies_->empty())
+      return end(errc::not_joined);
+  }
+  end_if_due();
+}
+
+void Feed::stop() {
+  if (ending_ != errc::not_joined) ending_ = errc::shutting_down;
+  hand_back_waiting();
+  if (replies_) replies_->end_all();
+  end_if_due();
+}
+
+void Feed::hand_back(std::uint64_t count, bool may_keep) {
+  set_aside_from_ = set_aside_.empty() ? work_.received : count;
+  uplink_.report(work_.hand_back(count, may_keep));
+}
+
+// The Join stays until the subscriber has answered its requests.
+void Feed::end_if_due() {
+  if (!ending_ || work_.state == Work::asked) return;
+  if (!replies_ || replies_->empty()) return end(*ending_);
+  queue_->detach(*ending_);
+}
+
+void Feed::end(error_code reason, const StreamPosition& reached) {
+  const auto self = shared_from_this();
+  if (context_.feeds.erase(self) == 0) return;
+  set_state(State::ended);
+  set_overfull(false);
+  uplink_.timers().cancel(timer_);
+  if (work_.deleted) {
+    control::Progress progress;
+    work_.done = work_.received;
+    work_.confirm(progress);
+    uplink_.report(std::move(progress));
+  }
+  uplink_.connection().cancel(id_);
+  if (joined_) return joined_->fail(reason);
+  replies_->end_all();
+  // The daemon hands on its own jobs when the connection closes.
+  if (reason == errc::shutting_down && work_.state == Work::open)
+    abandoned_->own = work_.earlier - std::min(work_.earlier, queue_->take_progress().jobs_started);
+  restore_jobs();
+  if (work_.discarded != 0)
+    log::warn("{}: {} jobs were lost, because no other worker could take over", join_.name(),
+              work_.discarded);
+  queue_->detach(reason, reached);
+}
+
+}  // namespace canopy::client

@@ -1,0 +1,106 @@
+// One subscription of a client. It joins at each daemon that the client connects to, fills the
+// subscriber's queue, and reports what the subscriber has taken. For the node's thread.
+#pragma once
+
+#include <set>
+
+#include "node/client/abandoned_jobs.hpp"
+#include "node/client/connection/resume_point.hpp"
+#include "node/client/connection/work_account.hpp"
+#include "node/client/feed_queue.hpp"
+#include "node/client/owed_replies.hpp"
+#include "node/client/publisher.hpp"
+#include "node/client/uplink.hpp"
+#include "overlay/peer/common/host.hpp"
+
+namespace canopy::client {
+
+class Feed;
+
+// What a client's subscriptions share.
+struct FeedContext {
+  Uplink& uplink;
+  Publisher& publisher;
+  std::shared_ptr<const peer::HostHandle> host;
+  boost::asio::any_io_executor executor;
+  std::set<std::shared_ptr<Feed>> feeds = {};  // each removes itself
+  std::size_t joining = 0;                     // their Join is in flight
+  std::size_t overfull = 0;                    // they keep the connection from being read
+};
+
+class Feed : public std::enable_shared_from_this<Feed> {
+ public:
+  Feed(FeedContext& context, const GroupName& group, JoinOptions options,
+       std::shared_ptr<Promise<Subscription>> joined);
+
+  void start();
+  // Joins, if it has not and can.
+  void subscribe();
+  void on_offline();
+  // Offers its waiting jobs to other members, and then ends with shutting_down.
+  void stop();
+  // Ends at once. What is queued stays there.
+  void end(error_code reason, const StreamPosition& reached = {});
+
+ private:
+  using Jobs = std::vector<FeedQueue::Delivery>;
+  enum class State : std::uint8_t { waiting, joining, joined, ended };
+
+  // Both return a function that calls the member if this object still exists. That of posting() is
+  // for any thread.
+  template <class Member>
+  auto weakly(Member member);
+  template <class Member>
+  auto posting(Member member);
+  void set_state(State state);
+  void set_timer(Duration time, void (Feed::*member)());
+
+  void on_answer(const control::AnswerEnvelope& answer, bool more);
+  void on_joined(const control::Answer& answer);
+  void on_history(const control::AnswerEnvelope& answer, bool more);
+  void on_failure(const control::Failure& failure);
+  void on_messages(const control::AnswerEnvelope& answer);
+  void on_notice(const control::Answer& answer);
+  void time_out();
+
+  void on_progress(bool urgent);
+  void report();
+  void confirm_after_publishes();
+  void send_confirmation(const control::WorkDone& work, std::uint64_t earlier);
+  void confirm_finished(control::WorkDone& work) const;
+  void set_overfull(bool overfull);
+  void suspend();
+
+  void drain();
+  void leave(bool by_exception);
+  // All jobs but the first `count`.
+  void hand_back(std::uint64_t count, bool may_keep);
+  void hand_back_waiting();
+  void restore_jobs();
+  void end_if_due();
+
+  FeedContext& context_;
+  Uplink& uplink_;
+  const JoinOptions options_;
+  const control::Join join_;
+  std::shared_ptr<Promise<Subscription>> joined_;  // until there is a queue
+  std::shared_ptr<FeedQueue> queue_;
+  State state_ = State::waiting;
+  std::uint64_t id_ = 0;  // of the Join
+  node::TimerQueue::Entry timer_ = node::TimerQueue::none;
+  ResumePoint resume_;
+  std::uint64_t log_end_ = 0;  // when it first joined, for `until_end`; 0 if unknown
+  WorkAccount work_;
+  std::set<std::uint64_t> unfinished_;  // as of the latest report
+  Jobs set_aside_;                      // until the outcome of a hand-back is known
+  std::uint64_t set_aside_from_ = 0;    // the number of jobs before them
+  std::shared_ptr<OwedReplies> replies_;
+  std::optional<errc> ending_;  // it takes nothing new, and will end for this reason
+  // What the subscriber has left behind, until the node's thread passes it on.
+  const std::shared_ptr<AbandonedJobs> abandoned_ = std::make_shared<AbandonedJobs>();
+  std::uint64_t confirmed_ = 0;  // work_.done as of the latest confirmation
+  bool confirming_ = false;      // which waits for earlier publishes
+  bool overfull_ = false;
+};
+
+}  // namespace canopy::client

@@ -1,0 +1,83 @@
+// The queue of a client's subscription. It drops nothing, because the daemon sends only a window
+// ahead. It counts what the subscriber takes, and says when the daemon should hear of that.
+// Thread-safe.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "node/client/shared_queue.hpp"
+
+namespace canopy::client {
+
+class FeedQueue final : public node::SharedQueue {
+ public:
+  using NumberedJobs = std::map<std::uint64_t, Message>;  // from 1, in the order of taking
+
+  // They run on any thread, and must not block or call back.
+  struct Hooks {
+    std::function<void(bool urgent)> progressed;
+    std::function<void()> drain;
+    // The subscriber has left these jobs in the queue.
+    std::function<void(std::vector<Delivery>)> abandoned;
+  };
+
+  struct Progress {
+    std::size_t freed_bytes = 0;  // since the last call
+    std::uint64_t jobs_started = 0;
+    std::uint64_t jobs_done = 0;
+    std::set<std::uint64_t> unfinished = {};  // after confirm_singly()
+  };
+
+  FeedQueue(boost::asio::any_io_executor executor, GroupName group, const JoinOptions& options,
+            std::size_t window, Hooks hooks);
+
+  void drain() override { hooks_.drain(); }
+
+  // Call it before the run is queued. Its `bytes` are freed as it is taken.
+  void charge(const Message& run, std::uint32_t count, std::size_t bytes);
+  std::size_t charged_bytes() const noexcept { return charged_; }
+  Progress take_progress();
+
+  // From now on, only confirm() finishes a job. Call it before any is taken.
+  void confirm_singly() noexcept { confirms_singly_ = true; }
+  bool confirms_singly() const noexcept { return confirms_singly_; }
+  void confirm(std::uint64_t number);
+  // Call it before leave() with the unconfirmed jobs, of which the daemon may have no copies.
+  void abandon(NumberedJobs jobs);
+  NumberedJobs take_abandoned();
+
+  // Removes the jobs that the subscriber has not taken. Later ones are accepted.
+  std::vector<Delivery> take_jobs();
+  void drop_ended_requests();
+  using SubscriptionState::count_lost;
+
+ private:
+  enum class Told : std::uint8_t { nothing, progress, urgently };
+
+  struct Charge {
+    std::uint32_t count = 0;
+    std::size_t bytes = 0;
+  };
+
+  // Jobs and requests to one member may leave the queue out of turn, and have limits of their own.
+  bool is_exclusive(const Message& run) const {
+    return run.anycast || !options().queue_group.empty();
+  }
+  void on_asked_for_more() noexcept override;
+  void on_taken(const Message& first, std::uint32_t count) noexcept override;
+  void free_bytes(std::size_t bytes);
+  void tell(Told level);
+
+  const Hooks hooks_;
+  const std::size_t urgent_bytes_;
+  std::atomic<std::size_t> charged_ = 0;
+  std::atomic<bool> confirms_singly_ = false;
+  // Guarded by lock().
+  NumberedJobs abandoned_;
+  Fifo<Charge> charges_;
+  Progress progress_;
+  Told told_ = Told::nothing;
+};
+
+}  // namespace canopy::client

@@ -1,0 +1,44 @@
+// Gives the daemon the assessment of its node, which /readyz, the metrics, `canopy doctor`,
+// `canopy status` and the console all present. Any thread; handlers run on the node's executor.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <canopy/node.hpp>
+
+#include "node/diagnostics/assessment.hpp"
+
+namespace canopy::node {
+
+struct Traffic;
+struct TrafficOptions;
+
+struct Health {
+  struct Gone {
+    PeerInfo peer;
+    bool failed = false;
+    WallTime since = {};
+  };
+
+  NodeStatus status;
+  Assessment assessment;
+  std::vector<Gone> gone;  // former neighbours, oldest first
+};
+
+class HealthQueries {
+ public:
+  // Only Effort::fresh can fail while the node exists and is not overloaded.
+  static void assess(Node& node, Effort effort, DaemonFacts daemon,
+                     detail::Completion<Health> done);
+  // Passes on counters that only the daemon knows, so that their rises are logged.
+  // Returns false if the mailbox is full.
+  static bool observe(Node& node, std::vector<Counter> counters);
+  // Declares a failed neighbour dead for good. Other peers learn it from their next check of this
+  // one. The result is false if this node does not know of such a failure.
+  static void forget(Node& node, std::string name, detail::Completion<bool> done);
+  // Takes a little longer than the window.
+  static void traffic(Node& node, TrafficOptions options, detail::Completion<Traffic> done);
+};
+
+}  // namespace canopy::node

@@ -1,0 +1,328 @@
+#include "node/links/link.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/assert.hpp"
+#include "io/clock.hpp"
+#include "node/links/link_rules.hpp"
+#include "node/links/tcp_state.hpp"
+
+namespace canopy::net {
+namespace {
+
+constexpr Duration congestion_allowance = std::chrono::seconds(3);
+constexpr Duration congested_silence_max = std::chrono::seconds(20);
+
+// A queue that overflows drops packets, and the peer's TCP then waits ever longer before it sends
+// its data again. Acknowledgements have no such backoff, so on a congested path they count too. A
+// stopped process still acknowledges, which is why that ends after a while.
+MonoTime last_sign_of_life(int descriptor, const FlightLimit& flight, MonoTime read_at) {
+  const auto path = path_state(descriptor, mono_now() - read_at);
+  if (!path) return MonoTime::min();
+  if (!flight.is_congested(path->round_trip) || path->data_silence >= congested_silence_max)
+    return mono_now() - path->data_silence;
+  const Duration silence = std::min(path->data_silence, path->acknowledgement_silence);
+  return mono_now() - std::max(silence - congestion_allowance, Duration::zero());
+}
+
+}  // namespace
+
+namespace {
+constexpr std::size_t own_frames_max = 8;  // more pings than this go unanswered
+}
+
+Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket, Endpoint remote,
+           std::shared_ptr<StreamPool> pool, const LinkOptions& options, LinkHost& host)
+    : FrameStream(Socket(std::move(socket)), std::move(pool), wire::max_frame_before_hello),
+      number_(number),
+      side_(side),
+      options_(options),
+      host_(&host),
+      remote_(std::move(remote)),
+      leaves_machine_(!is_within_machine(this->socket().native_handle())) {
+  apply_budget();
+}
+
+void Link::start(const wire::Hello* hello, std::shared_ptr<const TlsCredentials> credentials) {
+  if (!credentials)
+    start_reading();
+  else if (side_ == Side::dialled)
+    connect_tls(std::move(credentials));
+  else
+    accept_tls(std::move(credentials));
+  if (hello) send_own(wire::encode(*hello));
+  limit_handshake_time(hello ? hello->check : wire::Check::none);
+}
+
+void Link::establish(const wire::Hello* hello) {
+  CANOPY_ASSERT(state_ == State::deciding);
+  state_ = State::established;
+  timer_.reset();
+  set_frame_bytes_max(options_.frame_bytes_max);
+  if (hello) send_own(wire::encode(*hello));
+  resume_reading();
+}
+
+void Link::refuse(const wire::HelloReject& reject) {
+  if (state_ == State::leaving || state_ == State::gone) return;
+  deliver_ = false;
+  send_own(wire::encode(reject));
+  begin_leaving();
+}
+
+void Link::leave() {
+  if (state_ == State::leaving || state_ == State::gone) return;
+  begin_leaving();
+}
+
+void Link::fail(StreamEnd end) {
+  if (state_ == State::gone) return;
+  const auto self = shared_from_this();
+  if (state_ != State::leaving) host_->link_lost(*this, end);
+  finish();
+}
+
+void Link::reset_connection() {
+  reset_on_close(socket().native_handle());
+  fail({StreamEnd::Kind::failed, "replaced by a new connection after an outage"});
+}
+
+OutageDetector::State Link::check_for_outage() {
+  const int descriptor = socket().native_handle();
+  if (outage_.state() == OutageDetector::State::answering) {
+    if (delivered_ == bytes_written() || read_at() > mono_now() - std::chrono::milliseconds(500))
+      return outage_.state();
+    if (undelivered_bytes(descriptor) == 0) delivered_ = bytes_written();
+  }
+  return outage_.update(path_state(descriptor).value_or(PathState{}));
+}
+
+void Link::abandon() {
+  state_ = State::gone;
+  host_ = nullptr;
+  timer_.reset();
+  close();
+}
+
+Duration Link::socket_round_trip() {
+  return path_state(socket().native_handle()).value_or(PathState{}).round_trip;
+}
+
+void Link::ask_alive() { send_own(wire::make_frame(wire::frame_kind::link_ping, 0)); }
+
+// --- the stream's events ---
+
+void Link::on_frame(const wire::Frame& frame) {
+  switch (state_) {
+    case State::handshaking: return on_handshake_frame(frame);
+    case State::established: return on_established_frame(frame);
+    case State::leaving:
+      if (deliver_) on_established_frame(frame);
+      return;
+    case State::deciding:
+    case State::gone: return;
+  }
+}
+
+void Link::on_handshake_frame(const wire::Frame& frame) {
+  if (frame.kind == wire::frame_kind::hello_reject) return on_reject(frame);
+  if (frame.kind != wire::frame_kind::hello)
+    return refuse_malformed("received a frame before the handshake");
+  auto hello = wire::decode_hello(frame);
+  if (!hello) return refuse_malformed(hello.error().reason);
+  state_ = State::deciding;
+  pause_reading();
+  if (hello->check == wire::Check::both_ways) limit_handshake_time(hello->check);
+  host_->link_hello(*this, std::move(*hello));
+}
+
+void Link::refuse_malformed(const std::string& reason) {
+  const auto self = shared_from_this();
+  host_->link_lost(*this, {StreamEnd::Kind::malformed, reason});
+  refuse({wire::RejectCode::malformed, reason});
+}
+
+void Link::on_established_frame(const wire::Frame& frame) {
+  switch (frame.kind) {
+    case wire::frame_kind::link_ping:
+      if (own_frames_.size() < own_frames_max)
+        send_own(wire::make_frame(wire::frame_kind::link_pong, 0));
+      return;
+    case wire::frame_kind::link_pong: return host_->link_alive(*this);
+    case wire::frame_kind::link_fragment: return on_fragment(frame);
+    case wire::frame_kind::hello_reject: return on_reject(frame);
+    case wire::frame_kind::hello:
+      return fail({StreamEnd::Kind::malformed, "received a second handshake"});
+    default:
+      if (frame.kind >= wire::frame_kind::first_control)
+        return fail({StreamEnd::Kind::malformed, "received a control socket frame on a peer link"});
+      host_->link_frame(*this, frame);
+  }
+}
+
+void Link::on_fragment(const wire::Frame& frame) {
+  const auto self = shared_from_this();
+  if (!reassembler_) reassembler_ = std::make_unique<Reassembler>(options_.frame_bytes_max);
+  const auto problem =
+      reassembler_->add(frame, [this](const wire::Frame& whole) { on_established_frame(whole); });
+  if (!problem) return;
+  ++stream_counters().malformed;
+  fail({StreamEnd::Kind::malformed, *problem});
+}
+
+void Link::on_reject(const wire::Frame& frame) {
+  const auto reject = wire::decode_hello_reject(frame);
+  if (!reject) return fail({StreamEnd::Kind::malformed, reject.error().reason});
+  const bool known = state_ != State::leaving;
+  if (known) host_->link_rejected(*this, *reject);
+  finish();
+}
+
+void Link::gather(WriteBatch& batch) {
+  for (const auto& frame : std::exchange(own_frames_, {})) batch.add(frame);
+  if (state_ == State::established) return host_->link_gather(*this, batch);
+  while (use.large_frame.bytes_left() != 0 && !batch.full())
+    batch.add(use.large_frame.next(SendBudget::bytes_max));
+}
+
+// A backlog stays in the outbox, where heartbeats, credit and other groups can overtake it. The
+// kernel reports the socket as writable while it holds less than half of this limit.
+void Link::apply_budget() {
+  set_unsent_limit(socket().native_handle(), std::min(2 * budget(), SendBudget::bytes_max / 2));
+}
+
+void Link::follow_path(MonoTime now) {
+  const int descriptor = socket().native_handle();
+  const PathState path = path_state(descriptor).value_or(PathState{});
+  const bool backlogged = unsent_bytes(descriptor) != 0 || write_blocked_since() != never;
+  const bool beside_distant = host_ && host_->has_distant_traffic();
+  length_.update({path.round_trip, path.shortest_round_trip, bytes_written(), path.retransmissions,
+                  backlogged},
+                 now);
+  if (congestion_.update({path.round_trip, round_trip(), length_.is_detour(), backlogged,
+                          path.slow_start, path.retransmissions, beside_distant},
+                         now))
+    apply_congestion_control();
+  if (flight_.update({path.round_trip, undelivered_bytes(descriptor), bytes_written(),
+                      path.retransmissions, round_trip(), beside_distant},
+                     now)) {
+    set_undelivered_limit(descriptor, flight_.bytes());
+    apply_budget();
+  }
+}
+
+// If the kernel refuses an algorithm, the connection keeps the one before.
+void Link::apply_congestion_control() {
+  using Algorithm = CongestionChoice::Algorithm;
+  const int descriptor = socket().native_handle();
+  if (system_algorithm_.empty()) system_algorithm_ = congestion_control(descriptor);
+  switch (congestion_.algorithm()) {
+    case Algorithm::system: set_congestion_control(descriptor, system_algorithm_); break;
+    case Algorithm::system_but_bbr:
+      if (system_algorithm_ != "bbr" || !set_congestion_control(descriptor, "cubic"))
+        set_congestion_control(descriptor, system_algorithm_);
+      break;
+    case Algorithm::cubic:
+      if (!set_congestion_control(descriptor, "cubic"))
+        set_congestion_control(descriptor, system_algorithm_);
+      break;
+    case Algorithm::bbr: set_congestion_control(descriptor, "bbr"); break;
+    case Algorithm::restarted_cubic:
+      // Starting BBR clears the slow start threshold. Linux lets every process use Reno.
+      for (const char* name : {"reno", "bbr", "reno", "cubic"})
+        set_congestion_control(descriptor, name);
+      break;
+  }
+}
+
+// The kernel would accept up to 64 KiB beyond its limit, so the unsent bytes are checked here.
+bool Link::socket_is_full() {
+  if (!leaves_machine_) return false;
+  const int descriptor = socket().native_handle();
+  const MonoTime now = mono_now();
+  if (budget_.update(bytes_written(), now)) apply_budget();
+  if (flight_.is_due(now)) follow_path(now);
+  if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
+  written_when_checked_ = bytes_written();
+  unsent_when_checked_ = unsent_bytes(descriptor);
+  if (unsent_when_checked_ < std::min(budget(), SendBudget::bytes_max / 4)) return false;
+  budget_.socket_full();
+  // A broken connection keeps its unsent bytes and is always writable; writing reveals the error.
+  return write_blocked_since() == never;
+}
+
+wire::LinkProgress Link::progress() {
+  const int descriptor = socket().native_handle();
+  // With TLS, the socket holds slightly more bytes than were written to it.
+  const std::uint64_t held =
+      std::min<std::uint64_t>(undelivered_bytes(descriptor), bytes_written());
+  delivered_ = std::max(delivered_, bytes_written() - held);
+  return {bytes_written() + bytes_unwritten(), delivered_,
+          last_sign_of_life(descriptor, flight_, read_at())};
+}
+
+void Link::on_flushed() {
+  if (state_ == State::leaving && input_ended_ && finished_writing()) finish();
+}
+
+void Link::on_end(const StreamEnd& end) {
+  const auto self = shared_from_this();
+  input_ended_ = true;
+  const bool orderly = end.kind == StreamEnd::Kind::closed;
+  read_to_end_ = orderly;
+  const State before = state_;
+  if (before != State::leaving && before != State::gone) host_->link_lost(*this, end);
+  if (state_ == State::gone) return;
+  if (!orderly || before == State::handshaking || before == State::deciding) return finish();
+  if (state_ == State::established) begin_leaving();
+  if (finished_writing()) finish();
+}
+
+// --- ends ---
+
+void Link::send_own(wire::EncodedFrame frame) {
+  own_frames_.push_back(std::move(frame));
+  flush();
+}
+
+void Link::begin_leaving() {
+  state_ = State::leaving;
+  limit_time(exchange_time(options_.drain_time_max, socket_round_trip()));
+  resume_reading();
+  finish_writing();
+}
+
+void Link::limit_time(Duration time_max) {
+  timer_ = std::make_unique<boost::asio::steady_timer>(socket().get_executor(), time_max);
+  timer_->async_wait([this, self = shared_from_this(), state = state_](auto error) {
+    if (error || state_ == State::gone) return;
+    // A link keeps the limit of its handshake while its host decides.
+    if (state == state_ || state_ == State::deciding) out_of_time();
+  });
+}
+
+// A check in both directions includes a second dial and handshake.
+void Link::limit_handshake_time(wire::Check check) {
+  const Duration time = exchange_time(options_.handshake_time_max, socket_round_trip());
+  limit_time(check == wire::Check::both_ways ? 2 * time + options_.dial.time_max : time);
+}
+
+void Link::out_of_time() {
+  if (state_ == State::leaving) return finish();
+  const auto time_ms = exchange_time(options_.handshake_time_max, socket_round_trip()) /
+                       std::chrono::milliseconds(1);
+  fail({StreamEnd::Kind::silent, fmt::format("no handshake within {} ms", time_ms)});
+}
+
+void Link::finish() {
+  if (state_ == State::gone) return;
+  state_ = State::gone;
+  timer_.reset();
+  close();
+  std::exchange(host_, nullptr)->link_gone(*this);
+}
+
+}  // namespace canopy::net

@@ -1,0 +1,50 @@
+// Connects a node's TLS options to its links: loading, reloading, expiry warnings and counters.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <canopy/inspect.hpp>
+#include <canopy/options.hpp>
+
+#include "io/timer_queue.hpp"
+#include "node/links/links.hpp"
+
+namespace canopy::node {
+
+using SharedTlsCredentials = std::shared_ptr<const net::TlsCredentials>;
+
+// Returns null without TLS. Blocks on the disk, and throws StartError.
+SharedTlsCredentials load_credentials(const TlsOptions& options);
+// Also throws if other peers would refuse the certificate.
+SharedTlsCredentials load_valid_credentials(const TlsOptions& options, const std::string& name);
+
+// Runs on the overlay's thread. The arguments must outlive it.
+class PeerTls {
+ public:
+  PeerTls(const NodeOptions& options, net::Links& links, TimerQueue& timers)
+      : options_(options), links_(links), timers_(timers) {}
+  ~PeerTls() { timers_.cancel(timer_); }
+  PeerTls(const PeerTls&) = delete;
+  PeerTls& operator=(const PeerTls&) = delete;
+
+  void start(SharedTlsCredentials credentials);
+  void reloaded(SharedTlsCredentials credentials);
+  void reload_failed() { ++reload_failures_; }
+
+  void add_counters(std::vector<Counter>& counters) const;
+
+ private:
+  void log_problems();
+
+  const NodeOptions& options_;
+  net::Links& links_;
+  TimerQueue& timers_;
+  TimerQueue::Entry timer_ = TimerQueue::none;
+  std::uint64_t reloads_ = 0;
+  std::uint64_t reload_failures_ = 0;
+};
+
+}  // namespace canopy::node
