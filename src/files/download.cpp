@@ -76,7 +76,7 @@ bool Download::restore(const Receipt& receipt, bool may_repair) {
 
 void Download::tick() {
   if (stream_) stream_->tick();
-  if (holder_) holder_->tick();
+  if (seeder_) seeder_->tick();
   if (phase_ == Phase::collecting || reporting_) wake();
 }
 
@@ -379,7 +379,7 @@ void Download::serve() {
   problem_.clear();
   offer_.set_stage(std::max(offer_.stage(), Offer::DELIVERED));
   staging_.reset();
-  holder_.emplace(env_, context_.destination, assembly_.manifest(), [this](const Problem& problem) {
+  seeder_.emplace(env_, context_.destination, assembly_.manifest(), [this](const Problem& problem) {
     if (problem_.empty() && context_.skipped_names(*this).empty()) tell(problem.text);
   });
 }

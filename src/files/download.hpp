@@ -5,8 +5,8 @@
 #include "files/attachment.hpp"
 #include "files/command_queue.hpp"
 #include "files/fetcher.hpp"
-#include "files/holder.hpp"
 #include "files/installed_trees.hpp"
+#include "files/seeder.hpp"
 
 namespace canopy::files {
 
@@ -117,7 +117,7 @@ class Download {
   Fetcher fetcher_;
   std::shared_ptr<Staging> staging_;
   std::optional<Attachment> stream_;
-  std::optional<Holder> holder_;
+  std::optional<Seeder> seeder_;
   bool sealed_ = false;
   bool awake_ = false;
   std::uint64_t sequence_ = 0;

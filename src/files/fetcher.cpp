@@ -7,17 +7,17 @@
 namespace canopy::files {
 namespace {
 
-constexpr std::size_t probes_max = 3 * fetches_per_holder;
+constexpr std::size_t probes_max = 3 * fetches_per_seeder;
 constexpr Duration probing_time = std::chrono::seconds(4);
 constexpr Duration late_answer = std::chrono::seconds(1);
 constexpr Duration overload_pause = std::chrono::seconds(10);
 
 }  // namespace
 
-// Requests go to the nearest holder that has room, even if it hangs. Empty fetches fill such a
-// holder's places, so that the real ones pass it by. A working holder answers them at once.
+// Requests go to the nearest seeder that has room, even if it hangs. Empty fetches fill such a
+// seeder's places, so that the real ones pass it by. A working seeder answers them at once.
 // A late answer shows an overloaded ring instead, which more requests would make worse.
-void Fetcher::occupy_hung_holders() {
+void Fetcher::occupy_hung_seeders() {
   Fetch empty;
   empty.set_first_page(UINT64_MAX);
   const MonoTime sent_at = env_.now();
@@ -64,7 +64,7 @@ void Fetcher::request_blocks() {
 }
 
 void Fetcher::send(const Fetch& fetch) {
-  occupy_hung_holders();
+  occupy_hung_seeders();
   const TransferWindow::Mark mark{env_.now(), ++in_flight_};
   const auto done = [this, fetch, mark](const Problem& problem,
                                         const std::vector<Buffer>& replies) {

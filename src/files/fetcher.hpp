@@ -1,4 +1,4 @@
-// Requests what an assembly lacks from the nearest holders of its transfer. The number of requests
+// Requests what an assembly lacks from the nearest seeders of its transfer. The number of requests
 // in flight follows the path's capacity, and failures lead to growing pauses.
 #pragma once
 
@@ -34,7 +34,7 @@ class Fetcher {
  private:
   void send(const Fetch& fetch);
   void on_reply(const Fetch& fetch, const TransferWindow::Mark& mark, const Parcel* parcel);
-  void occupy_hung_holders();
+  void occupy_hung_seeders();
 
   Env& env_;
   const Offer& offer_;

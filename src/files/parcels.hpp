@@ -13,8 +13,8 @@ inline constexpr std::size_t parcel_overhead = 256;
 inline constexpr std::size_t piece_overhead = 96;
 // Small parcels share a job of the pool up to this size, which saves wake-ups.
 inline constexpr std::size_t job_bytes = std::size_t{500} << 10;
-// A holder takes this many fetches at once. Further ones go to the next nearest.
-inline constexpr std::uint32_t fetches_per_holder = 8;
+// A seeder takes this many fetches at once. Further ones go to the next nearest.
+inline constexpr std::uint32_t fetches_per_seeder = 8;
 
 // The space in one parcel. The first piece always fits.
 class ParcelRoom {

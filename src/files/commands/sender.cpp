@@ -81,7 +81,7 @@ void Sender::open_companions() {
                             std::bind_front(&Sender::on_report, this), reports_at_once},
                    on_state);
   repairs_.emplace(env_, Interest{repair_group(env_.here, offer_),
-                                  std::bind_front(&Sender::on_fetch, this), fetches_per_holder});
+                                  std::bind_front(&Sender::on_fetch, this), fetches_per_seeder});
 }
 
 // Under --group-creators, joining does not create a group.

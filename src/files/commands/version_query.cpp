@@ -33,11 +33,11 @@ void VersionQuery::tick() {
   if (env_.now() >= ask_at_) ask();
 }
 
-// As in Fetcher: requests pass a holder by only when its places are full.
-void VersionQuery::occupy_hung_holders(const Offer& held) {
+// As in Fetcher: requests pass a seeder by only when its places are full.
+void VersionQuery::occupy_hung_seeders(const Offer& held) {
   Fetch empty;
   empty.set_first_page(UINT64_MAX);
-  for (std::uint32_t i = 0; i < 3 * fetches_per_holder; ++i)
+  for (std::uint32_t i = 0; i < 3 * fetches_per_seeder; ++i)
     env_.request(repair_group(env_.here, held), encrypt(env_, held.secret(), empty), false,
                  [](const Problem&, const std::vector<Buffer>&) {});
 }
@@ -50,7 +50,7 @@ void VersionQuery::ask() {
   fetch.set_offset(bytes_.size());
   const Offer& held = held_[failures_ % held_.size()];
   const std::string secret = version_secret(held);
-  if (requests_ > 1) occupy_hung_holders(held);
+  if (requests_ > 1) occupy_hung_seeders(held);
   env_.request(repair_group(env_.here, held), encrypt(env_, secret, fetch), false,
                lifetime_.guard([this, secret, step = step_](const Problem& problem,
                                                             const std::vector<Buffer>& replies) {

@@ -19,13 +19,13 @@ class VersionQuery {
 
  private:
   void ask();
-  void occupy_hung_holders(const Offer& held);
+  void occupy_hung_seeders(const Offer& held);
   void on_piece(const std::optional<Piece>& piece);
 
   Env& env_;
   const Offer wanted_;
   const Duration patience_;
-  std::vector<Offer> held_;  // versions that share a name with it, whose holders are asked in turn
+  std::vector<Offer> held_;  // versions that share a name with it, whose seeders are asked in turn
   std::size_t failures_ = 0;
   std::string bytes_;
   MonoTime ask_at_{};

@@ -9,8 +9,8 @@
 #include "io/entropy.hpp"
 #include "io/log.hpp"
 #include "node/node_core.hpp"
-#include "storage/dispatch/courier.hpp"
 #include "storage/dispatch/definition_copies.hpp"
+#include "storage/dispatch/export_sender.hpp"
 #include "storage/dispatch/postgres_catalogue_store.hpp"
 #include "storage/dispatch/router.hpp"
 #include "storage/postgres/partition_store.hpp"
@@ -96,7 +96,7 @@ class Cluster::Assembly : ClusterParts {
   PartitionId own() const { return placement::embedded_partition(self.peer.name); }
   void attach(const PartitionId& id, gateway::Service& service,
               LocalPartitions::HasLease has_lease);
-  void serve(const PartitionId& id, const std::shared_ptr<postgres::Tenure>& tenure);
+  void serve(const PartitionId& id, const std::shared_ptr<postgres::PartitionOwnership>& ownership);
   postgres::PoolIdentity find_database();
   void join_pools(const postgres::PoolIdentity& identity);
   void join_group(const std::string& secret);
@@ -116,8 +116,8 @@ class Cluster::Assembly : ClusterParts {
   std::unique_ptr<DefinitionCopies> definition_copies_;
   ClusterHooks hooks_;
   bool is_temporary_ = !is_daemon_process;
-  std::map<PartitionId, std::shared_ptr<Courier>> couriers_;
-  std::map<PartitionId, const postgres::Tenure*> attached_;
+  std::map<PartitionId, std::shared_ptr<ExportSender>> export_senders_;
+  std::map<PartitionId, const postgres::PartitionOwnership*> attached_;
   std::string startup_problem_ = "the gateway is starting";
   std::string startup_error_;  // the same with what the database said
   std::future<void> startup_;
@@ -200,7 +200,7 @@ void Cluster::Assembly::join_pools(const postgres::PoolIdentity& identity) {
       postgres::PoolOptions{placement::first_pool, storage_.url, identity.uuid, self,
                             storage_.lease, durability_of(storage_), storage_.forward_only,
                             !node_->data_directory().empty(), tables->database().servers()},
-      [this](const PartitionId& id, const auto& tenure) { serve(id, tenure); });
+      [this](const PartitionId& id, const auto& ownership) { serve(id, ownership); });
   // The catalogue depends on the first pool to find the next primary.
   loop.post([this] { pools->follow(catalogue->pools()); });
   join_group(identity.secret);
@@ -320,43 +320,44 @@ void Cluster::Assembly::attach(const PartitionId& id, gateway::Service& service,
                                LocalPartitions::HasLease has_lease) {
   local.attach(id, service, std::move(has_lease));
   health.attach(id, service);
-  (couriers_[id] = std::make_shared<Courier>(loop, *dispatcher, *locator, id, service))->poll();
+  (export_senders_[id] = std::make_shared<ExportSender>(loop, *dispatcher, *locator, id, service))
+      ->poll();
 }
 
 void Cluster::Assembly::serve(const PartitionId& id,
-                              const std::shared_ptr<postgres::Tenure>& tenure) {
+                              const std::shared_ptr<postgres::PartitionOwnership>& ownership) {
   try {
     const MonoTime claimed = loop.now();
-    postgres::PartitionStore files(*tenure, memory_);
-    const auto has_lease = [tenure] { return tenure->has_lease(); };
+    postgres::PartitionStore files(*ownership, memory_);
+    const auto has_lease = [ownership] { return ownership->has_lease(); };
     const auto service = hooks_.open_partition(
-        id.pool, tenure->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files),
-        [&room = tenure->room()] { return room.accepts_messages() ? "" : database_is_full; },
+        id.pool, ownership->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files),
+        [&room = ownership->room()] { return room.accepts_messages() ? "" : database_is_full; },
         has_lease);
-    // A later tenure of this gateway can overtake one that has been lost.
+    // A later ownership of this gateway can overtake one that has been lost.
     loop.run([&] {
-      if (tenure->stage() != postgres::Tenure::Stage::serving) return;
-      attached_[id] = tenure.get();
+      if (ownership->stage() != postgres::PartitionOwnership::Stage::serving) return;
+      attached_[id] = ownership.get();
       attach(id, *service, has_lease);
     });
     log::info("serving {}, which took {} ms to open", to_string(id), (loop.now() - claimed) / 1ms);
     // A store that has failed is opened afresh by the next claim.
-    for (bool was_failing = false; !tenure->wait_while_serving(2s);) {
+    for (bool was_failing = false; !ownership->wait_while_serving(2s);) {
       const std::string problem = service->problem();
       const bool is_failing = !problem.empty() && problem != database_is_full;
       if (std::exchange(was_failing, is_failing) && is_failing) break;
     }
     loop.run([&] {
-      if (attached_[id] != tenure.get()) return;
+      if (attached_[id] != ownership.get()) return;
       attached_.erase(id);
-      couriers_.erase(id);
+      export_senders_.erase(id);
       local.detach(id);
       health.detach(id);
     });
     log::info("closing {}", to_string(id));
   } catch (const std::exception& error) {
     log::error("cannot open {}: {}", to_string(id), error.what());
-    tenure->wait_while_serving(5s);
+    ownership->wait_while_serving(5s);
   }
 }
 
@@ -440,7 +441,7 @@ void Cluster::Assembly::update_status() {
   facts_.problem = std::move(problem);
   facts_.pools = std::move(pool_facts);
   counters_ = {{"storage.partitions", all.size()},
-               {"storage.partitions_owned", couriers_.size()},
+               {"storage.partitions_owned", export_senders_.size()},
                {"storage.partitions_unavailable", unavailable},
                {"storage.forwarded", forwarder->forwarded()},
                {"storage.unanswered", dispatcher->unanswered()},

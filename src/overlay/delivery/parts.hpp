@@ -43,13 +43,13 @@ class Parts {
   // member. `done` is called as by Advertiser::add_filter.
   std::uint64_t add_filter(interest::Filter filter, channel::Receiver::Member* member,
                            interest::Advertiser::Done done);
-  void hasten(std::uint64_t id, interest::Advertiser::Done sent) {
-    advertiser_.hasten(id, std::move(sent));
+  void send_directly(std::uint64_t id, interest::Advertiser::Done sent) {
+    advertiser_.send_directly(id, std::move(sent));
   }
   void when_confirmed(interest::Advertiser::Done done) { changes_.when_confirmed(std::move(done)); }
   // Calls `sent` once they have been sent straight to every peer, if the ring is small enough.
-  void hasten(interest::Advertiser::Done sent) {
-    if (host_.is_small_ring() && index_->uses_routes()) changes_.hasten(std::move(sent));
+  void send_directly(interest::Advertiser::Done sent) {
+    if (host_.is_small_ring() && index_->uses_routes()) changes_.send_directly(std::move(sent));
   }
   interest::EarlyStart& early_start() noexcept { return advertiser_.early_start(); }
   bool allows_treeless_routes() const noexcept {

@@ -60,10 +60,10 @@ void Advertiser::activate(std::uint64_t id) {
   });
 }
 
-void Advertiser::hasten(std::uint64_t id, Done sent) {
+void Advertiser::send_directly(std::uint64_t id, Done sent) {
   const Filter& filter = filters_.at(id).first;
   if (!index_.uses_routes()) return;
-  if (filter.active) return changes_.hasten(std::move(sent));
+  if (filter.active) return changes_.send_directly(std::move(sent));
   const auto is_postponed = [id](const auto& one) { return one.second == id; };
   if (singles_.is_in_use() || !host_.is_small_ring() ||
       std::ranges::any_of(postponed_, is_postponed))
@@ -73,9 +73,9 @@ void Advertiser::hasten(std::uint64_t id, Done sent) {
     if (found == filters_.end()) return;
     if (Filter& kept = found->second.first; !kept.active && !std::exchange(kept.provisional, true))
       changes_.set_filter(kept, false);
-    changes_.hasten(sent);
+    changes_.send_directly(sent);
   };
-  changes_.hasten([this, use] { early_start_.when_defined(use); });
+  changes_.send_directly([this, use] { early_start_.when_defined(use); });
 }
 
 void Advertiser::set_in_tree(std::uint64_t id) {

@@ -35,9 +35,9 @@ class Advertiser final : public Changes::Owner {
   // `done` is called once publishers use the filter, unless it is removed first, and never within
   // the call. Returns its id, which is a new one unless the filter has one.
   std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
-  // Calls `sent` once the filter is ahead of this peer's messages to others (Changes::hasten), if
-  // it can be used before all peers have answered.
-  void hasten(std::uint64_t id, Done sent);
+  // Calls `sent` once the filter is ahead of this peer's messages to others
+  // (Changes::send_directly), if it can be used before all peers have answered.
+  void send_directly(std::uint64_t id, Done sent);
   // The owner of a treeless route has joined the tree.
   void set_in_tree(std::uint64_t id);
   void remove_filter(std::uint64_t id);

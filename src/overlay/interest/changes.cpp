@@ -7,7 +7,7 @@ namespace {
 
 constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
 constexpr std::size_t unconfirmed_max = 64;
-constexpr std::size_t hastened_unconfirmed_max = 4096;
+constexpr std::size_t direct_unconfirmed_max = 4096;
 constexpr std::size_t ended_filters_max = 64;
 constexpr unsigned reminders_after_doubt = 4;
 constexpr int ended_pause = 20;  // in heartbeats
@@ -102,14 +102,14 @@ pb::Update Changes::heading() const {
 
 void Changes::flush() {
   const MonoTime now = host_.env.now();
-  const bool hastens = now < hastens_until_;
+  const bool sends_directly = now < sends_directly_until_;
   const Duration interval = host_.round_interval();
   while (started_ && !unsent_.empty() &&
-         unconfirmed_.size() < (hastens ? hastened_unconfirmed_max : unconfirmed_max)) {
+         unconfirmed_.size() < (sends_directly ? direct_unconfirmed_max : unconfirmed_max)) {
     // Later changes can still join the last one, which saves a heading at every peer.
     const std::size_t intervals = rounds_.slowness() > 1 ? overloaded_intervals : 1;
     const MonoTime next = pace_.next(interval, unconfirmed_.empty() ? 0 : intervals);
-    if (unsent_.size() == 1 && hastened_.empty() && next > now) {
+    if (unsent_.size() == 1 && after_direct_send_.empty() && next > now) {
       host_.env.wake_at(next);
       break;
     }
@@ -117,14 +117,14 @@ void Changes::flush() {
     send_next();
   }
   rounds_.flush();
-  if (hastens && !in_flight_.empty() && table_.has_few_owners()) {
+  if (sends_directly && !in_flight_.empty() && table_.has_few_owners()) {
     // The changes that follow take the same way, or receivers would find gaps between the versions.
     for (const PeerRef owner : table_.owners()) send_in_flight(owner);
     if (host_.is_small_ring())
       for (const pastry::Leaf& leaf : host_.pastry.leaf_set().all()) send_in_flight(leaf.peer);
   }
   if (started_ && unsent_.empty())
-    for (const Done& sent : std::exchange(hastened_, {})) sent();
+    for (const Done& sent : std::exchange(after_direct_send_, {})) sent();
 }
 
 void Changes::send_next() {
@@ -205,9 +205,9 @@ void Changes::broadcast(const pb::Update& update) {
   rounds_.flush();
 }
 
-void Changes::hasten(Done sent) {
-  hastens_until_ = host_.env.now() + host_.heartbeat();
-  hastened_.push_back(sent ? std::move(sent) : [] {});
+void Changes::send_directly(Done sent) {
+  sends_directly_until_ = host_.env.now() + host_.heartbeat();
+  after_direct_send_.push_back(sent ? std::move(sent) : [] {});
   host_.env.wake_after({});
 }
 

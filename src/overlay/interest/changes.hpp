@@ -48,10 +48,10 @@ class Changes {
 
   // For a heartbeat, changes also go straight to the peers that this one sends messages to, and to
   // all owners if those are few. Calls `sent`, if given, once the changes so far are on that way.
-  void hasten(Done sent);
+  void send_directly(Done sent);
   // Call it before sending messages to the peer.
   void send_ahead(PeerRef to) {
-    if (!in_flight_.empty() && host_.env.now() < hastens_until_) send_in_flight(to);
+    if (!in_flight_.empty() && host_.env.now() < sends_directly_until_) send_in_flight(to);
   }
 
   // Whether this peer had stopped waiting for the change while a publisher was still without it.
@@ -133,8 +133,8 @@ class Changes {
   // still waits for.
   std::map<std::uint64_t, std::pair<pb::Update, int>> in_flight_;
   std::map<PeerRef, std::uint64_t> sent_ahead_;  // the latest version
-  std::vector<Done> hastened_;
-  MonoTime hastens_until_ = {};
+  std::vector<Done> after_direct_send_;
+  MonoTime sends_directly_until_ = {};
 
   std::deque<std::pair<wire::GroupName, MonoTime>> ended_;
   bool tells_ended_ = false;

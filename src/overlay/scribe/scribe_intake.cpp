@@ -157,7 +157,7 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   }
 }
 
-// A creation, a deletion or a new access list must not be bypassed by the holder of a loan.
+// A creation, a deletion or a new access list must not be bypassed by the borrower of a loan.
 bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
   const Id id = *group_of(body);
   Group* group = table.find(id);

@@ -7,33 +7,33 @@ namespace canopy::wire {
 
 // The values of LoanCall::step. A peer ignores others.
 namespace loan_step {
-// From the holder to the root:
+// From the borrower to the root:
 inline constexpr std::uint32_t ask = 1;
 inline constexpr std::uint32_t take = 2;       // after the publish `last_id`, if that is set
 inline constexpr std::uint32_t claim = 3;      // `count` numbers the claims
-inline constexpr std::uint32_t give_back = 4;  // also sent by a member that has lost the holder
+inline constexpr std::uint32_t give_back = 4;  // also sent by a member that has lost the borrower
 inline constexpr std::uint32_t withdraw = 14;  // instead of `take`
-// From the root to the holder:
+// From the root to the borrower:
 inline constexpr std::uint32_t grant = 5;  // the group has `count` members
 inline constexpr std::uint32_t adopt = 6;  // answers the claim `count`
 inline constexpr std::uint32_t recall = 7;
 inline constexpr std::uint32_t settled = 8;
-// From a peer of the tree to the holder:
+// From a peer of the tree to the borrower:
 inline constexpr std::uint32_t report = 9;  // `count` is 1 if the peer is a member
 inline constexpr std::uint32_t leave = 10;
 inline constexpr std::uint32_t want_last = 11;
-// From the holder to a member:
+// From the borrower to a member:
 inline constexpr std::uint32_t last = 12;
-// From a member that does not hear the holder, up the tree:
+// From a member that does not hear the borrower, up the tree:
 inline constexpr std::uint32_t complain = 13;
-// From a holder that is the only member, up the tree, so that its last message survives it:
+// From a borrower that is the only member, up the tree, so that its last message survives it:
 inline constexpr std::uint32_t deposit = 15;
 }  // namespace loan_step
 
 // A step in the life of one loan. Those for the root can be routed.
 struct LoanCall {
   Id group = {};
-  PeerRef origin = {};  // the holder, whoever sends the call
+  PeerRef origin = {};  // the borrower, whoever sends the call
   std::uint32_t serial = 0;
   std::uint32_t step = 0;
   std::uint32_t count = 0;

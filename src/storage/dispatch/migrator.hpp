@@ -1,7 +1,7 @@
 // Drives migrations and reads partitions, in blocking calls from a thread other than the loop's.
 //
 // The driver holds no state that matters. If it dies, the source thaws the queue, or has already
-// committed; either way the target asks it for the decision (courier.hpp).
+// committed; either way the target asks it for the decision (export_sender.hpp).
 #pragma once
 
 #include "base/random.hpp"

@@ -33,8 +33,8 @@ void PoolSet::connect(const std::string& name, const placement::PoolInfo& info) 
       [this, name](const postgres::PoolView& view) {
         loop_.post([this, name, view] { updated(name, view); });
       },
-      [this, name](const auto& tenure) {
-        serve_({name, tenure->claim().partition}, tenure);
+      [this, name](const auto& ownership) {
+        serve_({name, ownership->claim().partition}, ownership);
       },
       [this, name, admission = placement::PoolAdmission()](const auto& users) mutable {
         const std::lock_guard lock(mutex_);

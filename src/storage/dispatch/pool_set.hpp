@@ -10,7 +10,8 @@ namespace canopy::routing {
 class PoolSet {
  public:
   // See postgres::Pool::Events::serve.
-  using Serve = std::function<void(const PartitionId&, const std::shared_ptr<postgres::Tenure>&)>;
+  using Serve =
+      std::function<void(const PartitionId&, const std::shared_ptr<postgres::PartitionOwnership>&)>;
   struct Member {
     std::shared_ptr<postgres::Pool> pool;  // must not be destroyed on the loop
     std::string uuid;

@@ -18,8 +18,9 @@ constexpr std::string_view rename_file_statement = R"(
 
 }  // namespace
 
-FileTable::FileTable(Tenure& tenure) : tenure_(tenure), last_id_(tenure.claim().epoch << 32) {
-  const auto rows = tenure_.read(
+FileTable::FileTable(PartitionOwnership& ownership)
+    : ownership_(ownership), last_id_(ownership.claim().epoch << 32) {
+  const auto rows = ownership_.read(
       "SELECT name, id, size FROM canopy.file WHERE canopy.verify($1, $2, $3) AND part = $1", {});
   if (!rows) throw store::Damage("canopy.file", "cannot be read: the partition has another owner");
   for (int row = 0; row < rows->size(); ++row)
@@ -53,7 +54,7 @@ bool FileTable::append(const std::string& name, std::string_view chunk) {
   if (!file) return false;
   if (file->transient)
     file->transient->append(chunk);
-  else if (!tenure_.write(write_chunk_statement, {name, file->id, file->size, Bytes{chunk}}))
+  else if (!ownership_.write(write_chunk_statement, {name, file->id, file->size, Bytes{chunk}}))
     return false;
   const std::lock_guard lock(mutex_);
   files_[name].size += chunk.size();
@@ -63,7 +64,7 @@ bool FileTable::append(const std::string& name, std::string_view chunk) {
 bool FileTable::remove(const std::string& name) {
   const auto file = find(name);
   if (file && file->size > 0 && !file->transient &&
-      !tenure_.write(delete_file_statement, {name, file->id}))
+      !ownership_.write(delete_file_statement, {name, file->id}))
     return false;
   const std::lock_guard lock(mutex_);
   files_.erase(name);
@@ -74,7 +75,7 @@ bool FileTable::rename(const std::string& from, const std::string& to) {
   const auto file = find(from);
   if (!file) return false;
   if (!file->transient &&
-      !tenure_.write(rename_file_statement, {from, to, find(to).value_or(File()).id}))
+      !ownership_.write(rename_file_statement, {from, to, find(to).value_or(File()).id}))
     return false;
   const std::lock_guard lock(mutex_);
   files_.erase(from);
@@ -86,12 +87,12 @@ bool FileTable::read(const File& file, std::uint64_t offset, std::size_t size, c
   if (size == 0) return true;
   if (file.transient) return file.transient->copy(out, size, offset) == size;
   // Chunks are stored uncompressed, so the server reads only the pages of the range.
-  const auto rows = tenure_.read(R"(
+  const auto rows = ownership_.read(R"(
     SELECT substr(data, (greatest($5::bigint, start) - start + 1)::int,
                   ($6::bigint - greatest($5::bigint, start))::int)
     FROM canopy.chunk WHERE canopy.verify($1, $2, $3) AND part = $1 AND file = $4
       AND start > $5 - $7::bigint AND start < $6 ORDER BY start)",
-                                 {file.id, offset, offset + size, chunk_bytes_max});
+                                    {file.id, offset, offset + size, chunk_bytes_max});
   std::size_t copied = 0;
   for (int row = 0; rows && row < rows->size(); ++row)
     copied += rows->view(row, 0).copy(out + copied, size - copied);

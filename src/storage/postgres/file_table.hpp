@@ -1,9 +1,9 @@
 // The files of a partition's store, kept in the database as immutable chunks. Only the owner
 // writes them, so their names and sizes are cached. Calls block while the database is away, and
-// fail if it is full or the tenure has ended. Thread-safe; each file has one writer.
+// fail if it is full or the ownership has ended. Thread-safe; each file has one writer.
 #pragma once
 
-#include "storage/postgres/tenure.hpp"
+#include "storage/postgres/partition_ownership.hpp"
 
 namespace canopy::postgres {
 
@@ -19,7 +19,7 @@ class FileTable {
   };
 
   // Throws store::Damage.
-  explicit FileTable(Tenure& tenure);
+  explicit FileTable(PartitionOwnership& ownership);
 
   std::optional<File> find(const std::string& name) const;
   std::vector<std::string> names() const;
@@ -33,7 +33,7 @@ class FileTable {
   bool read(const File& file, std::uint64_t offset, std::size_t size, char* out) const;
 
  private:
-  Tenure& tenure_;
+  PartitionOwnership& ownership_;
   mutable std::mutex mutex_;
   std::map<std::string, File> files_;
   std::uint64_t last_id_;

@@ -40,7 +40,7 @@ Recovery choose_recovery(const Mark& proven, std::uint64_t files_beat, const Mar
                          const std::optional<Mark>& epoch_end, bool on_another_server);
 
 // What one gateway knows to have been replicated of one partition, whoever owned it. It outlasts
-// tenures and outages.
+// ownerships and outages.
 class Witness {
  public:
   const Mark& proven() const { return proven_; }

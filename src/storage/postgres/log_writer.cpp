@@ -67,19 +67,19 @@ void LogWriter::prove(Connection& connection) {
   next_proof_ = net::mono_now() + proof_interval;
 }
 
-bool LogWriter::confirm(Tenure& tenure, const Mark& row, MonoTime sent,
+bool LogWriter::confirm(PartitionOwnership& ownership, const Mark& row, MonoTime sent,
                         std::uint64_t file_changes) {
-  if (!tenure.confirm(row, lease_from(sent), file_changes)) return false;
-  auditor_.confirm(tenure.claim().partition, row);
+  if (!ownership.confirm(row, lease_from(sent), file_changes)) return false;
+  auditor_.confirm(ownership.claim().partition, row);
   next_proof_ = sent + proof_interval;
   return true;
 }
 
-LogWriter::Tenures LogWriter::claim(Connection& connection,
-                                    const std::vector<placement::PartitionState>& seen) {
+LogWriter::Ownerships LogWriter::claim(Connection& connection,
+                                       const std::vector<placement::PartitionState>& seen) {
   Numbers ids, epochs, beats;
   for (const placement::PartitionState& partition : seen) {
-    if (tenures_.contains(partition.index)) continue;
+    if (ownerships_.contains(partition.index)) continue;
     ids.push_back(partition.index);
     epochs.push_back(partition.epoch);
     beats.push_back(partition.beat);
@@ -92,17 +92,17 @@ LogWriter::Tenures LogWriter::claim(Connection& connection,
       guard_.commit(connection, claim_statement,
                     {ids, epochs, beats, token, Bytes{address},
                      options_.lease / std::chrono::milliseconds(1), needs_no_standby()});
-  Tenures claimed;
+  Ownerships claimed;
   for (int row = 0; row < rows.size(); ++row) {
-    const Tenure::Claim claim{static_cast<std::uint32_t>(rows.number(row, 0)),
-                              token,
-                              rows.number(row, 1),
-                              rows.number(row, 2),
-                              rows.number(row, 3),
-                              rows.text(row, 4)};
-    const auto tenure = std::make_shared<Tenure>(claim, database_, wake_);
-    confirm(*tenure, {claim.epoch, token, claim.beat, claim.last}, sent);
-    tenures_[claim.partition] = claimed[claim.partition] = tenure;
+    const PartitionOwnership::Claim claim{static_cast<std::uint32_t>(rows.number(row, 0)),
+                                          token,
+                                          rows.number(row, 1),
+                                          rows.number(row, 2),
+                                          rows.number(row, 3),
+                                          rows.text(row, 4)};
+    const auto ownership = std::make_shared<PartitionOwnership>(claim, database_, wake_);
+    confirm(*ownership, {claim.epoch, token, claim.beat, claim.last}, sent);
+    ownerships_[claim.partition] = claimed[claim.partition] = ownership;
     ++counters_.claims;
   }
   if (!claimed.empty()) return claimed;
@@ -118,25 +118,26 @@ LogWriter::Tenures LogWriter::claim(Connection& connection,
 
 bool LogWriter::write(Connection& connection) {
   if (net::mono_now() >= next_resolution_) resolve_doubts(connection);
-  for (const auto& [index, tenure] : tenures_)
-    if (tenure->stage() == Tenure::Stage::released) release(connection, *tenure);
-  std::erase_if(tenures_,
-                [](const auto& entry) { return entry.second->stage() == Tenure::Stage::ended; });
-  if (tenures_.empty() && net::mono_now() >= next_proof_) prove(connection);
+  for (const auto& [index, ownership] : ownerships_)
+    if (ownership->stage() == PartitionOwnership::Stage::released) release(connection, *ownership);
+  std::erase_if(ownerships_, [](const auto& entry) {
+    return entry.second->stage() == PartitionOwnership::Stage::ended;
+  });
+  if (ownerships_.empty() && net::mono_now() >= next_proof_) prove(connection);
   return append(connection);
 }
 
 bool LogWriter::append(Connection& connection) {
   const MonoTime sent = net::mono_now();
   const bool renew_all = sent >= next_renewal_;
-  std::vector<Tenure*> writers;
+  std::vector<PartitionOwnership*> writers;
   Numbers ids, epochs, beats, previous, last, starts, sizes, file_changes;
   std::string data;
-  for (const auto& [index, tenure] : tenures_) {
-    const Tenure::Unwritten next = tenure->unwritten(row_bytes_max);
+  for (const auto& [index, ownership] : ownerships_) {
+    const PartitionOwnership::Unwritten next = ownership->unwritten(row_bytes_max);
     const bool is_due = renew_all || !next.records.empty() || next.has_file_changes;
-    if (!is_due || !tenure->doubt_reason().empty()) continue;
-    writers.push_back(tenure.get());
+    if (!is_due || !ownership->doubt_reason().empty()) continue;
+    writers.push_back(ownership.get());
     ids.push_back(index);
     epochs.push_back(next.previous.epoch);
     beats.push_back(next.previous.beat);
@@ -176,8 +177,8 @@ bool LogWriter::append(Connection& connection) {
 
 void LogWriter::resolve_doubts(Connection& connection) {
   std::string reason;
-  for (const auto& [index, tenure] : tenures_)
-    if (reason.empty()) reason = tenure->doubt_reason();
+  for (const auto& [index, ownership] : ownerships_)
+    if (reason.empty()) reason = ownership->doubt_reason();
   if (reason.empty()) return;
   log::info("pool {}: checking the ownership of its partitions, because {}", options_.name, reason);
   doubt_all(reason);
@@ -188,40 +189,41 @@ void LogWriter::resolve_doubts(Connection& connection) {
     WHERE application_name = current_setting('application_name')
       AND datname = current_database() AND pid <> pg_backend_pid())");
   database_.drop_connections();
-  end_unsound_tenures(connection);
+  end_unsound_ownerships(connection);
   claim_again(connection);
 }
 
-// The auditor has already halted the partitions that lost records, which ends their tenures.
-void LogWriter::end_unsound_tenures(Connection& connection) {
+// The auditor has already halted the partitions that lost records, which ends their ownerships.
+void LogWriter::end_unsound_ownerships(Connection& connection) {
   const auto rows = auditor_.read(connection);
   const std::string server =
       connection.run("SELECT extract(epoch FROM pg_postmaster_start_time())::text").text(0, 0);
-  for (const auto& [index, tenure] : tenures_) {
+  for (const auto& [index, ownership] : ownerships_) {
     const auto row = rows.find(index);
-    const bool on_another_server = server != tenure->claim().server;
+    const bool on_another_server = server != ownership->claim().server;
     const Recovery recovery =
         row == rows.end() || !row->second.state.halted.empty()
             ? Recovery::halt
-            : choose_recovery(tenure->unwritten(0).previous, tenure->files_beat(), row->second.mark,
-                              {}, on_another_server);
-    if (recovery == Recovery::give_up) lose(*tenure);
-    if (recovery == Recovery::halt) tenure->advance(Tenure::Stage::ended);
+            : choose_recovery(ownership->unwritten(0).previous, ownership->files_beat(),
+                              row->second.mark, {}, on_another_server);
+    if (recovery == Recovery::give_up) lose(*ownership);
+    if (recovery == Recovery::halt) ownership->advance(PartitionOwnership::Stage::ended);
     if (recovery != Recovery::reopen) continue;
-    log::warn("pool {}: reopening partition {}, whose log is whole, because {}", options_.name,
-              index,
-              row->second.mark.beat < tenure->files_beat() ? "its files have gone back"
-                                                           : "the server has changed or restarted");
-    release(connection, *tenure);
+    log::warn(
+        "pool {}: reopening partition {}, whose log is whole, because {}", options_.name, index,
+        row->second.mark.beat < ownership->files_beat() ? "its files have gone back"
+                                                        : "the server has changed or restarted");
+    release(connection, *ownership);
   }
-  std::erase_if(tenures_,
-                [](const auto& entry) { return entry.second->stage() == Tenure::Stage::ended; });
+  std::erase_if(ownerships_, [](const auto& entry) {
+    return entry.second->stage() == PartitionOwnership::Stage::ended;
+  });
 }
 
 void LogWriter::claim_again(Connection& connection) {
   Numbers ids, tokens, epochs, beats;
-  for (const auto& [index, tenure] : tenures_) {
-    const Mark confirmed = tenure->unwritten(0).previous;
+  for (const auto& [index, ownership] : ownerships_) {
+    const Mark confirmed = ownership->unwritten(0).previous;
     ids.push_back(index);
     tokens.push_back(confirmed.tenure);
     epochs.push_back(confirmed.epoch);
@@ -232,38 +234,40 @@ void LogWriter::claim_again(Connection& connection) {
                                   {ids, tokens, epochs, beats, needs_no_standby()});
   // The others stay in doubt, and the next audit tells what has become of them.
   for (int row = 0; row < rows.size(); ++row) {
-    Tenure& tenure = *tenures_.at(static_cast<std::uint32_t>(rows.number(row, 0)));
-    const Mark mark{rows.number(row, 1), tenure.claim().token, rows.number(row, 2),
+    PartitionOwnership& ownership =
+        *ownerships_.at(static_cast<std::uint32_t>(rows.number(row, 0)));
+    const Mark mark{rows.number(row, 1), ownership.claim().token, rows.number(row, 2),
                     rows.number(row, 3)};
-    if (!confirm(tenure, mark, sent)) release(connection, tenure);
+    if (!confirm(ownership, mark, sent)) release(connection, ownership);
   }
 }
 
-void LogWriter::lose(Tenure& tenure) {
+void LogWriter::lose(PartitionOwnership& ownership) {
   log::warn("pool {}: another gateway has taken over partition {}", options_.name,
-            tenure.claim().partition);
+            ownership.claim().partition);
   ++counters_.partitions_lost;
-  tenure.advance(Tenure::Stage::ended);
+  ownership.advance(PartitionOwnership::Stage::ended);
 }
 
-void LogWriter::release(Connection& connection, Tenure& tenure) {
-  tenure.advance(Tenure::Stage::released);
+void LogWriter::release(Connection& connection, PartitionOwnership& ownership) {
+  ownership.advance(PartitionOwnership::Stage::released);
   connection.run(
       R"(
     UPDATE canopy.part SET epoch = greatest(epoch, $3) + 1, tenure = NULL, address = NULL
     WHERE id = $1 AND tenure = $2)",
-      {tenure.claim().partition, tenure.claim().token, tenure.unwritten(0).previous.epoch});
-  tenure.advance(Tenure::Stage::ended);
+      {ownership.claim().partition, ownership.claim().token,
+       ownership.unwritten(0).previous.epoch});
+  ownership.advance(PartitionOwnership::Stage::ended);
 }
 
 void LogWriter::doubt_all(const std::string& reason) {
-  for (const auto& [index, tenure] : tenures_) tenure->doubt(reason);
+  for (const auto& [index, ownership] : ownerships_) ownership->doubt(reason);
 }
 
 void LogWriter::abandon(MonoTime expired_before) {
-  std::erase_if(tenures_, [&](const auto& entry) {
+  std::erase_if(ownerships_, [&](const auto& entry) {
     if (entry.second->lease_end() >= expired_before) return false;
-    entry.second->advance(Tenure::Stage::ended);
+    entry.second->advance(PartitionOwnership::Stage::ended);
     return true;
   });
 }

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "storage/postgres/auditor.hpp"
-#include "storage/postgres/tenure.hpp"
+#include "storage/postgres/partition_ownership.hpp"
 
 namespace canopy::postgres {
 
@@ -16,7 +16,7 @@ std::string client_name(placement::GatewayId gateway);
 
 class LogWriter {
  public:
-  using Tenures = std::map<std::uint32_t, std::shared_ptr<Tenure>>;
+  using Ownerships = std::map<std::uint32_t, std::shared_ptr<PartitionOwnership>>;
 
   LogWriter(const PoolOptions& options, Database& database, Auditor& auditor,
             PoolCounters& counters, std::function<void()> wake)
@@ -32,23 +32,24 @@ class LogWriter {
   // See CommitGuard::warning().
   const std::string& warning() const { return guard_.warning(); }
   // Claims those that are still as they were seen.
-  Tenures claim(Connection& connection, const std::vector<placement::PartitionState>& seen);
+  Ownerships claim(Connection& connection, const std::vector<placement::PartitionState>& seen);
   // Writes what is due. Returns false if there was nothing.
   bool write(Connection& connection);
 
   void doubt_all(const std::string& reason);
-  // Ends the tenures whose lease ran out before this time.
+  // Ends the ownerships whose lease ran out before this time.
   void abandon(MonoTime expired_before);
-  const Tenures& tenures() const { return tenures_; }
+  const Ownerships& ownerships() const { return ownerships_; }
 
  private:
   bool append(Connection& connection);
   void resolve_doubts(Connection& connection);
-  void end_unsound_tenures(Connection& connection);
+  void end_unsound_ownerships(Connection& connection);
   void claim_again(Connection& connection);
-  void release(Connection& connection, Tenure& tenure);
-  void lose(Tenure& tenure);
-  bool confirm(Tenure& tenure, const Mark& row, MonoTime sent, std::uint64_t file_changes = 0);
+  void release(Connection& connection, PartitionOwnership& ownership);
+  void lose(PartitionOwnership& ownership);
+  bool confirm(PartitionOwnership& ownership, const Mark& row, MonoTime sent,
+               std::uint64_t file_changes = 0);
   bool needs_no_standby() const { return options_.durability != Durability::standby; }
   // A fifteenth of the lease is left for clocks that run at different rates.
   MonoTime lease_from(MonoTime sent) const { return sent + options_.lease * 14 / 15; }
@@ -59,7 +60,7 @@ class LogWriter {
   PoolCounters& counters_;
   const std::function<void()> wake_;
   CommitGuard guard_;
-  Tenures tenures_;
+  Ownerships ownerships_;
   MonoTime next_renewal_;
   MonoTime next_resolution_;
   MonoTime next_proof_;

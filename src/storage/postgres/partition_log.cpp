@@ -30,21 +30,22 @@ void append_log_row(const std::vector<Buffer>& records, std::string& out) {
   out += checksum_of(std::string_view(out).substr(start));
 }
 
-PartitionLog::PartitionLog(Tenure& tenure, store::LogEvents& events, store::Post post)
-    : tenure_(tenure) {
+PartitionLog::PartitionLog(PartitionOwnership& ownership, store::LogEvents& events,
+                           store::Post post)
+    : ownership_(ownership) {
   const auto persisted = [&events, post](std::uint64_t index) {
     post([&events, index] { events.persisted(index); });
   };
-  const auto dropped = [&events, &tenure, post = std::move(post)](std::uint64_t first) {
-    post([&events, &tenure, first] {
+  const auto dropped = [&events, &ownership, post = std::move(post)](std::uint64_t first) {
+    post([&events, &ownership, first] {
       events.failed(first, make_error_code(boost::system::errc::no_space_on_device));
-      tenure.resume();
+      ownership.resume();
     });
   };
-  tenure_.listen({persisted, dropped});
+  ownership_.listen({persisted, dropped});
 }
 
-PartitionLog::~PartitionLog() { tenure_.listen({}); }
+PartitionLog::~PartitionLog() { ownership_.listen({}); }
 
 void PartitionLog::replay(std::uint64_t from,
                           const std::function<void(std::uint64_t, std::string_view)>& use) {
@@ -52,10 +53,10 @@ void PartitionLog::replay(std::uint64_t from,
     return store::Damage("canopy.log", fmt::format("record {} {}", from, problem));
   };
   while (from <= last()) {
-    const auto rows = tenure_.read(R"(
+    const auto rows = ownership_.read(R"(
       SELECT first, data FROM canopy.log
       WHERE canopy.verify($1, $2, $3) AND part = $1 AND last >= $4 ORDER BY last LIMIT 2000)",
-                                   {from});
+                                      {from});
     if (!rows) throw damage("cannot be read: the partition has another owner");
     const std::uint64_t before = from;
     for (int row = 0; row < rows->size(); ++row) {
@@ -83,9 +84,9 @@ void PartitionLog::cut() {
   for (bool done = true; done && cut_ < first_;) {
     const std::uint64_t index = first_;
     lock.unlock();
-    done = tenure_.write(R"(
+    done = ownership_.write(R"(
       SELECT canopy.cut_log($1, $2, $3, $5, $6) FROM canopy.part WHERE id = $1 AND beat >= $4)",
-                         {cut_, index});
+                            {cut_, index});
     lock.lock();
     if (done) cut_ = index;
   }

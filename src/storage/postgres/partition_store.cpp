@@ -42,10 +42,10 @@ StoreMemory::StoreMemory(std::uint64_t bytes) : cache(rocksdb::NewLRUCache(bytes
   initialize_rocksdb_statics();
 }
 
-PartitionStore::PartitionStore(Tenure& tenure, StoreMemory memory)
-    : tenure_(tenure),
+PartitionStore::PartitionStore(PartitionOwnership& ownership, StoreMemory memory)
+    : ownership_(ownership),
       memory_(std::move(memory)),
-      files_(tenure),
+      files_(ownership),
       env_(rocksdb::NewCompositeEnv(make_file_system(files_))) {
   // RocksDB's threads serve the whole process. A store whose pool is away blocks one of each
   // kind, which must not hold up the other stores.
@@ -80,15 +80,16 @@ void PartitionStore::configure(rocksdb::Options& options) const {
 
 store::Opened PartitionStore::open(store::RocksOptions options, store::LogEvents& events,
                                    store::Post post) {
-  if (tenure_.claim().last > 0 && !files_.find("CURRENT"))
+  if (ownership_.claim().last > 0 && !files_.find("CURRENT"))
     throw store::Damage("canopy.file", "lacks the file CURRENT");
   // A store that cannot flush to a full database keeps trying. It must take deletes meanwhile.
-  options.on_problem = [&room = tenure_.room(), report = options.on_problem](const auto& problem) {
+  options.on_problem = [&room = ownership_.room(),
+                        report = options.on_problem](const auto& problem) {
     report(room.is_short() ? std::string() : problem);
   };
   options.use_remote_files = [this](rocksdb::Options& rocks) { configure(rocks); };
   return {std::make_unique<store::RocksStore>("canopy.file", options),
-          std::make_unique<PartitionLog>(tenure_, events, std::move(post))};
+          std::make_unique<PartitionLog>(ownership_, events, std::move(post))};
 }
 
 }  // namespace canopy::postgres

@@ -20,7 +20,7 @@ struct StoreMemory {
 // Must outlive what it opens. Functions throw store::Damage.
 class PartitionStore {
  public:
-  PartitionStore(Tenure& tenure, StoreMemory memory);
+  PartitionStore(PartitionOwnership& ownership, StoreMemory memory);
   ~PartitionStore();
 
   store::Opened open(store::RocksOptions options, store::LogEvents& events, store::Post post);
@@ -28,7 +28,7 @@ class PartitionStore {
  private:
   void configure(rocksdb::Options& options) const;
 
-  Tenure& tenure_;
+  PartitionOwnership& ownership_;
   const StoreMemory memory_;
   FileTable files_;
   std::unique_ptr<rocksdb::Env> env_;

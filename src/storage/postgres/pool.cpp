@@ -203,16 +203,17 @@ void Pool::poll() {
   });
   lock.unlock();
 
-  for (const auto& [index, tenure] : writer_.tenures())
-    if (leaving_ || plan.hand_over.contains(index)) tenure->advance(Tenure::Stage::handing_over);
+  for (const auto& [index, ownership] : writer_.tenures())
+    if (leaving_ || plan.hand_over.contains(index))
+      ownership->advance(PartitionOwnership::Stage::handing_over);
   servers_.remove_if(
       [](const auto& server) { return server.wait_for(Duration()) == std::future_status::ready; });
   // A fast clock would expire messages early.
   if (clock_is_right_ && !plan.claim.empty()) {
     for (const auto& claimed : writer_.claim(*connection_, plan.claim))
-      servers_.push_back(std::async(std::launch::async, [this, tenure = claimed.second] {
-        events_.serve(tenure);
-        tenure->advance(Tenure::Stage::released);
+      servers_.push_back(std::async(std::launch::async, [this, ownership = claimed.second] {
+        events_.serve(ownership);
+        ownership->advance(PartitionOwnership::Stage::released);
       }));
     read_partitions();
   }

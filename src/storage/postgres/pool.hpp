@@ -29,9 +29,9 @@ class Pool {
   struct Events {
     // Called on the pool's thread, four times a second.
     std::function<void(const PoolView& view)> updated;
-    // Called on a thread of its own. It serves the partition while the tenure is serving, and
+    // Called on a thread of its own. It serves the partition while the ownership is serving, and
     // the partition is released when it returns.
-    std::function<void(const std::shared_ptr<Tenure>& tenure)> serve;
+    std::function<void(const std::shared_ptr<PartitionOwnership>& ownership)> serve;
     // Called on the pool's thread. Nothing is written to the database until it has returned true.
     std::function<bool(const placement::Renewals& users)> may_join;
   };

@@ -162,7 +162,7 @@ class ChunkFileSystem final : public rocksdb::FileSystem {
     *result = path;
     return IOStatus::OK();
   }
-  // The tenure is the lock.
+  // The ownership is the lock.
   IOStatus LockFile(Path, const IOOptions&, rocksdb::FileLock** lock, IODebugContext*) override {
     *lock = &lock_;
     return IOStatus::OK();

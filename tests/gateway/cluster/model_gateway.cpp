@@ -91,11 +91,13 @@ void ModelGateway::attach(std::uint32_t index, const std::shared_ptr<ModelPartit
   local.attach(id, *partition, [this, weak = std::weak_ptr(partition)] {
     return !weak.expired() && loop.now() < weak.lock()->lease_end;
   });
-  (couriers_[index] = std::make_shared<Courier>(loop, dispatcher, locator, id, *partition))->poll();
+  (export_senders_[index] =
+       std::make_shared<ExportSender>(loop, dispatcher, locator, id, *partition))
+      ->poll();
 }
 
 void ModelGateway::detach(std::uint32_t index) {
-  couriers_.erase(index);
+  export_senders_.erase(index);
   local.detach({placement::first_pool, index});
 }
 

@@ -4,7 +4,7 @@
 
 #include "gateway/cluster/model_pool.hpp"
 #include "storage/dispatch/catalogue.hpp"
-#include "storage/dispatch/courier.hpp"
+#include "storage/dispatch/export_sender.hpp"
 #include "storage/dispatch/migrator.hpp"
 #include "storage/dispatch/pool_watcher.hpp"
 #include "storage/dispatch/router.hpp"
@@ -27,7 +27,7 @@ class ModelGateway {
 
   const Events events_;
   placement::FormatAgreement formats_;
-  std::map<std::uint32_t, std::shared_ptr<Courier>> couriers_;
+  std::map<std::uint32_t, std::shared_ptr<ExportSender>> export_senders_;
 
  public:
   VirtualLoop loop;

@@ -1,4 +1,4 @@
-// One tenure of a partition in the model: the real queue host, on a log and files in the model's
+// One ownership of a partition in the model: the real queue host, on a log and files in the model's
 // database. As in postgres::PartitionStore, the owner reads the list of files only when it opens
 // them, and a flush or compaction takes several commits.
 #pragma once

@@ -105,12 +105,12 @@ void ModelPool::polled(const Rows& rows,
   }
   const auto plan = ownership_.plan(view_.partitions, view_.gateways, "", loop_.now());
   for (const auto& [index, successor] : plan.hand_over)
-    if (tenures_.contains(index) && events_.reachable().contains(successor)) {
-      to_release_[index] = tenures_.at(index).partition->proven;
-      end_tenure(index);
+    if (ownerships_.contains(index) && events_.reachable().contains(successor)) {
+      to_release_[index] = ownerships_.at(index).partition->proven;
+      end_ownership(index);
     }
   for (const placement::PartitionState& free : plan.claim)
-    if (!tenures_.contains(free.index)) to_claim_.push_back(free);
+    if (!ownerships_.contains(free.index)) to_claim_.push_back(free);
   events_.updated(view_);
 }
 
@@ -139,7 +139,7 @@ void ModelPool::claim(const std::vector<placement::PartitionState>& seen) {
             damage.emplace_back(error.what());
             continue;
           }
-          tenures_[index] = {partition, *server};
+          ownerships_[index] = {partition, *server};
           confirm(index, row.mark, sent);
           events_.opened(index, partition);
         }
@@ -158,26 +158,26 @@ void ModelPool::resolve_doubts() {
       [=, this] {
         audited_ = audit(*rows);
         for (std::uint32_t index = 0; audited_ && index < rows->size(); ++index)
-          if (tenures_.contains(index)) recover(index, (*rows)[index], *server);
+          if (ownerships_.contains(index)) recover(index, (*rows)[index], *server);
       });
 }
 
 void ModelPool::recover(std::uint32_t index, const ModelRow& row, std::uint64_t server) {
   using postgres::Recovery;
-  const Tenure& tenure = tenures_.at(index);
-  const postgres::Mark proven = tenure.partition->proven;
-  const Recovery recovery =
-      postgres::choose_recovery(proven, safeguards_.checks_files ? tenure.partition->files_beat : 0,
-                                row.mark, {}, safeguards_.checks_server && server != tenure.server);
+  const PartitionOwnership& ownership = ownerships_.at(index);
+  const postgres::Mark proven = ownership.partition->proven;
+  const Recovery recovery = postgres::choose_recovery(
+      proven, safeguards_.checks_files ? ownership.partition->files_beat : 0, row.mark, {},
+      safeguards_.checks_server && server != ownership.server);
   if (recovery == Recovery::resume) return;
   to_release_[index] = proven;
-  end_tenure(index);
+  end_ownership(index);
 }
 
 // This fences the statements that are still under way.
 void ModelPool::claim_again() {
   std::map<std::uint32_t, postgres::Mark> own;
-  for (const auto& [index, tenure] : tenures_) own[index] = tenure.partition->proven;
+  for (const auto& [index, ownership] : ownerships_) own[index] = ownership.partition->proven;
   const auto claimed = std::make_shared<std::map<std::uint32_t, postgres::Mark>>();
   run(
       [=, this] {
@@ -195,7 +195,7 @@ void ModelPool::claim_again() {
         in_doubt_ = claimed->size() != own.size();
         next_poll_ = {};
         for (const auto& [index, row] : *claimed) {
-          tenures_.at(index).file_change_made = false;
+          ownerships_.at(index).file_change_made = false;
           confirm(index, row, sent);
         }
       });
@@ -229,17 +229,17 @@ void ModelPool::release(std::uint32_t index) {
       [this, index] { to_release_.erase(index); });
 }
 
-void ModelPool::end_tenure(std::uint32_t index) {
+void ModelPool::end_ownership(std::uint32_t index) {
   events_.closed(index);
-  tenures_.extract(index).mapped().partition->close();
+  ownerships_.extract(index).mapped().partition->close();
 }
 
 // A change of a file counts as made once the next append has been confirmed.
 bool ModelPool::change_file() {
-  const auto found = std::ranges::find_if(tenures_, [](const auto& entry) {
+  const auto found = std::ranges::find_if(ownerships_, [](const auto& entry) {
     return !entry.second.file_change_made && !entry.second.partition->file_changes.empty();
   });
-  if (found == tenures_.end()) return false;
+  if (found == ownerships_.end()) return false;
   const ModelPartition& partition = *found->second.partition;
   const auto made = std::make_shared<bool>(false);
   run(
@@ -249,8 +249,8 @@ bool ModelPool::change_file() {
         *made = row.epoch == fence.epoch && row.tenure == fence.tenure;
         if (*made) world_.database.commit([&](ModelTables& tables) { apply(tables.rows[index]); });
       },
-      [this, made, &tenure = found->second] {
-        tenure.file_change_made = *made;
+      [this, made, &ownership = found->second] {
+        ownership.file_change_made = *made;
         in_doubt_ = !*made;
       });
   return true;
@@ -263,9 +263,9 @@ bool ModelPool::append() {
   };
   const bool renew_all = loop_.now() >= next_renewal_;
   std::map<std::uint32_t, Append> appends;
-  for (const auto& [index, tenure] : tenures_)
-    if (renew_all || tenure.file_change_made || !tenure.partition->unwritten.empty())
-      appends[index] = {tenure.partition->proven, tenure.partition->unwritten};
+  for (const auto& [index, ownership] : ownerships_)
+    if (renew_all || ownership.file_change_made || !ownership.partition->unwritten.empty())
+      appends[index] = {ownership.partition->proven, ownership.partition->unwritten};
   if (appends.empty()) return false;
   if (renew_all) next_renewal_ = loop_.now() + model_lease / 8;
   const auto renewed = std::make_shared<std::map<std::uint32_t, postgres::Mark>>();
@@ -292,12 +292,12 @@ bool ModelPool::append() {
 }
 
 void ModelPool::confirm(std::uint32_t index, const postgres::Mark& row, MonoTime sent) {
-  Tenure& tenure = tenures_.at(index);
-  ModelPartition& partition = *tenure.partition;
+  PartitionOwnership& ownership = ownerships_.at(index);
+  ModelPartition& partition = *ownership.partition;
   witnesses_[index].confirm(row);
   partition.lease_end = sent + model_lease * 14 / 15;
   partition.confirm(row);
-  if (!std::exchange(tenure.file_change_made, false)) return;
+  if (!std::exchange(ownership.file_change_made, false)) return;
   partition.files_beat = row.beat;
   partition.file_changes.front().done();
   partition.file_changes.pop_front();

@@ -36,13 +36,14 @@ class ModelPool {
 
  private:
   using Rows = std::vector<ModelRow>;
-  struct Tenure {
+  struct PartitionOwnership {
     std::shared_ptr<ModelPartition> partition;
     std::uint64_t server = 0;  // on which it was claimed
     bool file_change_made = false;
   };
 
-  // Runs a statement, and then `done` and the next one. After a failure, all tenures are in doubt.
+  // Runs a statement, and then `done` and the next one. After a failure, all ownerships are in
+  // doubt.
   void run(Loop::Task statement, Loop::Task done);
   void wake();
   void next();
@@ -58,7 +59,7 @@ class ModelPool {
   void claim_again();
   void halt(std::uint32_t index);
   void release(std::uint32_t index);
-  void end_tenure(std::uint32_t index);
+  void end_ownership(std::uint32_t index);
   bool change_file();
   bool append();
   void confirm(std::uint32_t index, const postgres::Mark& row, MonoTime sent);
@@ -70,7 +71,7 @@ class ModelPool {
   const Events events_;
   placement::Ownership ownership_{self_.id};
   postgres::PoolView view_;
-  std::map<std::uint32_t, Tenure> tenures_;
+  std::map<std::uint32_t, PartitionOwnership> ownerships_;
   std::map<std::uint32_t, postgres::Witness> witnesses_;
   std::set<std::uint32_t> to_halt_;
   std::map<std::uint32_t, postgres::Mark> to_release_;

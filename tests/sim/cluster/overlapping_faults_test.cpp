@@ -32,7 +32,7 @@ TEST_F(OverlappingFaults, APatternGetsTheFirstMessageWhileItsDirectorysRootResum
   EXPECT_EQ(numbers(subscriber).size(), sent().size());
 }
 
-// The other side's loan must not continue as if its holder had numbered every message.
+// The other side's loan must not continue as if its borrower had numbered every message.
 TEST_F(OverlappingFaults, ALossIsReportedAfterARootHasPausedDuringASplit) {
   start(6);
   const NodeIndex root = add_root(PeerCluster::id_of("news"));

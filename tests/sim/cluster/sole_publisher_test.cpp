@@ -203,7 +203,7 @@ TEST_F(SolePublisher, TwoPublishersUseTheTree) {
   EXPECT_EQ(counters(0).loans_taken + counters(1).loans_taken, 1U);
 }
 
-TEST_F(SolePublisher, AHungHolderDelaysAnotherPublisherBriefly) {
+TEST_F(SolePublisher, AHungBorrowerDelaysAnotherPublisherBriefly) {
   start_loan();
   cluster->pause(publisher, 10s);
   cluster->send(0, {"a"});
@@ -237,7 +237,7 @@ TEST_F(SolePublisher, TheLastMessageIsFoundDuringAndAfterTheLoan) {
   }
 }
 
-TEST_F(SolePublisher, TheLastMessageSurvivesTheHolder) {
+TEST_F(SolePublisher, TheLastMessageSurvivesTheBorrower) {
   for (config.seed = 1; config.seed <= 24; ++config.seed) {
     SCOPED_TRACE(config.seed);
     config.refusals = config.seed % 2 == 0;

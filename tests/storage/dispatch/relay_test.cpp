@@ -1,7 +1,7 @@
 // A gateway that relays data between two partitions keeps the fields that it does not know.
 #include <gtest/gtest.h>
 
-#include "storage/dispatch/courier.hpp"
+#include "storage/dispatch/export_sender.hpp"
 #include "storage/dispatch/migrator.hpp"
 #include "storage/dispatch/virtual_time.hpp"
 
@@ -92,13 +92,14 @@ class RelayTest : public testing::Test, public gateway::Service {
   std::map<std::size_t, std::string> received_;
 };
 
-TEST_F(RelayTest, TheCourierPassesMessagesOnUnchanged) {
+TEST_F(RelayTest, TheExportSenderPassesMessagesOnUnchanged) {
   const std::string window = with_later_field(op::Import{5, {{6, Buffer::copy_of("record")}}});
   answer_once<op::Poll>(op::reply(op::Work{{name}, {}, {}}));
   answer_once<op::AcknowledgeExports>(queue::Done{});
   answer_once<op::ReadExports>(op::packed_reply(window));
-  const auto courier = std::make_shared<Courier>(loop, dispatcher, locator, directory.id, *this);
-  courier->poll();
+  const auto export_sender =
+      std::make_shared<ExportSender>(loop, dispatcher, locator, directory.id, *this);
+  export_sender->poll();
   time.run_for(1s);
   EXPECT_EQ(received<op::Import>(), window);
 }

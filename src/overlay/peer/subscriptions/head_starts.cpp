@@ -42,7 +42,7 @@ void HeadStarts::when_known(const Done& done) {
   };
   when_complete(once);
   host_.after(patience, [this, pending, once] {
-    if (*pending) interest_.hasten(once);
+    if (*pending) interest_.send_directly(once);
   });
 }
 

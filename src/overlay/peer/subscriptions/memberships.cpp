@@ -216,14 +216,14 @@ void Memberships::start_early(const Id& id) {
   };
   const Group* found = awaiting_head_start(id);
   if (!found) return;
-  if (found->route) return interest_.hasten(found->route->id(), start);
+  if (found->route) return interest_.send_directly(found->route->id(), start);
   if (!interest_.is_small_ring()) return;
   interest_.early_start().when_not_created(found->name, [this, id, start] {
     Group* group = awaiting_head_start(id);
     if (!group || (!group->route && (group->joined || !interest_.admits_route()))) return;
     if (group->advertisement == 0) advertise(id, *group, false);
     if (!group->route) add_route(id, *group);
-    interest_.hasten(group->route->id(), start);
+    interest_.send_directly(group->route->id(), start);
   });
 }
 

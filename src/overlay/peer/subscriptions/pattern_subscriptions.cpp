@@ -154,7 +154,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (waiting_.empty() || owner_.stopped_) return;
     if (!route_ && !(interest.is_small_ring() && interest.allows_treeless_routes())) return;
     if (!route_) add_route(true);
-    interest.hasten(route_->id(), [self = weak_from_this()] {
+    interest.send_directly(route_->id(), [self = weak_from_this()] {
       const auto entry = self.lock();
       if (!entry || entry->waiting_.empty()) return;
       entry->owner_.memberships_.head_starts().begin(entry->head_start_);

@@ -124,7 +124,7 @@ std::uint64_t QueueMembers::add(interest::Filter filter, std::unique_ptr<Member>
 }
 
 void QueueMembers::start_early(std::uint64_t id) {
-  interest_.hasten(id, [this, id] { activated(id, true); });
+  interest_.send_directly(id, [this, id] { activated(id, true); });
 }
 
 void QueueMembers::activated(std::uint64_t id, bool is_early) {

@@ -46,11 +46,11 @@ void LossReports::follow(Group& group, const Id& id, const wire::StreamState& st
   if (loan && group.losses && group.losses->drop_unused_reign(stream.latest) &&
       !group.losses->knows_reign_of(stream.latest))
     tell(group, id, 0, LossCause::root_change);
-  // A parent may have the holder's messages long before its child.
+  // A parent may have the borrower's messages long before its child.
   if (!loan || loan != before || !same_reign(stream.latest, state(group).latest))
     expect(group, id, stream);
   if (loan != before) {
-    // A holder notices a lost announcement by the reports that it lacks.
+    // A borrower notices a lost announcement by the reports that it lacks.
     const bool has_other_news = announcements_.contains(id);
     announcements_.cancel(id);
     if (announce(id) && (!loan || has_other_news || repeats_.contains(id)))

@@ -44,7 +44,7 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
   if (Enrolment* ended = has_changed && before ? find(before) : nullptr) {
     note(group, *ended);
     ended->lacks_last = false;
-    // After a holder's failure, only the members have the last message.
+    // After a borrower's failure, only the members have the last message.
     const auto last = table_.last.find(id);
     if (last && group.parent() && ended->next != 0 && !same_reign(ended->number, latest))
       core_.send(group.parent(), *last);
@@ -84,7 +84,7 @@ bool Enrolments::admits_join(const Group& group, const Id& id) {
   return false;
 }
 
-// What the holder sent before it knew of this member is no loss, unless the join did not wait.
+// What the borrower sent before it knew of this member is no loss, unless the join did not wait.
 // Invalidates the enrolment.
 void Enrolments::finish_join(Group& group, Enrolment& enrolment) {
   const Id id = enrolment.group;
@@ -111,7 +111,7 @@ void Enrolments::fetch_last(const Group& group, const Id& id, std::function<void
   const Enrolment* enrolment = find(group.loan);
   if (!enrolment || !awaits_last(*enrolment)) return then(true);
   post_.send(group.loan.holder, call_of(id, group.loan, step::want_last));
-  // That outlasts the root's patience with a holder that has failed.
+  // That outlasts the root's patience with a borrower that has failed.
   const Duration time = core_.operation_time(2 * core_.config.last_timeout);
   fetches_.push_back({group.loan, core_.now() + time, std::move(then)});
 }
@@ -156,7 +156,7 @@ void Enrolments::erase(Enrolment& enrolment) {
   enrolments_.erase(key_of(enrolment.loan));
 }
 
-// Erases the enrolment and returns null if this node no longer takes the holder's messages.
+// Erases the enrolment and returns null if this node no longer takes the borrower's messages.
 Group* Enrolments::group_of(Enrolment& enrolment) {
   const Id id = enrolment.group;
   Group* group = table_.find(id);
@@ -236,9 +236,9 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
       group.loan != enrolment.loan && !same_reign(batch.number, LossReports::state(group).latest);
   note(group, enrolment);
   if (is_reported_lost) return;
-  const PeerDescriptor& holder = table_.peers()[enrolment.loan.holder];
+  const PeerDescriptor& borrower = table_.peers()[enrolment.loan.holder];
   wire::Multicast message{.group = enrolment.group,
-                          .id = {holder.id, holder.incarnation, batch.last_id},
+                          .id = {borrower.id, borrower.incarnation, batch.last_id},
                           .sequence = batch.number,
                           .body = std::move(body),
                           .reign = batch.reign,
@@ -363,7 +363,7 @@ void Enrolments::review(Enrolment& enrolment) {
     if (enrolment.next >= enrolment.end && !enrolment.orphaned) return erase(enrolment);
     if (enrolment.quiet_reviews <= post_.reviews_in(expiry_heartbeats * heartbeat)) return;
     if (enrolment.orphaned) {
-      // The holder may have failed before it could tell the root of its messages.
+      // The borrower may have failed before it could tell the root of its messages.
       wire::LoanCall call = call_of(id, {core_.self, 0}, step::give_back);
       call.number = enrolment.number;
       call.children = {enrolment.loan.holder};

@@ -1,4 +1,4 @@
-// A member's side of loans: reports to their holders, and delivers their batches in order. An
+// A member's side of loans: reports to their borrowers, and delivers their batches in order. An
 // enrolment outlasts the tree's knowledge of its loan, so that a root's failure delays nothing.
 // Not thread-safe.
 #pragma once
@@ -24,7 +24,7 @@ class Enrolments {
 
   // Whether a join may complete. Otherwise Tree::complete_joins() is called later.
   bool admits_join(const Group& group, const Id& id);
-  // Whether the group's LossMeter follows the holder's numbers.
+  // Whether the group's LossMeter follows the borrower's numbers.
   bool is_in_step(const Group& group);
   void room_changed(const Group& group);
   // Calls `then` once this node or its tree has the last message; with false if that takes too
@@ -32,7 +32,7 @@ class Enrolments {
   void fetch_last(const Group& group, const Id& id, std::function<void(bool)> then);
   void leave(const Group& group);
 
-  // --- From holders ---
+  // --- From borrowers ---
 
   // The loan's group, or zero. It prefetches the enrolment.
   Id prefetch(const wire::LoanRef& loan);
@@ -55,8 +55,8 @@ class Enrolments {
  private:
   enum class Joining : std::uint8_t {
     no,
-    waiting,  // for the holder
-    late      // the join has completed without the holder
+    waiting,  // for the borrower
+    late      // the join has completed without the borrower
   };
 
   struct Enrolment {

@@ -68,11 +68,11 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
       if ((call.count & ask_flag::seeks_root) != 0) answer(group, call, step::adopt);
       return losses_.set_loan(group, call.group, call.loan());
     case step::take: {
-      const PeerDescriptor& holder = table_.peers()[call.origin];
+      const PeerDescriptor& borrower = table_.peers()[call.origin];
       if (!is_current || (!group.lent && LossReports::state(group).latest != group.last_number))
         return answer(group, call, step::recall);
       if (is_busy ||
-          (call.last_id != 0 && !group.has_seen({holder.id, holder.incarnation, call.last_id})))
+          (call.last_id != 0 && !group.has_seen({borrower.id, borrower.incarnation, call.last_id})))
         return;
       group.lent = true;
       return answer(group, call, step::grant);
@@ -80,7 +80,7 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
     case step::withdraw:
       if (is_current && !group.lent) losses_.set_loan(group, call.group, {});
       // This root has adopted a delayed claim to a loan that has ended.
-      if (is_current && group.lent) lent_.at(key_of(group.loan)).holder_failed = true;
+      if (is_current && group.lent) lent_.at(key_of(group.loan)).borrower_failed = true;
       return;
     case step::claim: return on_claim(group, call);
     case step::give_back: return take_back(group, call);
@@ -95,7 +95,7 @@ void Lender::on_claim(Group& group, const wire::LoanCall& call) {
   if (group.lent && group.loan == call.loan()) {
     Lent& lent = lent_.at(key_of(group.loan));
     if (call.count < lent.claim) return;
-    // A repeated claim does not show that the holder can hear this root.
+    // A repeated claim does not show that the borrower can hear this root.
     if (call.count > lent.claim) lent.quiet_reviews = 0;
     if (std::exchange(lent.claim, call.count) == call.count ||
         same_reign(call.number, group.last_number))
@@ -190,7 +190,7 @@ void Lender::release_changes() {
   changes_.remove_if([&](Change& change) {
     Group* group = table_.find(change.group);
     if (group && group->standing() == Standing::root) {
-      // A holder that still answers has stopped numbering, and only waits for a slow link.
+      // A borrower that still answers has stopped numbering, and only waits for a slow link.
       if (group->lent && now > change.since + core_.operation_time(core_.config.request_timeout))
         start_anew(*group, change.group);
       if (group->lent || now < roots_.record(change.group)->claims_until) return false;
@@ -209,7 +209,7 @@ bool Lender::on_beat(const wire::LoanRef& loan) {
   Lent* lent = find_mapped(lent_, key_of(loan));
   if (!lent || !group_of(*lent)) return false;
   lent->quiet_reviews = 0;
-  lent->holder_failed = false;
+  lent->borrower_failed = false;
   return true;
 }
 
@@ -218,10 +218,10 @@ void Lender::unreachable(PeerRef peer) {
   if (first != lent_.end() && first->second.loan.holder == peer) core_.pastry.suspect(peer);
 }
 
-// The holder may have left, and the loans that it gave back may still be on their way.
+// The borrower may have left, and the loans that it gave back may still be on their way.
 void Lender::peer_failed(PeerRef peer) {
   for (auto& [key, lent] : lent_) {
-    if (lent.loan.holder == peer && !std::exchange(lent.holder_failed, true))
+    if (lent.loan.holder == peer && !std::exchange(lent.borrower_failed, true))
       lent.quiet_reviews = 0;
   }
 }
@@ -248,7 +248,7 @@ bool Lender::review(Lent& lent) {
   if (!group || group->standing() != Standing::root) return group != nullptr;
   const Duration heartbeat = core_.config.heartbeat_interval;
   Duration patience = (lent.recalled ? recall_heartbeats : silence_heartbeats) * heartbeat;
-  if (lent.holder_failed) patience = post_.review_interval();
+  if (lent.borrower_failed) patience = post_.review_interval();
   if (++lent.quiet_reviews > post_.reviews_in(patience)) {
     if (group->lent) {
       ++core_.counters.loans_revoked;

@@ -28,7 +28,7 @@ class Lender {
   // Starts to end the loan, if any. Group::lent is false once that is done.
   void recall(Group& group, const Id& id);
   void expire_positions_afterwards(Group& group, const Id& id);
-  // Routes the change again once no holder can bypass it.
+  // Routes the change again once no borrower can bypass it.
   void postpone(Group& group, const Id& id, const wire::RoutedBody& change);
 
   // Returns whether this node is the root of the loan's group, and knows of the loan.
@@ -48,7 +48,7 @@ class Lender {
     std::uint32_t claim = 0;
     bool complained = false;
     bool recalled = false;
-    bool holder_failed = false;
+    bool borrower_failed = false;
     bool expires_positions = false;
   };
   // The publishers of a group that somebody has asked for.

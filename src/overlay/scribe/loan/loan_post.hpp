@@ -1,5 +1,5 @@
-// Sends the messages of loans. One node can be holder, root and member at once, so what it sends to
-// itself waits here until the current step has ended. Not thread-safe.
+// Sends the messages of loans. One node can be borrower, root and member at once, so what it sends
+// to itself waits here until the current step has ended. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -13,7 +13,7 @@ namespace step = wire::loan_step;
 
 // In the count of an `ask`. Roots of version 0.4.0 and earlier ignore them.
 namespace ask_flag {
-inline constexpr std::uint32_t replaces_plan = 1;  // the holder's carrier does
+inline constexpr std::uint32_t replaces_plan = 1;  // the borrower's carrier does
 inline constexpr std::uint32_t seeks_root = 2;     // which is to answer with `adopt`
 }  // namespace ask_flag
 

@@ -10,7 +10,7 @@ namespace canopy::scribe::loan {
 
 struct Lists;
 
-// --- From a holder ---
+// --- From a borrower ---
 
 struct Batch {
   static constexpr std::uint32_t in_filters = 1;  // as in wire::Multicast
@@ -50,7 +50,7 @@ struct Beat {
   Serials as_member = {};
 };
 
-// --- To a holder ---
+// --- To a borrower ---
 
 struct Receipt {
   std::uint32_t serial = 0;

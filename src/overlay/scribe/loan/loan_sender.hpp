@@ -1,5 +1,5 @@
-// A holder's data path: numbers its batches, sends them to the members, and keeps them until those
-// have confirmed them. Not thread-safe.
+// A borrower's data path: numbers its batches, sends them to the members, and keeps them until
+// those have confirmed them. Not thread-safe.
 #pragma once
 
 #include <boost/circular_buffer.hpp>

@@ -21,14 +21,14 @@ const ChunkStore::Stored* ChunkStore::find(std::uint64_t number) const {
   return find_mapped(chunks_, number);
 }
 
-bool ChunkStore::add(wire::Chunk chunk, MonoTime now, PeerRef holder) {
+bool ChunkStore::add(wire::Chunk chunk, MonoTime now, PeerRef log_gateway) {
   const std::uint64_t number = chunk.number;
   const auto place = chunks_.lower_bound(number);
   if (number < floor_ || (place != chunks_.end() && place->first == number)) return false;
   if (chunk.body.size() < shared_chunk_bytes_min) chunk.body = Buffer::copy_of(chunk.body.view());
   bytes_ += stored_bytes(chunk);
   node_bytes_ += stored_bytes(chunk);
-  chunks_.emplace_hint(place, number, Stored{std::move(chunk), now, holder});
+  chunks_.emplace_hint(place, number, Stored{std::move(chunk), now, log_gateway});
   return true;
 }
 

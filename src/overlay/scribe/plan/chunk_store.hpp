@@ -16,7 +16,7 @@ class ChunkStore {
   struct Stored {
     wire::Chunk chunk;
     MonoTime arrived{};
-    PeerRef holder = {};  // at the root: this peer has been told to cut the chunk itself
+    PeerRef log_gateway = {};  // at the root: this peer has been told to cut the chunk itself
   };
   using Chunks = std::map<std::uint64_t, Stored>;
 
@@ -33,7 +33,7 @@ class ChunkStore {
   std::uint64_t floor() const noexcept { return floor_; }
 
   // Returns false for a duplicate.
-  bool add(wire::Chunk chunk, MonoTime now, PeerRef holder = {});
+  bool add(wire::Chunk chunk, MonoTime now, PeerRef log_gateway = {});
   void discard_below(std::uint64_t number);
   // Discards whole multicasts, oldest first, while more than `bytes` are stored.
   void keep_newest(std::size_t bytes);

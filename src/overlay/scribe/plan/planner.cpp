@@ -212,15 +212,16 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
       table_.uplink.estimate(core_.now()).rate * config.plan_stripes / stream.stripes());
   std::vector<wire::Chunk> chunks = plan->chunker.cut(message, chunk_bytes);
   chunks.front().floor = stream.chunks.floor();
-  PeerRef holder = plan->roster.holder();
-  if (holder && !is_holder(groups_.peers()[holder], publish.holder)) holder = {};
-  if (holder) {
+  PeerRef log_gateway = plan->roster.log_gateway();
+  if (log_gateway && !is_holder(groups_.peers()[log_gateway], publish.holder)) log_gateway = {};
+  if (log_gateway) {
     wire::Chunk header = chunks.front();
     header.head = std::make_shared<const wire::Multicast>(without_body(message));
     header.body = {};
-    core_.send(holder, std::move(header));
+    core_.send(log_gateway, std::move(header));
   }
-  for (const wire::Chunk& chunk : chunks) relaying_.on_chunk(stream, core_.self, chunk, holder);
+  for (const wire::Chunk& chunk : chunks)
+    relaying_.on_chunk(stream, core_.self, chunk, log_gateway);
 }
 
 // Returns whether the plan goes on.

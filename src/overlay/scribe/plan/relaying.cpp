@@ -125,7 +125,7 @@ void Relaying::send_stored(const PlanStream& stream, const PlanStream::Sink& sin
                            std::uint64_t end, bool again) {
   const ChunkStore::Chunks& all = stream.chunks.all();
   for (auto at = all.lower_bound(sink.from); at != all.end() && at->first < end; ++at) {
-    if (at->second.holder == sink.peer && !again) continue;
+    if (at->second.log_gateway == sink.peer && !again) continue;
     if (stream.stripe_of(at->first) == stream.stripe_of(sink.from))
       send(sink.peer, at->second.chunk);
   }
@@ -154,10 +154,10 @@ void Relaying::make_room(PlanStream& stream) const {
 }
 
 bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk,
-                        PeerRef holder) {
+                        PeerRef log_gateway) {
   const MonoTime now = core_.now();
   const std::uint32_t stripe = stream.stripe_of(chunk.number);
-  if (!stream.chunks.add(chunk, now, holder)) {
+  if (!stream.chunks.add(chunk, now, log_gateway)) {
     ++core_.counters.chunks_duplicate;
     return false;
   }
@@ -167,7 +167,7 @@ bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chu
   if (stream.place.version != 0 && stream.place.sources[stripe] == from)
     stream.supplies[stripe].fetching = false;
   for (const PlanStream::Sink& sink : stream.sinks) {
-    if (sink.peer == holder) continue;
+    if (sink.peer == log_gateway) continue;
     if (sink.served && sink.from <= chunk.number && stream.stripe_of(sink.from) == stripe)
       send(sink.peer, chunk);
   }

@@ -17,8 +17,9 @@ class Relaying {
   Relaying(Environment& core, PlanTable& table) : core_(core), table_(table) {}
 
   void take_place(PlanStream& stream, const wire::PlanPlace& place);
-  // Stores and forwards the chunk, except to its `holder`. Returns whether it is new.
-  bool on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk, PeerRef holder = {});
+  // Stores and forwards the chunk, except to its `log_gateway`. Returns whether it is new.
+  bool on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk,
+                PeerRef log_gateway = {});
   void on_request(PlanStream& stream, PeerRef from, std::uint64_t first);
 
   // Asks again for missing chunks. Returns the sources that seem to have failed.

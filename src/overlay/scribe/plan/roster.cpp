@@ -9,7 +9,7 @@
 namespace canopy::scribe {
 namespace {
 
-constexpr std::size_t holder_lead_max = std::size_t{1} << 20;
+constexpr std::size_t log_gateway_lead_max = std::size_t{1} << 20;
 constexpr std::size_t counted_publishers_max = 64;
 // With more sinks per relay than the Scribe tree has children, that tree is better than a plan.
 constexpr std::size_t peers_per_relay_max = 64;
@@ -62,27 +62,27 @@ void Roster::count_published(PeerRef publisher, std::size_t bytes) {
 }
 
 // A majority vote (Boyer and Moore), with a bounded lead so that it follows changes.
-void Roster::count_held(std::uint64_t holder, std::size_t bytes) {
-  if (holder == leading_holder_) {
-    holder_lead_ = std::min(holder_lead_ + bytes, holder_lead_max);
-  } else if (bytes < holder_lead_) {
-    holder_lead_ -= bytes;
+void Roster::count_held(std::uint64_t log_gateway, std::size_t bytes) {
+  if (log_gateway == leading_log_gateway_) {
+    log_gateway_lead_ = std::min(log_gateway_lead_ + bytes, log_gateway_lead_max);
+  } else if (bytes < log_gateway_lead_) {
+    log_gateway_lead_ -= bytes;
   } else {
-    leading_holder_ = holder;
-    holder_lead_ = holder == 0 ? 0 : holder_lead_max;
+    leading_log_gateway_ = log_gateway;
+    log_gateway_lead_ = log_gateway == 0 ? 0 : log_gateway_lead_max;
   }
 }
 
-void Roster::update_holder(const PeerTable& peers) {
+void Roster::update_log_gateway(const PeerTable& peers) {
   const auto found = std::ranges::find_if(members_, [&](const auto& member) {
-    return is_holder(peers[member.first], leading_holder_);
+    return is_holder(peers[member.first], leading_log_gateway_);
   });
-  const PeerRef holder = found == members_.end() ? PeerRef{} : found->first;
-  const bool starts =
-      holder && found->second.willing && !probation_.contains(holder) && share_of(root_) > 0.5;
-  changed_ |= holder != holder_ || starts != starts_at_holder_;
-  holder_ = holder;
-  starts_at_holder_ = starts;
+  const PeerRef log_gateway = found == members_.end() ? PeerRef{} : found->first;
+  const bool starts = log_gateway && found->second.willing && !probation_.contains(log_gateway) &&
+                      share_of(root_) > 0.5;
+  changed_ |= log_gateway != log_gateway_ || starts != starts_at_log_gateway_;
+  log_gateway_ = log_gateway;
+  starts_at_log_gateway_ = starts;
 }
 
 void Roster::update_shares() {
@@ -103,7 +103,7 @@ void Roster::update_relays(const Uplink& uplink, MonoTime now) {
   std::erase_if(probation_, [now](const auto& entry) { return entry.second <= now; });
   std::vector<RelayCandidate> candidates;
   for (auto& [peer, member] : members_) {
-    const bool excluded = !member.willing || probation_.contains(peer) || peer == holder_;
+    const bool excluded = !member.willing || probation_.contains(peer) || peer == log_gateway_;
     const bool returns = std::exchange(member.excluded, excluded) && !excluded;
     candidates.push_back({!excluded, member.uplink, share_of(peer), member.relays || returns});
   }
@@ -141,10 +141,10 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
   } else {
     for (const auto& [peer, share] : shares_) busy_zones[peers[peer].zone] += share;
   }
-  const PlanShape::Node root =
-      *std::ranges::find(nodes, starts_at_holder_ ? holder_ : root_, &PlanShape::Node::peer);
-  std::erase_if(nodes,
-                [this](const auto& node) { return node.peer == root_ || node.peer == holder_; });
+  const PlanShape::Node root = *std::ranges::find(
+      nodes, starts_at_log_gateway_ ? log_gateway_ : root_, &PlanShape::Node::peer);
+  std::erase_if(
+      nodes, [this](const auto& node) { return node.peer == root_ || node.peer == log_gateway_; });
   // Otherwise the plans of all roots would give the same peers the same stripes and extra sinks.
   if (!distant) {
     std::ranges::stable_sort(nodes, {}, [&](const PlanShape::Node& node) {
@@ -153,7 +153,7 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
   }
   auto shape = shape_.update(root, nodes, busy_zones, stripes_);
   if (distant) relieve_relays(shape, nodes, inferred ? nullptr : &root.zone);
-  if (holder_) shape[holder_].assign(stripes_, root_);
+  if (log_gateway_) shape[log_gateway_].assign(stripes_, root_);
 
   std::map<PeerRef, wire::PlanPlace> places;
   places[root_].sources.assign(stripes_, root_);
@@ -178,7 +178,7 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
 std::optional<std::vector<wire::PlanPlace>> Roster::update(const PeerTable& peers,
                                                            const Uplink& uplink, std::uint64_t next,
                                                            MonoTime now) {
-  update_holder(peers);
+  update_log_gateway(peers);
   update_relays(uplink, now);
   const auto relays = static_cast<std::size_t>(
       std::ranges::count_if(members_, [](const auto& member) { return member.second.relays; }));

@@ -25,12 +25,12 @@ class Roster {
   void locate(std::uint64_t site, Duration distance) noexcept;
   void expire(MonoTime heard_before);
   void count_published(PeerRef publisher, std::size_t bytes);
-  // `holder` is as in wire::Publish.
-  void count_held(std::uint64_t holder, std::size_t bytes);
+  // `log_gateway` is wire::Publish::holder.
+  void count_held(std::uint64_t log_gateway, std::size_t bytes);
   // The member that has the bodies of most of the stream, if any. The root is its only source. It
   // does not relay, because it sends the stream to the root. But if the root publishes the stream,
-  // the root's uplink is the busy one, and the stripes start at the holder.
-  PeerRef holder() const { return contains(holder_) ? holder_ : PeerRef{}; }
+  // the root's uplink is the busy one, and the stripes start at the log gateway.
+  PeerRef log_gateway() const { return contains(log_gateway_) ? log_gateway_ : PeerRef{}; }
   // Replaces the publishers' shares with those of the bytes counted since the last call.
   void update_shares();
 
@@ -55,7 +55,7 @@ class Roster {
   };
 
   double share_of(PeerRef peer) const;
-  void update_holder(const PeerTable& peers);
+  void update_log_gateway(const PeerTable& peers);
   void update_relays(const Uplink& uplink, MonoTime now);
   bool infer_zones(const PeerTable& peers, std::vector<PlanShape::Node>& nodes) const;
   void reshape(const PeerTable& peers, std::uint64_t next);
@@ -68,10 +68,10 @@ class Roster {
   std::map<PeerRef, MonoTime> probation_;
   std::map<PeerRef, std::size_t> published_;
   std::map<PeerRef, double> shares_;
-  std::uint64_t leading_holder_ = 0;
-  std::size_t holder_lead_ = 0;  // in bytes, over all others together
-  PeerRef holder_;
-  bool starts_at_holder_ = false;
+  std::uint64_t leading_log_gateway_ = 0;
+  std::size_t log_gateway_lead_ = 0;  // in bytes, over all others together
+  PeerRef log_gateway_;
+  bool starts_at_log_gateway_ = false;
   PlanShape shape_;
   Duration distance_{};
   std::uint32_t version_ = 0;

@@ -27,8 +27,8 @@ constexpr std::size_t routed_bursts_below = 512;
 constexpr std::uint32_t patient_retries_max = 3;
 // After this many retries, another peer's failure no longer restarts the timeout.
 constexpr std::uint32_t failover_retries_max = 15;
-// The link from a holder to the root cannot be watched from here, so a retry waits longer.
-constexpr int retry_intervals_with_holder = 3;
+// The link from a log gateway to the root cannot be watched from here, so a retry waits longer.
+constexpr int retry_intervals_with_log_gateway = 3;
 constexpr std::size_t unconfirmed_bytes_max = std::size_t{128} << 10;
 // A distant root gets a window that sustains this rate (1 Gbit/s).
 constexpr std::size_t bytes_per_microsecond = 125;
@@ -43,7 +43,7 @@ void put_in_doubt(PendingPublish& publish) {
 }
 
 Duration retry_interval(const Environment& core, const PendingPublish& publish) {
-  return core.retry_interval() * (publish.via ? retry_intervals_with_holder : 1);
+  return core.retry_interval() * (publish.via ? retry_intervals_with_log_gateway : 1);
 }
 
 // The time for member acknowledgements is the user's choice.
@@ -277,9 +277,9 @@ bool Publisher::has_room(const Id& group, Lane& lane, std::size_t window) {
     return false;
   // A direct publish and a routed one could overtake each other.
   const PendingPublish* previous = pending_.find(pending_.last_before(group, next.id.sequence));
-  // So could one that goes through a holder and one that does not.
+  // So could one that goes through a log gateway and one that does not.
   if (previous && previous->message.stored && next.stored &&
-      previous->via != holder_of(lane.queued.front()))
+      previous->via != log_gateway_of(lane.queued.front()))
     return false;
   // So could one that the former root has yet to pass on.
   if (previous && !previous->routed && !previous->placed && previous->sent_to != cached->root)
@@ -308,7 +308,7 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   const MonoTime now = core_.now();
   CachedRoot* cached = roots_known_.use(message.group);
   const PeerRef root = cached ? cached->root : PeerRef{};
-  const PeerRef via = publish.via = holder_of(publish);
+  const PeerRef via = publish.via = log_gateway_of(publish);
   recovery::Source& source = recovery_->source();
   ask_for_loan(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
@@ -495,7 +495,7 @@ void Publisher::send_again(std::uint64_t sequence) {
   PendingPublish* pending = pending_.find(sequence);
   if (!pending) return;
   ++core_.counters.publish_retries;
-  bypass_holder(*pending);
+  bypass_log_gateway(*pending);
   const bool turn = lines_.waits(pending->message.group, sequence);
   pending->routed = !turn;
   ++pending->retries;
@@ -602,7 +602,8 @@ void Publisher::on_publish_ack(PeerRef, const wire::PublishAck& ack) {
     if (is_storable(*pending)) store_all(group);
     return;
   }
-  if (ack.error == static_cast<std::uint16_t>(errc::no_storage)) {  // the holder lacks the body
+  if (ack.error ==
+      static_cast<std::uint16_t>(errc::no_storage)) {  // the log gateway lacks the body
     if (pending->via) send_again(ack.id.sequence);
     return;
   }

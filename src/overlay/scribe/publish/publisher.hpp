@@ -145,9 +145,9 @@ class Publisher final : public loan::TreePublishes {
   void store(PendingPublish publish);
   void stored(PendingPublish& publish, boost::system::error_code error, const StoredRun& run);
   void store_all(const Id& group);
-  PeerRef holder_of(const PendingPublish& publish);
-  void send_through(PeerRef holder, const wire::Publish& publish, PeerRef root);
-  void bypass_holder(PendingPublish& pending);
+  PeerRef log_gateway_of(const PendingPublish& publish);
+  void send_through(PeerRef log_gateway, const wire::Publish& publish, PeerRef root);
+  void bypass_log_gateway(PendingPublish& pending);
 
   // In publisher_outages.cpp:
   OutageMemory& outages();

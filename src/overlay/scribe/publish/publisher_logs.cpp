@@ -74,7 +74,7 @@ void Publisher::store_all(const Id& group) {
 }
 
 // The gateway through which the publish can go to the root; empty if it has to carry its body.
-PeerRef Publisher::holder_of(const PendingPublish& publish) {
+PeerRef Publisher::log_gateway_of(const PendingPublish& publish) {
   const wire::Publish& message = publish.message;
   if (message.holder == 0 || is_local_root(message.group) || lines_.any(message.group)) return {};
   const CachedRoot* cached = roots_known_.use(message.group);
@@ -83,14 +83,14 @@ PeerRef Publisher::holder_of(const PendingPublish& publish) {
   return gateway && is_holder(table_.peers()[gateway], message.holder) ? gateway : PeerRef{};
 }
 
-void Publisher::send_through(PeerRef holder, const wire::Publish& publish, PeerRef root) {
+void Publisher::send_through(PeerRef log_gateway, const wire::Publish& publish, PeerRef root) {
   wire::Publish header = without_body(publish);
   header.root = root;
-  core_.send(holder, std::move(header));
+  core_.send(log_gateway, std::move(header));
 }
 
-// The holder may be at fault, so the publishes that are queued do not rely on it either.
-void Publisher::bypass_holder(PendingPublish& pending) {
+// The log gateway may be at fault, so the publishes that are queued do not rely on it either.
+void Publisher::bypass_log_gateway(PendingPublish& pending) {
   pending.message.holder = 0;
   if (!std::exchange(pending.via, {})) return;
   for (PendingPublish& queued : lanes_.at(pending.message.group).queued) queued.message.holder = 0;

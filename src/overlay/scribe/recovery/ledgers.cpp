@@ -54,10 +54,11 @@ bool Ledgers::note(const Id& id, const Mark& mark, bool is_numbered) {
 
 void Ledgers::note_returned_loan(const Group& group, const wire::LoanCall& call) {
   if (!applies_to(group)) return;
-  // A member that gives a loan back names its holder.
+  // A member that gives a loan back names its borrower.
   if (!call.children.empty()) return await(call.group, call.children.front());
-  const PeerDescriptor& holder = context_.table.peers()[call.origin];
-  note(call.group, {{holder.id, holder.incarnation, call.chain.stream}, call.chain.index}, true);
+  const PeerDescriptor& borrower = context_.table.peers()[call.origin];
+  note(call.group, {{borrower.id, borrower.incarnation, call.chain.stream}, call.chain.index},
+       true);
   if (!call.chain && call.number != 0) note_gap(group, call.group);
 }
 

@@ -1,6 +1,6 @@
 // For each group whose root this node is or has lately been: who has published, and how far.
 //
-// A witness is a peer that may know of other messages, which is another root or the holder of a
+// A witness is a peer that may know of other messages, which is another root or the borrower of a
 // loan. A ledger is complete once its witnesses have answered. Otherwise it has a gap.
 // Not thread-safe.
 #pragma once

@@ -239,7 +239,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   const MonoTime root_since = group ? group->root_since : never;
   const bool had_loan = state.loan || (group && group->lent);
   if (was_replaced(record, record.taken)) abdicate(state.group, record);
-  // Only the loan's holder has numbered messages on either side.
+  // Only the loan's borrower has numbered messages on either side.
   const bool shares_loan =
       state.loan && group && group->serves_as_root() && !record.successor &&
       (group->lent ? group->loan == state.loan && same_reign(group->last_number, state.last_number)

@@ -91,7 +91,7 @@ class GroupTable {
     last.passed(message, env_.config, env_.now(), env_.counters, checked);
     env_.start_timer(last.settle_at());
   }
-  // The holder of a loan reports its latest message, which may be from before the access list.
+  // The borrower of a loan reports its latest message, which may be from before the access list.
   void passed_on_loan(const wire::Multicast& message) {
     const Group* group = find(message.group);
     const GroupAccess* access = group != nullptr ? group->access.get() : nullptr;

@@ -1,8 +1,8 @@
 // The bodies of durable publishes that this node has stored as a gateway, until their multicast.
 //
-// The gateway is then their *holder*, and no body crosses a link to it again. The publisher sends
-// it a Publish without a body, which it completes and passes to the root. The root sends it the
-// multicast without a body too. All decisions stay with the publisher and the root, and a retry
+// The gateway is then their *log gateway*, and no body crosses a link to it again. The publisher
+// sends it a Publish without a body, which it completes and passes to the root. The root sends it
+// the multicast without a body too. All decisions stay with the publisher and the root, and a retry
 // carries its body. No I/O and no clock.
 #pragma once
 
@@ -19,11 +19,11 @@
 
 namespace canopy::scribe {
 
-inline bool is_holder(const PeerDescriptor& peer, std::uint64_t holder) {
-  return holder != 0 && boot_mark(peer.id, peer.incarnation) == holder;
+inline bool is_holder(const PeerDescriptor& peer, std::uint64_t log_gateway) {
+  return log_gateway != 0 && boot_mark(peer.id, peer.incarnation) == log_gateway;
 }
 
-// A Publish or Multicast as it is sent to its holder.
+// A Publish or Multicast as it is sent to its log gateway.
 template <class Batched>
 Batched without_body(Batched message) {
   message.omitted = std::exchange(message.count, 1);
@@ -34,7 +34,7 @@ Batched without_body(Batched message) {
 class KeptBodies {
  public:
   static constexpr Duration lifetime = std::chrono::seconds(60);
-  // After waiting this long at its publisher, or at its root, a publish relies on no holder.
+  // After waiting this long at its publisher, or at its root, a publish relies on no log gateway.
   static constexpr Duration wait_max = lifetime / 3;
 
   explicit KeptBodies(std::size_t bytes_max) : bytes_max_(bytes_max) {}

@@ -1,6 +1,6 @@
 // The outbox for messages whose target may be in another partition. It is keyed by target, so an
-// unreachable target holds up only its own messages. A courier reads a window, imports it at the
-// target, which skips sequences that it already has, and then acknowledges it.
+// unreachable target holds up only its own messages. An ExportSender reads a window, imports it at
+// the target, which skips sequences that it already has, and then acknowledges it.
 #pragma once
 
 #include <set>

@@ -1,9 +1,9 @@
 // One gateway's ownership of one partition, from its claim to its release or loss. It holds the
 // lease, the epoch that fences statements, and the log records that wait for a commit.
 //
-// An error leaves a statement's outcome unknown. The tenure is then in doubt until the log writer
-// has claimed the partition again, which fences the statement and proves that everything visible
-// is replicated. Thread-safe.
+// An error leaves a statement's outcome unknown. The ownership is then in doubt until the log
+// writer has claimed the partition again, which fences the statement and proves that everything
+// visible is replicated. Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -20,7 +20,7 @@
 
 namespace canopy::postgres {
 
-class Tenure {
+class PartitionOwnership {
  public:
   // Called on the writer's thread.
   struct Listener {
@@ -38,8 +38,8 @@ class Tenure {
   };
   enum class Stage : std::uint8_t { serving, handing_over, released, ended };
 
-  // Neither `database` nor `wake_writer` is used once the tenure has ended.
-  Tenure(const Claim& claim, Database& database, std::function<void()> wake_writer);
+  // Neither `database` nor `wake_writer` is used once the ownership has ended.
+  PartitionOwnership(const Claim& claim, Database& database, std::function<void()> wake_writer);
 
   const Claim& claim() const { return claim_; }
   // No other gateway can own the partition before this time.
@@ -53,7 +53,7 @@ class Tenure {
   bool wait_while_serving(Duration time_max);
 
   // Repeats a query until it succeeds. Its first parameters are the partition, epoch and token.
-  // Returns nothing if the tenure ends first.
+  // Returns nothing if the ownership ends first.
   std::optional<Rows> read(std::string_view sql, const Parameters& parameters);
   // Likewise repeats an idempotent change of a file, until a later commit of the log writer has
   // confirmed it. The fourth parameter is a beat: if the partition's row is behind it, the

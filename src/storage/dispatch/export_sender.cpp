@@ -1,24 +1,24 @@
-#include "storage/dispatch/courier.hpp"
+#include "storage/dispatch/export_sender.hpp"
 
 namespace canopy::routing {
 
 namespace {
 
-constexpr Duration courier_pause = std::chrono::milliseconds(250);
+constexpr Duration export_pause = std::chrono::milliseconds(250);
 
 // The partition asks again if these calls fail.
 void ignore_outcome(const Outcome& /*outcome*/) {}
 
 }  // namespace
 
-Reply Courier::while_alive(Reply reply) {
+Reply ExportSender::while_alive(Reply reply) {
   return [weak = weak_from_this(), reply = std::move(reply)](Outcome outcome) {
     if (!weak.expired()) reply(std::move(outcome));
   };
 }
 
-void Courier::after_pause(Loop::Task task) {
-  loop_.after(courier_pause, [weak = weak_from_this(), task = std::move(task)] {
+void ExportSender::after_pause(Loop::Task task) {
+  loop_.after(export_pause, [weak = weak_from_this(), task = std::move(task)] {
     if (!weak.expired()) task();
   });
 }
@@ -26,7 +26,7 @@ void Courier::after_pause(Loop::Task task) {
 // This bypasses the dispatcher, whose lease check could drop an answer that is given only once.
 // Its retries could also reach a later owner. The database may have gone back in between, and no
 // longer contain what another partition has confirmed to this one.
-void Courier::call_own(const QueueName& name, const op::Any& what, Reply reply) {
+void ExportSender::call_own(const QueueName& name, const op::Any& what, Reply reply) {
   service_.call(queue::Caller::local_root(name.account), op::call(name, what),
                 make_call([mailbox = loop_.mailbox(),
                            answered = while_alive(std::move(reply))](const Outcome& outcome) {
@@ -34,7 +34,7 @@ void Courier::call_own(const QueueName& name, const op::Any& what, Reply reply) 
                 }));
 }
 
-void Courier::poll() {
+void ExportSender::poll() {
   call_own({}, op::Poll{}, [this](const Outcome& outcome) {
     const auto work = op::result<op::Work>(outcome);
     if (!work) return after_pause([this] { poll(); });
@@ -43,7 +43,7 @@ void Courier::poll() {
   });
 }
 
-void Courier::take(const op::Work& work) {
+void ExportSender::take(const op::Work& work) {
   for (const QueueName& target : work.export_targets)
     if (carrying_.insert_or_assign(target, true).second) acknowledge(target, {});
   for (const QueueName& name : work.wanted_facts)
@@ -67,18 +67,18 @@ void Courier::take(const op::Work& work) {
 // A target drops messages that are older than those it has. A window must therefore not reach it
 // if a failover has undone the delivery of the one before. Each window rests on a commit of this
 // partition, if need be that of an empty acknowledgement.
-void Courier::acknowledge(const QueueName& target, const op::AcknowledgeExports& done) {
+void ExportSender::acknowledge(const QueueName& target, const op::AcknowledgeExports& done) {
   call_own(target, done, [this, target, basis = loop_.now()](const Outcome& outcome) {
     if (!outcome) return start_again(target);
     carry(target, basis);
   });
 }
 
-void Courier::start_again(const QueueName& target) {
+void ExportSender::start_again(const QueueName& target) {
   after_pause([this, target] { acknowledge(target, {}); });
 }
 
-void Courier::carry(const QueueName& target, MonoTime basis) {
+void ExportSender::carry(const QueueName& target, MonoTime basis) {
   carrying_[target] = false;
   call_own(target, op::ReadExports{}, [this, target, basis](const Outcome& outcome) {
     const auto window = op::result<op::Import>(outcome);
@@ -90,7 +90,7 @@ void Courier::carry(const QueueName& target, MonoTime basis) {
   });
 }
 
-void Courier::deliver(const QueueName& target, const op::Import& window, RequestPtr import) {
+void ExportSender::deliver(const QueueName& target, const op::Import& window, RequestPtr import) {
   op::AcknowledgeExports done;
   for (const op::ExportedMessage& message : window.messages)
     done.sequences.push_back(message.sequence);

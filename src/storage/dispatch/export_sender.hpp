@@ -7,10 +7,10 @@
 namespace canopy::routing {
 
 // Work stops when the last shared_ptr goes. The partition's service must last until then.
-class Courier : public std::enable_shared_from_this<Courier> {
+class ExportSender : public std::enable_shared_from_this<ExportSender> {
  public:
-  Courier(Loop& loop, Dispatcher& dispatcher, Locator& locator, PartitionId partition,
-          gateway::Service& service)
+  ExportSender(Loop& loop, Dispatcher& dispatcher, Locator& locator, PartitionId partition,
+               gateway::Service& service)
       : loop_(loop),
         dispatcher_(dispatcher),
         locator_(locator),

@@ -6,10 +6,10 @@
 
 namespace canopy::files {
 
-class Holder {
+class Seeder {
  public:
-  // `on_damage` is called when a block cannot be served. Another holder is then asked.
-  Holder(Env& env, std::shared_ptr<Destination> destination,
+  // `on_damage` is called when a block cannot be served. Another seeder is then asked.
+  Seeder(Env& env, std::shared_ptr<Destination> destination,
          std::shared_ptr<const Manifest> manifest, Env::Done on_damage);
 
   void tick() { member_.tick(); }

@@ -1,4 +1,4 @@
-#include "storage/postgres/tenure.hpp"
+#include "storage/postgres/partition_ownership.hpp"
 
 #include <utility>
 
@@ -13,20 +13,21 @@ constexpr std::size_t pending_bytes_max = std::size_t{64} << 20;
 constexpr Duration reconnection_pause = std::chrono::milliseconds(250);
 }  // namespace
 
-Tenure::Tenure(const Claim& claim, Database& database, std::function<void()> wake_writer)
+PartitionOwnership::PartitionOwnership(const Claim& claim, Database& database,
+                                       std::function<void()> wake_writer)
     : claim_(claim),
       database_(database),
       wake_writer_(std::move(wake_writer)),
       confirmed_{claim.epoch, claim.token, claim.beat, claim.last} {}
 
-bool Tenure::has_lease() const { return net::mono_now() < lease_end(); }
+bool PartitionOwnership::has_lease() const { return net::mono_now() < lease_end(); }
 
-Tenure::Stage Tenure::stage() const {
+PartitionOwnership::Stage PartitionOwnership::stage() const {
   const std::lock_guard lock(mutex_);
   return stage_;
 }
 
-void Tenure::advance(Stage stage) {
+void PartitionOwnership::advance(Stage stage) {
   const std::lock_guard lock(mutex_);
   if (stage <= stage_) return;
   stage_ = stage;
@@ -35,13 +36,14 @@ void Tenure::advance(Stage stage) {
   wake_writer_();
 }
 
-bool Tenure::wait_while_serving(Duration time_max) {
+bool PartitionOwnership::wait_while_serving(Duration time_max) {
   std::unique_lock lock(mutex_);
   return changed_.wait_for(lock, time_max, [this] { return stage_ != Stage::serving; });
 }
 
-std::optional<Rows> Tenure::repeat(Lock& lock, std::string_view sql, const Parameters& parameters,
-                                   bool is_write, std::uint64_t& epoch) {
+std::optional<Rows> PartitionOwnership::repeat(Lock& lock, std::string_view sql,
+                                               const Parameters& parameters, bool is_write,
+                                               std::uint64_t& epoch) {
   const auto is_over = [this] { return stage_ >= Stage::released; };
   while (true) {
     changed_.wait(lock, [&] { return doubt_.empty() || is_over(); });
@@ -74,14 +76,14 @@ std::optional<Rows> Tenure::repeat(Lock& lock, std::string_view sql, const Param
   }
 }
 
-std::optional<Rows> Tenure::read(std::string_view sql, const Parameters& parameters) {
+std::optional<Rows> PartitionOwnership::read(std::string_view sql, const Parameters& parameters) {
   Lock lock(mutex_);
   std::uint64_t epoch = 0;
   return repeat(lock, sql, parameters, false, epoch);
 }
 
 // A new epoch may be on a server that lacks the change, so it is then made again.
-bool Tenure::write(std::string_view sql, const Parameters& parameters) {
+bool PartitionOwnership::write(std::string_view sql, const Parameters& parameters) {
   Lock lock(mutex_);
   for (std::uint64_t epoch = 0; repeat(lock, sql, parameters, true, epoch);) {
     if (stage_ >= Stage::released) break;
@@ -96,7 +98,7 @@ bool Tenure::write(std::string_view sql, const Parameters& parameters) {
   return false;
 }
 
-boost::system::result<std::uint64_t> Tenure::submit(Buffer record) {
+boost::system::result<std::uint64_t> PartitionOwnership::submit(Buffer record) {
   const std::lock_guard lock(mutex_);
   if (stage_ >= Stage::released || has_dropped_ || pending_bytes_ >= pending_bytes_max)
     return make_error_code(errc::queue_full);
@@ -106,17 +108,17 @@ boost::system::result<std::uint64_t> Tenure::submit(Buffer record) {
   return confirmed_.last + pending_.size();
 }
 
-void Tenure::listen(Listener listener) {
+void PartitionOwnership::listen(Listener listener) {
   const std::lock_guard lock(mutex_);
   listener_ = std::move(listener);
 }
 
-void Tenure::resume() {
+void PartitionOwnership::resume() {
   const std::lock_guard lock(mutex_);
   has_dropped_ = false;
 }
 
-Tenure::Unwritten Tenure::unwritten(std::size_t bytes_max) const {
+PartitionOwnership::Unwritten PartitionOwnership::unwritten(std::size_t bytes_max) const {
   const std::lock_guard lock(mutex_);
   Unwritten next{confirmed_, {}, file_changes_, file_changes_ > confirmed_file_changes_};
   for (std::size_t bytes = 0; bytes < bytes_max && next.records.size() < pending_.size();)
@@ -124,12 +126,12 @@ Tenure::Unwritten Tenure::unwritten(std::size_t bytes_max) const {
   return next;
 }
 
-std::uint64_t Tenure::files_beat() const {
+std::uint64_t PartitionOwnership::files_beat() const {
   const std::lock_guard lock(mutex_);
   return files_beat_;
 }
 
-bool Tenure::confirm(const Mark& row, MonoTime lease_end, std::uint64_t file_changes) {
+bool PartitionOwnership::confirm(const Mark& row, MonoTime lease_end, std::uint64_t file_changes) {
   const std::lock_guard lock(mutex_);
   if (row.last < confirmed_.last || row.last > confirmed_.last + pending_.size()) return false;
   if (stage_ < Stage::released) lease_end_ = lease_end;
@@ -151,7 +153,7 @@ bool Tenure::confirm(const Mark& row, MonoTime lease_end, std::uint64_t file_cha
   return true;
 }
 
-void Tenure::drop_unwritten() {
+void PartitionOwnership::drop_unwritten() {
   const std::lock_guard lock(mutex_);
   pending_.clear();
   pending_bytes_ = 0;
@@ -159,12 +161,12 @@ void Tenure::drop_unwritten() {
   if (listener_.dropped) listener_.dropped(confirmed_.last + 1);
 }
 
-void Tenure::doubt(const std::string& reason) {
+void PartitionOwnership::doubt(const std::string& reason) {
   const std::lock_guard lock(mutex_);
   doubt_ = reason;
 }
 
-std::string Tenure::doubt_reason() const {
+std::string PartitionOwnership::doubt_reason() const {
   const std::lock_guard lock(mutex_);
   return doubt_;
 }

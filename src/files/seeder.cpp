@@ -1,4 +1,4 @@
-#include "files/holder.hpp"
+#include "files/seeder.hpp"
 
 #include "files/catalog.hpp"
 #include "files/parcels.hpp"
@@ -6,16 +6,16 @@
 
 namespace canopy::files {
 
-Holder::Holder(Env& env, std::shared_ptr<Destination> destination,
+Seeder::Seeder(Env& env, std::shared_ptr<Destination> destination,
                std::shared_ptr<const Manifest> manifest, Env::Done on_damage)
     : env_(env),
       destination_(std::move(destination)),
       manifest_(std::move(manifest)),
       on_damage_(std::move(on_damage)),
       member_(env, Interest{repair_group(env.here, manifest_->offer()),
-                            std::bind_front(&Holder::on_request, this), fetches_per_holder}) {}
+                            std::bind_front(&Seeder::on_request, this), fetches_per_seeder}) {}
 
-bool Holder::on_request(const Buffer& payload, const Respond& respond) {
+bool Seeder::on_request(const Buffer& payload, const Respond& respond) {
   if (!respond) return false;
   const auto fetch = decrypt_as<Fetch>(manifest_->offer().secret(), payload);
   if (!fetch) {
@@ -35,7 +35,7 @@ bool Holder::on_request(const Buffer& payload, const Respond& respond) {
   return true;
 }
 
-void Holder::send_version(const VersionFetch& fetch, const Respond& respond) {
+void Seeder::send_version(const VersionFetch& fetch, const Respond& respond) {
   const auto make = [fetch, destination = destination_, manifest = manifest_,
                      size = ParcelRoom(env_.here).bytes_max(),
                      nonce = env_.random_bytes(nonce_bytes)] {
