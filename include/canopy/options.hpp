@@ -145,7 +145,7 @@ struct NodeOptions {
   std::optional<bool> transient = {};
 
   // Whether this node sends straight to the members of a best-effort group while no other node
-  // publishes to it (docs/routes.md). Its crash is then reported to them as a possible loss.
+  // publishes to it (docs/groups.md). Its crash is then reported to them as a possible loss.
   bool sole_publisher_routes = true;
 
   // Whether the node takes the settings that all peers should share (docs/monitoring.md) from its
@@ -159,7 +159,7 @@ struct NodeOptions {
   bool seeds_manage_groups = false;
 
   // Memory for the messages that this node has published lately, which subscribers fetch after an
-  // outage (docs/failures.md). With 0, they are told of a loss instead.
+  // outage (docs/reference/failures.md). With 0, they are told of a loss instead.
   std::size_t retention_bytes_max = 64U << 20;
 
   ClientOptions client = {};

@@ -107,7 +107,7 @@ struct JoinOptions {
   // For a member of a queue group: it gets the same keys whenever it joins under this identity, on
   // any node. Members that have one identity at the same time divide its keys.
   std::string identity = {};
-  // With false, publishers send straight to this node where they can (docs/routes.md). In a
+  // With false, publishers send straight to this node where they can (docs/groups.md). In a
   // best-effort group, position() is then empty, and losses on the way are not counted. It has no
   // effect together with `requests`, `last` or a position in `resume_after`.
   bool positions = true;

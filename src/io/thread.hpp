@@ -13,7 +13,7 @@ void begin_serving_thread(const char* name) noexcept;
 
 // Names the calling thread and asks for long slices, for a thread that hands work to others. The
 // threads that it wakes then run before other such threads do, and it writes a message to all its
-// links before it is preempted. See the latency row in docs/benchmarks.md.
+// links before it is preempted. See the latency row in docs/reference/benchmarks.md.
 void begin_forwarding_thread(const char* name) noexcept;
 
 }  // namespace canopy::net

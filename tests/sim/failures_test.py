@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""canopy-sim failures: every run keeps the promise of docs/failures.md."""
+"""canopy-sim failures: every run keeps the promise of docs/reference/failures.md."""
 
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Clients of npm against canopyd's gateway; docs/testing.md says how to get them."""
+"""Clients of npm against canopyd's gateway; docs/contributing.md says how to get them."""
 import os
 import pathlib
 import shutil

@@ -11,7 +11,7 @@ from harness.waiting import wait_until
 from lib import debian, machines
 from lib.manual_site import HOSTS, SiteCase, blocks, commands
 
-GATEWAYS = "several-gateways.md"
+GATEWAYS = "postgresql.md"
 REMOTE = ("export CANOPY_SERVER_TOKEN=$(cut -d ' ' -f 1 etc/tokens) CANOPY_SERVER_CA=pki/ca.pem\n"
           "canopy --server ")
 

@@ -59,7 +59,7 @@ class Manual(unittest.TestCase):
         self.follow("docs/getting-started.md")
 
     def test_releases(self):
-        self.follow("docs/releases.md")
+        self.follow("docs/files.md")
 
     def test_no_command_of_the_readme_or_the_tour_is_untested(self):
         def other_commands(page):

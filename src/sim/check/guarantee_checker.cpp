@@ -137,7 +137,7 @@ class GuaranteeChecker {
            sent.sent_at < one.ended_at && matches(one, sent) && is_admitted(one, sent.name);
   }
 
-  // patterns.md, Limits: peers that may not join a restricted group can delay one that may.
+  // groups.md, Limits: peers that may not join a restricted group can delay one that may.
   bool may_join_late(const SubscriberRecord& one, const std::string& name) const {
     return one.name != name && pattern_matches(one.name, name) && !group(name).admitted.empty();
   }
@@ -211,7 +211,7 @@ class GuaranteeChecker {
     // durable-groups.md, Limits: a publisher may not know of the log, and then gets no position.
     if (reads_log(one))
       return sent.stored_at == 0 && (has_just_started(sent) || is_first_use_in_cut(sent));
-    // patterns.md, Limits: a publisher has missed a pattern, and stops before it learns of it.
+    // groups.md, Limits: a publisher has missed a pattern, and stops before it learns of it.
     if ((one.name != sent.name || !one.queue_group.empty()) &&
         goes_down(sent.node, sent.sent_at, repaired_at(sent)))
       return true;

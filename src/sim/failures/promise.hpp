@@ -1,4 +1,4 @@
-// The promise of docs/failures.md and its exceptions, as a check of one run's outcome.
+// The promise of docs/reference/failures.md and its exceptions, as a check of one run's outcome.
 #pragma once
 
 #include "sim/failures/failure_run.hpp"

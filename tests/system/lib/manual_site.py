@@ -136,7 +136,7 @@ class SiteCase(MachineCase):
 
     def start_gateways(self):
         """Every host gets an embedded queue, and host3 the durable group. Returns their load."""
-        self.follow("several-gateways.md", "Turning the gateways on")
+        self.follow("postgresql.md", "Turning the gateways on")
         self.maintain("Distributing files", "Rolling restart")
         for host in HOSTS:
             self.canopy(host, f"queue create jobs-{host}")

@@ -38,11 +38,11 @@ def reason_to_skip(row: Row, system: str, programs: Path) -> str | None:
     if system == "embedded" and row.groups > 1:
         return "an embedded worker takes part in only one group"
     if system == "nats" and not nats_server():
-        return "nats-server is not available; see docs/benchmarks.md"
+        return "nats-server is not available; see docs/reference/benchmarks.md"
     if row.workload:
         return None  # it needs no workers
     if system in ("nats", "libnats", "zenoh") and not (programs / WORKERS[system]).exists():
-        return f"{WORKERS[system]} is not available; see docs/benchmarks.md"
+        return f"{WORKERS[system]} is not available; see docs/reference/benchmarks.md"
     return None
 
 

@@ -14,19 +14,19 @@ MEMBERS = ("join", "dropping", "exec", "no-positions", "events", "python", "cons
 def link_between(parent: Stage, stage: Stage) -> Subscription:
     link = Subscription(f"{parent} {'bridge' if stage.is_bridged else 'copy'}@{stage.host.name}")
     if parent.kind == "topic" and not parent.is_fifo:
-        # topic-delivery.md: at least once, but a durable group stores each message once.
+        # topics.md: at least once, but a durable group stores each message once.
         link.keeps_order = False
         link.repeats = [] if stage.mode == "durable" else [ALWAYS]
     return link
 
 
 def set_for_reader(subscription: Subscription, kind: str, stage: Stage) -> None:
-    # queues.md and patterns.md: standard queues, and queue groups without keys, keep no order.
+    # queues.md and groups.md: standard queues, and queue groups without keys, keep no order.
     subscription.keeps_order = stage.is_fifo or (stage.kind == "group"
                                                  and kind not in ("worker", "nats-queue"))
-    if kind == "endpoint":  # topic-delivery.md
+    if kind == "endpoint":  # topics.md
         subscription.repeats.append(ALWAYS)
-    if kind in ("pattern", "nats-wildcard"):  # patterns.md: a pattern does not read the log
+    if kind in ("pattern", "nats-wildcard"):  # groups.md: a pattern does not read the log
         subscription.common_order_in = ("ordered",)
 
 
