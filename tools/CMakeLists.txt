@@ -31,7 +31,7 @@ canopy_program(canopy-sim DEPENDS sim LIBS ${shared})
 if(CANOPY_GROUPS_ONLY)
   target_compile_definitions(canopyd PRIVATE CANOPY_GROUPS_ONLY)
 else()
-  canopy_program(canopy-bench DEPENDS aws LIBS ${shared})
+  canopy_program(bench/canopy-bench DEPENDS aws LIBS ${shared})
 endif()
 
 # With their own copy of fmt and spdlog, the packaged programs also run on later Debian releases.
@@ -57,6 +57,6 @@ canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench
 canopy_reuse_precompiled(canopy_io canopyd canopy canopy_commands)
 
 if(PROJECT_IS_TOP_LEVEL)
-  canopy_program(delay-router)
-  add_subdirectory(bench-fanout EXCLUDE_FROM_ALL)
+  canopy_program(bench/delay-router)
+  add_subdirectory(bench/fanout EXCLUDE_FROM_ALL)
 endif()

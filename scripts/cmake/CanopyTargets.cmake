@@ -99,11 +99,12 @@ function(canopy_protobuf target)
     PUBLIC protobuf::libprotobuf-lite PRIVATE $<BUILD_INTERFACE:canopy_options>)
 endfunction()
 
-# canopy_program(<name> [DEPENDS <layer>...] [LIBS <target>...])
-# The sources below tools/<name> -> program <name>.
-function(canopy_program name)
+# canopy_program(<folder> [DEPENDS <layer>...] [LIBS <target>...])
+# The sources below tools/<folder> -> a program with the name of that folder.
+function(canopy_program folder)
+  get_filename_component(name ${folder} NAME)
   cmake_parse_arguments(arg "" "" "DEPENDS;LIBS" ${ARGN})
-  canopy_sources(sources tools FOLDERS ${name} ${name}/* PATTERNS *.cpp)
+  canopy_sources(sources tools FOLDERS ${folder} ${folder}/* PATTERNS *.cpp)
   if(NOT sources)
     return()
   endif()

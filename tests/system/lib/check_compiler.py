@@ -34,7 +34,7 @@ def main(source, build):
         words = shlex.split(unit["command"])
         made = Path(unit["directory"], words[words.index("-o") + 1])
         # The console's files are generated later, and the benchmark's workers need NATS.
-        if not made.exists() and not re.search("web_assets|bench-fanout|cmake_pch", str(made)):
+        if not made.exists() and not re.search("web_assets|bench/fanout|cmake_pch", str(made)):
             print("checking", made.relative_to(build), flush=True)
             failures += subprocess.call([*words, "-fsyntax-only"], cwd=unit["directory"])
     return 1 if failures else 0

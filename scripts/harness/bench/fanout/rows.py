@@ -31,7 +31,7 @@ DISTINCT = 2**40  # so many names that none is used twice
 
 
 class Delivery(IntEnum):
-    """Who gets a message; see tools/bench-fanout/settings.hpp."""
+    """Who gets a message; see tools/bench/fanout/settings.hpp."""
 
     ALL = 0
     ANYCAST = 1

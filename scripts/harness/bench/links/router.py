@@ -1,4 +1,4 @@
-"""Runs tools/delay-router, which connects the hosts of a row that has delay or loss."""
+"""Runs tools/bench/delay-router, which connects the hosts of a row that has delay or loss."""
 
 import itertools
 import subprocess

@@ -1,0 +1,57 @@
+#include "bench/fanout/message_source.hpp"
+
+#include <stdexcept>
+#include <sys/timerfd.h>
+
+#include <unistd.h>
+
+#include "bench/fanout/message_format.hpp"
+
+namespace canopy::fanout {
+
+MessageSource::MessageSource(const Settings& settings, std::size_t probes)
+    : message_(settings.message_bytes, 'x'),
+      deadline_ns_(now_ns() + settings.duration_ms * 1'000'000),
+      count_max_(probes != 0 ? probes : settings.messages),
+      probe_(probes != 0) {
+  if (settings.lines) {
+    input_.emplace(*settings.lines);
+    return;
+  }
+  if (message_.size() < header_bytes) throw std::runtime_error("the message size is too small");
+  message_[0] = probe_ ? kind_probe : kind_data;
+  write_number(&message_[publisher_offset], settings.index);
+  if (probe_ || settings.rate == 0) return;
+  const timespec period{0, static_cast<long>(1'000'000'000 / settings.rate)};
+  const itimerspec schedule{period, period};
+  timer_ = timerfd_create(CLOCK_MONOTONIC, 0);
+  if (timerfd_settime(timer_, 0, &schedule, nullptr) != 0)
+    throw std::runtime_error("cannot start the pacing timer");
+}
+
+MessageSource::~MessageSource() {
+  if (paced()) close(timer_);
+}
+
+std::string_view MessageSource::next() {
+  constexpr std::uint64_t messages_per_clock_read = 32;
+  if (input_) {
+    ++count_;
+    return input_->next();
+  }
+  if (paced()) {
+    if (ticks_due_ == 0 && read(timer_, &ticks_due_, sizeof ticks_due_) < 0)
+      throw std::runtime_error("cannot read the pacing timer");
+    --ticks_due_;
+    write_number(&message_[time_offset], now_ns());
+  }
+  write_number(&message_[sequence_offset], count_++);
+  const bool last = count_max_ != 0
+                        ? count_ == count_max_
+                        : count_ % messages_per_clock_read == 0 && now_ns() >= deadline_ns_;
+  if (last && !probe_) message_[0] = kind_last;
+  done_ = last;
+  return message_;
+}
+
+}  // namespace canopy::fanout
