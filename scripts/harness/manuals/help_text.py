@@ -5,6 +5,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
+DEFAULT_SOCKET = "$XDG_RUNTIME_DIR/canopy/control.sock"
 TABLE = re.compile(r"^(\S.*):\n((?:  .*\n)+)", re.MULTILINE)
 # A row that lists an option, or a command with its other names.
 ROW = re.compile(r"  (-|[a-z][-a-z]*(, [-a-z]+)*\s{2,}[A-Z])")
@@ -58,7 +59,7 @@ def parse_entry(text: str) -> Entry:
 
 
 def parse_help(words: tuple[str, ...], text: str) -> Command:
-    text = re.sub(r"\S+/control\.sock", "$XDG_RUNTIME_DIR/canopy/control.sock", text)
+    text = re.sub(r"\S+/control\.sock", DEFAULT_SOCKET, text)
     found = [table for table in TABLE.finditer(text)
              if table[1] in ("Positionals", "Subcommands") or ROW.match(table[2])]
     tables: dict[str, list[Entry]] = {}

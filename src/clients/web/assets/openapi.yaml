@@ -409,6 +409,7 @@ paths:
   /v1/health:
     get:
       operationId: getHealth
+      summary: Check that the daemon is running
       summary: Read this daemon's standing assessment
       x-right: read
       responses: &assessed
@@ -741,11 +742,13 @@ paths:
   /healthz:
     get:
       operationId: getHealth
+      summary: Check that the daemon is running
       security: []
       responses: {"200": {description: The daemon is running.}}
   /readyz:
     get:
       operationId: getReadiness
+      summary: Check that the daemon is ready for clients
       security: []
       parameters:
         - name: seeds
@@ -758,6 +761,7 @@ paths:
   /metrics:
     get:
       operationId: getMetrics
+      summary: Read the daemon's metrics
       security: []
       responses: {"200": {description: Metrics in the Prometheus text format.}}
 components:
