@@ -58,6 +58,11 @@ class Examples(PythonCase):
             consumer.kill()
             self.assertRegex(consumer.output(), f"^{printed}$")
 
+    def test_a_second_release_replaces_the_first(self):
+        printed = self.run_program(SYSTEM_PYTHON, EXAMPLES / "python/deploy_files.py",
+                                   **FROM_SOURCE)
+        self.assertEqual(printed, "web-1 has ['app.py', 'old.py']\nweb-1 has ['app.py']\n")
+
     def test_the_c_worker_as_a_client_and_as_a_peer(self):
         self.run_program("cc", "-std=c99", "-Wall", "-Wextra", "-pedantic", "-Werror", "-I",
                          SOURCE / "include", EXAMPLES / "c/worker.c", LIBRARY,
