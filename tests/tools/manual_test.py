@@ -1,6 +1,11 @@
 #!/usr/bin/env python3
-"""The examples in the README and the manual work, and their links and option list are current."""
+"""The examples in the README and the guides work, and links and generated pages are current.
+
+The `console` blocks of a page run in one shell, from the top, in an empty directory. Each guide
+that has some gets a test, such as test_guide_getting_started.
+"""
 import contextlib
+import functools
 import itertools
 import os
 import re
@@ -11,6 +16,7 @@ import unittest
 
 from harness.paths import BIN, SOURCE
 from harness.process import free_port
+from harness.reference.markdown import anchor
 from lib.terminal import DEADLINE_S, Terminal
 
 ADDRESS = re.compile(r"127\.0\.0\.1:\d+")
@@ -24,9 +30,12 @@ def console_steps(text):
             yield command, output
 
 
+def without_code(page):
+    return re.sub(r"(?ms)^```.*?^```", "", page.read_text(encoding="utf-8"))
+
+
 def anchors(page):
-    headings = re.findall(r"^#+ (.*)", page.read_text(encoding="utf-8"), re.MULTILINE)
-    return [re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings]
+    return [anchor(heading) for heading in re.findall(r"(?m)^#+ (.*)", without_code(page))]
 
 
 def linked_files(text):
@@ -34,11 +43,18 @@ def linked_files(text):
 
 
 class Manual(unittest.TestCase):
+    def check_self_contained(self, commands):
+        """Catches a procedure for real hosts before it runs. That belongs in an `sh` block."""
+        self.assertNotRegex(commands, r"\b(sudo|systemctl|ssh|scp) |://(?!(\S+@)?127\.0\.0\.1:)")
+        before_a_daemon = re.split(r"canopyd .*&", commands)[0]
+        self.assertNotRegex(before_a_daemon, r"\bcanopy (?!ca |token)", "start a daemon first")
+
     def follow(self, page):
         text = (SOURCE / page).read_text(encoding="utf-8")
         addresses = {shown: f"127.0.0.1:{free_port()}" for shown in set(ADDRESS.findall(text))}
         steps = list(console_steps(ADDRESS.sub(lambda match: addresses[match[0]], text)))
         self.assertTrue(steps)
+        self.check_self_contained("\n".join(command for command, _ in steps))
         directory = self.enterContext(tempfile.TemporaryDirectory(prefix="canopy-manual-"))
         environment = {name: value for name, value in os.environ.items()
                        if not name.startswith(("CANOPY_", "AWS_"))}
@@ -55,12 +71,6 @@ class Manual(unittest.TestCase):
     def test_readme(self):
         self.follow("README.md")
 
-    def test_getting_started(self):
-        self.follow("docs/getting-started.md")
-
-    def test_releases(self):
-        self.follow("docs/files.md")
-
     def test_no_command_of_the_readme_or_the_tour_is_untested(self):
         def other_commands(page):
             blocks = re.findall(r"```(\w*)\n(.*?)```", (SOURCE / page).read_text(), re.DOTALL)
@@ -74,9 +84,16 @@ class Manual(unittest.TestCase):
         self.assertEqual(other_commands("docs/getting-started.md"), [])
 
     def test_each_page_is_in_one_part_of_the_index(self):
-        listed = re.findall(r"\]\(([\w-]+\.md)\)", (SOURCE / "docs/README.md").read_text())
+        docs = SOURCE / "docs"
+        listed = re.findall(r"\]\((\w[\w/-]*\.md)\)", (docs / "README.md").read_text())
         self.assertCountEqual(["README.md", *listed],
-                              [page.name for page in SOURCE.glob("docs/*.md")])
+                              [str(page.relative_to(docs)) for page in docs.rglob("*.md")])
+
+    def test_each_example_is_in_the_index_of_examples(self):
+        folder = SOURCE / "docs/examples"
+        listed = linked_files((folder / "README.md").read_text())
+        for example in folder.glob("*/[!.]*.*"):
+            self.assertIn(str(example.relative_to(folder)), listed)
 
     def test_embedding_example(self):
         result = subprocess.run([BIN / "embedding_example"], text=True, timeout=DEADLINE_S,
@@ -84,21 +101,18 @@ class Manual(unittest.TestCase):
         self.assertEqual(result.stdout, "ACME 12.50\n")
         self.assertRegex(result.stderr, r"\[canopy\] \[info\] example-\S+: ")
 
-    def test_option_list_is_current(self):
-        subprocess.run([SOURCE / "scripts/update-option-docs", "--bin", BIN, "--check"], check=True)
+    def test_generated_pages_are_current(self):
+        subprocess.run([SOURCE / "scripts/update-reference", "--bin", BIN, "--check"], check=True)
 
     def test_links_for_users_and_operators_need_no_sources(self):
         """A package has only the manual and the files beside it."""
         docs = SOURCE.resolve() / "docs"
         beside = [docs.parent / name for name in ("README.md", "CHANGELOG.md", "LICENSE")]
         index = (docs / "README.md").read_text(encoding="utf-8")
-        pages = [docs.parent / "README.md"]
-        for title in ("Using", "Operating"):
-            part = index.split(f"\n## {title}\n")[1].split("\n## ")[0]
-            self.assertTrue(linked_files(part), title)
-            pages += [docs / name for name in linked_files(part)]
-        for page in pages:
-            for path in linked_files(page.read_text(encoding="utf-8")):
+        for_contributors = {docs / name for name in linked_files(index.split("## Contribute\n")[1])}
+        for_contributors.add(docs / "reference/benchmarks.md")  # repeating them needs the sources
+        for page in {docs.parent / "README.md", *docs.rglob("*.md")} - for_contributors:
+            for path in linked_files(without_code(page)):
                 with self.subTest(page=page.name, path=path):
                     target = (page.parent / path).resolve()
                     self.assertTrue(target.is_relative_to(docs) or target in beside)
@@ -106,14 +120,19 @@ class Manual(unittest.TestCase):
     def test_links_resolve(self):
         folders = (SOURCE / name for name in ("docs", "scripts", "src", "tests", "tools"))
         for page in itertools.chain(SOURCE.glob("*.md"), *(each.rglob("*.md") for each in folders)):
-            text = page.read_text(encoding="utf-8")
-            for path, anchor in re.findall(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", text):
-                with self.subTest(page=str(page), path=path, anchor=anchor):
+            text = without_code(page)
+            for path, heading in re.findall(r"\]\(([\w./-]*)(?:#([\w-]+))?\)", text):
+                with self.subTest(page=str(page), path=path, heading=heading):
                     target = page.parent / path if path else page
                     self.assertTrue(target.exists())
-                    if anchor:
-                        self.assertIn(anchor, anchors(target))
+                    if heading:
+                        self.assertIn(heading, anchors(target))
 
+
+for guide in SOURCE.glob("docs/*.md"):
+    if "```console\n" in guide.read_text(encoding="utf-8"):
+        setattr(Manual, "test_guide_" + guide.stem.replace("-", "_"),
+                functools.partialmethod(Manual.follow, guide))
 
 if __name__ == "__main__":
     unittest.main()
