@@ -31,7 +31,8 @@ class Typing(PythonCase):
         return set(self.refusal(call, *arguments, **options).split(" takes ")[1].split(", "))
 
     def daemon_flags_of(self, call):
-        flags = re.findall(r"^\| `--([\w-]+)", (SOURCE / "docs/reference/options.md").read_text(), re.M)
+        page = (SOURCE / "docs/reference/options.md").read_text()
+        flags = re.findall(r"^\| `--([\w-]+)", page, re.M)
         return {flag for flag in flags
                 if not re.search(rf"unknown option --{flag}(?![\w-])|only canopyd",
                                  self.refusal(call, **{flag + "_": "x"}))}
