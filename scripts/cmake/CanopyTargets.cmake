@@ -133,15 +133,13 @@ endif()
 set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients nats web tools
   system compat embedding client)
 
-# canopy_tests(<folder> [SERIAL] [SERIAL_SCRIPTS <name>...] [DEPENDS <layer>...]
-#              [LIBS <target>...] [PROGRAMS <target>...])
-# Takes tests/<folder> and the folders of tests/ that mirror the library of this name.
-# *.cpp -> program <folder>_test, each of its cases a test of ctest;
-# *_test.py -> one test each, which finds the programs in CANOPY_BIN_DIR.
-# SERIAL, SERIAL_SCRIPTS: cases, or scripts, that measure times or keep the whole machine
-# busy, so no other real-time test runs beside them. PROGRAMS: what they start.
+# canopy_tests(<folder> [FOLDERS <glob>...] [DEPENDS <layer>...] [LIBS <target>...]
+#              [PROGRAMS <target>...])
+# Takes FOLDERS of tests/: by default those that mirror the library of this name, or else <folder>.
+# *.cpp -> program <folder>_test, each of its cases a test of ctest. PROGRAMS: what they start.
+# *_test.py -> one test each, named by its path, which finds the programs in CANOPY_BIN_DIR.
 function(canopy_tests folder)
-  cmake_parse_arguments(arg "SERIAL" "" "DEPENDS;LIBS;PROGRAMS;SERIAL_SCRIPTS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "FOLDERS;DEPENDS;LIBS;PROGRAMS" ${ARGN})
   if(CANOPY_TEST_FOLDERS AND NOT folder IN_LIST CANOPY_TEST_FOLDERS)
     return()
   endif()
@@ -153,13 +151,11 @@ function(canopy_tests folder)
     set(CANOPY_CASE_TIMEOUT 1800)
     set(CANOPY_SCRIPT_TIMEOUT 1800)
   endif()
-  set(serial OFF)
-  if(arg_SERIAL)
-    set(serial ON)
-  endif()
   get_property(folders GLOBAL PROPERTY CANOPY_FOLDERS_${folder})
-  if(NOT folders)
-    set(folders ${folder} ${folder}/lib)
+  if(arg_FOLDERS)
+    set(folders ${arg_FOLDERS})
+  elseif(NOT folders)
+    set(folders ${folder})
   endif()
   canopy_sources(sources tests FOLDERS ${folders} PATTERNS *.cpp)
   list(FILTER sources EXCLUDE REGEX /planted/)
@@ -184,26 +180,27 @@ function(canopy_tests folder)
       TEST_PREFIX "${folder}."
       DISCOVERY_MODE PRE_TEST
       DISCOVERY_TIMEOUT 60
-      PROPERTIES TIMEOUT ${CANOPY_CASE_TIMEOUT} RUN_SERIAL ${serial} LABELS ${label})
+      PROPERTIES TIMEOUT ${CANOPY_CASE_TIMEOUT} LABELS ${label})
   endif()
 
-  canopy_sources(scripts tests FOLDERS ${folder} PATTERNS *_test.py)
-  canopy_register_test_files(${folder} FILES ${scripts} TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}})
+  canopy_sources(scripts tests FOLDERS ${folder} ${folders} PATTERNS *_test.py)
+  list(REMOVE_DUPLICATES scripts)
   foreach(script IN LISTS scripts)
     cmake_path(GET script STEM stem)
-    add_test(NAME ${folder}.${stem} COMMAND Python3::Interpreter -B ${script})
-    set(script_serial OFF)
-    if(stem IN_LIST arg_SERIAL_SCRIPTS)
-      set(script_serial ON)
-    endif()
+    cmake_path(GET script PARENT_PATH prefix)
+    cmake_path(RELATIVE_PATH prefix BASE_DIRECTORY ${PROJECT_SOURCE_DIR}/tests)
+    string(REPLACE / . prefix ${prefix})
+    canopy_register_test_files(${prefix} FILES ${script}
+      TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}} ${CANOPY_SCRIPT_TARGETS_${prefix}})
+    add_test(NAME ${prefix}.${stem} COMMAND Python3::Interpreter -B ${script})
     set(environment
+      PYTHONPATH=${PROJECT_SOURCE_DIR}/scripts:${PROJECT_SOURCE_DIR}/tests
       CANOPY_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
       CANOPY_SOURCE_DIR=${PROJECT_SOURCE_DIR}
       CANOPY_BUILD_DIR=${PROJECT_BINARY_DIR}
       CANOPY_SANITIZE=${CANOPY_SANITIZE})
-    set_tests_properties(${folder}.${stem} PROPERTIES
-      TIMEOUT ${CANOPY_SCRIPT_TIMEOUT} RUN_SERIAL ${script_serial} SKIP_RETURN_CODE 77
-      LABELS ${label} COST 10
+    set_tests_properties(${prefix}.${stem} PROPERTIES
+      TIMEOUT ${CANOPY_SCRIPT_TIMEOUT} SKIP_RETURN_CODE 77 LABELS ${label} COST 10
       ENVIRONMENT "${environment}")
   endforeach()
 endfunction()

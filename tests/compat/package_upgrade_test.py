@@ -3,8 +3,8 @@
 import shutil
 
 from harness.paths import SOURCE
-from lib import debian, machines
-from lib.manual_site import SiteCase, blocks, commands
+from support import debian, machines
+from support.manual_site import SiteCase, blocks, commands
 from released_build import released_programs
 
 RELEASE = "8ee1399"

@@ -5,7 +5,7 @@ import sys
 import unittest
 
 from compat_support import RELEASES
-from lib.peer_case import FULL, PeerCase, joins
+from support.peer_case import FULL, PeerCase, joins
 from released_build import released_programs
 
 

@@ -11,7 +11,7 @@ from compat_support import FIRST_RELEASE, FOURTH_RELEASE, RELEASES, SECOND_RELEA
 from harness.clients.sqs import ask_queues
 from harness.errors import Failure
 from harness.paths import BIN
-from lib.peer_case import FULL, PeerCase, joins
+from support.peer_case import FULL, PeerCase, joins
 from released_build import released_programs
 
 BATCH = 50

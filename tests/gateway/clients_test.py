@@ -5,9 +5,9 @@ import unittest
 import urllib.error
 import urllib.request
 
-from lib import sdk
-from lib.gateway_server import DEADLINE_S, Server
-from lib.sdk import ACCOUNT, BODIES, KEY, SECRET, botocore, client_of, error_of
+from support import sdk
+from support.gateway_server import DEADLINE_S, Server
+from support.sdk import ACCOUNT, BODIES, KEY, SECRET, botocore, client_of, error_of
 
 
 class Signed(sdk.Signed):

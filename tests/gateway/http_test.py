@@ -11,7 +11,7 @@ import unittest
 import urllib.request
 
 from harness.waiting import wait_until
-from lib.gateway_server import DEADLINE_S, Server, queue_url, request
+from support.gateway_server import DEADLINE_S, Server, queue_url, request
 
 
 def create(name):

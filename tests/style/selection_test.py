@@ -1,14 +1,11 @@
 """`scripts/test PATH` finds a path's tests and targets, and no test file goes unregistered."""
-import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import unittest
 
-SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
-sys.path.insert(0, str(SOURCE / "scripts"))
-from harness.checks import selection  # noqa: E402
+from harness.checks import selection
+from harness.paths import SOURCE
 
 PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(sample NONE)
@@ -18,6 +15,7 @@ file(GLOB sources tests/tree/*.cpp)
 canopy_register_test_files(tree FILES ${{sources}} TARGETS tree_test)
 file(GLOB scripts tests/system/*.py)
 canopy_register_test_files(system FILES ${{scripts}} TARGETS canopyd canopy)
+canopy_test_properties(COST 40 FILES system/ring_test.py)
 canopy_finish_test_files(${{PROJECT_SOURCE_DIR}}/tests)
 """
 
@@ -57,6 +55,10 @@ class Selection(unittest.TestCase):
         self.assertEqual(self.select("src/tree/leaf.cpp"), self.select("tests/tree/leaf_test.cpp"))
         self.assertEqual(self.select("src/tree/bark.cpp"), self.select("tests/tree"))
 
+    def test_a_source_of_a_program_selects_the_system_tests(self):
+        self.write("tools/canopy/main.cpp")
+        self.assertEqual(self.select("tools/canopy/main.cpp"), self.select("tests/system"))
+
     def test_a_path_without_tests_is_an_error(self):
         for path in ("CMakeLists.txt", "tests/tree/missing_test.cpp", ".."):
             self.assertRaises(ValueError, self.select, path)
@@ -66,6 +68,12 @@ class Selection(unittest.TestCase):
         result = self.configure()
         self.assertNotEqual(result.returncode, 0)
         self.assertIn("nested/lost_test.py", result.stderr)
+
+    def test_properties_of_an_unknown_file_fail_the_configuration(self):
+        (self.root / "tests/system/ring_test.py").rename(self.root / "tests/system/new_test.py")
+        result = self.configure()
+        self.assertNotEqual(result.returncode, 0)
+        self.assertIn("system/ring_test.py", result.stderr)
 
     def test_an_edited_source_stays_separate_after_its_commit(self):
         def edited():

@@ -35,10 +35,14 @@ def tests_for(root: Path, path: Path, registered: list[Path]) -> list[Path]:
     if not path.exists() or not path.is_relative_to(root):
         raise ValueError(f"{path} is not a file or folder in {root}")
     places = [path]
-    for sources, tests in (("src", "tests"), ("tools", "tests/tools")):
-        if path.is_relative_to(root / sources):
-            mirror = root / tests / path.relative_to(root / sources)
-            places = [mirror.with_name(f"{mirror.stem}_test.cpp"), mirror, *mirror.parents]
+    mirror = root / "tests" / path.relative_to(root)
+    if path.is_relative_to(root / "src"):
+        mirror = root / "tests" / path.relative_to(root / "src")
+        places = [mirror.with_name(f"{mirror.stem}_test.cpp"), mirror, *mirror.parents]
+    elif path.is_relative_to(root / "tools"):
+        # Most of a program is tested by running it.
+        places = [mirror.with_name(f"{mirror.stem}_test.cpp"),
+                  root / ("tests/sim" if "canopy-sim" in path.parts else "tests/system")]
     for place in places:
         if found := [file for file in registered if file.is_relative_to(place)]:
             return found

@@ -1,4 +1,4 @@
-// Where released clients differ. tests/web/options_test.py covers what they have in common.
+// Where released clients differ. tests/system/http/options_test.py covers what they have in common.
 #include "clients/options/call_options.hpp"
 
 #include <map>

@@ -12,7 +12,7 @@
 
 #include <canopy/node.hpp>
 
-#include "system/lib/cluster.hpp"
+#include "support/cluster/cluster.hpp"
 
 namespace canopy::client_test {
 

@@ -1,0 +1,136 @@
+"""Bootstrapping between hosts in network namespaces that have no default route."""
+
+import sys
+import unittest
+
+from harness.cluster import network as chaos_network
+from harness.errors import NotAllowed
+from harness.process import Process
+from support.peer_case import PeerCase, joins, run
+
+
+class NetworkTest(PeerCase):
+    @classmethod
+    def setUpClass(cls):
+        try:
+            cls.network = chaos_network.Network(4, 0, 0)
+        except NotAllowed as error:
+            raise unittest.SkipTest(str(error)) from error
+
+    def hosts(self, names):
+        for host, peer in enumerate(self.peers(names)):
+            peer.before = self.network.before(host)
+            peer.address = peer.listen = f"{self.network.address(host)}:7400"
+        return self.all_peers
+
+    def override_hosts_file(self, peer):
+        peer.hosts_file = self.folder / f"{peer.name}.hosts"
+        script = 'mount --bind "$0" /etc/hosts && exec "$@"'
+        peer.before += ["unshare", "--mount", "sh", "-c", script, peer.hosts_file,
+                        "env", "RESOLV_MULTI=on"]
+
+    def resolve_to(self, peer, seeds):
+        peer.hosts_file.write_text("".join(f"{seed.address.split(':')[0]} seeds.test\n"
+                                           for seed in seeds))
+
+    def test_rings_merge_when_a_name_gains_addresses(self):
+        a, b, c, d = peers = self.hosts("abcd")
+        for peer, seeds in ((a, [a, b]), (b, [a, b]), (c, [c]), (d, [])):
+            self.override_hosts_file(peer)
+            self.resolve_to(peer, seeds)
+            peer.start("--join", "seeds.test:7400", *peer.data)
+        self.wait_for_ring(a, b)
+        self.wait_for_ring(c)
+        self.wait_for_log(d, "the name cannot be resolved")
+        self.assertIn(("ring", "error"), d.problems())
+        for peer in peers:
+            self.resolve_to(peer, peers)
+        self.wait_for_ring(*peers)
+
+    def test_a_wildcard_is_advertised_as_a_real_interface(self):
+        for peer, wildcard in zip(self.hosts("ab"), ("0.0.0.0:7400", "[::]:7400")):
+            peer.listen = wildcard
+            self.wait_for(lambda: "state UP" in run(*peer.before, "ip", "link").stdout, "the link")
+            peer.start()
+            self.wait_for_log(peer, f"bound to {wildcard}, advertised as {peer.address}\n")
+            self.wait_for_log(peer, "TLS is off")
+
+    def test_a_wildcard_is_advertised_on_the_route_to_seeds_that_have_names(self):
+        a, b = self.hosts("ab")
+        for words in ("link add other type bridge", "address add 192.168.9.2/24 dev other",
+                      "link set other up", "route add default via 192.168.9.1"):
+            run(*b.before, "ip", *words.split(), check=True)
+        self.addCleanup(run, *b.before, "ip", "link", "delete", "other")
+        self.override_hosts_file(b)
+        b.hosts_file.write_text(f"127.0.1.1 b\n192.168.9.2 b.test\n{self.network.address(0)} a\n")
+        b.listen = "0.0.0.0:7400"
+        a.start()
+        b.start("--join", "b:7400", "--join", "b.test:7400", "--join", "a:7400")
+        self.wait_for_log(b, f"advertised as {b.address}\n")
+        self.wait_for_ring(a, b)
+
+    def test_a_peer_on_loopback_warns_when_it_joins_another_host(self):
+        a, b = self.hosts("ab")
+        b.listen = "127.0.0.1:7400"
+        a.start()
+        b.start(*joins([a]))
+        self.wait_for_log(b, "advertises the loopback address 127.0.0.1:7400")
+        self.wait_for_ring(a, b)
+        self.assertIn("peer 'a' cannot connect", b.problems()["inbound", "error"])
+
+    def add_firewall(self, peer):
+        run(*peer.before, "nft", "-f", "-", check=True, input="""table inet wall { chain in {
+            type filter hook input priority 0; tcp dport 7400 drop; }; }\n""")
+        self.addCleanup(run, *peer.before, "nft", "delete", "table", "inet", "wall")
+
+    def test_a_peer_behind_a_firewall_calls_a_publisher_that_cannot_dial_it(self):
+        hidden, b, c, publisher = self.hosts("abcd")  # a and d are not neighbours
+        self.add_firewall(hidden)
+        for peer in (b, c, hidden):
+            peer.start("--leaf-set", "2", *joins([b] * (peer is not b)))
+            self.wait_for_log(peer, "active in the ring")
+        reader = self.enterContext(Process(self.folder / "reader", hidden.client(
+            "join", "--json", "--pattern", "n.*", "--no-positions")))
+        reader.wait_for_log("joined")
+        publisher.start("--leaf-set", "2", *joins([b]))
+        self.wait_for_log(publisher, "active in the ring")
+        self.assertEqual(publisher.canopy("publish", "n.1", "hello").returncode, 0)
+        self.wait_for(lambda: "hello" in reader.output() or "lost" in reader.output(), "an event")
+        self.assertNotIn("lost", reader.output())
+
+    def test_a_peer_behind_a_firewall_joins_over_its_own_connections(self):
+        *ring, hidden = self.hosts("abcd")
+        ring[0].start()
+        for peer in ring[1:]:
+            peer.start(*joins(ring[:1]))
+        self.wait_for_ring(*ring)
+        self.add_firewall(hidden)
+        logs = ""
+        for seed in ring:  # only one of them is the closest to it
+            hidden.start(*joins([seed]))
+            self.wait_for_ring(*ring, hidden)
+            logs += hidden.output()
+            hidden.stop()
+            self.wait_for_ring(*ring)
+        self.assertNotIn("single-node ring", logs)
+        self.assertIn("check its firewall", logs)
+
+    def test_a_partition_and_its_end_are_logged(self):
+        a, b = self.hosts("ab")
+        a.start()
+        b.start(*joins([a]))
+        self.wait_for_ring(a, b)
+        self.network.plug(1, False)
+        self.wait_for_log(a, f"neighbour 'b' ({b.address}) does not answer and is declared dead")
+        self.network.plug(1, True)
+        self.wait_for(lambda: a.output().count(f"'b' ({b.address}) joined") >= 2, "the return of b")
+
+
+if __name__ == "__main__":
+    if chaos_network.is_inside():
+        unittest.main()
+    try:
+        sys.exit(chaos_network.enter(sys.argv))
+    except NotAllowed as reason:
+        print(f"skipped: {reason}")
+        sys.exit(77)

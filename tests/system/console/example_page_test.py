@@ -1,0 +1,112 @@
+#!/usr/bin/env python3
+"""The example page in Chromium, across restarts of its daemon, directly and behind nginx."""
+
+import functools
+import http.server
+import os
+import shutil
+import signal
+import threading
+import unittest
+
+from console_test import BrowserCase
+from harness.paths import BIN, SOURCE
+from harness.process import Process, free_port
+from support.web_case import DEADLINE_S, GATEWAY, TOKENS, Peer, until
+
+NGINX = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
+GREETING = "hello from a browser"
+
+
+class ExamplePage(BrowserCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        files = functools.partial(http.server.SimpleHTTPRequestHandler,
+                                  directory=SOURCE / "docs/examples/http")
+        site = cls.enterClassContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), files))
+        threading.Thread(target=site.serve_forever, args=[0.05]).start()
+        cls.addClassCleanup(site.shutdown)
+        cls.origin = f"http://127.0.0.1:{site.server_port}"
+
+    def start_ring(self, name):
+        self.store = self.start(f"{name}-store", *GATEWAY)
+        self.store.canopy("create", "greetings", "--mode", "durable")
+        self.daemon = self.enterContext(Peer(name, self.folder, BIN, [
+            "--http", f"127.0.0.1:{free_port()}", "--http-token-file", self.token_file,
+            "--http-origin", self.origin, "--join", self.store.address]))
+        self.daemon.wait_until_listening()
+        until(lambda: self.daemon.succeeds("history", "greetings"))
+        self.sent = []
+
+    def start_nginx(self):
+        port = free_port()
+        paths = "".join(f"{kind}_temp_path {kind};"
+                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (self.folder / "nginx.conf").write_text(f"""
+            daemon off; master_process off; pid nginx.pid; events {{}}
+            http {{ access_log access.log; {paths}
+              server {{
+                listen 127.0.0.1:{port};
+                location / {{
+                  proxy_pass {self.daemon.url}; proxy_http_version 1.1;
+                  proxy_set_header Host $http_host;
+                  proxy_set_header Upgrade $http_upgrade;
+                  proxy_set_header Connection $http_connection;
+                }} }} }}""", encoding="utf-8")
+        command = [NGINX, "-p", self.folder, "-c", "nginx.conf", "-e", "stderr"]
+        nginx = self.enterContext(Process(self.folder / "nginx.log", command))
+        until((self.folder / "nginx.pid").exists, nginx.log_tail)
+        return f"http://127.0.0.1:{port}"
+
+    def open_page(self, url, token):
+        self.browser.get(
+            f"{self.origin}/pubsub.html?{self.daemon.name}#url={url}&token={TOKENS[token]}")
+
+    def lines(self):
+        return self.select("#log")[0].splitlines()
+
+    def publish(self, count=50):
+        texts = [f"message {len(self.sent) + number}" for number in range(count)]
+        self.store.ok("/v1/groups/greetings/batch",
+                      {"messages": [{"payload": text} for text in texts]})
+        self.sent += texts
+
+    def restart(self, how):
+        """Publishes while the daemon is away, and keeps it away until a reconnection has failed."""
+        failures = self.lines().count("not connected")
+        self.daemon.signal(how)
+        self.daemon.process.wait(DEADLINE_S)
+        until(lambda: self.lines().count("not connected") >= failures + 2, self.lines)
+        self.publish()
+        self.daemon.start()
+        self.publish()
+        until(lambda: self.sent[-1] in self.lines(), self.lines)
+
+    def check_restarts(self):
+        for how in (signal.SIGKILL, signal.SIGTERM):
+            self.restart(how)
+        shown = [line for line in self.lines() if line.startswith("message")]
+        self.assertEqual(shown, self.sent)
+        self.assertEqual([line for line in self.lines() if '"cause"' in line], [])
+        print(f"{self.daemon.name}: {len(shown)} of {len(self.sent)} messages across two restarts")
+        self.browser.get("about:blank")
+        self.browser.get_log("browser")  # discards the errors of the failed connections
+
+    def test_directly(self):
+        self.start_ring("direct")
+        self.open_page(self.daemon.url, "admin")
+        self.see(GREETING, "#log")
+        self.check_restarts()
+
+    @unittest.skipUnless(NGINX, "nginx is not installed")
+    def test_behind_nginx_and_before_the_first_message(self):
+        self.start_ring("proxied")
+        self.open_page(self.start_nginx(), "subscribe")
+        self.see("publish right", "#log")
+        self.check_restarts()
+        self.assertIn(" 502 ", (self.folder / "access.log").read_text())
+
+
+if __name__ == "__main__":
+    unittest.main()

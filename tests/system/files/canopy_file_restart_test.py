@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""The list of transfers survives a restart of all daemons."""
+
+import signal
+import unittest
+
+from support.daemon_case import DEADLINE_S, eventually
+from file_case import FileCase
+
+
+class Restarts(FileCase):
+    def stop(self, how, *daemons):
+        for daemon in daemons:
+            daemon.signal(how)
+        for daemon in daemons:
+            daemon.process.wait(DEADLINE_S)
+
+    def launch(self, *daemons):
+        for daemon in daemons:
+            daemon.command[daemon.command.index("--listen") + 1] = daemon.address
+            daemon.start()
+        if all(daemon.is_running() for daemon in self.ring.daemons):
+            eventually(self.ring.is_complete, "a complete ring")
+
+    def release(self, text, *flags):
+        self.write("app/version", text)
+        return self.ask(self.last, "file", "send", self.group, self.work / "app", *flags)["id"]
+
+    def version_in(self, folder):
+        return (self.work / folder / "app/version").read_text()
+
+    def check_restart(self, how, *token, asks_early=False):
+        holder = self.receiver(self.second, "holder", "--keep", "2")
+        outdated = self.receiver(self.first, "outdated")
+        self.release("1", "--require", "2", *token)
+        outdated.terminate()
+        eventually(self.first_remembers_the_others, "the peers to be saved")
+        self.stop(signal.SIGTERM, self.first)
+        latest = self.release("2", *token)
+        self.stop(how, self.last, self.second)
+        holder.kill()
+
+        self.launch(self.first)
+        eventually(lambda: self.ring.peers_seen_by(self.first), "the stale daemon to be active")
+        seen = len(self.first.output())
+        outdated = self.receiver(self.first, "outdated", "--until-current")
+        eventually(lambda: "may have a newer list" in self.first.output()[seen:]
+                   or not outdated.is_running(), "the daemon to withhold its list")
+        self.assertTrue(outdated.is_running(), outdated.output())
+        if asks_early:
+            self.assertFalse(self.verify(status=1)["current"])
+        self.launch(self.second, self.last)
+        self.assertEqual(self.status()["transfers"][0]["id"], latest)
+
+        self.receiver(self.second, "holder", "--keep", "2")
+        self.assert_exits(outdated)
+        self.assert_exits(self.receiver(self.last, "new", "--until-current"))
+        self.assertEqual([self.version_in("outdated"), self.version_in("new")], ["2", "2"])
+        self.ask(self.last, "file", "activate", self.group, "app", *token)
+        self.assertEqual(self.version_in("holder"), "1")
+
+    def first_remembers_the_others(self):
+        return any(path.read_text().count('"holds_copies":true') == 2
+                   for path in self.ring.folder.glob("peer-1/peers.json"))
+
+    def test_only_one_peer_may_publish(self):
+        self.canopy(self.first, "create", self.group, "--allow-publish", "peer:peer-3")
+        self.check_restart(signal.SIGTERM)
+
+    def test_only_a_token_may_publish(self):
+        self.write("secret", "0123456789abcdef0123456789abcdef")
+        secret = self.work / "secret"
+        self.canopy(self.first, "create", self.group, "--allow-publish", f"token:{secret}")
+        self.check_restart(signal.SIGKILL, "--token-file", secret)
+
+    def test_nobody_has_created_the_group(self):
+        self.check_restart(signal.SIGKILL, asks_early=True)
+
+    def test_a_damaged_list_is_replaced_by_that_of_another_daemon(self):
+        holder = self.receiver(self.second, "holder")
+        latest = self.release("1")
+        holder.kill()
+        self.stop(signal.SIGKILL, *self.ring.daemons)
+        for path in self.ring.folder.glob("peer-1/groups/*.catalog"):
+            path.write_bytes(path.read_bytes()[:-1])
+        self.launch(*self.ring.daemons)
+        self.see(self.first, ".catalog: it is damaged")
+        self.assertEqual(self.status()["transfers"][0]["id"], latest)
+
+
+if __name__ == "__main__":
+    unittest.main()

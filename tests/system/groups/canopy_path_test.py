@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+"""`canopy tree` says which way a name's messages take, also if the name has no tree."""
+
+import json
+import subprocess
+import unittest
+
+from support.canopy_case import CanopyCase
+from support.daemon_case import DEADLINE_S
+
+
+class Path(CanopyCase):
+    peers = 2
+
+    def tree(self, *words):
+        return subprocess.run(self.first.client("tree", *words), capture_output=True, text=True,
+                              timeout=DEADLINE_S, check=False)
+
+    def test_a_name_with_only_patterns_and_queue_members(self):
+        self.enterContext(self.join(self.last, "--pattern", "orders.*"))
+        self.enterContext(self.join(self.last, "--pattern", "orders.>", "--no-positions"))
+        self.enterContext(self.join(self.last, "orders.eu", "--queue-group", "billing"))
+        shown = self.tree("orders.eu")
+        self.assertEqual(shown.stdout, """\
+path: to whatever matches the name, without passing a root of the name
+  pattern orders.>: straight from the publisher
+  pattern orders.*: through a tree
+  queue group billing: straight from the publisher to one member
+routes: none, because nobody has joined the name itself
+""")
+        self.assertEqual(shown.returncode, 1)  # as in earlier releases
+        result = json.loads(self.tree("orders.eu", "--json").stdout)
+        self.assertEqual([result["path"][key] for key in ("path", "routes")],
+                         ["matches", "no_group"])
+        self.assertIn("no such group", result["error"]["message"])
+
+    def test_the_tree_and_the_path_give_the_same_reason(self):
+        self.enterContext(self.join(self.last, "prices"))
+        self.enterContext(self.join(self.last, "prices", "--no-positions"))
+        tree = self.ask(self.first, "tree", "prices")
+        self.assertEqual((tree["routes"], tree["path"]["routes"], tree["path"]["path"]),
+                         ("mixed", "mixed", "tree_and_matches"))
+
+    def test_the_daemon_claims_nothing_that_only_the_root_knows(self):
+        self.canopy(self.first, "create", "ledger", "--mode", "ordered")
+        self.assertEqual(self.ask(self.first, "call", "path", "ledger")["routes"], "unknown")
+        self.assertEqual(self.ask(self.first, "tree", "ledger")["path"]["routes"], "created")
+        self.enterContext(self.join(self.last, "ledger", "--queue-group", "w"))
+        path = self.ask(self.first, "call", "path", "ledger")
+        self.assertIn("root must accept", path["path_text"])
+
+    def test_a_name_that_nobody_wants_has_no_path(self):
+        shown = self.tree("nothing")
+        self.assertEqual((shown.returncode, shown.stdout), (1, ""))
+
+
+if __name__ == "__main__":
+    unittest.main()

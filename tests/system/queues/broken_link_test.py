@@ -1,0 +1,100 @@
+"""Gateways in network namespaces, two of which cannot reach each other."""
+
+import sys
+import unittest
+
+from harness.cluster import network as chaos_network
+from harness.errors import NotAllowed
+from support.peer_case import PeerCase, joins
+
+GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous", "--queue-scope", "ring")
+
+
+class BrokenLink(PeerCase):
+    @classmethod
+    def setUpClass(cls):
+        try:
+            cls.network = chaos_network.Network(5, 0, 0)
+        except NotAllowed as error:
+            raise unittest.SkipTest(str(error)) from error
+
+    def hosts(self, names):
+        self.sever()
+        for host, peer in enumerate(self.peers(names)):
+            peer.before = self.network.before(host)
+            peer.address = peer.listen = f"{self.network.address(host)}:7400"
+        return self.all_peers
+
+    def sever(self, *pairs):
+        self.network.severed = [[self.all_peers.index(peer) for peer in pair] for pair in pairs]
+        self.network.apply()
+
+    def start_ring(self, first, *others):
+        first.start(*first.data, *GATEWAY)
+        for peer in others:
+            peer.start(*peer.data, *GATEWAY, *joins([first]))
+        self.wait_for_ring(first, *others)
+
+    def output_of(self, peer, *words):
+        result = peer.canopy(*words)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        return result.stdout
+
+    def create_storage(self, owner):
+        self.output_of(owner, "queue", "create", "jobs")
+        self.output_of(owner, "create", "orders", "--mode", "durable")
+
+    def wait_for_queue(self, peer):
+        self.wait_for(lambda: peer.canopy("queue", "peek", "jobs").returncode == 0, "the queue")
+
+    def assert_storage_works_at(self, peer):
+        self.wait_for_queue(peer)
+        self.output_of(peer, "queue", "send", "jobs", "job 1")
+        self.assertIn("job 1", self.output_of(peer, "queue", "receive", "jobs", "--delete"))
+        self.output_of(peer, "publish", "orders", "order 1")
+        self.assertEqual(self.output_of(peer, "join", "orders", "--from", "1d", "--until-end"),
+                         "order 1\n")
+
+    def cut_after(self, places):
+        """Cuts the link between two peers that are so many places apart on the ring."""
+        peers = {peer.name: peer for peer in self.hosts("abcde")}
+        self.start_ring(*peers.values())
+        ring = [peers[peer["name"]] for peer in peers["a"].query("ring")["peers"]]
+        self.create_storage(ring[places])
+        self.wait_for_queue(ring[0])
+        self.sever((ring[0], ring[places]))
+        return ring[0]
+
+    def test_adjacent_gateways_use_a_relay(self):
+        self.assert_storage_works_at(self.cut_after(1))
+
+    def test_other_leaves_use_a_relay(self):
+        self.assert_storage_works_at(self.cut_after(2))
+
+    def test_a_gateway_joins_although_it_cannot_reach_its_closest_peer(self):
+        a, b, c = self.hosts("abc")  # the ids of a and c are close
+        self.start_ring(a, b)
+        self.create_storage(a)
+        self.sever((a, c))
+        c.start(*c.data, *GATEWAY, *joins([b]))
+        self.wait_for_ring(a, b, c)
+        self.assertIn("peer 'a' is unreachable", c.output())
+        self.assert_storage_works_at(c)
+
+    def test_doctor_names_the_peer_that_holds_up_a_join(self):
+        a, b, c = self.hosts("abc")
+        self.start_ring(a, b)
+        self.sever((a, c))
+        c.start(*joins([b]), "--pastry-probe-timeout", "40s", "--pastry-lease", "1min")
+        self.wait_for_log(c, "peer 'a' is unreachable")
+        self.assertIn("cannot reach peer 'a'", c.problems()["ring", "error"])
+
+
+if __name__ == "__main__":
+    if chaos_network.is_inside():
+        unittest.main()
+    try:
+        sys.exit(chaos_network.enter(sys.argv))
+    except NotAllowed as reason:
+        print(f"skipped: {reason}")
+        sys.exit(77)
