@@ -78,7 +78,7 @@ void Pool::run() {
   net::begin_serving_thread("canopy-pool");
   MonoTime next_poll;
   bool has_left = false;
-  while (!leaving_ || (connection_ && !(has_left && writer_.tenures().empty()))) {
+  while (!leaving_ || (connection_ && !(has_left && writer_.ownerships().empty()))) {
     try {
       if (!connection_) connect();
       const bool wrote = writer_.write(*connection_);
@@ -203,7 +203,7 @@ void Pool::poll() {
   });
   lock.unlock();
 
-  for (const auto& [index, ownership] : writer_.tenures())
+  for (const auto& [index, ownership] : writer_.ownerships())
     if (leaving_ || plan.hand_over.contains(index))
       ownership->advance(PartitionOwnership::Stage::handing_over);
   servers_.remove_if(
