@@ -151,10 +151,9 @@ void TopicRuntime::measure(std::function<void(topic::TrafficReport)> done) const
   });
 }
 
-void TopicRuntime::add_counters(std::vector<Counter>& counters) const {
+void TopicRuntime::add_counters(const CounterSink& add) const {
   for (std::size_t i = 0; i < topic::count_names.size(); ++i)
-    counters.push_back(
-        {std::string("topic.").append(topic::count_names[i]), resources_->counts[i]});
+    add(resources_->counts[i], topic::count_infos[i]);
 }
 
 }  // namespace canopy::node

@@ -9,6 +9,7 @@
 
 #include <canopy/gateway.hpp>
 
+#include "base/text/counter_info.hpp"
 #include "io/event_loop.hpp"
 #include "storage/partition/partition.hpp"
 #include "storage/topic/state/traffic.hpp"
@@ -35,7 +36,7 @@ class TopicRuntime {
   // Those that verify HTTPS subscribers. Throws std::runtime_error.
   void reload_certificates();
 
-  void add_counters(std::vector<Counter>& counters) const;
+  void add_counters(const CounterSink& add) const;
   // Completes on the thread of the topics.
   void measure(std::function<void(topic::TrafficReport)> done) const;
 

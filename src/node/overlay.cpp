@@ -7,11 +7,11 @@
 
 #include "base/error_cause.hpp"
 #include "base/options/option_value.hpp"
+#include "io/counter_registry.hpp"
 #include "io/entropy.hpp"
 #include "io/file_limit.hpp"
 #include "node/bootstrap/advertise.hpp"
 #include "node/overlay_config.hpp"
-#include "node/overlay_counters.hpp"
 #include "node/seed_settings.hpp"
 #include "overlay/peer/common/values.hpp"
 
@@ -197,17 +197,27 @@ NodeStatus Overlay::current_status() {
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
   status.counters = counters(links);
-  tls_.add_counters(status.counters);
+  tls_.add_counters(counter_sink(status.counters));
   return status;
 }
 
 std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
-  std::vector<Counter> all = protocol_counters(links, context().peer);
-  all.push_back({"node.calls_refused", mailbox_->refused()});
-  all.push_back({"node.disk_failures", bootstrap_.disk_failures() + groups_kept_.failures()});
-  peer_.add_counters(all);
-  all.push_back({"node.namesakes_dropped", name_guard_.joins_dropped()});
-  all.push_back({"node.peers_known", peers_.size()});
+  std::vector<Counter> all;
+  const CounterSink add = counter_sink(all);
+  links.report(add);
+  add(mailbox_->refused(),
+      {"node.calls_refused", "Operations refused because the mailbox was full.",
+       warns("limit", "operations were refused, because the mailbox was full",
+             "Keep fewer publishes in flight, or raise --limit-mailbox.")});
+  add(bootstrap_.disk_failures() + groups_kept_.failures(),
+      {"node.disk_failures", "Failures to store the identity, peers or groups.",
+       warns("disk", "the identity, the known peers or groups could not be saved",
+             "The log gives the reason. Repair the data directory before the next restart.")});
+  peer_.add_counters(add);
+  add(name_guard_.joins_dropped(),
+      {"node.namesakes_dropped", "Messages dropped because two peers share a name."});
+  add(peers_.size(),
+      {"node.peers_known", "Peers in this daemon's address table.", as_gauge("node_peers_known")});
   return all;
 }
 

@@ -49,24 +49,33 @@ void PeerTls::log_problems() {
     timer_ = timers_.after(std::chrono::hours(24), [this] { log_problems(); });
 }
 
-void PeerTls::add_counters(std::vector<Counter>& counters) const {
+void PeerTls::add_counters(const CounterSink& add) const {
   const net::TlsPolicy& tls = links_.tls();
   if (!tls.credentials()) return;
-  constexpr std::array<const char*, net::TlsProblem::kinds> problem_names{
-      "tls.refused.no_certificate", "tls.refused.untrusted",  "tls.refused.expired",
-      "tls.refused.revoked",        "tls.refused.wrong_name", "tls.refused.plaintext",
-      "tls.refused.other",          "tls.refused_by_peer"};
-  for (std::size_t kind = 0; kind < problem_names.size(); ++kind)
-    counters.push_back({problem_names[kind], tls.counters().problems[kind]});
+  static constexpr CounterInfo problems[net::TlsProblem::kinds] = {
+      {"tls.refused.no_certificate", "Peers refused for presenting no certificate."},
+      {"tls.refused.untrusted", "Peers refused for a certificate from an unknown CA."},
+      {"tls.refused.expired", "Peers refused for an expired certificate."},
+      {"tls.refused.revoked", "Peers refused for a revoked certificate."},
+      {"tls.refused.wrong_name", "Peers refused for a certificate with another name."},
+      {"tls.refused.plaintext", "Peers refused for not using TLS."},
+      {"tls.refused.other", "TLS handshakes that failed for another reason."},
+      {"tls.refused_by_peer", "TLS handshakes that the other peer refused."}};
+  for (std::size_t kind = 0; kind < std::size(problems); ++kind)
+    add(tls.counters().problems[kind], problems[kind]);
   const auto unix_seconds = [](WallTime time) {
     return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::seconds(1));
   };
-  counters.push_back({"tls.handshakes", tls.counters().handshakes});
-  counters.push_back({"tls.links", links_.counters().encrypted});
-  counters.push_back({"tls.reloads", reloads_});
-  counters.push_back({"tls.reload_failures", reload_failures_});
-  counters.push_back({"tls.certificate_expiry", unix_seconds(tls.credentials()->expiry())});
-  counters.push_back({"tls.crl_expiry", unix_seconds(tls.credentials()->crl_expiry())});
+  add(tls.counters().handshakes, {"tls.handshakes", "Completed TLS handshakes with peers."});
+  add(links_.counters().encrypted, {"tls.links", "Open encrypted links.", as_gauge("tls_links")});
+  add(reloads_, {"tls.reloads", "Successful reloads of the peer TLS files."});
+  add(reload_failures_, {"tls.reload_failures", "Failed reloads of the peer TLS files."});
+  add(unix_seconds(tls.credentials()->expiry()),
+      {"tls.certificate_expiry", "When the peer certificate or its chain expires.",
+       as_gauge("tls_certificate_expiry_timestamp_seconds")});
+  add(unix_seconds(tls.credentials()->crl_expiry()),
+      {"tls.crl_expiry", "When the revocation list expires; 0 without one.",
+       as_gauge("tls_crl_expiry_timestamp_seconds")});
 }
 
 }  // namespace canopy::node

@@ -9,6 +9,7 @@
 #include <canopy/inspect.hpp>
 #include <canopy/options.hpp>
 
+#include "base/text/counter_info.hpp"
 #include "io/timer_queue.hpp"
 #include "node/links/links.hpp"
 
@@ -34,7 +35,7 @@ class PeerTls {
   void reloaded(SharedTlsCredentials credentials);
   void reload_failed() { ++reload_failures_; }
 
-  void add_counters(std::vector<Counter>& counters) const;
+  void add_counters(const CounterSink& add) const;
 
  private:
   void log_problems();

@@ -10,6 +10,7 @@
 #include "clients/control/control_backups.hpp"
 #include "clients/control/control_session.hpp"
 #include "clients/control/control_values.hpp"
+#include "io/counter_registry.hpp"
 #include "io/log.hpp"
 #include "overlay/wire/control_codec.hpp"
 
@@ -67,13 +68,9 @@ ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std
   host_->backups = backups_.get();
   hub.control = this;
   hub.counters["--control"] = [this] {
-    const ControlCounters all = counters();
-    return std::vector<Counter>{{"control.clients", all.clients},
-                                {"control.refused", all.refused},
-                                {"control.clients_over_limit", all.clients_over_limit},
-                                {"control.accept_errors", all.accept_errors},
-                                {"control.requests", all.requests},
-                                {"control.malformed", all.malformed}};
+    std::vector<Counter> all;
+    CANOPY_REPORT_COUNTERS(CANOPY_CONTROL_COUNTERS, counters(), counter_sink(all));
+    return all;
   };
 }
 

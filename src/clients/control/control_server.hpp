@@ -21,6 +21,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "base/text/counter_info.hpp"
 #include "clients/control/control_channel.hpp"
 #include "clients/session/hub.hpp"
 #include "clients/session/tokens.hpp"
@@ -46,13 +47,24 @@ struct ControlLimits {
   std::optional<gid_t> group = {};          // whose members may connect, too
 };
 
+#define CANOPY_CONTROL_COUNTERS(COUNTER)                                                         \
+  COUNTER(clients, {"control.clients", "Connections of the canopy command that were accepted."}) \
+  COUNTER(refused,                                                                               \
+          {"control.refused", "Commands refused at --limit-clients, or because of their user."}) \
+  COUNTER(clients_over_limit,                                                                    \
+          {"control.clients_over_limit", "Commands refused at --limit-clients.",                 \
+           warns("limit", "canopy commands were refused", "Raise --limit-clients.")})            \
+  COUNTER(requests, {"control.requests", "Requests of the canopy command."})                     \
+  COUNTER(accept_errors,                                                                         \
+          {"control.accept_errors", "Errors while accepting on the control socket.",             \
+           warns("limit", "connections to the control socket could not be accepted",             \
+                 remedies::files)})                                                              \
+  COUNTER(malformed, {"control.malformed",                                                       \
+                      "Control connections closed because of malformed "                         \
+                      "data."})
+
 struct ControlCounters {
-  std::uint64_t clients = 0;  // accepted
-  std::uint64_t refused = 0;  // told to come back, beyond clients_max, or another user's
-  std::uint64_t clients_over_limit = 0;
-  std::uint64_t requests = 0;
-  std::uint64_t accept_errors = 0;
-  std::uint64_t malformed = 0;  // connections closed for bytes that made no sense
+  CANOPY_CONTROL_COUNTERS(CANOPY_COUNTER_FIELD)
 };
 
 class ControlBackups;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 
+#include "base/text/counter_info.hpp"
 #include "clients/nats/handshake.hpp"
 #include "clients/nats/job_budget.hpp"
 #include "clients/nats/native_responders.hpp"
@@ -16,18 +17,37 @@ namespace canopy::clients::nats {
 
 class ClientConnection;
 
-// The metric table describes them.
+#define CANOPY_NATS_COUNTERS(COUNTER)                                                              \
+  COUNTER(published, {"nats.messages_published", "Messages from NATS clients."})                   \
+  COUNTER(                                                                                         \
+      publishes_failed,                                                                            \
+      {"nats.publishes_failed", "Messages from NATS clients that were not acknowledged.",          \
+       warns("loss", "messages from NATS clients could not be published",                          \
+             "The log gives the reason. NATS clients are not always told of such a failure.")})    \
+  COUNTER(delivered, {"nats.messages_delivered", "Messages to NATS clients."})                     \
+  COUNTER(lost, {"nats.messages_lost",                                                             \
+                 "Messages that subscriptions of NATS clients are known to have missed.",          \
+                 warns("loss", "subscriptions of NATS clients missed messages",                    \
+                       "Speed up slow clients, and look for failed peers in the log.")})           \
+  COUNTER(unknown_losses,                                                                          \
+          {"nats.unknown_losses",                                                                  \
+           "Times that a NATS client may have missed messages of unknown number.",                 \
+           warns("loss", "NATS clients may have missed messages", remedies::path)})                \
+  COUNTER(no_responders,                                                                           \
+          {"nats.no_responders", "Requests of NATS clients that no subscriber matched."})          \
+  COUNTER(denied,                                                                                  \
+          {"nats.denied", "Publishes and subscriptions that a NATS client had no right to."})      \
+  COUNTER(unauthorized, {"nats.unauthorized", "NATS clients without a valid token."})              \
+  COUNTER(subscriptions_refused,                                                                   \
+          {"nats.subscriptions_refused", "Subscriptions refused by --limit-nats-subscriptions.",   \
+           warns("limit", "subscriptions of NATS clients were refused",                            \
+                 "Raise --limit-nats-subscriptions, or use more connections.")})                   \
+  COUNTER(slow_clients, {"nats.slow_clients", "NATS clients disconnected for reading too slowly.", \
+                         warns("loss", "NATS clients were disconnected for reading too slowly",    \
+                               "Speed up the clients, or share their work in a queue group.")})
+
 struct Counts {
-  std::uint64_t published = 0;
-  std::uint64_t publishes_failed = 0;
-  std::uint64_t delivered = 0;
-  std::uint64_t lost = 0;
-  std::uint64_t unknown_losses = 0;
-  std::uint64_t no_responders = 0;
-  std::uint64_t denied = 0;
-  std::uint64_t unauthorized = 0;
-  std::uint64_t subscriptions_refused = 0;
-  std::uint64_t slow_clients = 0;
+  CANOPY_NATS_COUNTERS(CANOPY_COUNTER_FIELD)
 };
 
 struct Context {

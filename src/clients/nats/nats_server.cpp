@@ -4,6 +4,7 @@
 #include "base/text/ip_range.hpp"
 #include "clients/nats/client_connection.hpp"
 #include "clients/nats/shutdown_schedule.hpp"
+#include "io/counter_registry.hpp"
 #include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
@@ -189,24 +190,28 @@ std::vector<Counter> Server::counters() {
   std::uint64_t subscriptions = 0;
   for (const auto& [id, client] : context_.clients) subscriptions += client->subscribers().size();
   const net::Traffic& traffic = listener_.traffic();
-  const Counts& counts = context_.counts;
-  std::vector<Counter> all{{"nats.connections", context_.clients.size()},
-                           {"nats.subscriptions", subscriptions},
-                           {"nats.subscriptions_refused", counts.subscriptions_refused},
-                           {"nats.accepted", traffic.accepted},
-                           {"nats.connections_refused", traffic.refused},
-                           {"nats.malformed", traffic.malformed},
-                           {"nats.slow_clients", traffic.stalled + counts.slow_clients},
-                           {"nats.unauthorized", counts.unauthorized},
-                           {"nats.denied", counts.denied},
-                           {"nats.messages_published", counts.published},
-                           {"nats.publishes_failed", counts.publishes_failed},
-                           {"nats.messages_delivered", counts.delivered},
-                           {"nats.messages_lost", counts.lost},
-                           {"nats.unknown_losses", counts.unknown_losses},
-                           {"nats.request_limit_reached", bridge_.times_full()},
-                           {"nats.no_responders", counts.no_responders}};
-  if (listener_.tls()) all.push_back({"nats.certificate_expiry", listener_.tls()->expiry()});
+  Counts counts = context_.counts;
+  counts.slow_clients += traffic.stalled;
+  std::vector<Counter> all;
+  const CounterSink add = counter_sink(all);
+  CANOPY_REPORT_COUNTERS(CANOPY_NATS_COUNTERS, counts, add);
+  add(context_.clients.size(),
+      {"nats.connections", "Connected NATS clients.", as_gauge("nats_connections")});
+  add(subscriptions,
+      {"nats.subscriptions", "Subscriptions of NATS clients.", as_gauge("nats_subscriptions")});
+  add(traffic.accepted, {"nats.accepted", "Connections accepted on --nats."});
+  add(traffic.refused, {"nats.connections_refused", "NATS clients refused at a limit.",
+                        warns("limit", "NATS clients were refused",
+                              "Raise --limit-nats-connections, or the limit on open files.")});
+  add(traffic.malformed,
+      {"nats.malformed", "NATS clients disconnected for a malformed or oversized command."});
+  add(bridge_.times_full(),
+      {"nats.request_limit_reached", "Times that 1,024 native requests awaited NATS subscribers.",
+       warns("limit", "requests had to wait, because too many awaited NATS subscribers",
+             "The log names a subject. Repair its responder.")});
+  if (listener_.tls())
+    add(listener_.tls()->expiry(), {"nats.certificate_expiry", "When --nats-certificate expires.",
+                                    as_gauge("nats_certificate_expiry_timestamp_seconds")});
   return all;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/options/option_value.hpp"
 #include "clients/web/routes/router.hpp"
+#include "io/counter_registry.hpp"
 #include "io/file_limit.hpp"
 #include "io/http/tls_context.hpp"
 #include "io/log.hpp"
@@ -53,9 +54,17 @@ struct Server::Parts {
     backend.listener = &listener;
     hub.counters["--http"] = [this] {
       const net::Traffic& traffic = listener.traffic();
-      return std::vector<Counter>{
-          {"http.connections_refused", traffic.refused + backend.counts.refused},
-          {"http.stalled", traffic.stalled}};
+      std::vector<Counter> all;
+      const CounterSink add = counter_sink(all);
+      add(traffic.refused + backend.counts.refused,
+          {"http.connections_refused", "Connections and streams refused at a limit.",
+           warns("limit", "HTTP connections or streams were refused",
+                 "Raise --limit-http-streams, or the limit on open files.")});
+      add(traffic.stalled,
+          {"http.stalled", "Clients disconnected for not reading.",
+           warns("loss", "HTTP clients were disconnected for not reading",
+                 "Speed up the clients, or let them resume from a durable group.")});
+      return all;
     };
     if (listener.tls())
       hub.certificates["--http-certificate"] = [this] { return listener.tls()->term(); };

@@ -6,6 +6,7 @@
 
 #include "gateway/cluster/daemon_process.hpp"
 #include "gateway/cluster/storage_commands.hpp"
+#include "io/counter_registry.hpp"
 #include "io/entropy.hpp"
 #include "io/log.hpp"
 #include "node/node_core.hpp"
@@ -440,14 +441,23 @@ void Cluster::Assembly::update_status() {
   facts_.startup_error = problem == startup_problem_ ? startup_error_ : "";
   facts_.problem = std::move(problem);
   facts_.pools = std::move(pool_facts);
-  counters_ = {{"storage.partitions", all.size()},
-               {"storage.partitions_owned", export_senders_.size()},
-               {"storage.partitions_unavailable", unavailable},
-               {"storage.forwarded", forwarder->forwarded()},
-               {"storage.unanswered", dispatcher->unanswered()},
-               {"storage.refused", router->refused()},
-               {"storage.unauthenticated",
-                forwarder->channel().rejected() + (group ? group->rejected() : 0)}};
+  counters_.clear();
+  const CounterSink add = counter_sink(counters_);
+  add(all.size(),
+      {"storage.partitions", "Partitions in all pools.", as_gauge("storage_partitions")});
+  add(export_senders_.size(), {"storage.partitions_owned", "Partitions that this gateway serves.",
+                               as_gauge("storage_partitions_owned")});
+  add(unavailable, {"storage.partitions_unavailable", "Partitions that this gateway cannot reach.",
+                    as_gauge("storage_partitions_unavailable")});
+  add(forwarder->forwarded(), {"storage.forwarded", "Calls forwarded to other gateways."});
+  add(dispatcher->unanswered(),
+      {"storage.unanswered", "Forwarded calls whose answer was lost or late."});
+  add(router->refused(),
+      {"storage.refused", "Calls refused because too many were under way.",
+       warns("limit", "calls were refused, because too many waited for a partition",
+             remedies::waiting)});
+  add(forwarder->channel().rejected() + (group ? group->rejected() : 0),
+      {"storage.unauthenticated", "Messages from gateways that have another secret."});
 }
 
 node::GatewayFacts Cluster::Assembly::facts() const {
@@ -473,12 +483,7 @@ std::vector<Counter> Cluster::Assembly::counters() const {
   if (!tables) return all;
   static const postgres::PoolCounters none;
   const postgres::PoolCounters& counted = awaits_database() ? none : pools->counters();
-  all.insert(all.end(), {{"storage.commits", counted.commits},
-                         {"storage.slow_commits", counted.slow_commits},
-                         {"storage.log_bytes", counted.log_bytes},
-                         {"storage.claims", counted.claims},
-                         {"storage.partitions_lost", counted.partitions_lost},
-                         {"storage.errors", counted.errors}});
+  CANOPY_REPORT_COUNTERS(CANOPY_POOL_COUNTERS, counted, counter_sink(all));
   return all;
 }
 

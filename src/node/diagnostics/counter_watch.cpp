@@ -4,17 +4,16 @@
 
 #include <fmt/core.h>
 
-namespace canopy::node {
+#include "io/counter_registry.hpp"
 
-CounterWatch::CounterWatch() {
-  for (const WatchedCounter& row : watched_counters()) readings_[row.name].row = &row;
-}
+namespace canopy::node {
 
 void CounterWatch::observe(const std::vector<Counter>& counters, MonoTime now) {
   for (const Counter& counter : counters) {
-    const auto found = readings_.find(counter.name);
-    if (found == readings_.end()) continue;
-    Reading& reading = found->second;
+    const CounterInfo* info = find_counter_info(counter.name);
+    if (info == nullptr || info->kind.check == nullptr) continue;
+    Reading& reading = readings_[info->name];
+    reading.row = &info->kind;
     const std::uint64_t before = std::exchange(reading.value, counter.value);
     if (counter.value <= before) continue;
     if (now >= reading.rose_at + memory) reading.rise = 0;
@@ -40,7 +39,7 @@ std::vector<Finding> CounterWatch::findings(
   std::vector<Finding> all;
   for (const auto& [name, reading] : readings_) {
     if (reading.rise == 0) continue;
-    const WatchedCounter& row = *reading.row;
+    const CounterKind& row = *reading.row;
     std::string message = fmt::format("{} ({} rose by {})", row.event, name, reading.rise);
     if (const Duration age = now - reading.rose_at; age >= memory) {
       all.push_back(

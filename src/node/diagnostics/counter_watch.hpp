@@ -8,7 +8,7 @@
 
 #include <canopy/inspect.hpp>
 
-#include "base/text/counter_table.hpp"
+#include "base/text/counter_info.hpp"
 #include "base/time.hpp"
 
 namespace canopy::node {
@@ -20,8 +20,6 @@ class CounterWatch {
   static constexpr Duration memory =
       std::chrono::minutes(5);  // from the last rise to the warning's end
 
-  CounterWatch();
-
   // Takes any subset of the counters. All start at 0. One that falls continues from its new value.
   void observe(const std::vector<Counter>& counters, MonoTime now);
   // The rises that have not been logged yet, of the counters whose pause is over.
@@ -32,7 +30,7 @@ class CounterWatch {
 
  private:
   struct Reading {
-    const WatchedCounter* row = nullptr;
+    const CounterKind* row = nullptr;
     std::uint64_t value = 0;
     std::uint64_t rise = 0;  // since the latest warning began
     std::uint64_t unlogged = 0;

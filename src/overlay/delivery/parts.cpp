@@ -361,24 +361,52 @@ void Parts::tick() {
   handbacks_.tick();
 }
 
-Counters Parts::counters() const {
-  return {directories_.requests(),
-          directories_.timeouts(),
-          filters_refused_,
-          missed_reports_ + directories_.missed_reports(),
-          index_->filters(),
-          table_.names(),
-          index_->state() == interest::Index::State::current ? 0U : 1U,
-          distributor_.dispatcher().reassigned(),
-          handbacks_.handed_back(),
-          handbacks_.discarded(),
-          distributor_.unassigned(),
-          distributor_.routed(),
-          distributor_.diverted(),
-          routes_refused_,
-          distributor_.dispatcher().channels().carrier().carried(),
-          rounds_.started(),
-          rounds_.incomplete()};
+void Parts::add_counters(const CounterSink& add) const {
+  add(directories_.requests(),
+      {"pattern.announcements", "Requests that announced groups to pattern subscribers."});
+  add(directories_.timeouts(),
+      {"pattern.announcement_timeouts", "Announcements that were not answered in time."});
+  add(filters_refused_,
+      {"pattern.filters_refused", "Patterns and queue members refused at the cluster's limit.",
+       warns("limit", "patterns or queue members were refused at the cluster's limit",
+             "Replace many narrow patterns by fewer wide ones.")});
+  add(missed_reports_ + directories_.missed_reports(),
+      {"pattern.missed_reports", "Times that a publisher may have passed a subscriber by.",
+       warns("loss", "publishers may have passed subscribers by", remedies::path)});
+  add(index_->filters(),
+      {"pattern.table_filters", "Patterns and queue members in the interest table.",
+       as_gauge("pattern_table_filters")});
+  add(table_.names(), {"pattern.table_names", "Entries for groups in the interest table.",
+                       as_gauge("pattern_table_names")});
+  add(index_->state() == interest::Index::State::current ? 0U : 1U,
+      {"pattern.table_bypassed", "1 while patterns need a group for each name.",
+       as_gauge("pattern_table_bypassed")});
+  add(distributor_.dispatcher().reassigned(),
+      {"pattern.messages_reassigned", "Messages that a queue member did not take at first."});
+  add(handbacks_.handed_back(),
+      {"work.handed_back", "Messages that a worker left undone, and another member took."});
+  add(handbacks_.discarded(),
+      {"work.discarded", "Messages that a worker left undone, and no other member could take.",
+       warns("loss", "workers stopped, and no other member could take their jobs",
+             "Keep another worker running during a restart, or use a queue.")});
+  add(distributor_.unassigned(),
+      {"work.unassigned",
+       "Published messages that a queue group missed because its members failed.",
+       warns("loss", "messages missed subscribers that had left or stopped answering",
+             "Check the workers' daemons. Use a queue for work that must not be lost.")});
+  add(distributor_.routed(),
+      {"route.messages_direct", "Messages sent straight to their subscribers' peers."});
+  add(distributor_.diverted(),
+      {"route.messages_diverted", "Messages sent through a tree although it has routes."});
+  add(routes_refused_,
+      {"route.entries_refused",
+       "Subscriptions without a route, because of the size of the ring or table."});
+  add(distributor_.dispatcher().channels().carrier().carried(),
+      {"route.messages_carried", "Messages on routes that their receivers relayed."});
+  add(rounds_.started(),
+      {"pattern.rounds", "Rounds of the interest table that this peer has started."});
+  add(rounds_.incomplete(),
+      {"pattern.rounds_incomplete", "Those of them that not every peer confirmed in time."});
 }
 
 void Parts::collect_peers(std::vector<PeerRef>& in_use) const {

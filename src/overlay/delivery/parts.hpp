@@ -2,9 +2,9 @@
 // README.md explains the protocol. No I/O. Not thread-safe.
 #pragma once
 
+#include "base/text/counter_info.hpp"
 #include "overlay/channel/carried_frames.hpp"
 #include "overlay/channel/receiver.hpp"
-#include "overlay/delivery/counters.hpp"
 #include "overlay/delivery/distributor.hpp"
 #include "overlay/delivery/handbacks.hpp"
 #include "overlay/delivery/last_search.hpp"
@@ -142,7 +142,7 @@ class Parts {
   }
   void tick();
 
-  Counters counters() const;
+  void add_counters(const CounterSink& add) const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:

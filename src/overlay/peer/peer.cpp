@@ -92,38 +92,52 @@ void Peer::after_input() {
   host_.input_handled();
 }
 
-void Peer::add_counters(std::vector<Counter>& all) const {
-  all.push_back({"flow.subscribers_lagging", memberships_.times_lagging()});
-  all.push_back({"node.joins_over_limit", memberships_.refused()});
-  all.push_back({"node.malformed_contents", memberships_.malformed()});
-  all.push_back({"node.messages_lost", memberships_.lost()});
+void Peer::add_counters(const CounterSink& add) const {
+  CANOPY_REPORT_COUNTERS(CANOPY_RING_COUNTERS, overlay_.pastry().counters(), add);
+  CANOPY_REPORT_COUNTERS(CANOPY_TREE_COUNTERS, overlay_.scribe().counters(), add);
+  add(memberships_.times_lagging(),
+      {"flow.subscribers_lagging", "Times a local subscriber was declared lagging.",
+       warns("limit", "publishers stopped waiting for a lagging subscriber",
+             "The log names the subscriber. Speed it up, or let it join with --flow wait.")});
+  add(memberships_.refused(),
+      {"node.joins_over_limit", "Subscriptions refused at a limit.",
+       warns("limit", "subscriptions were refused",
+             "Raise --limit-groups, or spread the subscribers over more daemons.")});
+  add(memberships_.malformed(),
+      {"node.malformed_contents", "Received messages that were malformed or too large.",
+       warns("loss", "received messages were discarded as malformed or too large",
+             "Give all peers the same --limit-payload.")});
+  add(memberships_.lost(),
+      {"node.messages_lost", "Messages that local subscribers lost by reading too slowly.",
+       warns("loss", "subscribers lost messages by reading too slowly",
+             "Speed up the subscribers, let them join with --flow wait, or use a durable "
+             "group with enough retention.")});
   const scribe::Scribe::Retained retained = overlay_.scribe().retained();
-  all.push_back({"recovery.kept_bytes", retained.bytes});
-  all.push_back({"recovery.covered_seconds",
-                 static_cast<std::uint64_t>(retained.coverage / std::chrono::seconds(1))});
+  add(retained.bytes,
+      {"recovery.kept_bytes", "Memory for published messages that subscribers may have missed.",
+       as_gauge("recovery_kept_bytes")});
+  add(static_cast<std::uint64_t>(retained.coverage / std::chrono::seconds(1)),
+      {"recovery.covered_seconds", "Age up to which all published messages are kept.",
+       as_gauge("recovery_covered_seconds")});
   const durable::Incidents& logs = durable_.host.incidents;
-  all.push_back({"durable.logs_set_aside", logs.logs_set_aside});
-  all.push_back({"durable.ids_forgotten_early", logs.ids_forgotten_early});
-  all.push_back({"durable.conditions_over_limit", logs.conditions_over_limit});
-  all.push_back({"pattern.logs_forgotten", interest_.known_logs().evicted()});
-  const delivery::Counters table = interest_.counters();
-  all.push_back({"pattern.announcements", table.announcements});
-  all.push_back({"pattern.announcement_timeouts", table.announcement_timeouts});
-  all.push_back({"pattern.filters_refused", table.refused});
-  all.push_back({"pattern.missed_reports", table.missed});
-  all.push_back({"pattern.table_filters", table.filters});
-  all.push_back({"pattern.table_names", table.names});
-  all.push_back({"pattern.table_bypassed", table.bypassed});
-  all.push_back({"pattern.rounds", table.rounds});
-  all.push_back({"pattern.rounds_incomplete", table.rounds_incomplete});
-  all.push_back({"pattern.messages_reassigned", table.reassigned});
-  all.push_back({"route.messages_direct", table.routed});
-  all.push_back({"route.messages_carried", table.carried});
-  all.push_back({"route.messages_diverted", table.diverted});
-  all.push_back({"route.entries_refused", table.routes_refused});
-  all.push_back({"work.handed_back", table.handed_back});
-  all.push_back({"work.discarded", table.discarded});
-  all.push_back({"work.unassigned", table.unassigned});
+  add(logs.logs_set_aside,
+      {"durable.logs_set_aside", "Logs that were renamed because an older one has their name."});
+  add(logs.ids_forgotten_early,
+      {"durable.ids_forgotten_early", "Publish ids that were forgotten early for lack of room.",
+       warns("limit", "publish ids were forgotten early, so a late repeat is stored again",
+             "The log names the group. Retry sooner, or spread the messages over more "
+             "groups or gateways.")});
+  add(logs.conditions_over_limit,
+      {"durable.conditions_over_limit", "Conditional publishes refused by a full subject index.",
+       warns("limit", "conditional publishes were refused, because the index of subjects is full",
+             "Shorten the retention of durable groups, or spread them over more gateways.")});
+  add(interest_.known_logs().evicted(),
+      {"pattern.logs_forgotten", "Durable groups that this peer forgot for lack of room.",
+       warns("limit",
+             "this peer forgot durable groups for lack of room, so while it is cut off it "
+             "may acknowledge their messages without storing them",
+             "Publish with --require-storage.")});
+  interest_.add_counters(add);
 }
 
 void Peer::collect_peers(std::vector<PeerRef>& in_use) const {

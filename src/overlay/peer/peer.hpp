@@ -55,7 +55,7 @@ class Peer final : private scribe::Events {
     return memberships_.subscriptions() + patterns_.size() + queue_members_.size();
   }
   // Those of the layers above Scribe.
-  void add_counters(std::vector<Counter>& all) const;
+  void add_counters(const CounterSink& add) const;
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:

@@ -22,9 +22,17 @@ std::string numbered_payload(std::size_t number, std::size_t bytes) {
 // A peer is named after its node.
 NodeIndex node_named(const PeerInfo& peer) { return static_cast<NodeIndex>(std::stoul(peer.name)); }
 
+std::uint64_t interest_counter_of(PeerProcess& process, std::string_view name) {
+  std::optional<std::uint64_t> found;
+  process.peer().interest().add_counters([&](std::uint64_t value, const CounterInfo& info) {
+    if (info.name == name) found = value;
+  });
+  return found.value();
+}
+
 std::uint64_t work_lost_by(PeerProcess& process) {
-  const delivery::Counters counters = process.peer().interest().counters();
-  return counters.discarded + counters.unassigned;
+  return interest_counter_of(process, "work.discarded") +
+         interest_counter_of(process, "work.unassigned");
 }
 
 }  // namespace
@@ -214,8 +222,8 @@ bool PeerCluster::uses_interest_table(NodeIndex node) const {
   return processes_[node]->peer().interest().is_table_usable();
 }
 
-delivery::Counters PeerCluster::interest_counters(NodeIndex node) const {
-  return processes_[node]->peer().interest().counters();
+std::uint64_t PeerCluster::interest_counter(NodeIndex node, std::string_view name) const {
+  return interest_counter_of(*processes_[node], name);
 }
 
 Id PeerCluster::id_of(const std::string& name) {

@@ -12,7 +12,6 @@
 
 #include <canopy/publish.hpp>
 
-#include "overlay/delivery/counters.hpp"
 #include "sim/check/client_history.hpp"
 #include "sim/engine/simulation.hpp"
 #include "sim/topology/plane.hpp"
@@ -95,7 +94,7 @@ class PeerCluster {
   bool is_ready(NodeIndex node) const;
   peer::Peer& peer(NodeIndex node);
   bool uses_interest_table(NodeIndex node) const;
-  delivery::Counters interest_counters(NodeIndex node) const;
+  std::uint64_t interest_counter(NodeIndex node, std::string_view name) const;
   static wire::GroupName full_name(const std::string& name) { return {name, "sim"}; }
   static Id id_of(const std::string& name);
   // The serving peer that is closest to the group.

@@ -73,7 +73,7 @@ class SubscriptionsRun {
     check_delivery();
     pass(options_.killed == 0 ? 15s : 75s, "settling");
     std::tie(result_.idle_messages, result_.idle_bytes) = measure_idle();
-    result_.entries_per_peer = cluster_.interest_counters(any_peer()).filters;
+    result_.entries_per_peer = cluster_.interest_counter(any_peer(), "pattern.table_filters");
     result_.memory_bytes = options_.heap_bytes() - heap_before;
     return result_;
   }
@@ -188,8 +188,8 @@ class SubscriptionsRun {
     std::pair<std::uint64_t, std::uint64_t> sum;
     for (NodeIndex node = 0; node < cluster_.size(); ++node) {
       if (!cluster_.serves(node)) continue;
-      sum.first += cluster_.interest_counters(node).rounds;
-      sum.second += cluster_.interest_counters(node).rounds_incomplete;
+      sum.first += cluster_.interest_counter(node, "pattern.rounds");
+      sum.second += cluster_.interest_counter(node, "pattern.rounds_incomplete");
     }
     return sum;
   }

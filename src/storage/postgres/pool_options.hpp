@@ -1,6 +1,7 @@
 // The settings and counters that the parts of a pool share.
 #pragma once
 
+#include "base/text/counter_info.hpp"
 #include "storage/placement/ownership.hpp"
 #include "storage/postgres/durability.hpp"
 #include "storage/postgres/servers.hpp"
@@ -20,14 +21,20 @@ struct PoolOptions {
   std::shared_ptr<Servers> servers = {};
 };
 
+#define CANOPY_POOL_COUNTER_FIELD(field, ...) std::atomic<std::uint64_t> field = 0;
+#define CANOPY_POOL_COUNTERS(COUNTER)                                                        \
+  COUNTER(commits, {"storage.commits", "Commits of log records and lease renewals."})        \
+  COUNTER(slow_commits,                                                                      \
+          {"storage.slow_commits", "Commits that took more than a third of the lease."})     \
+  COUNTER(log_bytes, {"storage.log_bytes", "Bytes of log records committed to PostgreSQL."}) \
+  COUNTER(claims, {"storage.claims", "Partitions that this gateway has claimed."})           \
+  COUNTER(partitions_lost, {"storage.partitions_lost",                                       \
+                            "Partitions taken from this gateway after its lease expired."})  \
+  COUNTER(errors, {"storage.errors", "Failed connections and statements of the log writers."})
+
 // Shared by the pools of a gateway.
 struct PoolCounters {
-  std::atomic<std::uint64_t> commits = 0;
-  std::atomic<std::uint64_t> slow_commits = 0;
-  std::atomic<std::uint64_t> log_bytes = 0;
-  std::atomic<std::uint64_t> claims = 0;
-  std::atomic<std::uint64_t> partitions_lost = 0;
-  std::atomic<std::uint64_t> errors = 0;
+  CANOPY_POOL_COUNTERS(CANOPY_POOL_COUNTER_FIELD)
 };
 
 }  // namespace canopy::postgres

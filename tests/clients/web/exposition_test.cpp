@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "io/counter_registry.hpp"
+
 namespace canopy::clients::web {
 namespace {
 
@@ -9,7 +11,12 @@ TEST(Exposition, ExportsUnlistedCountersGaugesAndCumulativeBuckets) {
   gateway::LatencyHistogram latency;
   for (const int seconds : {1, 2, 100}) latency.record(std::chrono::seconds(seconds));
   Exposition out;
-  out.add_all({{"new.some-thing", 3}, {"link.queued_bytes", 5}});
+  std::vector<Counter> counters;
+  const CounterSink add = counter_sink(counters);
+  add(3, {"new.some_thing", "Some things."});
+  add(5,
+      {"link.queued_bytes", "Bytes waiting to be sent to peers.", as_gauge("link_queued_bytes")});
+  out.add_all(counters);
   out.histogram("wait", "", latency, {});
   const std::string text = out.text();
   for (const char* expected :

@@ -1,10 +1,8 @@
 #include "node/diagnostics/counter_watch.hpp"
 
-#include <algorithm>
-
 #include <gtest/gtest.h>
 
-#include "node/diagnostics/assessment.hpp"
+#include "io/counter_registry.hpp"
 
 namespace canopy::node {
 namespace {
@@ -13,7 +11,12 @@ class CounterWatchTest : public ::testing::Test {
  protected:
   static MonoTime at(int second) { return MonoTime() + std::chrono::seconds(second); }
   void count(std::uint64_t value, int second) {
-    watch_.observe({{"link.bytes_in", value}, {"control.clients_over_limit", value}}, at(second));
+    std::vector<Counter> counters;
+    const CounterSink add = counter_sink(counters);
+    add(value, {"test.accepted", "Accepted."});
+    add(value, {"test.refused", "Refused.",
+                warns("limit", "canopy commands were refused", "Raise --limit-clients.")});
+    watch_.observe(counters, at(second));
   }
   std::string warnings(int second) const {
     std::string text;
@@ -22,8 +25,7 @@ class CounterWatchTest : public ::testing::Test {
     return text;
   }
   static std::string rise(int count) {
-    return "canopy commands were refused (control.clients_over_limit rose by " +
-           std::to_string(count) + ")";
+    return "canopy commands were refused (test.refused rose by " + std::to_string(count) + ")";
   }
 
   CounterWatch watch_;
@@ -59,17 +61,6 @@ TEST_F(CounterWatchTest, LogsEveryRiseButOnlyOnceAMinute) {
   EXPECT_TRUE(watch_.take_log_lines(at(59)).empty());
   EXPECT_TRUE(watch_.take_log_lines(at(60)).at(0).starts_with(rise(7)));
   EXPECT_TRUE(watch_.take_log_lines(at(200)).empty());
-}
-
-TEST_F(CounterWatchTest, EveryRowGivesItsOwnExportedWarning) {
-  for (const WatchedCounter& row : watched_counters())
-    watch_.observe({{std::string(row.name), 1}}, at(0));
-  const std::vector<Finding> findings = watch_.findings(at(0));
-  EXPECT_EQ(findings.size(), watched_counters().size());
-  for (const Finding& finding : findings) {
-    EXPECT_EQ(std::ranges::count(check_names, finding.check), 1) << finding.message;
-    EXPECT_TRUE(finding.remedy.ends_with('.')) << finding.message;
-  }
 }
 
 }  // namespace

@@ -51,7 +51,8 @@ class LargeRing : public ClusterFixture {
 
   bool all_have(std::uint64_t filters) {
     for (NodeIndex node = 0; node < peers; ++node)
-      if (cluster->serves(node) && cluster->interest_counters(node).filters != filters)
+      if (cluster->serves(node) &&
+          cluster->interest_counter(node, "pattern.table_filters") != filters)
         return false;
     return true;
   }
@@ -74,11 +75,12 @@ TEST_F(LargeRing, OwnersShareRoundsThatOnlyTheRootStarts) {
   const NodeIndex root = ancestors(deepest()).front();
   std::vector<std::uint64_t> before;
   for (NodeIndex node = 0; node < peers; ++node)
-    before.push_back(cluster->interest_counters(node).rounds);
+    before.push_back(cluster->interest_counter(node, "pattern.rounds"));
   subscribe_everywhere();
   EXPECT_TRUE(all_have(peers));
   for (NodeIndex node = 0; node < peers; ++node)
-    EXPECT_LE(cluster->interest_counters(node).rounds - before[node], node == root ? peers / 2 : 0);
+    EXPECT_LE(cluster->interest_counter(node, "pattern.rounds") - before[node],
+              node == root ? peers / 2 : 0);
 }
 
 TEST_F(LargeRing, APatternWaitsForTheGroupsThatItMatches) {
@@ -196,7 +198,7 @@ TEST_F(LargeRing, PublishersThatHadAnUnconfirmedChangeInTimeDoNotCallItsOwner) {
   const auto& subscriber = join(owner, "a.x.>");
   cluster->run_for(10s);
   cluster->simulation().stop_observing(frames);
-  EXPECT_GT(cluster->interest_counters(ancestors(owner).front()).rounds_incomplete, 0U);
+  EXPECT_GT(cluster->interest_counter(ancestors(owner).front(), "pattern.rounds_incomplete"), 0U);
   EXPECT_EQ(frames.senders, std::set{ancestors(owner).back()});
   EXPECT_TRUE(subscriber.record().losses.empty());
 }

@@ -78,7 +78,7 @@ TEST_F(DivertedRoute, IsNotUsedAgainWhileItsMessagesWaitForTheTree) {
   cluster->run_for(15s);
   cluster->send(3, {"a.y"});
   cluster->run_for(30s);
-  EXPECT_GT(cluster->interest_counters(3).diverted, 0U);
+  EXPECT_GT(cluster->interest_counter(3, "route.messages_diverted"), 0U);
   expect_all_in_order(routed);
 }
 

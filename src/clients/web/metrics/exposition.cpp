@@ -1,11 +1,13 @@
 #include "clients/web/metrics/exposition.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
 #include <prometheus/text_serializer.h>
 
-#include "clients/web/metrics/metric_table.hpp"
+#include "base/assert.hpp"
+#include "io/counter_registry.hpp"
 
 namespace canopy::clients::web {
 
@@ -42,11 +44,15 @@ void Exposition::histogram(std::string_view name, std::string_view help,
 
 void Exposition::add_all(const std::vector<Counter>& counters) {
   for (const Counter& entry : counters) {
-    const MetricInfo info = describe_counter(entry.name);
-    if (info.gauge)
-      gauge(info.name, info.help, entry.value);
-    else
-      counter(info.name, info.help, entry.value);
+    const CounterInfo* info = find_counter_info(entry.name);
+    CANOPY_ASSERT(info != nullptr);
+    if (info->kind.gauge_name != nullptr) {
+      gauge(info->kind.gauge_name, info->help, entry.value);
+      continue;
+    }
+    std::string name = entry.name + "_total";
+    std::ranges::replace(name, '.', '_');
+    counter(name, info->help, entry.value);
   }
 }
 

@@ -23,7 +23,7 @@ class Exposition {
   void counter(std::string_view name, std::string_view help, double value, Labels labels = {});
   void histogram(std::string_view name, std::string_view help,
                  const gateway::LatencyHistogram& latency, Labels labels);
-  // Adds each entry as metric_table.hpp describes it.
+  // The counters must come from a counter_sink().
   void add_all(const std::vector<Counter>& counters);
 
   std::string text() const;

@@ -4,145 +4,204 @@
 
 #include <cstdint>
 
+#include "base/text/counter_info.hpp"
+
 namespace canopy::scribe {
 
+#define CANOPY_TREE_COUNTERS(COUNTER)                                                              \
+  COUNTER(joins_sent, {"tree.joins_sent", "Requests sent to join a tree, including retries."})     \
+  COUNTER(joins_received, {"tree.joins_received", "Requests received to join a tree."})            \
+  COUNTER(joins_refused,                                                                           \
+          {"tree.joins_refused", "Tree joins refused for a name conflict or a limit."})            \
+  COUNTER(joins_denied, {"tree.joins_denied", "Tree joins denied by an access list."})             \
+  COUNTER(loops_refused,                                                                           \
+          {"tree.loops_refused", "Tree joins refused because they would form a loop."})            \
+  COUNTER(loops_found, {"tree.loops_found", "Loops detected in a tree."})                          \
+  COUNTER(leaves_sent, {"tree.leaves_sent", "Notices sent on leaving a tree."})                    \
+  COUNTER(parents_lost, {"tree.parents_lost", "Parents that failed or fell silent."})              \
+  COUNTER(quiet_parents_asked,                                                                     \
+          {"tree.quiet_parents_asked", "Parents probed after their traffic stopped."})             \
+  COUNTER(mute_parents_left,                                                                       \
+          {"tree.mute_parents_left", "Parents abandoned after an unanswered probe."})              \
+  COUNTER(children_expired, {"tree.children_expired", "Children removed for missing heartbeats."}) \
+  COUNTER(children_struck,                                                                         \
+          {"tree.children_struck", "Children removed after a failure or repair."})                 \
+  COUNTER(children_dropped, {"tree.children_dropped", "Children asked to move below a sibling."})  \
+  COUNTER(drops_in_vain, {"tree.drops_in_vain", "Children that did not move when asked."})         \
+  COUNTER(collapses_started, {"tree.collapses_started", "Only children asked to move up."})        \
+  COUNTER(relocations, {"tree.relocations", "Moves to another parent at the parent's request."})   \
+  COUNTER(heartbeats_sent, {"tree.heartbeats_sent", "Tree heartbeats sent."})                      \
+  COUNTER(heartbeats_suppressed,                                                                   \
+          {"tree.heartbeats_suppressed", "Tree heartbeats made unnecessary by traffic."})          \
+  COUNTER(set_mismatches,                                                                          \
+          {"tree.set_mismatches", "Disagreements with a neighbour about shared groups."})          \
+  COUNTER(set_pages_sent,                                                                          \
+          {"tree.set_pages_sent", "Pages of group lists sent to resolve disagreements."})          \
+  COUNTER(publishes, {"tree.publishes", "Messages published through this peer."})                  \
+  COUNTER(publish_retries, {"tree.publish_retries", "Publishes sent again."})                      \
+  COUNTER(publishes_forwarded,                                                                     \
+          {"tree.publishes_forwarded", "Publishes forwarded because the root had moved."})         \
+  COUNTER(publishes_unknown_group,                                                                 \
+          {"tree.publishes_unknown_group", "Publishes to groups that do not exist."})              \
+  COUNTER(publishes_shed,                                                                          \
+          {"tree.publishes_shed", "Publishes dropped while a root was being established."})        \
+  COUNTER(publishes_denied,                                                                        \
+          {"tree.publishes_denied", "Publishes and anycasts denied by an access list."})           \
+  COUNTER(publishes_over_rate,                                                                     \
+          {"tree.publishes_over_rate", "Publishes that exceeded a rate limit.",                    \
+           warns("limit", "publishes exceeded the rate limit", remedies::rate)})                   \
+  COUNTER(multicasts_sent, {"tree.multicasts_sent", "Copies of messages sent to children."})       \
+  COUNTER(multicasts_delivered,                                                                    \
+          {"tree.multicasts_delivered", "Messages delivered to this peer as a member."})           \
+  COUNTER(                                                                                         \
+      multicasts_missed,                                                                           \
+      {"tree.multicasts_missed", "Best-effort messages lost on the way to this peer.",             \
+       warns("loss", "best-effort messages were lost on the way to this peer", remedies::path)})   \
+  COUNTER(losses_unknown,                                                                          \
+          {"tree.losses_unknown", "Possible losses of unknown size in best-effort groups.",        \
+           warns("loss", "best-effort messages may have been lost with their group's root",        \
+                 remedies::path)})                                                                 \
+  COUNTER(duplicates_dropped, {"tree.duplicates_dropped", "Duplicate messages dropped."})          \
+  COUNTER(strays_dropped,                                                                          \
+          {"tree.strays_dropped", "Messages dropped because the sender was not the parent."})      \
+  COUNTER(anycasts_handled, {"tree.anycasts_handled", "Anycast searches that visited this peer."}) \
+  COUNTER(anycast_offers, {"tree.anycast_offers",                                                  \
+                           "Batches of anycasts, and requests, sent directly to a member."})       \
+  COUNTER(anycast_calls,                                                                           \
+          {"tree.anycast_calls", "Times that a waiting sender was told of room at this peer."})    \
+  COUNTER(anycasts_cut_short,                                                                      \
+          {"tree.anycasts_cut_short", "Anycast searches that reached their limit.",                \
+           warns("limit", "searches for a member ended at their limit",                            \
+                 "Add members that take work, or use a queue group.")})                            \
+  COUNTER(anycasts_taken, {"tree.anycasts_taken", "Anycasts accepted by local subscribers."})      \
+  COUNTER(anycasts_repeated, {"tree.anycasts_repeated", "Anycast searches started again."})        \
+  COUNTER(anycasts_over_rate,                                                                      \
+          {"tree.anycasts_over_rate", "Anycasts that exceeded a rate limit.",                      \
+           warns("limit", "messages to one member exceeded the rate limit", remedies::rate)})      \
+  COUNTER(anycasts_late, {"tree.anycasts_late", "Anycasts dropped after their deadline."})         \
+  COUNTER(changes_late, {"tree.changes_late", "Group changes dropped after their deadline."})      \
+  COUNTER(anycasts_known,                                                                          \
+          {"tree.anycasts_known", "Anycasts received again after being accepted."})                \
+  COUNTER(publishes_held,                                                                          \
+          {"flow.publishes_held", "Messages that waited at this root for slow subscribers."})      \
+  COUNTER(children_lagging,                                                                        \
+          {"flow.peers_lagging", "Times a child peer was declared lagging.",                       \
+           warns("limit", "publishers stopped waiting for a lagging peer",                         \
+                 "The log names the group and the peer. Check that peer's link and load.")})       \
+  COUNTER(congestion_drops,                                                                        \
+          {"flow.congestion_drops", "Best-effort messages not sent to a congested child."})        \
+  COUNTER(requests, {"tree.requests", "Requests sent through this peer."})                         \
+  COUNTER(requests_moved, {"tree.requests_moved", "Requests passed on to another responder."})     \
+  COUNTER(requests_had, {"tree.requests_had", "Requests received for local responders."})          \
+  COUNTER(requests_refused,                                                                        \
+          {"tree.requests_refused", "Received requests refused for lack of room.",                 \
+           warns("limit", "requests were refused, because too many awaited a reply",               \
+                 "Speed up the responders, or add some on other peers.")})                         \
+  COUNTER(requests_over, {"tree.requests_over", "Received requests that ended without a reply."})  \
+  COUNTER(replies_sent, {"tree.replies_sent", "Replies sent, including declines."})                \
+  COUNTER(replies_received, {"tree.replies_received", "Replies received."})                        \
+  COUNTER(replies_late, {"tree.replies_late", "Replies that arrived after their request ended."})  \
+  COUNTER(replies_dropped, {"tree.replies_dropped", "Replies dropped for lack of room."})          \
+  COUNTER(member_words_sent, {"tree.member_words_sent", "Membership reports sent to parents."})    \
+  COUNTER(member_words_again, {"tree.member_words_again", "Membership reports sent again."})       \
+  COUNTER(member_names_dropped,                                                                    \
+          {"tree.member_names_dropped", "Names left out of presence events because of a limit."})  \
+  COUNTER(last_given, {"tree.last_given", "Retained last messages sent to other peers."})          \
+  COUNTER(last_refused,                                                                            \
+          {"tree.last_refused", "Last messages refused for being ahead of the root."})             \
+  COUNTER(last_dropped, {"tree.last_dropped", "Retained last messages evicted for lack of room."}) \
+  COUNTER(tracked_rounds,                                                                          \
+          {"tree.tracked_rounds", "Rounds of delivery confirmation (--ack members)."})             \
+  COUNTER(tracked_refused,                                                                         \
+          {"tree.tracked_refused", "Confirmation rounds refused for lack of room.",                \
+           warns("limit",                                                                          \
+                 "deliveries were not confirmed, because too many confirmations were under way",   \
+                 "Keep fewer publishes with --ack members in flight.")})                           \
+  COUNTER(tracked_repeated,                                                                        \
+          {"tree.tracked_repeated", "Messages sent again to children that had not confirmed."})    \
+  COUNTER(tracked_given_up, {"tree.tracked_given_up", "Children that did not confirm in time."})   \
+  COUNTER(order_held, {"tree.order_held", "Ordered messages that waited for earlier ones."})       \
+  COUNTER(order_held_drops,                                                                        \
+          {"tree.order_held_drops", "Early ordered messages dropped for lack of room."})           \
+  COUNTER(order_old, {"tree.order_old", "Ordered messages received twice."})                       \
+  COUNTER(order_unplaced,                                                                          \
+          {"tree.order_unplaced", "Ordered messages received before the start was known."})        \
+  COUNTER(order_refilled, {"tree.order_refilled", "Gaps filled by retransmission."})               \
+  COUNTER(order_gaps,                                                                              \
+          {"tree.order_gaps", "Gaps that could not be filled.",                                    \
+           warns("loss", "ordered groups or patterns had gaps that no peer could fill",            \
+                 "Look for failed peers in the log. Raise --limit-history, or use a durable "      \
+                 "group.")})                                                                       \
+  COUNTER(order_gaps_open, {"tree.order_gaps_open", "Gaps of unknown size."})                      \
+  COUNTER(order_lost, {"tree.order_lost", "Ordered messages lost in gaps of known size."})         \
+  COUNTER(order_overtaken,                                                                         \
+          {"tree.order_overtaken", "Ordered messages dropped to keep their publisher's order."})   \
+  COUNTER(refills_requested, {"tree.refills_requested", "Retransmissions requested."})             \
+  COUNTER(refills_sent, {"tree.refills_sent", "Items retransmitted to other peers."})              \
+  COUNTER(publishes_early,                                                                         \
+          {"tree.publishes_early", "Publishes that arrived ahead of an earlier one."})             \
+  COUNTER(children_paused,                                                                         \
+          {"tree.children_paused", "Times sending to a child paused for a full link."})            \
+  COUNTER(epochs_begun, {"tree.epochs_begun", "Epochs of ordered groups started here."})           \
+  COUNTER(plans_started, {"plan.started", "Relay plans that this peer started as a root."})        \
+  COUNTER(plan_places_sent,                                                                        \
+          {"plan.places_sent", "New or changed places that this root handed out."})                \
+  COUNTER(plan_peers_lost,                                                                         \
+          {"plan.peers_lost", "Reports to this root that a peer of a plan had left or failed."})   \
+  COUNTER(chunks_sent, {"plan.chunks_sent", "Chunks sent to other peers of a relay plan."})        \
+  COUNTER(chunk_bytes_sent,                                                                        \
+          {"plan.bytes_sent", "Bytes of the chunks sent to other peers of a relay plan."})         \
+  COUNTER(chunks_duplicate, {"plan.duplicate_chunks", "Chunks that arrived a second time."})       \
+  COUNTER(chunk_requests_repeated,                                                                 \
+          {"plan.requests_repeated", "Times a source was asked again for a missing chunk."})       \
+  COUNTER(chunks_fetched, {"plan.chunks_fetched",                                                  \
+                           "Chunks served to tree children whose sources had not delivered."})     \
+  COUNTER(loans_taken, {"route.loans_taken", "Times this peer became a group's sole publisher."})  \
+  COUNTER(loans_revoked,                                                                           \
+          {"route.loans_revoked", "Sole publishers that stopped answering this root."})            \
+  COUNTER(loan_messages, {"route.messages_numbered",                                               \
+                          "Messages sent straight to the members by a sole publisher."})           \
+  COUNTER(messages_resent, {"recovery.messages_resent",                                            \
+                            "Published messages that were sent again for subscribers."})           \
+  COUNTER(messages_recovered, {"recovery.messages_recovered",                                      \
+                               "Missed messages that were fetched from their publishers."})        \
+  COUNTER(roots_founded, {"tree.roots_founded", "New groups rooted at this peer."})                \
+  COUNTER(takeovers, {"tree.takeovers", "Groups taken over from another root."})                   \
+  COUNTER(handovers, {"tree.handovers", "Groups handed over to another root."})                    \
+  COUNTER(replica_updates_sent,                                                                    \
+          {"tree.replica_updates_sent", "Updates sent to the replicas of a root."})                \
+  COUNTER(replica_mismatches, {"tree.replica_mismatches", "Replicas found to be out of date."})    \
+  COUNTER(roots_merged,                                                                            \
+          {"tree.roots_merged", "Merges of two roots of one group, as after a partition."})        \
+  COUNTER(root_states_lost,                                                                        \
+          {"tree.root_states_lost", "Merges that discarded conflicting state.",                    \
+           warns("loss", "a merge after a split discarded the state of groups",                    \
+                 "The log names the groups. Check their modes and access lists.")})                \
+  COUNTER(groups_forgotten,                                                                        \
+          {"tree.groups_forgotten", "Implicit groups removed after their last member left."})      \
+  COUNTER(groups_deleted, {"tree.groups_deleted", "Groups deleted at this root."})                 \
+  COUNTER(deletions_forgotten,                                                                     \
+          {"tree.deletions_forgotten", "Deleted names that were forgotten early to make room."})   \
+  COUNTER(changes_denied,                                                                          \
+          {"tree.changes_denied", "Group creations, changes and deletions that were denied."})     \
+  COUNTER(access_conflicts,                                                                        \
+          {"tree.access_conflicts", "Conflicting access lists that were merged."})                 \
+  COUNTER(groups_under_replicated,                                                                 \
+          {"tree.groups_under_replicated", "Created groups of this root that lack a copy.",        \
+           as_gauge("groups_under_replicated")})                                                   \
+  COUNTER(malformed, {"tree.malformed", "Tree messages with invalid fields."})                     \
+  COUNTER(limits_met, {"tree.limits_met", "Tree operations that reached a limit."})                \
+  COUNTER(groups_refused,                                                                          \
+          {"tree.groups_refused", "Groups refused because this peer's table of groups was full.",  \
+           warns("limit", "groups were refused, because this peer's table of groups is full",      \
+                 "Raise --limit-groups, add peers, or delete groups that are no longer needed.")}) \
+  COUNTER(child_limits_met,                                                                        \
+          {"tree.child_limits_met", "Tree joins refused by --limit-child-entries.",                \
+           warns("limit", "other peers' joins were refused", "Raise --limit-child-entries.")})
+
 struct Counters {
-  // Trees
-  std::uint64_t joins_sent = 0;  // retries and re-JOINs included
-  std::uint64_t joins_received = 0;
-  std::uint64_t joins_refused = 0;  // name conflict or limit
-  std::uint64_t joins_denied = 0;   // and children that are not to be any more: no right
-  std::uint64_t loops_refused = 0;  // JOINs from a node on the own root path
-  std::uint64_t loops_found = 0;    // this node saw itself in its root path
-  std::uint64_t leaves_sent = 0;
-  std::uint64_t parents_lost = 0;         // silent or failed, per group
-  std::uint64_t quiet_parents_asked = 0;  // traffic from them had stopped
-  std::uint64_t mute_parents_left = 0;    // had not answered, per group
-  std::uint64_t children_expired = 0;
-  std::uint64_t children_struck = 0;    // by failure or repair
-  std::uint64_t children_dropped = 0;   // told to move below a sibling
-  std::uint64_t drops_in_vain = 0;      // of these, still children after a while
-  std::uint64_t collapses_started = 0;  // an only child told to move up
-  std::uint64_t relocations = 0;        // of this node, to another parent at its parent's wish
-
-  // Heartbeats
-  std::uint64_t heartbeats_sent = 0;
-  std::uint64_t heartbeats_suppressed = 0;  // a multicast did their work
-  std::uint64_t set_mismatches = 0;         // that lasted and started an exchange
-  std::uint64_t set_pages_sent = 0;
-
-  // Messages
-  std::uint64_t publishes = 0;  // by this node
-  std::uint64_t publish_retries = 0;
-  std::uint64_t publishes_forwarded = 0;      // arrived here by a stale cache
-  std::uint64_t publishes_unknown_group = 0;  // at the root, for a group nobody knows
-  std::uint64_t publishes_shed = 0;           // while a root was found: no room, or too old
-  std::uint64_t publishes_denied = 0;         // at the root, and anycasts: no right
-  std::uint64_t publishes_over_rate = 0;      // at the root, by a publisher that is too fast
-  std::uint64_t multicasts_sent = 0;          // copies to children
-  std::uint64_t multicasts_delivered = 0;     // to the own member
-  std::uint64_t multicasts_missed = 0;        // by it, in best-effort groups
-  std::uint64_t losses_unknown = 0;  // times it was told of a possible loss of unknown size
-  std::uint64_t duplicates_dropped = 0;
-  std::uint64_t strays_dropped = 0;  // multicasts from a peer that is not the parent
-  std::uint64_t anycasts_handled = 0;
-  std::uint64_t anycast_offers = 0;      // batches sent directly to a member
-  std::uint64_t anycast_calls = 0;       // waiting senders that were told of room here
-  std::uint64_t anycasts_cut_short = 0;  // the search met its bound
-  std::uint64_t anycasts_taken = 0;      // by the own member
-  std::uint64_t anycasts_repeated = 0;   // searches begun again by this node
-  std::uint64_t anycasts_over_rate = 0;  // entered the tree here, from a peer that is too fast
-  std::uint64_t anycasts_late = 0;       // nobody waits for them any more: dropped
-  std::uint64_t changes_late = 0;        // likewise, of creates and changes of groups
-  std::uint64_t anycasts_known = 0;      // came again to the member that had taken them
-
-  // Flow control
-  std::uint64_t publishes_held = 0;    // messages that waited for credit at this root
-  std::uint64_t children_lagging = 0;  // times a child was declared lagging
-  std::uint64_t congestion_drops = 0;  // best-effort messages not sent to a child
-
-  // Requests
-  std::uint64_t requests = 0;          // by this node
-  std::uint64_t requests_moved = 0;    // of these, on to another member
-  std::uint64_t requests_had = 0;      // of others, that are to be replied to here
-  std::uint64_t requests_refused = 0;  // of these, for want of room
-  std::uint64_t requests_over = 0;     // of these, before all was replied
-  std::uint64_t replies_sent = 0;      // declining ones included
-  std::uint64_t replies_received = 0;
-  std::uint64_t replies_late = 0;     // nobody waited any more
-  std::uint64_t replies_dropped = 0;  // for want of room
-
-  // Members
-  std::uint64_t member_words_sent = 0;     // to parents, of a group each
-  std::uint64_t member_words_again = 0;    // of these, as the two ends differed
-  std::uint64_t member_names_dropped = 0;  // of who came or went: no room for them
-  std::uint64_t last_given = 0;            // latest messages, to others
-  std::uint64_t last_refused = 0;          // from children, ahead of what the root has sent
-  std::uint64_t last_dropped = 0;          // the same, no longer kept for want of room
-
-  // Tracked multicasts
-  std::uint64_t tracked_rounds = 0;    // that this node has taken part in
-  std::uint64_t tracked_refused = 0;   // no room: told so
-  std::uint64_t tracked_repeated = 0;  // copies to silent children
-  std::uint64_t tracked_given_up = 0;  // children, of rounds
-
-  // Ordered groups
-  std::uint64_t order_held = 0;         // came too early, and waited for those before
-  std::uint64_t order_held_drops = 0;   // no room to wait
-  std::uint64_t order_old = 0;          // had come before
-  std::uint64_t order_unplaced = 0;     // before it was known from where on to count
-  std::uint64_t order_refilled = 0;     // holes that others filled
-  std::uint64_t order_gaps = 0;         // that nobody filled
-  std::uint64_t order_gaps_open = 0;    // of these, with no known end: it lacks some, or none
-  std::uint64_t order_lost = 0;         // messages in the others
-  std::uint64_t order_overtaken = 0;    // of these, that came behind a later one of its publisher
-  std::uint64_t refills_requested = 0;  // by this node
-  std::uint64_t refills_sent = 0;       // items given to others again
-  std::uint64_t publishes_early = 0;    // overtook an earlier one of their publisher
-  std::uint64_t children_paused = 0;    // as what was sent to them had not left
-  std::uint64_t epochs_begun = 0;
-
-  // Relay plans
-  std::uint64_t plans_started = 0;
-  std::uint64_t plan_places_sent = 0;
-  std::uint64_t plan_peers_lost = 0;  // reported to this root as gone or suspect
-  std::uint64_t chunks_sent = 0;
-  std::uint64_t chunk_bytes_sent = 0;
-  std::uint64_t chunks_duplicate = 0;
-  std::uint64_t chunk_requests_repeated = 0;
-  std::uint64_t chunks_fetched = 0;  // by Scribe children, because their sources had not delivered
-
-  // Loans
-  std::uint64_t loans_taken = 0;
-  std::uint64_t loans_revoked = 0;  // by this root, because the holder did not answer
-  std::uint64_t loan_messages = 0;  // that this node has numbered as a holder
-
-  // Recovery
-  std::uint64_t messages_resent = 0;     // from this node's history
-  std::uint64_t messages_recovered = 0;  // for this node's members
-
-  // Roots
-  std::uint64_t roots_founded = 0;
-  std::uint64_t takeovers = 0;
-  std::uint64_t handovers = 0;  // root states given to a closer peer
-  std::uint64_t replica_updates_sent = 0;
-  std::uint64_t replica_mismatches = 0;   // holders that did not keep what they were taken to
-  std::uint64_t roots_merged = 0;         // times another root, of the same group, became this one
-  std::uint64_t root_states_lost = 0;     // times something that one of two roots had is not kept
-  std::uint64_t groups_forgotten = 0;     // empty, and never created by name
-  std::uint64_t groups_deleted = 0;       // that this node was the root of
-  std::uint64_t deletions_forgotten = 0;  // early, to make room
-  std::uint64_t changes_denied = 0;       // creates, deletes and changes of access lists: no right
-  std::uint64_t access_conflicts = 0;     // lists that were changed apart: the stricter is kept
-  // Gauges: this root's created groups that lack a copy, and those that have lacked one for long.
-  std::uint64_t groups_under_replicated = 0;
-  std::uint64_t repairs_overdue = 0;
-
-  // Outside input that made no sense or met a limit
-  std::uint64_t malformed = 0;
-  std::uint64_t limits_met = 0;
-  std::uint64_t groups_refused = 0;    // of those, at Config::groups_max
-  std::uint64_t child_limits_met = 0;  // JOINs of peers that have too many entries here
+  CANOPY_TREE_COUNTERS(CANOPY_COUNTER_FIELD)
+  std::uint64_t repairs_overdue = 0;  // groups that have lacked a copy for long
 };
 
 }  // namespace canopy::scribe
