@@ -10,7 +10,7 @@ constexpr std::size_t held_jobs_max = 65'536;
 
 }  // namespace
 
-HeldJobs::HeldJobs(detail::SubscriptionState& queue)
+HeldJobs::HeldJobs(detail::SubscriptionReader& queue)
     : queue_(queue), feed_(dynamic_cast<client::FeedQueue*>(&queue)) {
   if (feed_ != nullptr) feed_->confirm_singly();
 }
@@ -37,7 +37,7 @@ void HeldJobs::leave(std::span<const std::uint64_t> finished) {
   for (const std::uint64_t number : finished) jobs_.erase(number);
   if (feed_ != nullptr) feed_->abandon(std::exchange(jobs_, {}));
   queue_.leave();
-  detail::SubscriptionState::Handback work;
+  detail::SubscriptionReader::Handback work;
   for (auto& [number, job] : std::exchange(jobs_, {})) {
     const auto keys = std::make_shared<std::vector<std::uint64_t>>(
         1, interest::hash_key(client::key_in(job.headers)));

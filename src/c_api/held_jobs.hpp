@@ -12,7 +12,7 @@ namespace canopy::c_api {
 class HeldJobs {
  public:
   // Nothing must have been received from the queue yet.
-  explicit HeldJobs(detail::SubscriptionState& queue);
+  explicit HeldJobs(detail::SubscriptionReader& queue);
 
   // Throws while 65,536 jobs are unconfirmed.
   void require_room() const;
@@ -23,7 +23,7 @@ class HeldJobs {
   void leave(std::span<const std::uint64_t> finished = {});
 
  private:
-  detail::SubscriptionState& queue_;
+  detail::SubscriptionReader& queue_;
   client::FeedQueue* const feed_;  // the same queue, or null on a peer
   client::FeedQueue::NumberedJobs jobs_;
   std::uint64_t last_number_ = 0;

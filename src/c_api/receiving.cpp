@@ -7,7 +7,7 @@
 #include "c_api/options.hpp"
 #include "c_api/ready_flag.hpp"
 #include "c_api/started_call.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::c_api {
 namespace {
@@ -35,9 +35,9 @@ struct Inbox final : Part {
   }
 
   // The flag is cleared first, so no event can come unnoticed.
-  detail::SubscriptionState::Polled poll(std::size_t max_events) const {
+  detail::SubscriptionReader::Polled poll(std::size_t max_events) const {
     ready->clear();
-    auto polled = detail::SubscriptionState::of(subscription).poll(max_events, [flag = ready] {
+    auto polled = detail::SubscriptionReader::of(subscription).poll(max_events, [flag = ready] {
       flag->set();
     });
     if (polled.has_more || polled.is_over || has_ended) ready->set();
@@ -88,7 +88,8 @@ int canopy_start_subscribe(canopy_node* node, const char* group, const char* con
       inbox->group = name;
       inbox->options = chosen;
       inbox->subscription = std::move(joined);
-      if (confirms) inbox->held.emplace(canopy::detail::SubscriptionState::of(inbox->subscription));
+      if (confirms)
+        inbox->held.emplace(canopy::detail::SubscriptionReader::of(inbox->subscription));
       inbox->poll(0);
       state->with_node([&](canopy::Node&) { state->attach(inbox); });
       result = new canopy_subscription{state, inbox};

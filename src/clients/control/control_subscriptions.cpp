@@ -10,7 +10,7 @@
 
 #include "clients/control/control_values.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::node {
@@ -46,8 +46,8 @@ class ControlSink final : public clients::Sink {
     *answer.mutable_group() = control::to_proto(name);
     answer.set_group_id(control::to_proto(scribe::group_id(name, Id::bits)));
     // The messages of a log with subjects have their own names, like those of a pattern.
-    answer.set_pattern(pattern_ || detail::SubscriptionState::of(subscription).has_subjects());
-    answer.set_new_consumer_at(detail::SubscriptionState::of(subscription).new_consumer_at());
+    answer.set_pattern(pattern_ || detail::SubscriptionReader::of(subscription).has_subjects());
+    answer.set_new_consumer_at(detail::SubscriptionReader::of(subscription).new_consumer_at());
     answer.set_queue_group(queue_group_);
     answer.set_takes_work_back(work_window_ != 0);
     answer.set_can_hold(true);
@@ -79,7 +79,7 @@ class ControlSink final : public clients::Sink {
   }
 
   void on_notice(const Event& event, const StreamPosition& position) override {
-    if (detail::SubscriptionState::is_skip(event)) return send({}, position);
+    if (detail::SubscriptionReader::is_skip(event)) return send({}, position);
     control::AnswerEnvelope answer;
     control::Answer& header = answer.header;
     if (const auto* ended = std::get_if<RequestEnded>(&event))

@@ -97,8 +97,8 @@ class SubscriberSet::Subscriber final : public Sink {
     if (error) return end(error);
     joining = false;
     --set_.joining_;
-    is_in_tree = detail::SubscriptionState::of(subscription).options().positions;
-    const detail::KnownTo known_to = detail::SubscriptionState::of(subscription).known_to;
+    is_in_tree = detail::SubscriptionReader::of(subscription).options().positions;
+    const detail::KnownTo known_to = detail::SubscriptionReader::of(subscription).known_to;
     if (known_to != detail::KnownTo::all) set_.owner_.on_head_start(known_to);
     set_.owner_.wake();
   }

@@ -13,7 +13,7 @@
 #include "clients/nats/envelope.hpp"
 #include "clients/nats/subject_index.hpp"
 #include "io/http/connection.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::clients::nats {
 

@@ -71,7 +71,7 @@ void Feed::join() {
   if (std::exchange(joining_, true)) return;
   const auto done = while_open([this, signal = cancel_](error_code error, Subscription made) {
     if (!error && seems_closed()) return refuse_if_deleted(std::move(made));
-    if (error || !checks_after_join() || State::of(made).access_version() == 0)
+    if (error || !checks_after_join() || Reader::of(made).access_version() == 0)
       return joined(error, std::move(made));
     const auto held = std::make_shared<Subscription>(std::move(made));
     session_.check(
@@ -123,8 +123,8 @@ void Feed::joined(error_code error, Subscription subscription) {
 void Feed::drain() {
   draining_ = true;
   if (!subscription_ || options_.queue_group.empty()) return subscription_.drain();
-  const auto state = State::of(subscription_).shared_from_this();
-  state->offer_work([state] { state->drain(); });
+  const auto reader = Reader::share(subscription_);
+  reader->offer_work([reader] { reader->drain(); });
 }
 
 void Feed::review_rights() {
@@ -150,12 +150,13 @@ void Feed::pump() {
     if (sink_->congested()) return sink_->when_writable(while_open([this] { pump(); }));
     awaits_client_ = unconfirmed_.exceeds(sink_->work_window()) || is_held();
     if (awaits_client_) return;
-    State& state = State::of(subscription_);
+    Reader& reader = Reader::of(subscription_);
     const std::size_t room = recalled_ ? SIZE_MAX : window_room();
     if (taken_.empty())
-      taken_ = state.take_runs(std::min(session_.limits_.turn_bytes, room), pump_poster());
+      taken_ =
+          reader.take_runs(std::min(session_.limits_.turn_bytes, room), pump_poster(), UINT64_MAX);
     flushing_ &= !taken_.empty();
-    if (!pass_taken(state)) return;
+    if (!pass_taken(reader)) return;
   }
 }
 
@@ -181,45 +182,45 @@ void Feed::resume() {
 
 void Feed::report_losses() {
   if (!subscription_ || !awaits_client_ || !taken_.empty()) return;
-  for (const State::Delivery& loss : State::of(subscription_).take_losses()) deliver(loss);
+  for (const Reader::Delivery& loss : Reader::of(subscription_).take_losses()) deliver(loss);
 }
 
 void Feed::pass_until(std::uint64_t number) {
   due_until_ = number;
   if (!subscription_ || checking_ || check_failed_) return;
-  if (!taken_.empty() && (!pass_taken(State::of(subscription_)) || !subscription_)) return;
-  taken_ = State::of(subscription_).take_runs(SIZE_MAX, nullptr, number);
-  pass_taken(State::of(subscription_));
+  if (!taken_.empty() && (!pass_taken(Reader::of(subscription_)) || !subscription_)) return;
+  taken_ = Reader::of(subscription_).take_runs(SIZE_MAX, nullptr, number);
+  pass_taken(Reader::of(subscription_));
 }
 
 // Returns false if there is nothing, or if it has to wait for an access check.
-bool Feed::pass_taken(State& state) {
+bool Feed::pass_taken(Reader& reader) {
   if (taken_.empty()) return false;
-  const std::uint64_t version = state.access_version();
+  const std::uint64_t version = reader.access_version();
   if (version != checked_version_ && !session_.client().is_local &&
       !std::holds_alternative<Detached>(taken_.front().event)) {
     check_again(version);
     return false;
   }
-  const auto alive = state.shared_from_this();  // a delivery may end the subscription
-  for (State::Delivery& delivery : std::exchange(taken_, {})) {
-    const bool is_work = state.is_work(delivery.event);
+  const auto alive = Reader::share(subscription_);  // a delivery may end the subscription
+  for (Reader::Delivery& delivery : std::exchange(taken_, {})) {
+    const bool is_work = reader.is_work(delivery.event);
     if (is_work && (closed_ || !sink_->is_open())) {
-      state.hand_back({{std::move(delivery)}});
+      reader.hand_back({{std::move(delivery)}});
       continue;
     }
     deliver(delivery);
-    if (is_work) track_work(state, std::move(delivery));
+    if (is_work) track_work(reader, std::move(delivery));
   }
   return true;
 }
 
-void Feed::track_work(State& state, State::Delivery&& run) {
+void Feed::track_work(Reader& reader, Reader::Delivery&& run) {
   if (sink_->work_window() != 0) return unconfirmed_.add(std::move(run));
-  state.finish_jobs(run.count);
+  reader.finish_jobs(run.count);
   if (const std::uint32_t refused = sink_->take_refused(); refused != 0) {
     UnconfirmedWork::drop_front(run, run.count - refused);
-    state.hand_back({{std::move(run)}});
+    reader.hand_back({{std::move(run)}});
   }
 }
 
@@ -229,24 +230,22 @@ void Feed::confirm(std::uint64_t count, std::span<const std::uint64_t> unfinishe
   // If a hand-back comes with the confirmation, no job must take the free place before it.
   if (const std::uint64_t freed = unconfirmed_.newly_finished(finished);
       subscription_ && freed != 0)
-    boost::asio::post(session_.hub().node.get_executor(),
-                      [state = State::of(subscription_).shared_from_this(), freed] {
-                        state->finish_jobs(freed);
-                      });
+    boost::asio::post(session_.hub().node.get_executor(), [reader = Reader::share(subscription_),
+                                                           freed] { reader->finish_jobs(freed); });
   if (outlives_group_ && unconfirmed_.messages() == 0) return close();
   resume();
 }
 
 void Feed::withdraw_work() {
-  State& state = State::of(subscription_);
-  for (State::Delivery& delivery : std::exchange(taken_, {}))
-    (state.is_work(delivery.event) ? withdrawn_ : taken_).push_back(std::move(delivery));
-  std::ranges::move(state.withdraw_work(), std::back_inserter(withdrawn_));
+  Reader& reader = Reader::of(subscription_);
+  for (Reader::Delivery& delivery : std::exchange(taken_, {}))
+    (reader.is_work(delivery.event) ? withdrawn_ : taken_).push_back(std::move(delivery));
+  std::ranges::move(reader.withdraw_work(), std::back_inserter(withdrawn_));
 }
 
-std::vector<Feed::State::Delivery> Feed::take_work() {
+std::vector<Feed::Reader::Delivery> Feed::take_work() {
   withdraw_work();
-  std::vector<State::Delivery> all = unconfirmed_.take();
+  std::vector<Reader::Delivery> all = unconfirmed_.take();
   std::ranges::move(std::exchange(withdrawn_, {}), std::back_inserter(all));
   return all;
 }
@@ -255,17 +254,17 @@ void Feed::hand_back(bool may_keep) {
   if (!subscription_ || outlives_group_ || std::exchange(handing_back_, true)) return;
   withdraw_work();
   // If no other member takes the work, the client also gets what was still queued.
-  std::vector<State::Delivery> unsent;
+  std::vector<Reader::Delivery> unsent;
   const bool is_checked =
-      session_.client().is_local || State::of(subscription_).access_version() == checked_version_;
+      session_.client().is_local || Reader::of(subscription_).access_version() == checked_version_;
   if (may_keep && is_checked) unsent = withdrawn_;
   if (!unsent.empty()) sends_work_until_ = never;
   std::uint64_t keepable = may_keep ? unconfirmed_.messages() : 0;
-  for (const State::Delivery& run : unsent) keepable += run.count;
-  const auto tell = while_open([this, unsent](const State::HandedBack& outcome) {
+  for (const Reader::Delivery& run : unsent) keepable += run.count;
+  const auto tell = while_open([this, unsent](const Reader::HandedBack& outcome) {
     handing_back_ = false;
     if (outcome.kept && !unsent.empty()) {
-      for (const State::Delivery& run : unsent) deliver({run.event, run.count, position_});
+      for (const Reader::Delivery& run : unsent) deliver({run.event, run.count, position_});
       flushing_ = true;
       pump_poster()();
     }
@@ -274,18 +273,18 @@ void Feed::hand_back(bool may_keep) {
     sends_work_until_ = {};
   });
   const auto done = [executor = session_.hub().node.get_executor(),
-                     tell](const State::HandedBack& outcome) {
+                     tell](const Reader::HandedBack& outcome) {
     boost::asio::post(executor, [tell, outcome] { tell(outcome); });
   };
   // Reports of earlier losses go ahead of the outcome, after which the client may exit.
   report_losses();
   resume();
-  State& state = State::of(subscription_);
+  Reader& reader = Reader::of(subscription_);
   // The command's exit status depends on the outcome. The library, which has a window, needs none,
   // so its jobs can wait for a replacement as they do after a crash.
-  if (may_keep || recalled_ || sink_->window() == 0 || !state.keeps_jobs())
-    return state.hand_back({take_work(), keepable, done});
-  state.hand_back({take_work()});
+  if (may_keep || recalled_ || sink_->window() == 0 || !reader.keeps_jobs())
+    return reader.hand_back({take_work(), keepable, done});
+  reader.hand_back({take_work()});
   done({});
 }
 
@@ -327,7 +326,7 @@ void Feed::check_again(std::uint64_t version) {
                  }));
 }
 
-void Feed::deliver(const State::Delivery& delivery) {
+void Feed::deliver(const Reader::Delivery& delivery) {
   if (closed_) return;
   position_ = delivery.position;
   if (const auto* run = std::get_if<Message>(&delivery.event)) {
@@ -376,7 +375,7 @@ bool Feed::cancel() {
 
 void Feed::close() {
   closed_ = true;
-  if (subscription_) State::of(subscription_).hand_back({take_work()});
+  if (subscription_) Reader::of(subscription_).hand_back({take_work()});
   subscription_ = {};
   cancel_->emit(boost::asio::cancellation_type::terminal);
   if (tag_ != 0) session_.merger_->remove(tag_);

@@ -4,7 +4,7 @@
 
 #include "clients/session/session.hpp"
 #include "clients/session/unconfirmed_work.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::clients {
 
@@ -27,7 +27,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void hand_back(bool may_keep);
   bool recall_work(bool overdue);
   void report_losses();
-  bool keeps_jobs() const { return subscription_ && State::of(subscription_).keeps_jobs(); }
+  bool keeps_jobs() const { return subscription_ && Reader::of(subscription_).keeps_jobs(); }
   // Continues if it was waiting for the client.
   void resume();
   // Ends the feed if the client has lost the right to it.
@@ -43,7 +43,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   std::map<MessageId, Message> requests;
 
  private:
-  using State = detail::SubscriptionState;
+  using Reader = detail::SubscriptionReader;
 
   void join();
   bool checks_after_join() const;
@@ -53,15 +53,15 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void pump();
   bool is_held() const;
   std::size_t window_room() const;
-  bool pass_taken(State& state);
+  bool pass_taken(Reader& reader);
   std::function<void()> pump_poster();
   void check_again(std::uint64_t version);
-  void deliver(const State::Delivery& delivery);
+  void deliver(const Reader::Delivery& delivery);
   void end(error_code reason);
-  void track_work(State& state, State::Delivery&& run);
+  void track_work(Reader& reader, Reader::Delivery&& run);
   void await_sent_work();
   void withdraw_work();
-  std::vector<State::Delivery> take_work();
+  std::vector<Reader::Delivery> take_work();
 
   // Wraps a callback so that it is skipped once this feed or its connection has ended.
   template <class Function>
@@ -82,10 +82,10 @@ class Feed : public std::enable_shared_from_this<Feed> {
   const std::shared_ptr<boost::asio::cancellation_signal> cancel_ =
       std::make_shared<boost::asio::cancellation_signal>();
   Subscription subscription_;
-  std::vector<State::Delivery> taken_;
+  std::vector<Reader::Delivery> taken_;
   UnconfirmedWork unconfirmed_;
-  std::vector<State::Delivery> withdrawn_;  // work that the client will not get
-  bool awaits_client_ = false;              // for a confirmation, or the end of a hold
+  std::vector<Reader::Delivery> withdrawn_;  // work that the client will not get
+  bool awaits_client_ = false;               // for a confirmation, or the end of a hold
   bool flushing_ = false;        // the daemon is stopping, and waits until the held events are sent
   bool outlives_group_ = false;  // it has ended, but the client still confirms its work
   bool recalled_ = false;

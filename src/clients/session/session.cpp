@@ -242,7 +242,7 @@ void Session::set_client(const Client& client) {
 
 void Session::track_progress(std::shared_ptr<detail::ClientProgress> progress) {
   tracked_room_ = std::make_shared<QueueRoom>(limits_.queue_bytes_max);
-  detail::SubscriptionState::attach(*tracked_room_, std::move(progress));
+  detail::SubscriptionReader::track(*tracked_room_, std::move(progress));
 }
 
 void Session::reply(const std::string& id, const MessageId& request, Content content,

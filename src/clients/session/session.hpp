@@ -67,7 +67,7 @@ class Sink {
   // Any other event. Detached is the last.
   virtual void on_notice(const Event& event, const StreamPosition& position) = 0;
 
-  // --- Work, as subscription_state.hpp defines it ---
+  // --- Work, as subscription_reader.hpp defines it ---
   // If not 0, the client confirms its work, and is sent about this many bytes ahead.
   virtual std::size_t work_window() const { return 0; }
   // The daemon is stopping. No more work follows, and the client should hand back what it has.

@@ -8,13 +8,13 @@
 
 #include "base/fifo.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::clients {
 
 class UnconfirmedWork {
  public:
-  using Delivery = detail::SubscriptionState::Delivery;
+  using Delivery = detail::SubscriptionReader::Delivery;
 
   std::uint64_t messages() const noexcept { return sent_ - confirmed_ + overtaken_.size(); }
   // About as many as the client needs to hold them.

@@ -9,7 +9,7 @@
 
 #include "gateway/bridges/bridges.hpp"
 #include "overlay/durable/calls.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::detail {
 
@@ -64,8 +64,8 @@ struct Bridges::Bridge {
     return !stand_in && start == Start::resume && durable::is_log_epoch(position.epoch);
   }
   std::size_t queued() const {
-    return (joined ? SubscriptionState::of(subscription).queued_events() : 0) +
-           (stand_in ? SubscriptionState::of(stand_in).queued_events() : 0);
+    return (joined ? SubscriptionReader::of(subscription).queued_events() : 0) +
+           (stand_in ? SubscriptionReader::of(stand_in).queued_events() : 0);
   }
   std::uint64_t backlog() const {
     const std::uint64_t unread = reads_log() ? log_end - std::min(log_end, position.sequence) : 0;

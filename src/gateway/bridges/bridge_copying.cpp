@@ -73,14 +73,14 @@ bool Bridges::watch(const BridgePtr& bridge) {
         boost::asio::post(tracked, std::move(step));
       };
   const bool has_events =
-      SubscriptionState::of(bridge->subscription).poll(0, std::move(ready)).has_more;
+      SubscriptionReader::of(bridge->subscription).poll(0, std::move(ready)).has_more;
   if (next && (has_events || bridge->may_have_lost_backlog || bridge->lost != 0)) next->activate();
   bridge->mark = std::move(next);
   return has_events;
 }
 
 void Bridges::receive(const BridgePtr& bridge) {
-  auto events = SubscriptionState::of(bridge->subscription).poll(batch_messages_max, {}).events;
+  auto events = SubscriptionReader::of(bridge->subscription).poll(batch_messages_max, {}).events;
   bridge->position = bridge->subscription.position();
   bridge->progress_at = net::mono_now();
   bridge->log_problem.clear();
@@ -138,7 +138,7 @@ void Bridges::received(const BridgePtr& bridge, std::vector<Event> events) {
 void Bridges::missed(Bridge& bridge, std::uint64_t count, LossCause cause) {
   const bool is_restart = cause == LossCause::not_subscribed && bridge.joined_first &&
                           !bridge.may_have_lost_backlog &&
-                          SubscriptionState::of(bridge.subscription).resumed_alone;
+                          SubscriptionReader::of(bridge.subscription).resumed_alone;
   if (count != 0) return lose(bridge, count);
   if (is_restart) return;
   ++bridge.lost;

@@ -95,7 +95,7 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
     if (!bridge->stand_in) return join_stand_in(bridge);
     bridge->start = Bridge::Start::now;
     // No later group can have these.
-    take(*bridge, SubscriptionState::of(bridge->stand_in)
+    take(*bridge, SubscriptionReader::of(bridge->stand_in)
                       .poll(bridge->received.empty() ? bridge->before_join : 0, {})
                       .events);
     advance(bridge);
@@ -121,10 +121,10 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   }
   // It cannot know what the former group got between its previous run and the deletion.
   if (bridge->start != resume && !bridge->subscription && bridge->position != StreamPosition{} &&
-      !(bridge->stand_in && SubscriptionState::of(bridge->stand_in).options().resume_after))
+      !(bridge->stand_in && SubscriptionReader::of(bridge->stand_in).options().resume_after))
     missed(*bridge, 0, LossCause::unknown);
   bridge->subscription = std::move(subscription);
-  SubscriptionState::of(bridge->subscription).feeds_bridge = true;
+  SubscriptionReader::of(bridge->subscription).feeds_bridge = true;
   bridge->joined = true;
   bridge->retries_join = false;
   bridge->problem.clear();
@@ -168,7 +168,7 @@ void Bridges::join_stand_in(const BridgePtr& bridge) {
 void Bridges::take_stand_in(Bridge& bridge) {
   if (!bridge.stand_in) return;
   bridge.stand_in.drain();
-  take(bridge, SubscriptionState::of(bridge.stand_in).poll(SIZE_MAX, {}).events);
+  take(bridge, SubscriptionReader::of(bridge.stand_in).poll(SIZE_MAX, {}).events);
   bridge.stand_in = {};
   for (const Message& message : bridge.received) bridge.from_stand_in.insert(message.id);
 }
@@ -178,7 +178,7 @@ void Bridges::end_stand_in(const BridgePtr& bridge) {
   take_stand_in(*bridge);
   if (bridge->joined && bridge->reads_log()) {
     // The log has the right order, so the stand-in supplies only what came before it.
-    auto events = SubscriptionState::of(bridge->subscription).poll(SIZE_MAX, {}).events;
+    auto events = SubscriptionReader::of(bridge->subscription).poll(SIZE_MAX, {}).events;
     const auto first = bridge->received.begin() + earlier;
     const auto logged = std::stable_partition(first, bridge->received.end(), precedes(events));
     std::for_each(logged, bridge->received.end(),

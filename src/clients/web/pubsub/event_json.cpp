@@ -8,7 +8,7 @@
 #include "base/text.hpp"
 #include "base/text/loss_cause.hpp"
 #include "gateway/aws/json_writer.hpp"
-#include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -85,7 +85,7 @@ void append_message_fields(std::string& out, const Message& message, std::string
 }
 
 json::object notice_json(const Event& event, const StreamPosition& position) {
-  if (detail::SubscriptionState::is_skip(event))
+  if (detail::SubscriptionReader::is_skip(event))
     return {{"event", "skipped"}, {"after", format_position(position)}};
   if (const auto* lost = std::get_if<Lost>(&event))
     return {{"event", "lost"}, {"count", lost->count}, {"cause", cause_name(lost->cause)}};

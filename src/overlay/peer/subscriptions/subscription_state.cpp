@@ -55,9 +55,21 @@ std::uint64_t messages_in(const Event& event) {
 
 }  // namespace
 
+SubscriptionReader& SubscriptionReader::of(const Subscription& subscription) {
+  return SubscriptionState::of(subscription);
+}
+
+std::shared_ptr<SubscriptionReader> SubscriptionReader::share(const Subscription& subscription) {
+  return SubscriptionState::of(subscription).shared_from_this();
+}
+
+void SubscriptionReader::track(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
+  SubscriptionState::attach(room, std::move(client));
+}
+
 SubscriptionState::SubscriptionState(GroupName group, JoinOptions options)
-    : group_(std::move(group)),
-      options_(options),
+    : SubscriptionReader(options),
+      group_(std::move(group)),
       client_(options.shared_room ? options.shared_room->client_ : nullptr),
       order_(OrderedRoom::of(options.shared_room).order.get()),
       tag_(OrderedRoom::of(options.shared_room).tag) {}

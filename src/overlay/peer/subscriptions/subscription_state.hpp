@@ -34,60 +34,29 @@
 #include "overlay/peer/subscriptions/arrival_order.hpp"
 #include "overlay/peer/subscriptions/client_progress.hpp"
 #include "overlay/peer/subscriptions/lag_detector.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::detail {
 
-// The peers that are sure to know a subscription which has had a head start (head_starts.hpp).
-enum class KnownTo : std::uint8_t {
-  receivers,  // those that this peer sends a message to over a channel
-  owners,     // also all that have entries in the interest table
-  all,
-};
-
-class SubscriptionState : public std::enable_shared_from_this<SubscriptionState> {
+class SubscriptionState : public SubscriptionReader,
+                          public std::enable_shared_from_this<SubscriptionState> {
  public:
   using Receive = Promise<std::vector<Event>>;
 
   SubscriptionState(GroupName group, JoinOptions options);
-  virtual ~SubscriptionState();
+  ~SubscriptionState() override;
 
   // Only the queue itself calls these, around every use of its contents.
   virtual void lock() {}
   virtual void unlock() {}
 
-  // The key hashes of a run, or null. The last one belongs to its last message.
-  using Keys = std::shared_ptr<const std::vector<std::uint64_t>>;
-
-  // An event, or a run of `count` messages.
-  struct Delivery {
-    Event event;
-    std::uint32_t count = 1;
-    StreamPosition position = {};  // after it; set by take_runs()
-    Keys keys = {};
-  };
-
-  struct HandedBack {
-    std::uint64_t passed_on = 0;  // other members have them, or will when they have room
-    std::uint64_t discarded = 0;
-    bool kept = false;  // see Handback::keepable
-  };
-  struct Handback {
-    std::vector<Delivery> runs;
-    // How many of the messages the caller keeps if no member takes any.
-    std::uint64_t keepable = 0;
-    std::function<void(const HandedBack&)> done = {};  // on any thread
-  };
   using HandBack = std::function<void(std::shared_ptr<SubscriptionState>, Handback)>;
 
   static SubscriptionState& of(const Subscription& subscription) { return *subscription.state_; }
-  // Subscriptions made with this room from now on are judged by the client's reports.
   static void attach(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
     room.client_ = std::move(client);
   }
   const HomeProcess home;
-  KnownTo known_to = KnownTo::all;  // when its join completed
-  bool resumed_alone = false;       // on a peer that has never had others, which could publish
-  std::atomic<bool> feeds_bridge = false;  // so the deletion of a log waits for it
   ArrivalOrder* order() const noexcept { return order_; }
   std::uint64_t tag() const noexcept { return tag_; }
 
@@ -98,7 +67,6 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   }
   // It has left its group. The room of a direct subscription is measured as for anycasts.
   void become_direct() noexcept { became_direct_ = true; }
-  const JoinOptions& options() const noexcept { return options_; }
   bool wants_presence() const noexcept { return options_.presence; }
   bool replies() const noexcept { return options_.requests != 0; }
   // Whether it may have another request to one member.
@@ -108,10 +76,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // Set once, before the subscriber has it.
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
   void set_has_subjects(bool has) noexcept { has_subjects_ = has; }
-  bool has_subjects() const noexcept { return has_subjects_; }
-  // The first position, if the subscription has created its consumer, and otherwise 0.
   void set_new_consumer_at(std::uint64_t position) noexcept { new_consumer_at_ = position; }
-  std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
   // Set once, before anything is queued: a total to which lost() is added as it grows.
   void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
     lost_total_ = std::move(total);
@@ -122,61 +87,36 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   }
   GroupMode mode() const noexcept { return mode_; }
 
-  // The version of the group's access list when the latest event was queued. A subscriber that
-  // acts for a remote client checks that client's rights again when it changes.
   void set_access_version(std::uint64_t version) noexcept {
     access_version_.store(version, std::memory_order_relaxed);
   }
-  std::uint64_t access_version() const noexcept { return access_version_; }
+  std::uint64_t access_version() const noexcept final { return access_version_; }
 
   // --- The subscriber ---
   void receive(std::size_t max_events, std::shared_ptr<Receive> operation);
-  void leave();
-  virtual void drain();
+  void leave() final;
+  void drain() override;
   StreamPosition position();
-  // The number of queued events, with every message of a run.
-  std::size_t queued_events();
-
-  // Takes events without waiting. If it leaves none, `ready` is called once there are some again,
-  // as in take_runs().
-  struct Polled {
-    std::vector<Event> events;
-    bool has_more = false;  // or the next call finishes jobs
-    bool is_over = false;
-  };
-  Polled poll(std::size_t max_events, std::function<void()> ready);
-
-  // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
-  // are, on any thread. It must not block or call back.
-  // `until` is the number of an ArrivalOrder::Arrival.
+  std::size_t queued_events() final;
+  Polled poll(std::size_t max_events, std::function<void()> ready) final;
   std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
-                                  std::uint64_t until = UINT64_MAX);
-  // Takes the Lost events ahead of the messages before them. A durable group's keep their place.
-  std::vector<Delivery> take_losses();
+                                  std::uint64_t until) final;
+  std::vector<Delivery> take_losses() final;
 
   // --- Work ---
-  bool is_work(const Event& event) const noexcept {
+  bool is_work(const Event& event) const noexcept final {
     const auto* message = std::get_if<Message>(&event);
     return message && is_job(*message);
   }
-  // Whether it is a queue member that publishers wait for without a limit, and that drops nothing.
-  bool keeps_jobs() const noexcept {
-    return !options_.queue_group.empty() && options_.flow != FlowPolicy::drop;
-  }
   // Whether it takes anycasts only if no other subscriber does.
   bool is_standby() const noexcept { return client_ && client_->standby; }
-  // Takes no more work or requests to one member, and removes the work that is queued.
-  std::vector<Delivery> withdraw_work();
+  std::vector<Delivery> withdraw_work() final;
   bool is_sealed() const noexcept { return sealed_; }
-  void hand_back(Handback work);
-  // Withdraws the work and hands it back, unless the subscription is draining. If no member takes
-  // any, it returns to the queue. `then` is called afterwards, on any thread or within the call.
-  void offer_work(const std::function<void()>& then);
+  void hand_back(Handback work) final;
+  void offer_work(const std::function<void()>& then) final;
   // Set once, before the subscriber has it.
   void on_hand_back(HandBack hook) { hand_back_ = std::move(hook); }
-  // Work counts towards JoinOptions::prefetch until the subscriber has finished it. receive() and
-  // poll() finish all that was taken before. A caller of take_runs() reports it here.
-  void finish_jobs(std::uint64_t count);
+  void finish_jobs(std::uint64_t count) final;
 
   // --- The overlay ---
   // These load what a message needs into the cache: of this object, and then the waiting receive.
@@ -191,10 +131,6 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   // Queues an event that only moves position(). receive() leaves it out, and take_runs() does not.
   void skip_to(const StreamPosition& position) {
     push(Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed});
-  }
-  static bool is_skip(const Event& event) {
-    const auto* gap = std::get_if<Gap>(&event);
-    return gap && gap->first == 0 && gap->last != 0;
   }
   void set_paced(bool paced);
   // Lets a paced queue take this much beyond its bounds, if that is more than the default.
@@ -325,10 +261,7 @@ class SubscriptionState : public std::enable_shared_from_this<SubscriptionState>
   std::vector<Event> take(std::size_t max_events);
 
   const GroupName group_;
-  const JoinOptions options_;
   std::shared_ptr<RoomSignal> room_signal_;
-  bool has_subjects_ = false;
-  std::uint64_t new_consumer_at_ = 0;
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
   std::atomic<std::size_t> requests_ = 0;
   std::atomic<bool> sealed_ = false;  // by withdraw_work()

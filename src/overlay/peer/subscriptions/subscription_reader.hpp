@@ -1,0 +1,113 @@
+// What sessions, bridges and the C library may do with a subscription beyond its public interface:
+// take events without waiting, and hand work back. "Work" is what no other subscriber has.
+// SubscriptionState implements it, and is thread-safe in a node.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include <canopy/subscription.hpp>
+
+namespace canopy::detail {
+
+// The peers that are sure to know a subscription which has had a head start (head_starts.hpp).
+enum class KnownTo : std::uint8_t {
+  receivers,  // those that this peer sends a message to over a channel
+  owners,     // also all that have entries in the interest table
+  all,
+};
+
+class SubscriptionReader {
+ public:
+  // The key hashes of a run, or null. The last one belongs to its last message.
+  using Keys = std::shared_ptr<const std::vector<std::uint64_t>>;
+
+  // An event, or a run of `count` messages.
+  struct Delivery {
+    Event event;
+    std::uint32_t count = 1;
+    StreamPosition position = {};  // after it; set by take_runs()
+    Keys keys = {};
+  };
+
+  struct HandedBack {
+    std::uint64_t passed_on = 0;  // other members have them, or will when they have room
+    std::uint64_t discarded = 0;
+    bool kept = false;  // see Handback::keepable
+  };
+  struct Handback {
+    std::vector<Delivery> runs;
+    // How many of the messages the caller keeps if no member takes any.
+    std::uint64_t keepable = 0;
+    std::function<void(const HandedBack&)> done = {};  // on any thread
+  };
+  struct Polled {
+    std::vector<Event> events;
+    bool has_more = false;  // or the next call finishes jobs
+    bool is_over = false;
+  };
+
+  virtual ~SubscriptionReader() = default;
+
+  static SubscriptionReader& of(const Subscription& subscription);
+  static std::shared_ptr<SubscriptionReader> share(const Subscription& subscription);
+  // Subscriptions made with this room from now on are judged by the client's reports.
+  static void track(QueueRoom& room, std::shared_ptr<ClientProgress> client);
+  // Whether the event only moves the position. Only take_runs() returns such events.
+  static bool is_skip(const Event& event) {
+    const auto* gap = std::get_if<Gap>(&event);
+    return gap && gap->first == 0 && gap->last != 0;
+  }
+
+  KnownTo known_to = KnownTo::all;  // when its join completed
+  bool resumed_alone = false;       // on a peer that has never had others, which could publish
+  std::atomic<bool> feeds_bridge = false;  // so the deletion of a log waits for it
+  const JoinOptions& options() const noexcept { return options_; }
+  bool has_subjects() const noexcept { return has_subjects_; }
+  // The first position, if the subscription has created its consumer, and otherwise 0.
+  std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
+  // Whether it is a queue member that publishers wait for without a limit, and that drops nothing.
+  bool keeps_jobs() const noexcept {
+    return !options_.queue_group.empty() && options_.flow != FlowPolicy::drop;
+  }
+  // The version of the group's access list when the latest event was queued. A subscriber that
+  // acts for a remote client checks that client's rights again when it changes.
+  virtual std::uint64_t access_version() const noexcept = 0;
+
+  virtual void leave() = 0;
+  virtual void drain() = 0;
+  // The number of queued events, with every message of a run.
+  virtual std::size_t queued_events() = 0;
+  // Takes events without waiting. If it leaves none, `ready` is called once there are some again,
+  // as in take_runs().
+  virtual Polled poll(std::size_t max_events, std::function<void()> ready) = 0;
+  // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
+  // are, on any thread. It must not block or call back.
+  // `until` is the number of an ArrivalOrder::Arrival, or UINT64_MAX.
+  virtual std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
+                                          std::uint64_t until) = 0;
+  // Takes the Lost events ahead of the messages before them. A durable group's keep their place.
+  virtual std::vector<Delivery> take_losses() = 0;
+
+  virtual bool is_work(const Event& event) const noexcept = 0;
+  // Takes no more work or requests to one member, and removes the work that is queued.
+  virtual std::vector<Delivery> withdraw_work() = 0;
+  virtual void hand_back(Handback work) = 0;
+  // Withdraws the work and hands it back, unless the subscription is draining. If no member takes
+  // any, it returns to the queue. `then` is called afterwards, on any thread or within the call.
+  virtual void offer_work(const std::function<void()>& then) = 0;
+  // Work counts towards JoinOptions::prefetch until the subscriber has finished it. A receive and
+  // poll() finish all that was taken before. A caller of take_runs() reports it here.
+  virtual void finish_jobs(std::uint64_t count) = 0;
+
+ protected:
+  explicit SubscriptionReader(JoinOptions options) : options_(std::move(options)) {}
+
+  const JoinOptions options_;
+  bool has_subjects_ = false;
+  std::uint64_t new_consumer_at_ = 0;
+};
+
+}  // namespace canopy::detail
