@@ -1,10 +1,9 @@
-// The part of ClientConnection that answers requests: with a log's acknowledgement, with "no
-// responders", or with the reply of one of Canopy's own responders.
+#include "clients/nats/client_requests.hpp"
+
 #include <boost/asio/post.hpp>
 #include <boost/json/serialize.hpp>
 
 #include "base/error_cause.hpp"
-#include "clients/nats/client_connection.hpp"
 #include "clients/nats/expectations.hpp"
 
 namespace canopy::clients::nats {
@@ -14,9 +13,9 @@ constexpr std::string_view no_responders_block = "NATS/1.0 503\r\n\r\n";
 
 }  // namespace
 
-void ClientConnection::on_outcome(std::string_view subject, Content content, error_code error,
-                                  const PublishResult& result) {
-  if (error) note_failure(error, result);
+void ClientRequests::on_outcome(std::string_view subject, Content content, error_code error,
+                                const PublishResult& result) {
+  if (error) client_.note_failure(error, result);
   Request request{{std::string(subject), {}},
                   std::string(unpack(content.headers, {}, context_.header_block).reply)};
   if (request.reply.empty()) return;
@@ -26,20 +25,20 @@ void ClientConnection::on_outcome(std::string_view subject, Content content, err
 }
 
 // For a request that was published outside a batch.
-void ClientConnection::finish_request(Request& request, error_code error,
-                                      const PublishResult& result) {
+void ClientRequests::finish_request(Request& request, error_code error,
+                                    const PublishResult& result) {
   // A false condition is an ordinary answer, and no loss.
   if (error == errc::conflict && error_cause(error) != ErrorCause::none) {
-    if (result.stored_in.empty()) subscribers_.forget_echoes();
+    if (result.stored_in.empty()) client_.subscribers.forget_echoes();
   } else if (error) {
-    note_failure(error, result);
+    client_.note_failure(error, result);
   }
   answer_request(request, error, result);
 }
 
 // The answers for durable groups have the form of JetStream's acknowledgements.
-void ClientConnection::answer_request(Request& request, error_code error,
-                                      const PublishResult& result) {
+void ClientRequests::answer_request(Request& request, error_code error,
+                                    const PublishResult& result) {
   const std::string& subject = request.subject.name;
   const std::string& reply = request.reply;
   if (!error && result.persisted) {
@@ -54,10 +53,11 @@ void ClientConnection::answer_request(Request& request, error_code error,
     const json::object failure{{"code", 503}, {"description", error.message()}};
     answer(reply, {{}, Payload(json::serialize(json::object{{"error", failure}}))});
   } else if (error == errc::denied) {
-    deny("Publish", subject);
+    client_.deny("Publish", subject);
   } else if (error == errc::no_such_group || (!error && result.no_subscribers)) {
     ++context_.counts.no_responders;
-    if (options_.no_responders) subscribers_.answer(reply, {.header_block = no_responders_block});
+    if (client_.options.no_responders)
+      client_.subscribers.answer(reply, {.header_block = no_responders_block});
   }
   const bool reached_group =
       !error && !result.no_subscribers && !result.without_group && !result.bypassed_root;
@@ -66,21 +66,21 @@ void ClientConnection::answer_request(Request& request, error_code error,
 }
 
 // They have had the message like any member, but can reply only to a request of Canopy's own.
-void ClientConnection::offer_to_native_responders(Request& request, bool is_stored) {
+void ClientRequests::offer_to_native_responders(Request& request, bool is_stored) {
   // The log's acknowledgement may be all that the client waits for.
-  const bool needs_inbox = !is_stored && subscribers_.matches(request.reply);
+  const bool needs_inbox = !is_stored && client_.subscribers.matches(request.reply);
   const auto offer = offered_.add(needs_inbox ? request.reply : std::string(),
                                   request.content->payload.size(), net::mono_now());
-  RequestOptions options{.token = options_.token};
+  RequestOptions options{.token = client_.options.token};
   options.within = OfferedRequests::lifetime_max;
-  session_.request(
+  client_.session.request(
       request.subject, std::move(options), std::move(*request.content),
-      [self = shared_from_this(), offer, subject = request.subject.name, reply = request.reply,
+      [self = client_.share(this), offer, subject = request.subject.name, reply = request.reply,
        sent = net::mono_now()](error_code error, const RequestResult& result) {
         // The signal must outlive this handler.
-        boost::asio::post(self->connection_->executor(), [self, offer] {
+        boost::asio::post(self->client_.connection->executor(), [self, offer] {
           self->offered_.remove(offer);
-          self->wake();
+          self->client_.owner.wake();
         });
         if (error == errc::no_member || error == errc::no_such_group)
           self->context_.native_responders.found_none(subject, sent);
@@ -92,22 +92,22 @@ void ClientConnection::offer_to_native_responders(Request& request, bool is_stor
       offer->cancel.slot());
 }
 
-void ClientConnection::cancel_abandoned_requests() {
+void ClientRequests::cancel_abandoned() {
   offered_.cancel_abandoned(net::mono_now(), [this](std::string_view inbox) {
-    return !connection_->is_closed() && subscribers_.matches(inbox);
+    return !client_.connection->is_closed() && client_.subscribers.matches(inbox);
   });
 }
 
 // The reply subject may belong to somebody else. Then the answer is a publish of this client.
-void ClientConnection::answer(const std::string& reply, Content content) {
+void ClientRequests::answer(const std::string& reply, Content content) {
   std::string block;
   Envelope envelope = unpack(content.headers, content.payload.view(), block);
-  if (!options_.headers) envelope.header_block = {};
-  if (subscribers_.answer(reply, envelope)) return;
-  session_.publish(
-      {reply, {}}, {.token = options_.token, .long_name = true}, {std::move(content)},
-      [self = shared_from_this()](std::size_t, error_code error, const PublishResult&) {
-        if (error && error != errc::denied) self->note_failure(error);
+  if (!client_.options.headers) envelope.header_block = {};
+  if (client_.subscribers.answer(reply, envelope)) return;
+  client_.session.publish(
+      {reply, {}}, {.token = client_.options.token, .long_name = true}, {std::move(content)},
+      [self = client_.share(this)](std::size_t, error_code error, const PublishResult&) {
+        if (error && error != errc::denied) self->client_.note_failure(error);
       });
 }
 

@@ -7,7 +7,7 @@
 namespace canopy::clients::web {
 namespace {
 
-TEST(Exposition, ExportsUnlistedCountersGaugesAndCumulativeBuckets) {
+TEST(Exposition, ExportsCountersGaugesAndCumulativeBuckets) {
   gateway::LatencyHistogram latency;
   for (const int seconds : {1, 2, 100}) latency.record(std::chrono::seconds(seconds));
   Exposition out;
