@@ -21,7 +21,7 @@ set(header_options
   "--flags=-I${PROJECT_BINARY_DIR}/proto ${boost_includes} ${boost_definitions}")
 
 canopy_check(lint lint --build ${PROJECT_BINARY_DIR})
-canopy_check(layers check-layers)
+canopy_check(layers check-layers --libraries ${PROJECT_BINARY_DIR}/src)
 canopy_check(format check-format)
 canopy_check(style check-style)
 canopy_check(public_headers check-headers --public ${header_options})

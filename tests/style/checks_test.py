@@ -54,7 +54,25 @@ class LayersTest(CheckTest):
                    '#include "base/id.hpp"\n#include "overlay/scribe/tree.hpp"\n')
         self.assert_caught("check-layers", "src/overlay/pastry/node.cpp:2:",
                            "overlay/scribe/tree.hpp",
-                           "overlay/pastry may include only base, io, overlay/wire")
+                           "overlay/pastry may include only base, overlay/wire")
+
+    def test_catches_headers_for_io_in_the_overlay(self):
+        headers = ("<thread>", "<fstream>", "<cstdio>", "<sys/socket.h>", "<boost/asio.hpp>",
+                   '"io/clock.hpp"', '"base/user_file.hpp"', '"unistd.h"')
+        self.plant("src/overlay/peer/peer.cpp", "".join(f"#include {name}\n" for name in headers))
+        self.assert_caught("check-layers", f"{len(headers)} violation(s)")
+
+    def test_catches_calls_for_io_in_the_overlays_libraries(self):
+        calls = {"wire": "socket", "pastry": "fopen", "scribe": "pthread_create", "base": "abort",
+                 "proto": "memcpy"}
+        for library, call in calls.items():
+            subprocess.run(["cc", "-fno-builtin", "-c", "-xc", "-", f"-olibcanopy_{library}.a"],
+                           input=f"void {call}(), memset(); void f() {{ {call}(); memset(); }}",
+                           cwd=self.root, text=True, check=True)
+        status, output = self.run_check("check-layers", "--libraries", self.root)
+        self.assertEqual(status, 1, output)
+        for text in ("calls socket", "calls fopen", "calls pthread_create", "3 violation(s)"):
+            self.assertIn(text, output)
 
     def test_keeps_the_overlay_and_the_storage_apart(self):
         self.plant("src/storage/queue/queue.cpp", '#include "overlay/wire/frame.hpp"\n')
