@@ -1,17 +1,16 @@
 """A ring of released and current daemons, and the conditions for running tests on one."""
 
 import itertools
-import os
 import subprocess
 import sys
 import unittest
 from contextlib import contextmanager
 
 from compat_support import CURRENT, GATEWAY, TIMEOUT_S, Client, start_peer, temporary_ring
+from harness.full_run import FULL
 from released_build import given_programs, released_programs
 
 SKIPPED = 77
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 
 
 def programs_or_skip(release):

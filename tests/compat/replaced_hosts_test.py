@@ -5,11 +5,12 @@ import sys
 import unittest
 
 from compat_support import RELEASES
-from support.peer_case import FULL, PeerCase, joins
+from harness.full_run import FULL
 from released_build import released_programs
+from support.cluster_case import ClusterCase, joins
 
 
-class ReplacedHosts(PeerCase):
+class ReplacedHosts(ClusterCase):
     def test_groups_and_deletions_reach_the_new_hosts(self):
         programs = released_programs(RELEASES[-1])
         if not programs:
@@ -17,7 +18,7 @@ class ReplacedHosts(PeerCase):
         ring = []
         for peer in self.peers("abc"):
             peer.programs = programs
-            peer.start(*peer.data, *joins(ring))
+            peer.launch(*peer.data_flag, *joins(ring))
             ring.append(peer)
             self.wait_for_ring(*ring)
         names = [f"g{number}" for number in range(60)]
@@ -27,11 +28,11 @@ class ReplacedHosts(PeerCase):
             ring[0].query("delete", name)
         for peer in self.peers("xyz"):
             ring.pop(0).stop(signal.SIGKILL)
-            peer.start(*peer.data, *joins(ring))
+            peer.launch(*peer.data_flag, *joins(ring))
             ring.append(peer)
             self.wait_for_ring(*ring)
         for name in names[::2]:
-            self.assertIn("deleted", ring[0].canopy("access", name).stderr)
+            self.assertIn("deleted", ring[0].try_cli("access", name).stderr)
         for name in names[1::2]:
             self.assertTrue(ring[0].query("access", name)["created"])
 

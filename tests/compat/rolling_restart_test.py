@@ -10,9 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 from compat_support import FIRST_RELEASE, FOURTH_RELEASE, RELEASES, SECOND_RELEASE, THIRD_RELEASE
 from harness.clients.sqs import ask_queues
 from harness.errors import Failure
+from harness.full_run import full_only
 from harness.paths import BIN
-from support.peer_case import FULL, PeerCase, joins
 from released_build import released_programs
+from support.cluster_case import ClusterCase, joins
 
 BATCH = 50
 
@@ -39,8 +40,8 @@ class Load:
     def publish(self):
         for number, peer in self.rounds():
             batch = range(number * BATCH, (number + 1) * BATCH)
-            if peer.canopy("publish", "orders", "--lines", "--reconnect", "0",
-                           input="".join(f"{line}\n" for line in batch)).returncode == 0:
+            if peer.try_cli("publish", "orders", "--lines", "--reconnect", "0",
+                            input="".join(f"{line}\n" for line in batch)).returncode == 0:
                 self.published += batch
 
     def send(self):
@@ -52,17 +53,17 @@ class Load:
                 pass  # the peer is restarting
 
 
-class RollingRestartTest(PeerCase):
+class RollingRestartTest(ClusterCase):
     def start_cluster(self, programs):
         peers = self.peers("abc")
         for index, peer in enumerate(peers):
             peer.programs = programs
             peer.gateway = f"{self.host}:{19324 + index}"
-            peer.common = [*peer.data, "--gateway", peer.gateway, "--allow-anonymous",
+            peer.common = [*peer.data_flag, "--gateway", peer.gateway, "--allow-anonymous",
                            "--queue", "jobs"]
-            peer.start(*peer.common, *joins(peers[:index]))
+            peer.launch(*peer.common, *joins(peers[:index]))
         self.wait_for_ring(*peers)
-        peers[0].canopy("create", "orders", "--mode", "ordered", check=True)
+        peers[0].try_cli("create", "orders", "--mode", "ordered", check=True)
         for peer in peers:
             self.subscribe(peer)
         return peers
@@ -74,26 +75,26 @@ class RollingRestartTest(PeerCase):
                 [BIN / "canopy", "--control", peer.control, "join", "orders", "--json",
                  "--reconnect", "forever"], stdout=output, stderr=subprocess.DEVNULL))
         self.addCleanup(process.kill)
-        self.wait_for(lambda: "joined" in peer.events.read_text(), "the subscription")
+        self.wait(lambda: "joined" in peer.events.read_text(), "the subscription")
 
     def wait_for_progress(self, load):
         published, queued = len(load.published) + 3 * BATCH, len(load.queued) + 30
-        self.wait_for(lambda: len(load.published) >= published and len(load.queued) >= queued,
-                      "progress of the load")
+        self.wait(lambda: len(load.published) >= published and len(load.queued) >= queued,
+                  "progress of the load")
         for peer in load.peers:
             size = peer.events.stat().st_size
-            self.wait_for(lambda: peer.events.stat().st_size > size + 1000, "deliveries")
+            self.wait(lambda: peer.events.stat().st_size > size + 1000, "deliveries")
 
     def roll(self, load, arguments_of):
         for peer in load.peers:
             peer.stop()
             peer.programs = BIN
-            peer.start(*peer.common, *joins(load.peers), *arguments_of(peer))
+            peer.launch(*peer.common, *joins(load.peers), *arguments_of(peer))
             self.wait_for_ring(*load.peers)
             self.wait_for_progress(load)
 
     def check_subscriber(self, peer, published):
-        self.wait_for(lambda: f'"{max(published)}"' in peer.events.read_text(), "the last message")
+        self.wait(lambda: f'"{max(published)}"' in peer.events.read_text(), "the last message")
         previous, reported, reports, missed = -1, False, 0, 0
         for event in map(json.loads, peer.events.read_text().splitlines()):
             if event["event"] in ("gap", "lost"):
@@ -142,32 +143,32 @@ class RollingRestartTest(PeerCase):
     def test_switch_to_tls(self):
         self.switch_to_tls(BIN)
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_upgrade_and_switch_to_tls(self):
         self.switch_to_tls(self.release(FIRST_RELEASE))
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_upgrade_from_the_second_release_and_switch_to_tls(self):
         self.switch_to_tls(self.release(SECOND_RELEASE))
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_upgrade_from_the_third_release_and_switch_to_tls(self):
         self.switch_to_tls(self.release(THIRD_RELEASE))
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_upgrade_from_the_fourth_release_and_switch_to_tls(self):
         self.switch_to_tls(self.release(FOURTH_RELEASE))
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_upgrade_from_the_latest_release_and_switch_to_tls(self):
         self.switch_to_tls(self.release(RELEASES[-1]))
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_doctor_finds_a_released_peer_without_disturbing_its_link(self):
         old, new = self.peers(["old", "new"])
         old.programs = self.release(FIRST_RELEASE)
-        old.start()
-        new.start(*joins([old]), *self.certify("new"), "--tls-mode", "optional")
+        old.launch()
+        new.launch(*joins([old]), *self.certify("new"), "--tls-mode", "optional")
         self.wait_for_ring(old, new)
         links = old.counter("link.established")
         self.assertIn("'old' runs an older release", new.problems()["version", "warning"])

@@ -9,6 +9,7 @@ from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON
 from harness.paths import BIN
 from harness.process import Process, free_port
 from python_case import STORAGE, TOKENS, WAIT, PythonCase, canopy
+from support.certificates import self_signed
 
 Code = canopy.Code
 QUICK = ("--scribe-heartbeat", "300ms")
@@ -23,9 +24,7 @@ signal.pause()
 class Clients(PythonCase):
     def https_flags(self, name):
         certificate, key = self.folder / f"{name}.pem", self.folder / f"{name}.key"
-        self.run_program("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
-                         f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
-                         "-out", certificate, "-keyout", key)
+        self_signed(certificate, key, name=name)
         return "--http-certificate", certificate, "--http-key", key
 
     def test_it_takes_no_option_of_a_peer(self):

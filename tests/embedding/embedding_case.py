@@ -1,13 +1,11 @@
 """What the tests of embedding share."""
 
 import os
-import pathlib
 import re
 import subprocess
-import tempfile
 import unittest
 
-from harness.paths import BIN, SOURCE
+from harness.paths import BIN, SOURCE, temporary_folder
 
 DEADLINE_S = 120
 LIBRARY = BIN.parent / "lib/libcanopy.so.1"
@@ -28,7 +26,7 @@ def examples(page, language):
 
 class EmbeddingCase(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.enterContext(temporary_folder())
 
     def run_program(self, *command, status=0, timeout=DEADLINE_S, **variables):
         result = subprocess.run(command, cwd=self.folder, env=ENVIRONMENT | variables, text=True,

@@ -17,6 +17,7 @@ from harness.full_run import FULL
 from harness.process import Process
 from harness.waiting import wait_until
 from ring_case import DEADLINE_S, RingCase, canopy, take
+from support.namespaces import main_in_namespaces
 
 PUBLIC = "10.77.1.1"  # the address of all daemons
 ADVICE = "cannot be dialled.*client mode"
@@ -205,10 +206,4 @@ class Bystanders(RingCase):
 
 
 if __name__ == "__main__":
-    if network.is_inside():
-        unittest.main()
-    try:
-        sys.exit(network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

@@ -9,7 +9,7 @@ import unittest
 from embedding_case import ENVIRONMENT, SYSTEM_PYTHON, EmbeddingCase
 from harness.cluster import network
 from harness.cluster.network import Network
-from harness.full_run import full_only
+from harness.full_run import FULL, full_only
 from harness.paths import BIN, SOURCE
 from harness.process import Process
 
@@ -104,7 +104,7 @@ def main():
         return unittest.main()
     if os.geteuid() != 0 or os.environ.get("CANOPY_SANITIZE"):
         sys.exit(77)
-    for release in ("bookworm", "trixie") if os.environ.get("CANOPY_TEST_FULL") == "1" else ():
+    for release in ("bookworm", "trixie") if FULL else ():
         network.run(SOURCE / "scripts/packaging/make-debian-root", release,
                     SOURCE / f"build/debian/{release}-python", "--include=python3-venv")
     sys.exit(network.enter(sys.argv))

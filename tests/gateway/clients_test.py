@@ -6,8 +6,9 @@ import urllib.error
 import urllib.request
 
 from support import sdk
-from support.gateway_server import DEADLINE_S, Server
+from support.gateway_server import Server
 from support.sdk import ACCOUNT, BODIES, KEY, SECRET, botocore, client_of, error_of
+from support.waiting import DEADLINE_S
 
 
 class Signed(sdk.Signed):

@@ -4,14 +4,15 @@ import contextlib
 import json
 import socket
 import ssl
-import subprocess
 import tempfile
 import time
 import unittest
 import urllib.request
 
 from harness.waiting import wait_until
-from support.gateway_server import DEADLINE_S, Server, queue_url, request
+from support.certificates import self_signed
+from support.gateway_server import Server, queue_url, request
+from support.waiting import DEADLINE_S
 
 
 def create(name):
@@ -365,10 +366,7 @@ class Tls(unittest.TestCase):
     def test_requests_over_tls(self):
         with tempfile.TemporaryDirectory() as folder:
             certificate, key = (f"{folder}/{name}" for name in ("certificate", "key"))
-            subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days",
-                            "2", "-subj", "/CN=localhost", "-addext",
-                            "subjectAltName=DNS:localhost,IP:127.0.0.1", "-keyout", key, "-out",
-                            certificate], check=True, capture_output=True, timeout=DEADLINE_S)
+            self_signed(certificate, key, "rsa:2048", "localhost", "DNS:localhost,IP:127.0.0.1")
             context = ssl.create_default_context(cafile=certificate)
             with Server("--anonymous", "--certificate", certificate, "--key", key) as server:
                 with server.connect() as connection:

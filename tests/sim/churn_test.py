@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 """canopy-sim churn: what it measures, that it repeats, and what it prints."""
 import json
-import os
 import pathlib
 import subprocess
 import tempfile
 import unittest
 import xml.etree.ElementTree
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.paths import BIN
+
 KEYS = ["lookups", "lost", "lost_share", "incorrect", "incorrect_share", "delay_stretch",
         "prompt_delay_stretch", "waited", "control_per_node_per_second", "control_by_kind",
         "repair_seconds_p99", "live_nodes_mean", "trace_hash"]

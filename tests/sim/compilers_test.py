@@ -6,12 +6,13 @@ nothing to compare with.
 
 import json
 import os
-import pathlib
 import subprocess
 import sys
 import unittest
 
-SIM = pathlib.Path(os.environ["CANOPY_BIN_DIR"]) / "canopy-sim"
+from harness.paths import BIN
+
+SIM = BIN / "canopy-sim"
 OTHER_SIM = os.environ.get("CANOPY_OTHER_SIM")
 SKIPPED = 77
 

@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
 """canopy-sim disaster: rings come right again, in time and without storms."""
 import json
-import os
-import pathlib
 import subprocess
 import unittest
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
+from harness.full_run import FULL
+from harness.paths import BIN
+
 # The wan profile samples the ring a tenth as often, so it runs several times faster.
 PROFILE = ("--profile", "lan" if FULL else "wan")
 

@@ -2,13 +2,13 @@
 """canopy-sim fuzz: random faults leave a sound ring, and planted bugs are found."""
 import json
 import os
-import pathlib
 import subprocess
 import unittest
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.full_run import FULL
+from harness.paths import BIN
+
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 SEEDS = "1..200" if FULL and not SANITIZED else "1..4"
 PLANTED_SEEDS = "1..500"
 SLOW_TO_FIND = ("lost-forgotten", "gap-not-told", "word-not-repeated", "last-not-fetched",

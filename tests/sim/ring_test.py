@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.paths import BIN
+
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
 NODES = 150 if SANITIZED else 600
 KEYS = ["nodes", "incorrect_deliveries", "lost_lookups", "leaf_sets_exact", "hops_share",

@@ -8,9 +8,8 @@ import tempfile
 import unittest
 
 import scenario_oracle
+from harness.paths import BIN, SOURCE
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
-SOURCE = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"])
 GIVEN = sorted((SOURCE / "tests/data/scenarios").glob("*.json"))
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
 RANDOM_SEEDS = range(20 if SANITIZED else 60)

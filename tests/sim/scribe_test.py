@@ -8,7 +8,8 @@ import tempfile
 import unittest
 import xml.etree.ElementTree
 
-BIN = pathlib.Path(os.environ["CANOPY_BIN_DIR"])
+from harness.paths import BIN
+
 SVG = "{http://www.w3.org/2000/svg}"
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
 KEYS = ["memberships", "tree_nodes", "joins", "tables_per_node_mean", "tables_per_node_max",

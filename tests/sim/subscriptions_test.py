@@ -5,9 +5,10 @@ import json
 import os
 import subprocess
 import unittest
-from pathlib import Path
 
-SIM = Path(os.environ["CANOPY_BIN_DIR"]) / "canopy-sim"
+from harness.paths import BIN
+
+SIM = BIN / "canopy-sim"
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1" and not os.environ.get("CANOPY_SANITIZE")
 SIZES = (100, 400) if FULL else (30, 120)
 

@@ -3,8 +3,9 @@
 import os
 import pathlib
 import subprocess
-import tempfile
 import unittest
+
+from harness.paths import temporary_folder
 
 SOURCE_DIR = pathlib.Path(os.environ.get("CANOPY_SOURCE_DIR",
                                          pathlib.Path(__file__).resolve().parents[2]))
@@ -16,9 +17,7 @@ class CheckTest(unittest.TestCase):
     """A small tree in which a test plants files, and a check to run over it."""
 
     def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.root = pathlib.Path(folder.name)
+        self.root = self.enterContext(temporary_folder())
         self.plant("tests/overlay/pastry/node_test.cpp", "int tested;\n")
 
     def plant(self, path, text):

@@ -1,11 +1,9 @@
 """`scripts/test PATH` finds a path's tests and targets, and no test file goes unregistered."""
-import pathlib
 import subprocess
-import tempfile
 import unittest
 
 from harness.checks import selection
-from harness.paths import SOURCE
+from harness.paths import SOURCE, temporary_folder
 
 PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(sample NONE)
@@ -22,7 +20,7 @@ canopy_finish_test_files(${{PROJECT_SOURCE_DIR}}/tests)
 
 class Selection(unittest.TestCase):
     def setUp(self):
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.root = self.enterContext(temporary_folder()).resolve()
         self.build = self.root / "build"
         self.write("CMakeLists.txt", PROJECT)
         self.write("tests/tree/leaf_test.cpp", "TEST(Leaf, Falls) {}\nTEST_P(\n  Sizes, Fit) {}\n")

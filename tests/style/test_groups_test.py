@@ -5,7 +5,9 @@ import subprocess
 import tempfile
 import unittest
 
-LIBRARY = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "scripts/lib/test_groups.sh"
+from harness.paths import SOURCE
+
+LIBRARY = SOURCE / "scripts/lib/test_groups.sh"
 SCRIPT = """set -euo pipefail
 source "$0"
 run_test_groups build -R "$1"

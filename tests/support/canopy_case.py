@@ -4,7 +4,8 @@ import json
 import select
 import subprocess
 
-from support.daemon_case import DEADLINE_S, RingCase
+from support.daemon_case import RingCase
+from support.waiting import DEADLINE_S
 
 PEERS = 4
 

@@ -1,14 +1,16 @@
-"""Test cases with several gateways in one ring, with or without PostgreSQL."""
+"""Test cases in which each test starts its own cluster, with or without PostgreSQL."""
 
 import itertools
 import json
-import subprocess
+import random
 import unittest
 
 from harness.clients.sqs import ACCOUNT
 from harness.cluster.postgres import Cluster
-from harness.paths import temporary_folder
-from support.gateway_daemon import DEADLINE_S, Daemon, Failed, eventually, url_of
+from harness.paths import BIN, temporary_folder
+from support.daemon import Daemon, run
+from support.gateway_daemon import Gateway
+from support.waiting import eventually
 
 
 def arn_of(queue):
@@ -19,69 +21,65 @@ def redrive_to(queue):
     return json.dumps({"deadLetterTargetArn": arn_of(queue), "maxReceiveCount": 1})
 
 
-class Gateway(Daemon):
-    def cli(self, *words, status=0):
-        result = subprocess.run(self.client(*words), capture_output=True, text=True,
-                                timeout=DEADLINE_S, check=False)
-        assert result.returncode == status, f"{words}: {result}"
-        return result.stderr if status else result.stdout
-
-    def query(self, *words):
-        return json.loads(self.cli("--json", *words))
-
-    def call(self, action, queue=None, **members):
-        with self.connect() as connection:
-            return connection.call(action, **({"QueueUrl": url_of(queue)} if queue else {}),
-                                   **members)
-
-    def error_of(self, action, queue=None, **members):
-        try:
-            self.call(action, queue, **members)
-        except Failed as failure:
-            return failure.code
-        return None
-
-    def create(self, queue, **attributes):
-        if queue.endswith(".fifo"):
-            attributes |= {"FifoQueue": "true", "ContentBasedDeduplication": "true"}
-        self.call("CreateQueue", QueueName=queue, Attributes=attributes)
-
-    def send(self, queue, body, **members):
-        if queue.endswith(".fifo"):
-            members.setdefault("MessageGroupId", "g")
-        return self.call("SendMessage", queue, MessageBody=body, **members)
-
-    def receive(self, queue, **members):
-        return self.call("ReceiveMessage", queue, **members).get("Messages", [])
-
-    def take_all(self, queue):
-        with self.connect() as connection:
-            return connection.take_all(queue)
-
-    def depth(self, queue):
-        name = "ApproximateNumberOfMessages"
-        found = self.call("GetQueueAttributes", queue, AttributeNames=[name])
-        return int(found["Attributes"][name])
-
-    def names(self):
-        return [url.split("/")[-1] for url in self.call("ListQueues").get("QueueUrls", [])]
-
-    def where(self, queue):
-        return self.query("queue", "where", queue)
-
-    def is_ready(self):
-        with self.connect() as connection:
-            return connection.get("/health")[0] == 200
+def joins(peers):
+    return [word for peer in peers for word in ("--join", peer.address)]
 
 
-class RingCase(unittest.TestCase):
+def tls_arguments(folder, name):
+    return ["--tls-ca", folder / "ca.pem", "--tls-certificate", folder / f"{name}.pem",
+            "--tls-key", folder / f"{name}.key"]
+
+
+class ClusterCase(unittest.TestCase):
     arguments = ["--queue-scope", "ring"]
 
     def setUp(self):
         self.folder = self.enterContext(temporary_folder())
         self.gateways = {}
+        self.pki = self.folder / "pki"
+        # A loopback address of its own keeps this test's ports free of other tests' daemons.
+        self.host = "127." + ".".join(str(random.randint(2, 254)) for _ in range(3))
+        self.all_peers = []
+
+    def peers(self, names):
+        """Daemons that have yet to be launched, and keep their addresses when they restart."""
+        for name in names:
+            peer = Daemon(name, self.folder, listen=f"{self.host}:{17400 + len(self.all_peers)}")
+            peer.address = peer.listen
+            peer.log.write_text("")
+            self.addCleanup(peer.kill)
+            self.all_peers.append(peer)
+        return self.all_peers[-len(names):]
+
+    def wait(self, condition, what="a condition"):
+        if not eventually(condition):
+            daemons = [*self.all_peers[-9:], *self.gateways.values()]
+            logs = "\n".join(daemon.errors()[-3000:] for daemon in daemons)
+            self.fail(f"timed out waiting for {what}\n{logs}")
+
+    def wait_for_log(self, peer, text):
+        self.wait(lambda: text in peer.output(), f"'{text}' in the log of {peer.name}")
+
+    def wait_for_ring(self, *peers):
+        for peer in peers:
+            self.wait_for_log(peer, "active in the ring")
+        self.wait(lambda: all(peer.sees(peers) for peer in peers), "one ring")
+
+    def ca(self, *arguments, status=0):
+        result = run(BIN / "canopy", "ca", *arguments)
+        self.assertEqual(result.returncode, status, result.stderr)
+        return result.stdout + result.stderr
+
+    def certify(self, name, folder=None):
+        """Issues a certificate, and returns the daemon's arguments for it."""
+        folder = folder or self.pki
+        if not folder.exists():
+            self.ca("init", folder)
+        self.ca("issue", folder, name)
+        return [*tls_arguments(folder, name), "--tls-crl", folder / "crl.pem"]
 
     def start(self, name, *more, data=False, arguments=None):
+        """Adds a gateway to the ring of the other gateways."""
         seeds = [other.peer_address() for other in self.gateways.values() if other.is_running()]
         gateway = Gateway(self.folder, *(self.arguments if arguments is None else arguments), *more,
                           *(["--join", seeds[0]] if seeds else []), name=name, data=data)
@@ -90,13 +88,8 @@ class RingCase(unittest.TestCase):
         self.wait(lambda: gateway.is_ready() and gateway.query("status")["state"] == "active")
         return gateway
 
-    def wait(self, condition):
-        if not eventually(condition):
-            self.fail("timed out\n" + "\n".join(one.errors()[-3000:]
-                                                for one in self.gateways.values()))
 
-
-class PostgresCase(RingCase):
+class PostgresCase(ClusterCase):
     """Each test has a database of its own on a shared server."""
     standbys = 0
     numbers = itertools.count()

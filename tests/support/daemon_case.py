@@ -9,13 +9,7 @@ import unittest
 
 from harness.cluster.ring import UP_TIMEOUT_S, Ring
 from harness.paths import BIN
-from harness.waiting import wait_until
-
-DEADLINE_S = 60
-
-
-def eventually(condition, what):
-    wait_until(condition, what, DEADLINE_S, 0.02)
+from support.waiting import DEADLINE_S
 
 
 def start(folder, *arguments):

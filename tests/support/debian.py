@@ -10,6 +10,7 @@ import shutil
 import subprocess
 import sys
 
+from harness.full_run import FULL
 from harness.paths import BIN, SOURCE
 
 DEBIAN_13 = "trixie"
@@ -32,7 +33,7 @@ def skip(reason):
 
 
 def require_full_run():
-    if os.environ.get("CANOPY_TEST_FULL") != "1":
+    if not FULL:
         skip("needs a full run")
     if "CANOPY_PRIVATE_FMT:BOOL=ON" not in (BIN.parent / "CMakeCache.txt").read_text():
         skip("needs the preset package: run scripts/test --full packaging")

@@ -5,7 +5,7 @@ import os
 import subprocess
 
 from support.canopy_case import CanopyCase
-from support.daemon_case import eventually
+from support.waiting import until
 
 FULL = os.environ.get("CANOPY_TEST_FULL") == "1" and not os.environ.get("CANOPY_SANITIZE")
 TRANSFER_S = 300
@@ -45,7 +45,7 @@ class FlowCase(CanopyCase):
                 daemon.client("join", group or self.group, *map(str, options)),
                 stdout=subprocess.PIPE if pipe else stdout, stderr=stderr, bufsize=0)
         process.out, process.err = out, err
-        eventually(lambda: "joined" in (out if "--json" in options else err).read_text(), "a join")
+        until(lambda: "joined" in (out if "--json" in options else err).read_text(), "a join")
         return process
 
     def publish(self, daemon, path, *options, group=None):

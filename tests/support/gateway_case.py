@@ -1,16 +1,17 @@
 """A base class for tests that configure their own gateway and control how requests are signed."""
 
 import json
-import pathlib
 import subprocess
-import tempfile
 import unittest
 import urllib.parse
 
 from harness.clients.sqs import ACCOUNT
+from harness.paths import temporary_folder
 from support import sdk
-from support.gateway_daemon import DEADLINE_S, Daemon
+from support.certificates import self_signed
+from support.gateway_daemon import Gateway
 from support.protocols import exchange
+from support.waiting import DEADLINE_S
 
 OTHER_ACCOUNT = "444455556666"
 SECRET = "test-secret"
@@ -39,7 +40,7 @@ class GatewayCase(unittest.TestCase):
     session = sdk.boto3.Session()
 
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.enterContext(temporary_folder())
         self.keys = self.folder / "keys"
         self.keys.write_text("".join(
             f"[{key}]\naws_access_key_id = {key}\naws_secret_access_key = {SECRET}\n{more}"
@@ -52,14 +53,14 @@ class GatewayCase(unittest.TestCase):
         if self.daemon:
             self.daemon.kill()
         self.daemon = self.enterContext(
-            Daemon(self.folder, "--queue", "q", *arguments, data=data, **more))
+            Gateway(self.folder, "--queue", "q", *arguments, data=data, **more))
 
     def start_signed(self, *arguments, **more):
         self.start("--credentials", self.keys, *arguments, **more)
 
     def assert_refused_at_start(self, text, *arguments, data=False, **more):
         for name, mode in (("check", ["--check-config"]), ("start", [])):
-            daemon = Daemon(self.folder, *arguments, *mode, data=data, name=name, **more)
+            daemon = Gateway(self.folder, *arguments, *mode, data=data, name=name, **more)
             self.addCleanup(daemon.close)
             daemon.error_log.unlink(missing_ok=True)
             self.assertIn(daemon.run(), (1, 2), daemon.errors())
@@ -97,17 +98,12 @@ class GatewayCase(unittest.TestCase):
                                            Attributes={"Policy": policy(*statements)})
 
     def canopy(self, *arguments):
-        result = subprocess.run(self.daemon.client(*arguments), capture_output=True, text=True,
-                                timeout=DEADLINE_S, check=False)
-        self.assertEqual(result.returncode, 0, result.stderr)
-        return result.stdout
+        return self.daemon.cli(*arguments)
 
     def openssl(self, *arguments):
         subprocess.run(["openssl", *arguments], check=True, capture_output=True, timeout=DEADLINE_S)
 
     def make_certificate(self, name="first"):
         """Writes a new certificate and key, and returns the daemon's options for them."""
-        self.openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-                     "-nodes", "-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1",
-                     "-keyout", self.tls_key, "-out", self.certificate)
+        self_signed(self.certificate, self.tls_key, "ec", name)
         return "--gateway-certificate", self.certificate, "--gateway-key", self.tls_key

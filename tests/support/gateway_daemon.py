@@ -4,15 +4,12 @@ import http.client
 import json
 import os
 import pathlib
-import signal
 import subprocess
 
 from harness.clients.sqs import ACCOUNT
-from harness.cluster import daemon
 from harness.paths import BIN
-from harness.waiting import poll_gently
-
-DEADLINE_S = 60
+from support.daemon import Daemon
+from support.waiting import DEADLINE_S, eventually
 
 
 class Failed(Exception):
@@ -22,10 +19,6 @@ class Failed(Exception):
         super().__init__(f"{status} {code}: {message}")
         self.status = status
         self.code = code
-
-
-def eventually(condition, seconds=DEADLINE_S):
-    return bool(poll_gently(condition, seconds, 0.01))
 
 
 class Connection:
@@ -81,15 +74,16 @@ def url_of(queue):
     return f"http://localhost/{ACCOUNT}/{queue}"
 
 
-class Daemon(daemon.Daemon):
+class Gateway(Daemon):
     """canopyd with its files in `folder`; its data, too, unless `data` is another directory or
     False: then it has none."""
 
     def __init__(self, folder, *arguments, data=True, prefix=(), name="a", environment=None):
         folder = pathlib.Path(folder)
-        self.data = folder / f"{name}.data" if data is True else data
         self.environment = {} if environment is None else environment
-        super().__init__(name, folder, BIN, before=prefix, error_log=folder / f"{name}.err")
+        super().__init__(name, folder, before=prefix, error_log=folder / f"{name}.err")
+        if data is not True:
+            self.data = data
         if data:
             self.command += ["--data", str(self.data)]
         self.command += [str(argument) for argument in arguments]
@@ -97,7 +91,7 @@ class Daemon(daemon.Daemon):
             self.command += ["--gateway", "127.0.0.1:0"]
         if "--credentials" not in arguments:
             self.command += ["--allow-anonymous"]
-        self.log = self.out_path = folder / f"{name}.out"
+        self.log = folder / f"{name}.out"
         self.url = None
         self.port = None
 
@@ -125,33 +119,67 @@ class Daemon(daemon.Daemon):
         self.launch()
         return self.wait()
 
-    def wait(self, seconds=DEADLINE_S):
-        return self.process.wait(seconds)
-
     def close(self):
         self.kill()
-
-    def stop(self):
-        self.signal(signal.SIGTERM)
-        return self.wait()
 
     def restart(self):
         self.kill()
         self.start()
 
-    def errors(self):
-        return self.error_log.read_text(encoding="utf-8", errors="replace")
-
-    def says(self, text, seconds=DEADLINE_S):
-        return eventually(lambda: text in self.errors(), seconds)
-
     def connect(self):
         return Connection(self.port)
+
+    def query(self, *words):
+        return json.loads(self.cli("--json", *words))
+
+    def call(self, action, queue=None, **members):
+        with self.connect() as connection:
+            return connection.call(action, **({"QueueUrl": url_of(queue)} if queue else {}),
+                                   **members)
+
+    def error_of(self, action, queue=None, **members):
+        try:
+            self.call(action, queue, **members)
+        except Failed as failure:
+            return failure.code
+        return None
+
+    def create(self, queue, **attributes):
+        if queue.endswith(".fifo"):
+            attributes |= {"FifoQueue": "true", "ContentBasedDeduplication": "true"}
+        self.call("CreateQueue", QueueName=queue, Attributes=attributes)
+
+    def send(self, queue, body, **members):
+        if queue.endswith(".fifo"):
+            members.setdefault("MessageGroupId", "g")
+        return self.call("SendMessage", queue, MessageBody=body, **members)
+
+    def receive(self, queue, **members):
+        return self.call("ReceiveMessage", queue, **members).get("Messages", [])
+
+    def take_all(self, queue):
+        with self.connect() as connection:
+            return connection.take_all(queue)
+
+    def depth(self, queue):
+        name = "ApproximateNumberOfMessages"
+        found = self.call("GetQueueAttributes", queue, AttributeNames=[name])
+        return int(found["Attributes"][name])
+
+    def names(self):
+        return [url.split("/")[-1] for url in self.call("ListQueues").get("QueueUrls", [])]
+
+    def where(self, queue):
+        return self.query("queue", "where", queue)
+
+    def is_ready(self):
+        with self.connect() as connection:
+            return connection.get("/health")[0] == 200
 
 
 if os.environ.get("CANOPY_TEST_POSTGRES"):
     from support.postgres_owner import with_separate_owner
-    Daemon = with_separate_owner(Daemon)
+    Gateway = with_separate_owner(Gateway)
 
 
 def check_store(directory, *more):

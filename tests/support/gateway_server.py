@@ -7,8 +7,7 @@ import subprocess
 
 from harness.paths import BIN
 from harness.process import memory_mib
-
-DEADLINE_S = 60
+from support.waiting import DEADLINE_S
 
 
 class Server:

@@ -21,7 +21,7 @@ def without(command, *options):
 
 def database_of(daemon):
     """A database takes the place of the data directory. Without one, each start gets a new one."""
-    record = daemon.out_path.with_suffix(".database")
+    record = daemon.log.with_suffix(".database")
     if daemon.data and record.exists():
         return record.read_text()
     name = f"test_{uuid.uuid4().hex}"

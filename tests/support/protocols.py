@@ -11,7 +11,7 @@ import urllib.parse
 import xml.etree.ElementTree as ElementTree
 
 from harness.clients.sqs import ACCOUNT
-from support.gateway_daemon import DEADLINE_S
+from support.waiting import DEADLINE_S
 
 NAMESPACE = "http://queue.amazonaws.com/doc/2012-11-05/"
 TARGET = "AmazonSQS."

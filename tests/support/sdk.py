@@ -9,13 +9,12 @@ import os
 import pathlib
 import shutil
 import sys
-import tempfile
 import types
 import unittest
 from unittest import mock
 
-from support.gateway_server import DEADLINE_S
-
+from harness.paths import temporary_folder
+from support.waiting import DEADLINE_S
 
 try:
     import boto3
@@ -104,9 +103,7 @@ class Signed(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        folder = tempfile.TemporaryDirectory(prefix="canopy-clients-")
-        cls.addClassCleanup(folder.cleanup)
-        cls.folder = pathlib.Path(folder.name)
+        cls.folder = cls.enterClassContext(temporary_folder())
         keys = cls.folder / "keys"
         keys.write_text("".join(
             f"[{name}]\naws_access_key_id = {key}\naws_secret_access_key = {SECRET}\n"

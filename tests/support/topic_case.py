@@ -7,7 +7,7 @@ from harness.clients.sns import SnsClient, queue_arn
 from harness.clients.sqs import ACCOUNT
 from support import sdk
 from support.gateway_case import SECRET, GatewayCase
-from support.gateway_daemon import eventually
+from support.waiting import eventually
 
 TOPICS = f"arn:aws:sns:us-east-1:{ACCOUNT}:"
 TOPIC = TOPICS + "t"

@@ -4,22 +4,18 @@ import http.client
 import importlib.util
 import json
 import os
-import pathlib
 import re
-import subprocess
 import sys
-import tempfile
 import time
 import unittest
 import urllib.parse
 
 from harness.clients.sqs import ask_queues
-from harness.cluster.daemon import Daemon
-from harness.paths import BIN
-from harness.waiting import poll_gently
+from harness.paths import temporary_folder
+from support.certificates import self_signed
+from support.daemon import Daemon
+from support.waiting import DEADLINE_S, until
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
-DEADLINE_S = 60
 TOKENS = {right: f"{right}-0123456789abcdef"
           for right in ("subscribe", "read", "publish", "admin")}
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
@@ -35,12 +31,6 @@ def require(name):
         print(f"skipped: {name} is not installed")
         sys.exit(77)
     return importlib.import_module(name)
-
-
-def until(condition, describe=lambda: ""):
-    if result := poll_gently(condition, DEADLINE_S, 0.05):
-        return result
-    raise AssertionError(f"timed out: {describe()}")
 
 
 def group_path(group, route):
@@ -118,9 +108,6 @@ class Peer(Daemon):
         samples = re.findall(r"^([^#].*) (\S+)$", self.ok("/metrics", token=None), re.MULTILINE)
         return {name: float(value) for name, value in samples}
 
-    def canopy(self, *arguments):
-        return subprocess.check_output(self.client(*arguments), text=True, timeout=DEADLINE_S)
-
     def sqs(self, action, **parameters):
         until(lambda: "queues at" in self.output())
         return ask_queues(self.queues_url(), action, **parameters)
@@ -141,7 +128,7 @@ class Peer(Daemon):
 class WebCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.folder = cls.enterClassContext(temporary_folder())
         cls.token_file = cls.folder / "tokens"
         cls.token_file.write_text("".join(f"{token} {right}\n" for right, token in TOKENS.items()))
 
@@ -149,8 +136,7 @@ class WebCase(unittest.TestCase):
     def start(cls, name, *arguments, web="127.0.0.1:0", tokens=True, ready=True, **options):
         access = ["--http-token-file", cls.token_file] if tokens else []
         peer = cls.enterClassContext(Peer(
-            name, cls.folder, BIN,
-            ["--data", cls.folder / name, "--http", web, *access, *arguments],
+            name, cls.folder, ["--data", cls.folder / name, "--http", web, *access, *arguments],
             start_new_session=True, **options))
         peer.wait_until_listening()
         if ready:
@@ -171,11 +157,7 @@ class WebCase(unittest.TestCase):
         return token, f"token:{path}"
 
     def certificate(self, days):
-        paths = self.folder / "cert.pem", self.folder / "key.pem"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-days",
-                        str(days), "-subj", "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1",
-                        "-out", paths[0], "-keyout", paths[1]], check=True, capture_output=True)
-        return paths
+        return self_signed(self.folder / "cert.pem", self.folder / "key.pem", days=days)
 
     def assert_refused(self, outcome, status, text):
         self.assertEqual(outcome[0], status, outcome)

@@ -1,21 +1,15 @@
 """Bootstrapping between hosts in network namespaces that have no default route."""
 
-import sys
-import unittest
-
-from harness.cluster import network as chaos_network
-from harness.errors import NotAllowed
 from harness.process import Process
-from support.peer_case import PeerCase, joins, run
+from support.cluster_case import ClusterCase, joins
+from support.daemon import run
+from support.namespaces import main_in_namespaces, make_network
 
 
-class NetworkTest(PeerCase):
+class NetworkTest(ClusterCase):
     @classmethod
     def setUpClass(cls):
-        try:
-            cls.network = chaos_network.Network(4, 0, 0)
-        except NotAllowed as error:
-            raise unittest.SkipTest(str(error)) from error
+        cls.network = make_network(4)
 
     def hosts(self, names):
         for host, peer in enumerate(self.peers(names)):
@@ -38,7 +32,7 @@ class NetworkTest(PeerCase):
         for peer, seeds in ((a, [a, b]), (b, [a, b]), (c, [c]), (d, [])):
             self.override_hosts_file(peer)
             self.resolve_to(peer, seeds)
-            peer.start("--join", "seeds.test:7400", *peer.data)
+            peer.launch("--join", "seeds.test:7400", *peer.data_flag)
         self.wait_for_ring(a, b)
         self.wait_for_ring(c)
         self.wait_for_log(d, "the name cannot be resolved")
@@ -50,8 +44,8 @@ class NetworkTest(PeerCase):
     def test_a_wildcard_is_advertised_as_a_real_interface(self):
         for peer, wildcard in zip(self.hosts("ab"), ("0.0.0.0:7400", "[::]:7400")):
             peer.listen = wildcard
-            self.wait_for(lambda: "state UP" in run(*peer.before, "ip", "link").stdout, "the link")
-            peer.start()
+            self.wait(lambda: "state UP" in run(*peer.before, "ip", "link").stdout, "the link")
+            peer.launch()
             self.wait_for_log(peer, f"bound to {wildcard}, advertised as {peer.address}\n")
             self.wait_for_log(peer, "TLS is off")
 
@@ -64,16 +58,16 @@ class NetworkTest(PeerCase):
         self.override_hosts_file(b)
         b.hosts_file.write_text(f"127.0.1.1 b\n192.168.9.2 b.test\n{self.network.address(0)} a\n")
         b.listen = "0.0.0.0:7400"
-        a.start()
-        b.start("--join", "b:7400", "--join", "b.test:7400", "--join", "a:7400")
+        a.launch()
+        b.launch("--join", "b:7400", "--join", "b.test:7400", "--join", "a:7400")
         self.wait_for_log(b, f"advertised as {b.address}\n")
         self.wait_for_ring(a, b)
 
     def test_a_peer_on_loopback_warns_when_it_joins_another_host(self):
         a, b = self.hosts("ab")
         b.listen = "127.0.0.1:7400"
-        a.start()
-        b.start(*joins([a]))
+        a.launch()
+        b.launch(*joins([a]))
         self.wait_for_log(b, "advertises the loopback address 127.0.0.1:7400")
         self.wait_for_ring(a, b)
         self.assertIn("peer 'a' cannot connect", b.problems()["inbound", "error"])
@@ -87,27 +81,27 @@ class NetworkTest(PeerCase):
         hidden, b, c, publisher = self.hosts("abcd")  # a and d are not neighbours
         self.add_firewall(hidden)
         for peer in (b, c, hidden):
-            peer.start("--leaf-set", "2", *joins([b] * (peer is not b)))
+            peer.launch("--leaf-set", "2", *joins([b] * (peer is not b)))
             self.wait_for_log(peer, "active in the ring")
         reader = self.enterContext(Process(self.folder / "reader", hidden.client(
             "join", "--json", "--pattern", "n.*", "--no-positions")))
         reader.wait_for_log("joined")
-        publisher.start("--leaf-set", "2", *joins([b]))
+        publisher.launch("--leaf-set", "2", *joins([b]))
         self.wait_for_log(publisher, "active in the ring")
-        self.assertEqual(publisher.canopy("publish", "n.1", "hello").returncode, 0)
-        self.wait_for(lambda: "hello" in reader.output() or "lost" in reader.output(), "an event")
+        self.assertEqual(publisher.try_cli("publish", "n.1", "hello").returncode, 0)
+        self.wait(lambda: "hello" in reader.output() or "lost" in reader.output(), "an event")
         self.assertNotIn("lost", reader.output())
 
     def test_a_peer_behind_a_firewall_joins_over_its_own_connections(self):
         *ring, hidden = self.hosts("abcd")
-        ring[0].start()
+        ring[0].launch()
         for peer in ring[1:]:
-            peer.start(*joins(ring[:1]))
+            peer.launch(*joins(ring[:1]))
         self.wait_for_ring(*ring)
         self.add_firewall(hidden)
         logs = ""
         for seed in ring:  # only one of them is the closest to it
-            hidden.start(*joins([seed]))
+            hidden.launch(*joins([seed]))
             self.wait_for_ring(*ring, hidden)
             logs += hidden.output()
             hidden.stop()
@@ -117,20 +111,14 @@ class NetworkTest(PeerCase):
 
     def test_a_partition_and_its_end_are_logged(self):
         a, b = self.hosts("ab")
-        a.start()
-        b.start(*joins([a]))
+        a.launch()
+        b.launch(*joins([a]))
         self.wait_for_ring(a, b)
         self.network.plug(1, False)
         self.wait_for_log(a, f"neighbour 'b' ({b.address}) does not answer and is declared dead")
         self.network.plug(1, True)
-        self.wait_for(lambda: a.output().count(f"'b' ({b.address}) joined") >= 2, "the return of b")
+        self.wait(lambda: a.output().count(f"'b' ({b.address}) joined") >= 2, "the return of b")
 
 
 if __name__ == "__main__":
-    if chaos_network.is_inside():
-        unittest.main()
-    try:
-        sys.exit(chaos_network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

@@ -8,15 +8,16 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.full_run import full_only
 from harness.process import suspend
-from support.peer_case import FULL, PeerCase, joins
+from support.cluster_case import ClusterCase, joins
 
 
-class BootstrapTest(PeerCase):
+class BootstrapTest(ClusterCase):
     def test_every_form_of_seed_list_gives_one_founder(self):
         forms = {
             "all": lambda peers, index: joins(peers),
-            "found": lambda peers, index: [*joins(peers), "--found", *peers[index].data],
+            "found": lambda peers, index: [*joins(peers), "--found", *peers[index].data_flag],
             "others": lambda peers, index: joins(peers[:index] + peers[index + 1:]),
             "first": lambda peers, index: joins(peers[:1]),
             "cycle": lambda peers, index: joins([peers[index - 1]]),
@@ -24,25 +25,25 @@ class BootstrapTest(PeerCase):
         clusters = {form: self.peers([f"{form}-{n}" for n in range(3)]) for form in forms}
         for form, peers in clusters.items():
             for index, peer in enumerate(peers):
-                peer.start(*forms[form](peers, index))
+                peer.launch(*forms[form](peers, index))
         for form, peers in clusters.items():
             self.wait_for_ring(*peers)
             self.assertEqual(sum(peer.status()["founded"] for peer in peers), 1, form)
 
     def test_a_majority_of_the_seeds_is_enough_and_later_seeds_join(self):
         a, b, c = peers = self.peers("abc")
-        a.start(*joins(peers))
-        b.start(*joins(peers))
+        a.launch(*joins(peers))
+        b.launch(*joins(peers))
         self.wait_for_ring(a, b)
-        c.start(*joins(peers))  # it has the lowest id
+        c.launch(*joins(peers))  # it has the lowest id
         self.wait_for_ring(*peers)
         self.assertEqual([peer.status()["founded"] for peer in peers], [True, False, False])
 
     def start_chain(self, *founder_arguments):
         founder, *others = self.all_peers
-        founder.start(*founder_arguments)
+        founder.launch(*founder_arguments)
         for peer in others:
-            peer.start(*joins([founder]))
+            peer.launch(*joins([founder]))
         self.wait_for_ring(*self.all_peers)
         return founder.status()["cluster_uuid"]
 
@@ -61,22 +62,22 @@ class BootstrapTest(PeerCase):
 
     def test_a_provisional_founder_joins_the_cluster_that_calls_it(self):
         a, b, c = self.peers("abc")
-        uuid = self.start_chain(*a.data)
+        uuid = self.start_chain(*a.data_flag)
         a.stop()
-        a.start()
+        a.launch()
         self.wait_for_ring(a, b, c)
         self.assertEqual((a.status()["cluster_uuid"], a.status()["founded"]), (uuid, False))
 
     def test_a_peer_changes_its_cluster_only_when_told_and_keeps_its_queues(self):
         a, b = self.peers("ab")
-        stored = [*a.data, "--gateway", "127.0.0.1:0", "--allow-anonymous", "--queue", "jobs"]
+        stored = [*a.data_flag, "--gateway", "127.0.0.1:0", "--allow-anonymous", "--queue", "jobs"]
         uuid = self.start_chain(*stored)
-        a.canopy("queue", "send", "jobs", "kept", check=True)
+        a.try_cli("queue", "send", "jobs", "kept", check=True)
         (other,) = self.peers(["other"])
-        other.start(*other.data)
+        other.launch(*other.data_flag)
         self.wait_for_ring(other)
         a.stop()
-        a.start(*stored, *joins([other]))
+        a.launch(*stored, *joins([other]))
         for peer in (a, other):
             self.wait_for_log(peer, "restart it with --leave-cluster")
         self.assertGreater(other.counter("link.foreign_clusters"), 0)
@@ -84,12 +85,12 @@ class BootstrapTest(PeerCase):
         self.assertIn("two separate clusters", a.problems()["outbound", "error"])
 
         a.stop()
-        a.start(*stored, *joins([other]), "--leave-cluster", uuid)
+        a.launch(*stored, *joins([other]), "--leave-cluster", uuid)
         self.wait_for_log(b, "a has left the cluster")
         self.wait_for_ring(a, other)
         a.restart()  # the option does not apply to the new cluster
         self.wait_for_ring(a, other)
-        self.assertEqual(a.canopy("queue", "receive", "jobs", "--delete").stdout, "kept\n")
+        self.assertEqual(a.try_cli("queue", "receive", "jobs", "--delete").stdout, "kept\n")
 
     def test_each_change_of_membership_is_logged_once(self):
         a, b, c = self.peers("abc")
@@ -103,29 +104,29 @@ class BootstrapTest(PeerCase):
             events = re.findall(re.escape(label) + "([a-z ]+)", a.output())
             self.assertEqual(events, ["joined", end])
         self.assertIn("former neighbour 'c'", a.problems()["outbound", "warning"])
-        self.assertEqual(a.canopy("doctor").returncode, 0)
-        self.assertEqual(a.canopy("doctor", "--strict").returncode, 1)
+        self.assertEqual(a.try_cli("doctor").returncode, 0)
+        self.assertEqual(a.try_cli("doctor", "--strict").returncode, 1)
 
     def test_a_wrong_advertised_address_is_reported_on_both_sides(self):
         a, b, absent = self.peers("abx")
-        a.start()
-        b.start(*joins([a]), "--advertise", absent.address)
+        a.launch()
+        b.launch(*joins([a]), "--advertise", absent.address)
         self.wait_for_ring(a, b)
         self.assertIn(f"bound to {b.address}, advertised as {absent.address}\n", b.output())
         self.wait_for_log(b, f"peer 'a' cannot connect to the advertised address {absent.address}")
         self.assertEqual(list(a.problems()), [("outbound", "error")])
         self.assertEqual(list(b.problems()), [("inbound", "error")])
-        result = b.canopy("doctor")
+        result = b.try_cli("doctor")
         self.assertEqual(result.returncode, 1)
         self.assertIn("Set --listen and --advertise", result.stdout)
 
 
-@unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
-class RepeatedBootstrapTest(PeerCase):
+@full_only
+class RepeatedBootstrapTest(ClusterCase):
     def time_ring(self, peers, starting, pauses):
         for peer in starting:
             time.sleep(next(pauses))
-            peer.start(*peer.arguments)
+            peer.launch(*peer.arguments)
         started = time.monotonic()
         self.wait_for_ring(*peers)
         return time.monotonic() - started
@@ -136,7 +137,7 @@ class RepeatedBootstrapTest(PeerCase):
         pauses = (staggered * chance.uniform(0, 4 / len(peers)) for _ in itertools.count())
         seeds = joins(chance.choice([peers, peers[:3]]))
         for peer in peers:
-            peer.arguments = seeds + (peer.data if number % 2 else [])
+            peer.arguments = seeds + (peer.data_flag if number % 2 else [])
         times = []
         for count in (len(peers), 1, len(peers)):
             starting = chance.sample(peers, count)

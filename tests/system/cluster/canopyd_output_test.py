@@ -2,21 +2,19 @@
 
 import contextlib
 import os
-import pathlib
-import tempfile
 import time
 import unittest
 
 from harness.cluster.daemon import Daemon
-from harness.paths import BIN
-from support.daemon_case import eventually
+from harness.paths import BIN, temporary_folder
+from support.waiting import until
 
 STOP_TIME_MAX_S = 20
 
 
 class FullPipe(unittest.TestCase):
     def start(self, stream, *arguments):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder = self.enterContext(temporary_folder())
         reader, writer = os.pipe()
         self.addCleanup(os.close, reader)
         self.addCleanup(os.close, writer)
@@ -29,7 +27,7 @@ class FullPipe(unittest.TestCase):
 
     def check_stop(self, stream):
         daemon = self.start(stream)
-        eventually(lambda: daemon.succeeds("status"), "the start")
+        until(lambda: daemon.succeeds("status"), "the start")
         self.assertTrue(daemon.terminate(STOP_TIME_MAX_S))
         self.assertEqual(daemon.process.returncode, 0)
         self.assertFalse(daemon.control.exists())
@@ -44,7 +42,7 @@ class FullPipe(unittest.TestCase):
 
     def test_a_signal_during_the_wait_for_the_reader(self):
         daemon = self.start("stdout")
-        eventually(daemon.control.exists, "the socket")
+        until(daemon.control.exists, "the socket")
         time.sleep(1.5)  # the announcement waits for 3 s
         self.assertTrue(daemon.terminate(STOP_TIME_MAX_S))
         self.assertEqual(daemon.process.returncode, 0)

@@ -14,12 +14,13 @@ from harness.chaos.overlay import scenario as chaos_overlay
 from harness.chaos.overlay.load import Event
 from harness.chaos.overlay.verdict import covers, reports_merge
 from harness.command import NOT_ALLOWED
+from harness.full_run import FULL
 from harness.paths import BIN, SOURCE
 from harness.waiting import poll
 
 MARK = b"CANOPY_CHAOS_INSIDE="
 DEADLINE_S = 30
-RUN_S = 40 if os.environ.get("CANOPY_TEST_FULL") == "1" else 20
+RUN_S = 40 if FULL else 20
 
 
 def chaos(folder, *arguments):

@@ -8,19 +8,17 @@ Delays are checked only in the simulator.
 import http.client
 import itertools
 import signal
-import sys
 import threading
 import time
-import unittest
 import urllib.parse
 from collections import Counter
 
+import front_ends
 from harness.cluster import network
-from harness.errors import NotAllowed
 from harness.full_run import FULL, full_only
 from harness.waiting import poll_gently
-import front_ends
-from support.peer_case import PeerCase, joins
+from support.cluster_case import ClusterCase, joins
+from support.namespaces import main_in_namespaces, make_network
 
 WEB = (front_ends.CommandLine, front_ends.Http, front_ends.WebSocket)
 FRONT_ENDS = {"plain": WEB, "bridge": (front_ends.Bridge,), "ordered": (*WEB, front_ends.Bridge),
@@ -79,15 +77,12 @@ def exceptions(kind, role, event):
     return {"reports"} if kills_root and kind in ("plain", "bridge", "pattern") else set()
 
 
-class FrontEnds(PeerCase):
+class FrontEnds(ClusterCase):
     maxDiff = None
 
     @classmethod
     def setUpClass(cls):
-        try:
-            cls.network = network.Network(len(ROLES), 0, 0)
-        except NotAllowed as error:
-            raise unittest.SkipTest(str(error)) from error
+        cls.network = make_network(len(ROLES))
         network.run("ip", "address", "add", "10.77.9.9/16", "dev", network.BRIDGE)
 
     def start_ring(self):
@@ -96,10 +91,10 @@ class FrontEnds(PeerCase):
             address = self.network.address(host)
             daemon.before = self.network.before(host)
             daemon.address = daemon.listen = f"{address}:7400"
-            daemon.start(*daemon.data, *joins(daemons[:host][:1]), "--http", f"{address}:7480",
-                         "--http-allow-anonymous", "--nats", f"{address}:4222",
-                         "--nats-allow-anonymous",
-                         *(["--gateway", f"{address}:9324", "--allow-anonymous"] * (host == 0)))
+            daemon.launch(*daemon.data_flag, *joins(daemons[:host][:1]),
+                          "--http", f"{address}:7480", "--http-allow-anonymous",
+                          "--nats", f"{address}:4222", "--nats-allow-anonymous",
+                          *(["--gateway", f"{address}:9324", "--allow-anonymous"] * (host == 0)))
         self.wait_for_ring(*daemons)
         self.daemons = dict(zip(ROLES, daemons))
 
@@ -131,7 +126,7 @@ class FrontEnds(PeerCase):
         else:
             daemon.stop(signal.SIGKILL if event == "kill" else signal.SIGTERM)
             time.sleep(seconds)
-            daemon.start(*daemon.arguments)
+            daemon.launch(*daemon.arguments)
         self.wait_for_ring(*self.all_peers)
 
     def check(self, role, event, seconds, clients=FRONT_ENDS):
@@ -174,10 +169,4 @@ for failure in SAMPLE + OTHERS * FULL:
             lambda self, failure=failure: self.check(*failure))
 
 if __name__ == "__main__":
-    if network.is_inside():
-        unittest.main()
-    try:
-        sys.exit(network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

@@ -3,13 +3,13 @@
 import json
 import re
 import signal
-import sys
-import unittest
 
 from harness.cluster import network
-from harness.errors import NotAllowed
+from harness.full_run import FULL, full_only
 from harness.paths import SOURCE
-from support.peer_case import FULL, PeerCase, joins, run
+from support.cluster_case import ClusterCase, joins
+from support.daemon import run
+from support.namespaces import main_in_namespaces
 
 HTTP = ("--http", "127.0.0.1:0")
 MANIFEST = (SOURCE / "scripts/packaging/kubernetes.yaml").read_text()
@@ -21,30 +21,30 @@ def readiness(peer, path="/readyz"):
     return answer.get("reason", answer["status"])
 
 
-class Clusters(PeerCase):
+class Clusters(ClusterCase):
     def test_a_pod_that_awaits_its_seed_ignores_the_former_owners_of_its_address(self):
         production, pod, staging = self.peers(["production", "pod", "staging"])
-        production.start()
-        pod.start(*joins([production]))
+        production.launch()
+        pod.launch(*joins([production]))
         self.wait_for_ring(production, pod)
         pod.stop()
-        pod.start(*joins([staging]))
+        pod.launch(*joins([staging]))
         self.wait_for_log(pod, "does not answer")
-        self.wait_for(lambda: pod.counter("link.rejects_sent") >= 2, "calls from production")
-        staging.start()
+        self.wait(lambda: pod.counter("link.rejects_sent") >= 2, "calls from production")
+        staging.launch()
         self.wait_for_ring(staging, pod)
         self.wait_for_ring(production)
 
     def test_a_call_to_a_former_neighbor_accepts_only_that_peer(self):
         a, b, stranger = self.peers("abx")
-        a.start(*a.data)
-        b.start(*joins([a]))
+        a.launch(*a.data_flag)
+        b.launch(*joins([a]))
         self.wait_for_ring(a, b)
         a.restart()  # which stores its neighbours
         self.wait_for_ring(a, b)
         b.stop()
         stranger.listen = b.address
-        stranger.start()
+        stranger.launch()
         self.wait_for_log(a, "expected b at this address, but found x")
         a.restart()
         self.wait_for_log(a, "expected b at this address, but found x")
@@ -53,9 +53,9 @@ class Clusters(PeerCase):
     def test_a_new_daemon_waits_while_its_seeds_disagree(self):
         *seeds, new = self.peers(["own", "stale", "named", "new"])
         for seed, cluster in zip(seeds, ("canopy", "canopy", "other")):
-            seed.start(*seed.data, "--cluster", cluster)
+            seed.launch(*seed.data_flag, "--cluster", cluster)
             self.wait_for_ring(seed)
-        new.start(*new.data, *joins(seeds), *HTTP)
+        new.launch(*new.data_flag, *joins(seeds), *HTTP)
         self.wait_for_log(new, "waiting until the seeds agree")
         self.assertIn("different clusters", readiness(new))
         self.assertFalse(new.status().get("cluster_uuid"))
@@ -63,14 +63,14 @@ class Clusters(PeerCase):
         self.wait_for_ring(seeds[0], new)
 
 
-class Readiness(PeerCase):
+class Readiness(ClusterCase):
     def test_a_wrong_authority_stops_a_rollout(self):
         a, b, c = peers = self.peers("abc")
         for peer in peers:
-            peer.start(*peer.data, *joins(peers), *HTTP, *self.certify(peer.name))
+            peer.launch(*peer.data_flag, *joins(peers), *HTTP, *self.certify(peer.name))
         self.wait_for_ring(*peers)
         c.stop()
-        c.start(*c.data, *joins(peers), *HTTP, *self.certify("c", self.folder / "wrong"))
+        c.launch(*c.data_flag, *joins(peers), *HTTP, *self.certify("c", self.folder / "wrong"))
         self.wait_for_ring(c)
         self.assertIn("its seeds refuse it", readiness(c))
         self.assertIn(("ring", "error"), c.problems())
@@ -83,7 +83,7 @@ class Readiness(PeerCase):
             peer.listen = re.findall(r"--listen=(.*:)", MANIFEST)[0] + str(port)
             peer.address = f"{host}:{port}"
         for peer in (a, b):
-            peer.start(*peer.data, *joins(peers), *HTTP, "--advertise", peer.address)
+            peer.launch(*peer.data_flag, *joins(peers), *HTTP, "--advertise", peer.address)
         self.wait_for_ring(a, b)
         b.stop()
         a.restart()
@@ -91,12 +91,12 @@ class Readiness(PeerCase):
         self.assertEqual(readiness(a), "ok")
         self.assertIn("majority", readiness(a, PROBE))
         b.restart()
-        self.wait_for(lambda: readiness(a, PROBE) == "ok", "a majority")
+        self.wait(lambda: readiness(a, PROBE) == "ok", "a majority")
         b.stop()
         self.assertEqual(readiness(a, PROBE), "ok")
 
 
-class Turnover(PeerCase):
+class Turnover(ClusterCase):
     COUNT = 50 if FULL else 6
 
     def replace_all(self, silent, starts_first):
@@ -110,7 +110,7 @@ class Turnover(PeerCase):
             (peer,) = self.peers([f"p{number}"])
             peer.before = hosts.before(number)
             peer.address = peer.listen = f"{hosts.address(number)}:7400"
-            peer.start(*peer.data, *joins(ring), *self.certify(peer.name))
+            peer.launch(*peer.data_flag, *joins(ring), *self.certify(peer.name))
             self.wait_for_log(peer, "active in the ring")
             ring.append(peer)
 
@@ -125,7 +125,7 @@ class Turnover(PeerCase):
             if not starts_first:
                 start(number + 5)
         for peer in ring:
-            findings = json.loads(peer.canopy("doctor", "--json").stdout)["findings"]
+            findings = json.loads(peer.try_cli("doctor", "--json").stdout)["findings"]
             problems = [one for one in findings if one["severity"] != "ok"]
             self.assertIn([one["severity"] for one in problems], ([], ["warning"]), problems)
         return hosts, ring
@@ -133,7 +133,7 @@ class Turnover(PeerCase):
     def test_closed_ports(self):
         self.replace_all(silent=False, starts_first=True)
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_silent_addresses_that_are_replaced_afterwards(self):
         self.replace_all(silent=True, starts_first=False)
 
@@ -151,11 +151,4 @@ class Turnover(PeerCase):
 
 
 if __name__ == "__main__":
-    if network.is_inside():
-        network.run("ip", "link", "set", "lo", "up")
-        unittest.main()
-    try:
-        sys.exit(network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

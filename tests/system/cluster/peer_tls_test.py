@@ -11,7 +11,9 @@ import time
 import unittest
 
 from harness.paths import BIN
-from support.peer_case import DEADLINE_S, PeerCase, joins, run, tls_arguments
+from support.cluster_case import ClusterCase, joins, tls_arguments
+from support.daemon import run
+from support.waiting import DEADLINE_S
 
 OPENSSL_CA = """[ca]
 default_ca = test
@@ -27,7 +29,7 @@ commonName = supplied
 """
 
 
-class TlsCase(PeerCase):
+class TlsCase(ClusterCase):
     def openssl(self, words):
         result = run("openssl", *words.split(), cwd=self.pki)
         self.assertEqual(result.returncode, 0, result.stderr)
@@ -46,7 +48,7 @@ class TlsCase(PeerCase):
     def start_ring(self, names):
         peers = self.peers(names)
         for peer in peers:
-            peer.start(*self.certify(peer.name), *joins([] if peer is peers[0] else peers[:1]))
+            peer.launch(*self.certify(peer.name), *joins([] if peer is peers[0] else peers[:1]))
         self.wait_for_ring(*peers)
         return peers
 
@@ -57,7 +59,7 @@ class TlsCase(PeerCase):
     def reload(self, peer, outcome="tls.reloads"):
         before = peer.counter(outcome)
         peer.process.send_signal(signal.SIGHUP)
-        self.wait_for(lambda: peer.counter(outcome) == before + 1, outcome)
+        self.wait(lambda: peer.counter(outcome) == before + 1, outcome)
 
 
 class LinkTest(TlsCase):
@@ -65,13 +67,13 @@ class LinkTest(TlsCase):
         a, b, c = peers = self.peers(["a", "b.example", "Größe, " + "x" * 58])
         c.control = self.folder / "c.sock"
         for peer in peers:
-            peer.start(*self.certify(peer.name), *joins(peers))
+            peer.launch(*self.certify(peer.name), *joins(peers))
         self.wait_for_ring(*peers)
         payload = "0123456789" * 90_000
-        a.canopy("create", "news", check=True)
-        a.canopy("publish", "news", "-", input=payload, check=True)
+        a.try_cli("create", "news", check=True)
+        a.try_cli("publish", "news", "-", input=payload, check=True)
         for peer in peers:
-            received = peer.canopy("join", "news", "--last", "--count", "1").stdout
+            received = peer.try_cli("join", "news", "--last", "--count", "1").stdout
             self.assertTrue(received == payload + "\n")
             self.assertEqual(peer.counter("tls.links"), 2)
             self.assertEqual(peer.problems(), {})
@@ -92,10 +94,10 @@ class LinkTest(TlsCase):
         (server,) = self.start_ring(["server"])
         (client,) = self.peers(["client"])
         bad_peers = self.peers(list(cases))
-        client.start(*self.certify("client"), *joins(bad_peers))
+        client.launch(*self.certify("client"), *joins(bad_peers))
         for bad in bad_peers:
             arguments, text = cases[bad.name]
-            bad.start(*arguments, *joins([server]))
+            bad.launch(*arguments, *joins([server]))
             self.assert_refusal(server, bad.name, text)
             self.assert_refusal(client, bad.name, text)
             self.wait_for_log(bad, text)
@@ -128,18 +130,18 @@ class LinkTest(TlsCase):
         self.ca("bundle", self.pki, "a", *names)
         for check in "hostname a", "hostname x.lb.test", "ip ::1":
             self.openssl(f"verify -x509_strict -CAfile ca.pem -verify_{check} a.pem")
-        a.start(*arguments, "--auto-reload", "--http", "127.0.0.1:0", "--http-allow-anonymous",
-                "--http-certificate", self.pki / "a.pem", "--http-key", self.pki / "a.key")
-        self.wait_for(a.console_url, "the listener")
+        a.launch(*arguments, "--auto-reload", "--http", "127.0.0.1:0", "--http-allow-anonymous",
+                 "--http-certificate", self.pki / "a.pem", "--http-key", self.pki / "a.key")
+        self.wait(a.console_url, "the listener")
         status = (BIN / "canopy", "--server", a.console_url(), "--server-ca", self.pki / "ca.pem",
                   "status")
         self.assertEqual(run(*status).stderr, "")
-        alias.start(*arguments, *joins([a]))
+        alias.launch(*arguments, *joins([a]))
         self.assert_refusal(a, "wrong_name", "is for the name 'a'")
         self.assertIn("no longer for 127.0.0.1",
                       self.ca("issue", self.pki, "a", "--renew", "--alt-name", "my_service"))
-        self.wait_for(lambda: "is not for 127.0.0.1" in run(*status).stderr, "the reload")
-        self.wait_for(lambda: a.counter("tls.reloads"), "the reload for peers")
+        self.wait(lambda: "is not for 127.0.0.1" in run(*status).stderr, "the reload")
+        self.wait(lambda: a.counter("tls.reloads"), "the reload for peers")
 
     def test_a_revocation_closes_links_and_a_renewal_restores_them(self):
         a, b = self.start_ring("ab")
@@ -149,7 +151,7 @@ class LinkTest(TlsCase):
         self.assertEqual(a.status()["links"], 0)
         self.ca("issue", self.pki, "b", "--renew", "--days", "7")
         self.reload(b)
-        self.wait_for(lambda: a.counter("tls.links") == 1, "a new link")
+        self.wait(lambda: a.counter("tls.links") == 1, "a new link")
         self.wait_for_ring(a, b)
         for peer in (a, b):
             self.assertNotIn(("certificate", "warning"), peer.problems())
@@ -169,7 +171,7 @@ class LinkTest(TlsCase):
             self.assertIn(("certificate", "error"), a.problems())
             file.write_text(good)
         (b,) = self.peers("b")
-        b.start(*self.certify("b"), *joins([a]))
+        b.launch(*self.certify("b"), *joins([a]))
         self.wait_for_ring(a, b)
 
     def test_an_intermediate_ca_with_alternative_names_and_an_outdated_list(self):
@@ -187,9 +189,9 @@ class LinkTest(TlsCase):
         self.openssl_ca("team", "-revoke host-c.pem")
         self.openssl_ca("team", "-gencrl -out crl.pem -crl_lastupdate 20200101000000Z "
                         "-crl_nextupdate 20200102000000Z")
-        a.start(*a.arguments)
+        a.launch(*a.arguments)
         for peer in (b, c):
-            peer.start(*peer.arguments, *joins([a]))
+            peer.launch(*peer.arguments, *joins([a]))
         self.assert_refusal(a, "revoked", "has been revoked")
         self.wait_for_ring(a, b)
         self.assertIn("due for an update", a.problems()["certificate", "warning"])

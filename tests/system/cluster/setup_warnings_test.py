@@ -1,13 +1,11 @@
 """What `canopy doctor` says about listeners on wildcards, each in a network of its own."""
 
 import os
-import pathlib
 import subprocess
-import tempfile
 import unittest
 
 from harness.cluster.daemon import Daemon
-from harness.paths import BIN
+from harness.paths import BIN, temporary_folder
 
 ISOLATE = ["unshare", "--net", "--uts", "sh", "-c",
            'ip link set lo up && hostname host1 && exec "$@"', "sh"]
@@ -19,7 +17,7 @@ class SetupWarnings(unittest.TestCase):
     def setUp(self):
         if subprocess.run([*ISOLATE, "true"], check=False).returncode != 0:
             self.skipTest("network namespaces are not available")
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.enterContext(temporary_folder())
 
     def start(self, name, host, *arguments):
         listeners = [f"--{option}={host}:{port}" for option, port in LISTENERS.items()]

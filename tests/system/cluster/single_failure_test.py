@@ -15,7 +15,8 @@ import unittest
 import urllib.parse
 
 from harness.process import Process
-from support.peer_case import DEADLINE_S, PeerCase, joins
+from support.cluster_case import ClusterCase, joins
+from support.waiting import DEADLINE_S
 
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
 # Nobody gives up on a hung daemon, so whatever waits for it outlasts the test.
@@ -35,14 +36,14 @@ class Client(Process):
         return self.events("lost gap")
 
 
-class RingCase(PeerCase):
+class RingCase(ClusterCase):
     numbers = itertools.count()
 
     def ring(self, names, *arguments, first=()):
         peers = self.peers(names)
-        peers[0].start(*peers[0].data, *arguments, *first)
+        peers[0].launch(*peers[0].data_flag, *arguments, *first)
         for peer in peers[1:]:
-            peer.start(*peer.data, *joins(peers[:1]), *arguments)
+            peer.launch(*peer.data_flag, *joins(peers[:1]), *arguments)
         self.wait_for_ring(*peers)
         return peers
 
@@ -52,12 +53,11 @@ class RingCase(PeerCase):
 
     def join(self, peer, *words):
         client = self.client(peer, "join", "--json", *words)
-        self.wait_for(lambda: client.events("joined"), "the join")
+        self.wait(lambda: client.events("joined"), "the join")
         return client
 
     def publish(self, peer, group, *lines):
-        result = peer.canopy("publish", group, "-", "--lines", input="\n".join(lines) + "\n")
-        self.assertEqual(result.returncode, 0, result.stderr)
+        peer.cli("publish", group, "-", "--lines", input="\n".join(lines) + "\n")
 
     def stream(self, peers, group, count, midway):
         """Each peer publishes `count` lines, 20 a second. Returns all of them."""
@@ -86,16 +86,16 @@ class Groups(RingCase):
         c.signal(signal.SIGSTOP)
         time.sleep(6)
         accepted = [job for job in ("j1", "j2", "j3")
-                    if a.canopy("publish", "jobs", job).returncode == 0]
+                    if a.try_cli("publish", "jobs", job).returncode == 0]
         self.assertTrue(accepted)
         a.restart()
         c.signal(signal.SIGCONT)
-        self.wait_for(lambda: worker.reports() or set(accepted) <= set(worker.payloads()),
-                      "the jobs or a report")
+        self.wait(lambda: worker.reports() or set(accepted) <= set(worker.payloads()),
+                  "the jobs or a report")
 
     def last(self, peer):
         client = self.join(peer, "lamp", "--last")
-        self.wait_for(lambda: client.events("message no_last"), "the last message")
+        self.wait(lambda: client.events("message no_last"), "the last message")
         client.kill()
         return client.payloads()
 
@@ -121,7 +121,7 @@ class Groups(RingCase):
         c.signal(signal.SIGSTOP)
         for value in ("v2", "v3"):
             self.publish(a, "lamp", value)
-        self.wait_for(lambda: "v3" in reader.payloads(), "v3")
+        self.wait(lambda: "v3" in reader.payloads(), "v3")
         c.signal(signal.SIGCONT)
         self.assertEqual(self.last(b), ["v3"])
         c.stop(signal.SIGKILL)
@@ -134,7 +134,7 @@ class Groups(RingCase):
         sent = self.stream([a, d], "news", 160, lambda: c.signal(signal.SIGSTOP))
         # The root may have acknowledged the last message of each without sending it.
         optional = {"a 79", "d 79"}
-        self.wait_for(lambda: set(sent) - optional <= set(reader.payloads()), "all messages")
+        self.wait(lambda: set(sent) - optional <= set(reader.payloads()), "all messages")
         for name in "ad":
             numbers = [int(each[2:]) for each in dict.fromkeys(reader.payloads())
                        if each[0] == name]
@@ -146,13 +146,13 @@ class Groups(RingCase):
         a.query("create", "orders", "--mode", "ordered")
         reader = self.join(b, "orders")
         self.publish(a, "orders", "1")
-        self.wait_for(reader.payloads, "the first message")
+        self.wait(reader.payloads, "the first message")
         b.stop()
         self.publish(a, "orders", "2")
-        b.start(*b.arguments)
+        b.launch(*b.arguments)
         self.wait_for_ring(a, b, c, d)
         self.publish(a, "orders", "3")
-        self.wait_for(lambda: "3" in reader.payloads(), "the third message")
+        self.wait(lambda: "3" in reader.payloads(), "the third message")
         self.assertEqual((reader.payloads(), reader.reports()), (["1", "2", "3"], []))
 
     def test_the_death_of_a_peer_that_carried_nothing_is_not_reported(self):
@@ -164,7 +164,7 @@ class Groups(RingCase):
             self.stream([c], "lamp", 60, lambda victim=victim: victim.stop(signal.SIGKILL))
             self.wait_for_ring(*others)
         self.publish(c, "orders.eu", "end")
-        self.wait_for(lambda: readers[0].payloads() and readers[2].payloads(), "the message")
+        self.wait(lambda: readers[0].payloads() and readers[2].payloads(), "the message")
         self.assertEqual([reader.reports() for reader in readers], [[], [], []])
 
     def test_a_hung_root_does_not_hold_up_a_sole_publisher_over_http(self):
@@ -177,20 +177,20 @@ class Groups(RingCase):
         self.addCleanup(connection.close)
         for number in range(160):
             if number == 60:
-                self.wait_for(lambda: a.query("tree", "lamp")["routes"] == "sole_publisher", "it")
+                self.wait(lambda: a.query("tree", "lamp")["routes"] == "sole_publisher", "it")
                 d.signal(signal.SIGSTOP)
             connection.request("POST", "/v1/groups/lamp/messages", str(number))
             with connection.getresponse() as response:
                 self.assertEqual(response.status, 200, response.read())
             time.sleep(0.05)
-        self.wait_for(lambda: len(reader.payloads()) == 160, "all messages")
+        self.wait(lambda: len(reader.payloads()) == 160, "all messages")
 
     def test_a_publisher_of_lines_outlasts_the_restart_of_a_subscribers_daemon(self):
         a, b, _, _ = self.ring("abcd")
         for words in (("--pattern", "logs.>"), ("logs.web", "--queue-group", "w")):
             reader = self.join(b, *words)
             sent = self.stream([a], "logs.web", 40, b.restart)
-            self.wait_for(lambda: sent[-1] in reader.payloads(), "the last line")
+            self.wait(lambda: sent[-1] in reader.payloads(), "the last line")
             reader.kill()
 
 
@@ -204,26 +204,26 @@ class Bridges(RingCase):
         return a, b
 
     def bridge(self, gateway):
-        self.wait_for(lambda: gateway.succeeds("bridge", "list"), "the gateway")
+        self.wait(lambda: gateway.succeeds("bridge", "list"), "the gateway")
         return gateway.query("bridge", "list")["bridges"][0]
 
     def publish_during_restart(self, a, b, seconds):
         a.stop()
         self.publish(b, "alerts", *map(str, range(10)))
         time.sleep(seconds)
-        a.start(*a.arguments)
+        a.launch(*a.arguments)
         self.wait_for_ring(a, b)
 
     def test_a_bridge_counts_what_it_may_have_missed_while_its_gateway_was_the_root(self):
         a, b = self.bridged_root()
         self.publish_during_restart(a, b, 0)
-        self.wait_for(lambda: self.bridge(a)["lost"] > 0, "the count")
-        self.wait_for(lambda: "'alerts' to 'jobs'" in str(a.problems()), "a warning of doctor")
+        self.wait(lambda: self.bridge(a)["lost"] > 0, "the count")
+        self.wait(lambda: "'alerts' to 'jobs'" in str(a.problems()), "a warning of doctor")
 
     def test_a_bridge_of_an_ordered_group_gets_what_a_stand_in_root_has_kept(self):
         a, b = self.bridged_root("--mode", "ordered")
         self.publish_during_restart(a, b, 8)
-        self.wait_for(lambda: self.bridge(a)["sent"] == 10, "all messages")
+        self.wait(lambda: self.bridge(a)["sent"] == 10, "all messages")
         self.assertEqual(self.bridge(a)["lost"], 0)
 
     def test_a_daemon_that_has_always_been_alone_reports_nothing_after_a_restart(self):
@@ -231,9 +231,9 @@ class Bridges(RingCase):
         a.query("queue", "create", "jobs")
         a.query("bridge", "add", "alerts", "jobs")
         for sent, stop in enumerate((signal.SIGTERM, signal.SIGKILL, signal.SIGTERM), 1):
-            self.wait_for(lambda: self.bridge(a)["joined"], "the bridge")
+            self.wait(lambda: self.bridge(a)["joined"], "the bridge")
             self.publish(a, "alerts", "x")
-            self.wait_for(lambda sent=sent: self.bridge(a)["sent"] == sent, "the message")
+            self.wait(lambda sent=sent: self.bridge(a)["sent"] == sent, "the message")
             self.assertEqual(self.bridge(a)["lost"], 0)
             a.restart(stop)
 
@@ -242,11 +242,11 @@ class Bridges(RingCase):
         a.query("queue", "create", "jobs")
         a.query("bridge", "add", "alerts", "jobs")
         self.publish(a, "alerts", "x")
-        self.wait_for(lambda: self.bridge(a)["sent"] == 1, "the message")
+        self.wait(lambda: self.bridge(a)["sent"] == 1, "the message")
         a.stop(signal.SIGKILL)
-        pathlib.Path(a.data[-1], "bridge-backlog").write_text("0 an-earlier-boot\n")
-        a.start(*a.arguments)
-        self.wait_for(lambda: self.bridge(a)["lost"] == 1, "the report")
+        pathlib.Path(a.data, "bridge-backlog").write_text("0 an-earlier-boot\n")
+        a.launch(*a.arguments)
+        self.wait(lambda: self.bridge(a)["lost"] == 1, "the report")
 
     def test_a_lone_daemon_reports_the_backlog_that_it_was_killed_with(self):
         (a,) = self.ring("a", *GATEWAY)
@@ -257,14 +257,14 @@ class Bridges(RingCase):
                 a.query("bridge", "add", mode, "jobs")
                 self.publish(a, mode, *map(str, range(50_000)))
                 a.restart(signal.SIGKILL)
-                self.wait_for(lambda: self.bridge(a)["sent"] == 50_000 or self.bridge(a)["lost"],
-                              "all messages, or a report")
+                self.wait(lambda: self.bridge(a)["sent"] == 50_000 or self.bridge(a)["lost"],
+                          "all messages, or a report")
                 lost = self.bridge(a)["lost"]
                 a.restart()
-                self.wait_for(lambda: self.bridge(a)["joined"], "the bridge")
+                self.wait(lambda: self.bridge(a)["joined"], "the bridge")
                 sent = self.bridge(a)["sent"]
                 self.publish(a, mode, "x")
-                self.wait_for(lambda sent=sent: self.bridge(a)["sent"] > sent, "the message")
+                self.wait(lambda sent=sent: self.bridge(a)["sent"] > sent, "the message")
                 self.assertEqual(self.bridge(a)["lost"], lost)
                 a.query("bridge", "remove", mode, "jobs")
 

@@ -12,9 +12,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
+from harness.full_run import FULL
 from harness.paths import BIN, SOURCE
 from harness.process import Process
-from support.peer_case import DEADLINE_S, FULL, PeerCase, joins
+from support.cluster_case import ClusterCase, joins
+from support.waiting import DEADLINE_S
 
 GROUPS = [f"g{number}" for number in range(1000 if FULL else 60)]
 DELETED = [f"gone{number}" for number in range(len(GROUPS) // 5)]
@@ -47,17 +49,17 @@ def definitions_at(peer):
         return list(pool.map(lambda name: peer.query("access", name), GROUPS))
 
 
-class Turnover(PeerCase):
+class Turnover(ClusterCase):
     def setUp(self):
         super().setUp()
         self.ring = []
 
     def add_daemon(self, *arguments):
         peer, = self.peers([f"p{len(self.all_peers)}"])
-        peer.start(*peer.data, *joins(self.ring[-2:]), "--http", "127.0.0.1:0",
-                   "--http-allow-anonymous", *arguments)
-        self.wait_for(lambda: peer.console_url() and call(peer, "GET", "/readyz")[0] == 200,
-                      f"{peer.name} to be ready")
+        peer.launch(*peer.data_flag, *joins(self.ring[-2:]), "--http", "127.0.0.1:0",
+                    "--http-allow-anonymous", *arguments)
+        self.wait(lambda: peer.console_url() and call(peer, "GET", "/readyz")[0] == 200,
+                  f"{peer.name} to be ready")
         self.ring.append(peer)
 
     def change(self, groups, action):
@@ -103,8 +105,8 @@ class Turnover(PeerCase):
                              {expected})
         self.wait_for_ring(*self.ring)
         for peer in self.ring:
-            self.wait_for(lambda: peer.counter("tree.groups_under_replicated") == 0, "all copies")
-            findings = json.loads(peer.canopy("doctor", "--json").stdout)["findings"]
+            self.wait(lambda: peer.counter("tree.groups_under_replicated") == 0, "all copies")
+            findings = json.loads(peer.try_cli("doctor", "--json").stdout)["findings"]
             problems = [finding for finding in findings if finding["severity"] != "ok"]
             self.assertIn([each["severity"] for each in problems], ([], ["warning"]), problems)
 
@@ -118,7 +120,7 @@ class Turnover(PeerCase):
                 self.ring.pop(0).signal(signal.SIGTERM if number % 2 else signal.SIGKILL)
                 self.add_daemon()
         self.check_cluster()
-        self.assertEqual(self.ring[0].canopy("groups", "--all").stderr, "")
+        self.assertEqual(self.ring[0].try_cli("groups", "--all").stderr, "")
 
     @unittest.skipIf(os.environ.get("CANOPY_SANITIZE"), "Python cannot load that library")
     def test_a_crowd_of_embedded_nodes_is_killed_at_once(self):
@@ -144,8 +146,8 @@ class Turnover(PeerCase):
         for name in GROUPS[:20]:
             self.ring[0].query("create", name, "--allow-join", "peer:guest")
         first, *others = self.ring
-        self.wait_for(lambda: (first.data[1] / "peers.json").exists()
-                      and "p3" in (first.data[1] / "peers.json").read_text(), "stored neighbours")
+        self.wait(lambda: (first.data / "peers.json").exists()
+                  and "p3" in (first.data / "peers.json").read_text(), "stored neighbours")
         for peer in self.ring:
             peer.kill()
         first.restart()
@@ -164,7 +166,7 @@ class Turnover(PeerCase):
         self.wait_for_ring(*self.ring)
         for peer in reversed(self.ring):
             self.assertTrue(peer.terminate())
-        known = json.loads((self.ring[0].data[1] / "peers.json").read_text())["peers"]
+        known = json.loads((self.ring[0].data / "peers.json").read_text())["peers"]
         self.assertEqual([peer["name"] for peer in known], ["p1"])
 
     def test_a_ready_daemon_has_its_copies(self):

@@ -8,9 +8,11 @@ import sys
 import threading
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import BIN, SOURCE
-from support.peer_case import DEADLINE_S, FULL, joins
 from single_failure_test import RingCase
+from support.cluster_case import joins
+from support.waiting import DEADLINE_S
 
 GROUPS = [f"g{number}" for number in range(30 if FULL else 12)]
 SCRIPT = """
@@ -42,7 +44,7 @@ class Turnover(RingCase):
         feeder = threading.Thread(target=feed)
         feeder.start()
         try:
-            self.wait_for(lambda: lines, "the first line")
+            self.wait(lambda: lines, "the first line")
             yield lines
         finally:
             done.set()
@@ -56,7 +58,7 @@ class Turnover(RingCase):
         tls = {peer: self.certify(peer.name) for peer in peers}
 
         def start(peer, seeds):
-            peer.start(*peer.data, *tls[peer], *joins(seeds))
+            peer.launch(*peer.data_flag, *tls[peer], *joins(seeds))
             self.wait_for_log(peer, "active in the ring")
 
         for number in range(5):
@@ -80,8 +82,8 @@ class Turnover(RingCase):
                                             env=variables) for _ in range(6)]
                 self.assertEqual([script.wait(DEADLINE_S) for script in scripts], [0] * 6)
             enough = len(lines) + 12  # a loss is reported after two seconds
-            self.wait_for(lambda: len(lines) >= enough, "further lines")
-        self.wait_for(lambda: all(lines[-1] in each.payloads() for each in subscribers), "the end")
+            self.wait(lambda: len(lines) >= enough, "further lines")
+        self.wait(lambda: all(lines[-1] in each.payloads() for each in subscribers), "the end")
         self.assertEqual([report for each in subscribers for report in each.reports()], [])
         for subscriber in subscribers:
             self.assertEqual(subscriber.payloads(), lines)

@@ -6,11 +6,12 @@ import pathlib
 import re
 import subprocess
 import tempfile
-import tomllib
 import unittest
 
-from harness.paths import BIN
-from support.daemon_case import DEADLINE_S, DaemonCase, start
+import tomllib
+from harness.paths import BIN, temporary_folder
+from support.daemon_case import DaemonCase, start
+from support.waiting import DEADLINE_S
 
 BOM = b"\xef\xbb\xbf"
 KEY = b"aws_access_key_id = A\naws_secret_access_key = s\n"
@@ -21,7 +22,7 @@ VERBATIM_KEY = "key:b9364d7ecc51fedc609f01b002d77f50df2e89bdba0a5e5e9ac9a1a4c8e8
 
 class Configuration(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.enterContext(temporary_folder())
         self.file = self.folder / "file"
 
     def check(self, *arguments, status=0, **variables):

@@ -4,7 +4,8 @@ import shutil
 import unittest
 import urllib.parse
 
-from support.web_case import TOKENS, WebCase, require, until
+from support.waiting import until
+from support.web_case import TOKENS, WebCase, require
 
 webdriver = require("selenium.webdriver")
 Keys = webdriver.Keys

@@ -4,7 +4,8 @@ import contextlib
 import subprocess
 import threading
 
-from support.web_case import DEADLINE_S, group_path, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import group_path
 
 STRIPES = 4
 

@@ -8,7 +8,8 @@ import unittest
 
 from browser_case import BrowserCase, Keys
 from harness.clients.nats import RawNats
-from support.web_case import MARKUP, TOKENS, group_path, until
+from support.waiting import until
+from support.web_case import MARKUP, TOKENS, group_path
 
 PLACE = "us-east-1:000000000000"
 
@@ -193,7 +194,7 @@ class Actions(BrowserCase):
 
     def test_an_access_list_is_changed_with_a_group_token(self):
         token, entry = self.group_token("managers")
-        self.a.canopy("create", "guarded", "--allow-manage", entry, "--allow-join", entry)
+        self.a.cli("create", "guarded", "--allow-manage", entry, "--allow-join", entry)
         self.visit(self.a, "groups", "guarded")
         self.see("This group is restricted")
         self.select("[aria-label='Group token']", "e")[0].send_keys(token, Keys.TAB)

@@ -6,7 +6,8 @@ import json
 import threading
 import unittest
 
-from support.web_case import GATEWAY, TOKENS, WebCase, group_path, until
+from support.waiting import until
+from support.web_case import GATEWAY, TOKENS, WebCase, group_path
 
 SCOPED = "scoped-0123456789abcdef"
 
@@ -33,7 +34,7 @@ class ConsoleApi(WebCase):
 
         until(lambda: [row[3] for row in listed(self.a.ok("/v1/bridges"))] == [1, 1])
         bridges = listed(self.a.ok("/v1/bridges", token="read"))
-        self.assertEqual(bridges, listed(json.loads(self.a.canopy("bridge", "list", "--json"))))
+        self.assertEqual(bridges, listed(json.loads(self.a.cli("bridge", "list", "--json"))))
         for _, _, url, _ in bridges:
             self.a.ok(group_path("g", f"remove-bridge?queue={url}"), "")
         for route, status, code in (("remove-bridge?queue=jobs", 404, "no_such_bridge"),
@@ -45,7 +46,7 @@ class ConsoleApi(WebCase):
 
     def test_bridges_and_subscriptions_give_no_access_that_the_client_lacks(self):
         token, entry = self.group_token("secret")
-        self.a.canopy("create", "secret", "--allow-join", entry, "--allow-publish", entry)
+        self.a.cli("create", "secret", "--allow-join", entry, "--allow-publish", entry)
         arn = self.act("SNS.CreateTopic", Name="leak")["TopicArn"]
         for path, body in ((group_path("secret", "add-bridge?queue=jobs"), ""),
                            ("/v1/gateway/SNS.Subscribe",
@@ -102,7 +103,7 @@ class ConsoleApi(WebCase):
         error = until(lambda: self.act("SNS.GetTopicStats", TopicArn=arn).get("last_error"))
         self.assertRegex(error, f"{address}: .*501")
         self.assertNotIn("hunter2", error)
-        self.assertIn(error, self.a.canopy("topic", "stats", "hooks"))
+        self.assertIn(error, self.a.cli("topic", "stats", "hooks"))
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ import unittest
 
 from browser_case import BrowserCase
 from harness.cluster.postgres import Cluster
-from support.web_case import GATEWAY, MARKUP, group_path, until
+from support.waiting import until
+from support.web_case import GATEWAY, MARKUP, group_path
 
 
 class WholeCluster(BrowserCase):

@@ -17,7 +17,8 @@ from harness.clients.nats import RawNats
 from harness.cluster.postgres import Cluster
 from harness.paths import SOURCE
 from harness.process import Process
-from support.web_case import GATEWAY, MARKUP, TOKENS, until
+from support.waiting import until
+from support.web_case import GATEWAY, MARKUP, TOKENS
 
 
 class Console(BrowserCase):
@@ -69,7 +70,7 @@ class Console(BrowserCase):
 
     def test_the_daemons_own_groups_are_hidden(self):
         peer = self.start("busy", *GATEWAY, "--nats", "127.0.0.1:0")
-        peer.canopy("create", "canopy.orders")
+        peer.cli("create", "canopy.orders")
         self.events(peer, "canopy.placement@other")
         until(lambda: "@$canopy-daemon" in str(peer.ok("/v1/groups")))
         self.visit(peer, "groups")
@@ -79,9 +80,9 @@ class Console(BrowserCase):
     def test_an_access_list_names_its_peers(self):
         creator = self.start("creator", "--join", self.a.address)
         ids = {peer["name"]: peer["id"] for peer in self.a.ok("/v1/ring")["peers"]}
-        creator.canopy("create", "named", "--allow-manage",
-                       f"peer:creator,peer:a,id:{ids[MARKUP]},peer:absent")
-        printed = self.a.canopy("access", "named").splitlines()[-1].split(maxsplit=1)[1]
+        creator.cli("create", "named", "--allow-manage",
+                    f"peer:creator,peer:a,id:{ids[MARKUP]},peer:absent")
+        printed = self.a.cli("access", "named").splitlines()[-1].split(maxsplit=1)[1]
         self.assertEqual((printed.count("peer:"), printed.count("id:")), (3, 1))
         self.visit(creator, "groups", "named")
         self.see(f"Who may subscribeanyoneWho may manage{printed}", "#settings")
@@ -96,10 +97,10 @@ class Console(BrowserCase):
         self.assertEqual(managers(), {*before, f"id:{'0' * 40}"})
 
         # A daemon that starts later has never met the creator.
-        creator.canopy("shutdown")
+        creator.cli("shutdown")
         until(lambda: "creator" not in str(self.a.ok("/v1/ring")["peers"]))
         late = self.start("late", "--join", self.a.address)
-        self.addCleanup(late.canopy, "shutdown")
+        self.addCleanup(late.cli, "shutdown")
         self.visit(late, "groups", "named")
         self.see("peer:creator", "#settings")
 

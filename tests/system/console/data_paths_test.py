@@ -6,7 +6,8 @@ import re
 import unittest
 
 from busy_group import STRIPES, BusyGroup, copies_of, edges_of
-from support.web_case import WebCase, until
+from support.waiting import until
+from support.web_case import WebCase
 
 
 class DataPaths(WebCase):
@@ -16,7 +17,7 @@ class DataPaths(WebCase):
         cls.group = BusyGroup(cls)
 
     def command(self, *options):
-        return self.group.first.canopy("tree", self.group.name, *options)
+        return self.group.first.cli("tree", self.group.name, *options)
 
     def chunks_sent(self):
         return {name: peer.metrics()["canopy_plan_chunks_sent_total"]

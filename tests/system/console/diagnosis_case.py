@@ -8,8 +8,10 @@ import subprocess
 import time
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import SOURCE
-from support.web_case import DEADLINE_S, FULL, WebCase, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import WebCase
 
 RULES = SOURCE / "docs/examples/prometheus/alerts.yml"
 CRITICAL = {"CanopyDown", "CanopyNotReady", "CanopyPeerIsolated", "CanopyClusterSplit",

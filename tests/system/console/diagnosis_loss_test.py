@@ -9,7 +9,8 @@ import unittest
 from diagnosis_case import DiagnosisCase, scrape, slow
 from harness.paths import SOURCE
 from harness.process import suspend
-from support.web_case import DEADLINE_S, GATEWAY, group_path, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, group_path
 
 LOST = "CanopyMessagesLost"
 
@@ -31,22 +32,22 @@ class Losses(DiagnosisCase):
 
     def test_messages_that_expire_before_a_consumer_reads_them(self):
         a = self.daemon("expiry", *GATEWAY)
-        a.canopy("create", "orders", "--mode", "durable", "--max-size", "64KiB")
-        a.canopy("join", "orders", "--consumer", "billing", "--until-end")
+        a.cli("create", "orders", "--mode", "durable", "--max-size", "64KiB")
+        a.cli("join", "orders", "--consumer", "billing", "--until-end")
         publish_lines(a, "orders", 1000, 1000)
         self.assert_diagnosis(a, ["loss warning"], r"'billing' of 'orders' has missed \d+")
         self.assertFalse(a.succeeds("doctor", "--strict"))
         self.assertIn("'billing' of 'orders' has missed", a.output())
         self.assert_alerts([scrape([a])], [LOST, "CanopyConsumerMissedMessages"])
-        a.canopy("access", "orders", "--allow-join", "peer:expiry")
+        a.cli("access", "orders", "--allow-join", "peer:expiry")
         self.assert_diagnosis(a, ["loss warning"], "not named here.* has missed")
-        self.assertNotIn("billing", a.canopy("doctor"))
-        a.canopy("join", "orders", "--consumer", "billing", "--until-end")
+        self.assertNotIn("billing", a.cli("doctor"))
+        a.cli("join", "orders", "--consumer", "billing", "--until-end")
         self.assert_healthy(a)
 
     def test_a_running_reader_that_the_retention_overtakes(self):
         a = self.daemon("slow", *GATEWAY)
-        a.canopy("create", "g", "--mode", "durable", "--max-size", "1MiB")
+        a.cli("create", "g", "--mode", "durable", "--max-size", "1MiB")
         reader = self.enterContext(subprocess.Popen(
             a.client("join", "g", "--raw"), stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
             text=True))
@@ -60,8 +61,8 @@ class Losses(DiagnosisCase):
 
     def test_rises_are_logged_although_nobody_asks(self):
         a = self.daemon("rises", *GATEWAY, "--limit-http-streams", "1")
-        a.canopy("queue", "create", "q", "--attribute", "MaximumMessageSize=1024")
-        a.canopy("bridge", "add", "g", "q")
+        a.cli("queue", "create", "q", "--attribute", "MaximumMessageSize=1024")
+        a.cli("bridge", "add", "g", "q")
         self.events(a, "other")
         self.assertNotEqual(a.call(group_path("other", "events"))[0], 200)
         a.publish("g", "x" * 1025)
@@ -71,7 +72,7 @@ class Losses(DiagnosisCase):
                               "(?s)bridges refused.*'g' to 'q'.*--limit-http-streams")
         self.assert_alerts([scrape([a])], [LOST, "CanopyLimitReached"])
         a.call(group_path("other", "events"))
-        self.assertIn("http.connections_refused rose by 2", a.canopy("status"))
+        self.assertIn("http.connections_refused rose by 2", a.cli("status"))
 
     def test_dead_letters(self):
         a = self.daemon("dead", *GATEWAY)
@@ -84,9 +85,9 @@ class Losses(DiagnosisCase):
         a = self.daemon("many", *GATEWAY)
         for number in range(64):
             a.ok(group_path(f"g{number}", "create?mode=durable"), "")
-        self.assertNotIn("in turn", a.canopy("doctor", "--strict"))
+        self.assertNotIn("in turn", a.cli("doctor", "--strict"))
         a.ok(group_path("last", "create?mode=durable"), "")
-        self.assertIn("durable groups are checked in turn, and 1 ", a.canopy("doctor", "--strict"))
+        self.assertIn("durable groups are checked in turn, and 1 ", a.cli("doctor", "--strict"))
 
     @slow
     def test_subscriptions_beyond_one_check_are_mentioned(self):
@@ -94,11 +95,11 @@ class Losses(DiagnosisCase):
         place = "us-east-1:000000000000"
         for number in range(257):
             if number == 256:
-                self.assertNotIn("only 256", a.canopy("doctor"))
+                self.assertNotIn("only 256", a.cli("doctor"))
             a.ok("/v1/gateway/SNS.Subscribe",
                  {"TopicArn": f"arn:aws:sns:{place}:t", "Protocol": "sqs",
                   "Endpoint": f"arn:aws:sqs:{place}:q{number}"})
-        self.assertIn("only 256", a.canopy("doctor"))
+        self.assertIn("only 256", a.cli("doctor"))
 
     @slow
     def test_neighbours_beyond_one_check_take_turns(self):
@@ -106,7 +107,7 @@ class Losses(DiagnosisCase):
         self.wait_for_ring(a, *(self.daemon(f"n{number}", "--leaf-set", "64", "--join", a.address)
                                 for number in range(33)))
         self.assert_diagnosis(a, ["settings warning"], "and 29 more differ")
-        self.assertIn("peers are checked in turn, and 1 ", a.canopy("doctor"))
+        self.assertIn("peers are checked in turn, and 1 ", a.cli("doctor"))
 
 
 if __name__ == "__main__":

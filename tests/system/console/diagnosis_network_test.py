@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """Splits and firewalls between network namespaces, as doctor, alerts and console report them."""
 
-import sys
-import unittest
-
 from diagnosis_case import DiagnosisCase, scrape, slow
 from harness.cluster import network
-from harness.errors import NotAllowed
-from support.web_case import until
+from support.namespaces import main_in_namespaces, make_network
+from support.waiting import until
 
 SPLIT = ["split error", "outbound warning"]
 
@@ -16,11 +13,8 @@ class Network(DiagnosisCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        try:
-            cls.network = network.Network(5, 0, 0)
-            network.run("ip", "address", "add", "10.77.255.254/16", "dev", network.BRIDGE)
-        except NotAllowed as error:
-            raise unittest.SkipTest(str(error)) from error
+        cls.network = make_network(5)
+        network.run("ip", "address", "add", "10.77.255.254/16", "dev", network.BRIDGE)
 
     def ring(self, names):
         peers = []
@@ -90,10 +84,4 @@ class Network(DiagnosisCase):
 
 
 if __name__ == "__main__":
-    if network.is_inside():
-        unittest.main()
-    try:
-        sys.exit(network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

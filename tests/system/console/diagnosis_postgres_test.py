@@ -12,7 +12,8 @@ from diagnosis_case import DiagnosisCase, scrape, slow
 from harness.cluster.postgres import ROLE, SUPERUSER, Cluster, run
 from harness.paths import BIN
 from harness.process import free_port
-from support.web_case import GATEWAY, until
+from support.waiting import until
+from support.web_case import GATEWAY
 
 CLONE_NEWNS = 0x20000
 ERROR = ["storage error"]
@@ -77,7 +78,7 @@ class Postgres(DiagnosisCase):
         def problems():
             return [row.get("problem") for row in peer.ok("/v1/groups?all=true")["groups"]]
 
-        peer.canopy("create", "log", "--mode", "durable")
+        peer.cli("create", "log", "--mode", "durable")
         self.assertEqual(problems(), [None])
         cluster.primary.stop(immediate=True)
         until(lambda: problems() == ["log_unavailable"], problems)
@@ -90,7 +91,7 @@ class Postgres(DiagnosisCase):
         old = self.daemon("old", *GATEWAY)
         self.assertNotIn("not_included", old.query("backup", self.folder / "whole"))
         self.assertIn('Add `storage = "URL"` to the configuration',
-                      old.canopy("storage", "attach", cluster.url(), LAX))
+                      old.cli("storage", "attach", cluster.url(), LAX))
         self.assertIn(f'storage = "{cluster.url()}"', run(*old.command, "--check-config"))
         self.daemon("apart", *GATEWAY, "--queue-scope", "local", "--join", old.address)
         self.assert_healthy(old)
@@ -101,11 +102,11 @@ class Postgres(DiagnosisCase):
         self.assert_alerts([scrape([old, new])], ["CanopyDoctorError", "CanopyDoctorWarning"])
         for peer in (old, new):
             peer.wait_for_log("the gateways disagree about storage")
-        new.canopy("storage", "attach", cluster.url(), LAX)
+        new.cli("storage", "attach", cluster.url(), LAX)
         self.assert_healthy(old, new)
 
         copy = self.folder / "copy"
-        self.assertRegex(old.canopy("backup", copy), "does not contain the queues.*PostgreSQL")
+        self.assertRegex(old.cli("backup", copy), "does not contain the queues.*PostgreSQL")
         self.assertIn("does not contain", run(BIN / "canopyd", "--check-store", copy))
         self.assertIn("PostgreSQL", json.loads(
             run(BIN / "canopyd", "--check-store", copy, "--json"))["not_included"])

@@ -9,9 +9,10 @@ import subprocess
 import unittest
 
 from diagnosis_case import DiagnosisCase, kinds, problems, scrape, slow
-from harness.paths import SOURCE
 from harness.process import free_port, suspend
-from support.web_case import GATEWAY, until
+from support.preloading import preloading
+from support.waiting import until
+from support.web_case import GATEWAY
 
 WARNING = "CanopyDoctorWarning"
 SHARED = (*GATEWAY, "--queue-scope", "ring")
@@ -56,13 +57,13 @@ class Peers(DiagnosisCase):
             until(lambda: self.gone(peer) == {"c": "failed", "d": "left"})
             self.assert_diagnosis(peer, ["outbound warning"], "'c'.*ring --forget")
         self.assertEqual(a.ok("/v1/ring")["gone"][-1]["addresses"], [c.address])
-        self.assertRegex(a.canopy("status"), r"ready +yes\nwarning +outbound: .*'c'")
+        self.assertRegex(a.cli("status"), r"ready +yes\nwarning +outbound: .*'c'")
         self.assert_alerts([scrape([a, b])], [WARNING])
 
         self.assertEqual(a.call("/v1/forget-peer?name=c", "", token="read")[0], 403)
         for name in ("b", "d", "nobody"):
             self.assert_refused(a.call(f"/v1/forget-peer?name={name}", ""), 404, f"'{name}'")
-        self.assertIn("forgot c", a.canopy("ring", "--forget", "c"))
+        self.assertIn("forgot c", a.cli("ring", "--forget", "c"))
         self.assert_healthy(a, b)
         self.assertEqual(self.gone(b), {"d": "left"})
 
@@ -72,7 +73,7 @@ class Peers(DiagnosisCase):
         b, c = (self.daemon(name, "--join", a.address, *options) for name in ("p2", "p3"))
         self.wait_for_ring(a, b, c)
         self.assertIn("keeps queues in the ring", until(lambda: a.succeeds("doctor", "--strict")
-                                                        and a.canopy("doctor")))
+                                                        and a.cli("doctor")))
         suspend(c.process)
         until(lambda: kinds(self.doctor(a)[1]) - {"storage error"}
               == {"split error", "outbound warning"}, lambda: self.doctor(a))
@@ -99,17 +100,12 @@ class Peers(DiagnosisCase):
         self.assert_diagnosis(a, [])
 
     def test_a_hung_peer_is_evicted_although_the_kernel_reports_no_silence(self):
-        library = self.folder / "timeless_tcp.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
-                        SOURCE / "tests/support/preload/timeless_tcp.c"], check=True)
-        sandbox = ["env", f"LD_PRELOAD={library}",
-                   f"ASAN_OPTIONS={os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"]
-        a = self.daemon("sandboxed", before=sandbox)
+        a = self.daemon("sandboxed", env=os.environ | preloading("timeless_tcp.c", self.folder))
         b = self.daemon("hung", "--join", a.address)
         self.wait_for_ring(a, b)
         suspend(b.process)
         self.wait_for_ring(a)
-        a.canopy("create", "g")
+        a.cli("create", "g")
 
     def test_settings_that_must_be_equal(self):
         secret, entry = self.group_token("operator")
@@ -182,8 +178,8 @@ class Peers(DiagnosisCase):
         self.assert_alerts([scrape([a])], ["CanopyCertificateExpiring"])
 
         pki = self.folder / "pki"
-        a.canopy("ca", "init", pki)
-        a.canopy("ca", "issue", pki, "tls", "--days", "7")
+        a.cli("ca", "init", pki)
+        a.cli("ca", "issue", pki, "tls", "--days", "7")
         b = self.daemon("tls", "--tls-ca", pki / "ca.pem", "--tls-certificate", pki / "tls.pem",
                         "--tls-key", pki / "tls.key")
         self.assert_healthy(b)
@@ -207,9 +203,9 @@ class Peers(DiagnosisCase):
             self.assertEqual((a.queues_url(), a.nats_url()), (base, "nats://127.0.0.7:4222"))
             self.assertEqual(a.console_url(), "http://127.0.0.7:7480")
             self.assertEqual(a.query("call", "status")["gateway"]["url"], base)
-            self.assertIn(f"{base}/000000000000/new", a.canopy("queue", "create", "new"))
-            a.canopy("topic", "publish", "t", "x")
-            envelope = json.loads(a.canopy("queue", "receive", "q", "--wait", "20", "--delete"))
+            self.assertIn(f"{base}/000000000000/new", a.cli("queue", "create", "new"))
+            a.cli("topic", "publish", "t", "x")
+            envelope = json.loads(a.cli("queue", "receive", "q", "--wait", "20", "--delete"))
             for link in ("SigningCertURL", "UnsubscribeURL"):
                 self.assertTrue(envelope[link].startswith(base + "/"), envelope)
 
@@ -231,10 +227,10 @@ class Gateways(DiagnosisCase):
         a = self.daemon("topics", *GATEWAY, "--topic", "orders", "--queue", "billing",
                         "--subscription", "orders sqs billing")
         self.assert_diagnosis(a, [])
-        a.canopy("queue", "rm", "billing")
+        a.cli("queue", "rm", "billing")
         self.assert_diagnosis(a, ["subscription warning"], "orders.*'billing' does not exist")
         before = scrape([a])
-        a.canopy("topic", "publish", "orders", "x")
+        a.cli("topic", "publish", "orders", "x")
         until(lambda: a.metrics()["canopy_topic_dropped_total"] == 1)
         self.assert_diagnosis(a, ["subscription warning", "loss warning"],
                               "orders to .*billing has failed")
@@ -242,7 +238,7 @@ class Gateways(DiagnosisCase):
                            [WARNING, "CanopyTopicDropping", "CanopyMessagesLost"], ever=True)
         (listed,) = a.ok("/v1/gateway/SNS.ListSubscriptionsByTopic",
                          {"TopicArn": "arn:aws:sns:us-east-1:000000000000:orders"})["Subscriptions"]
-        a.canopy("topic", "unsubscribe", listed["SubscriptionArn"])
+        a.cli("topic", "unsubscribe", listed["SubscriptionArn"])
         self.assert_diagnosis(a, ["loss warning"], "topic.dropped rose by 1.*:orders")
 
     def test_a_queue_whose_policy_refuses_the_topic(self):
@@ -260,23 +256,23 @@ class Gateways(DiagnosisCase):
                   "maxReceiveCount": 1}
         a.sqs("CreateQueue", QueueName="work", Attributes={"RedrivePolicy": json.dumps(policy)})
         self.assert_diagnosis(a, [])
-        a.canopy("queue", "rm", "dead")
+        a.cli("queue", "rm", "dead")
         self.assert_diagnosis(a, ["dead-letter warning"], ":dead of .*:work does not exist")
         self.assert_alerts([scrape([a])], [WARNING])
 
     def test_a_bridge_that_may_not_join(self):
         a = self.daemon("bridging", *GATEWAY, "--queue", "q")
-        a.canopy("create", "closed", "--allow-join", "peer:other")
+        a.cli("create", "closed", "--allow-join", "peer:other")
         a.succeeds("bridge", "add", "closed", "q")
         self.assert_diagnosis(a, ["bridge warning"], "from 'closed' to 'q'.*access denied")
         self.assert_alerts([scrape([a])], [WARNING])
-        a.canopy("bridge", "remove", "closed", "q")
+        a.cli("bridge", "remove", "closed", "q")
         self.assert_diagnosis(a, [])
 
     def test_the_gateway_of_a_durable_group_is_away(self):
         plain = self.daemon("plain")
         store = self.daemon("store", *GATEWAY, "--join", plain.address)
-        plain.canopy("create", "g", "--mode", "durable")
+        plain.cli("create", "g", "--mode", "durable")
         self.assert_diagnosis(plain, [])
         self.leave(store)
         self.assert_diagnosis(plain, ["durable error"], "group 'g' .*gateway 'store'")
@@ -285,10 +281,10 @@ class Gateways(DiagnosisCase):
     @slow
     def test_a_bridge_whose_log_is_away(self):
         store = self.daemon("logs", *GATEWAY, "--queue-scope", "local")
-        store.canopy("create", "g", "--mode", "durable")
+        store.cli("create", "g", "--mode", "durable")
         a = self.daemon("reading", *GATEWAY, "--queue-scope", "local", "--queue", "q",
                         "--join", store.address)
-        a.canopy("bridge", "add", "g", "q")
+        a.cli("bridge", "add", "g", "q")
         self.assert_diagnosis(a, [])
         self.leave(store)
         self.assert_diagnosis(a, ["durable error", "bridge warning"], "from 'g' to 'q'.*'logs'")
@@ -298,7 +294,7 @@ class Gateways(DiagnosisCase):
         self.leave(self.daemon("twin", *GATEWAY, "--queue", "jobs", "--cluster", "c"))
         (self.folder / "twin.log").unlink()
         a = self.daemon("twin", *SHARED, "--cluster", "c")
-        a.canopy("queue", "create", "only-here")
+        a.cli("queue", "create", "only-here")
         b = self.daemon("other", *GATEWAY, "--queue", "jobs", "--cluster", "c", "--join", a.address)
         self.assert_diagnosis(b, ["storage error"], "'other' .* embedded .*'twin' in the ring")
         self.leave(b)
@@ -308,14 +304,14 @@ class Gateways(DiagnosisCase):
             self.assert_diagnosis(peer, ["storage warning"], r"\A[^\n]*:jobs exists both[^\n]*\Z")
             self.assertEqual(len(peer.ok("/v1/storage")["twins"]), 1)
         self.assert_alerts([scrape([a, b])], [WARNING])
-        b.canopy("queue", "rm", "jobs")
+        b.cli("queue", "rm", "jobs")
         self.assert_healthy(a, b)
-        self.assertIn("other gateways", b.canopy("backup", self.folder / "partial"))
+        self.assertIn("other gateways", b.cli("backup", self.folder / "partial"))
 
         self.leave(a)
         self.assert_diagnosis(b, ["storage error"], "peer:twin.*storage rm peer:twin")
         self.assert_alerts([scrape([b])], ["CanopyDoctorError", "CanopyPartitionsUnavailable"])
-        b.canopy("storage", "rm", "peer:twin")
+        b.cli("storage", "rm", "peer:twin")
         self.assert_healthy(b)
 
 

@@ -10,9 +10,10 @@ import threading
 import unittest
 
 from console_test import BrowserCase
-from harness.paths import BIN, SOURCE
+from harness.paths import SOURCE
 from harness.process import Process, free_port
-from support.web_case import DEADLINE_S, GATEWAY, TOKENS, Peer, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, TOKENS, Peer
 
 NGINX = shutil.which("nginx", path=os.environ["PATH"] + ":/usr/sbin")
 GREETING = "hello from a browser"
@@ -31,8 +32,8 @@ class ExamplePage(BrowserCase):
 
     def start_ring(self, name):
         self.store = self.start(f"{name}-store", *GATEWAY)
-        self.store.canopy("create", "greetings", "--mode", "durable")
-        self.daemon = self.enterContext(Peer(name, self.folder, BIN, [
+        self.store.cli("create", "greetings", "--mode", "durable")
+        self.daemon = self.enterContext(Peer(name, self.folder, [
             "--http", f"127.0.0.1:{free_port()}", "--http-token-file", self.token_file,
             "--http-origin", self.origin, "--join", self.store.address]))
         self.daemon.wait_until_listening()

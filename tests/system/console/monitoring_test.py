@@ -10,9 +10,11 @@ import time
 import unittest
 import urllib.request
 
+from harness.full_run import full_only
 from harness.paths import SOURCE
 from harness.process import free_port
-from support.web_case import FULL, GATEWAY, WebCase, until
+from support.waiting import until
+from support.web_case import GATEWAY, WebCase
 
 RULES = SOURCE / "docs/examples/prometheus/alerts.yml"
 needs_prometheus = unittest.skipUnless(shutil.which("promtool"), "prometheus is not installed")
@@ -59,7 +61,7 @@ class Monitoring(WebCase):
         for delay in (0, 0, 0, 0, 900, 900):
             self.a.sqs("SendMessage", QueueUrl=url, MessageBody="x", DelaySeconds=delay)
         self.a.sqs("ReceiveMessage", QueueUrl=url, VisibilityTimeout=900)
-        self.a.canopy("queue", "create", "far", "--region", "eu-west-1")
+        self.a.cli("queue", "create", "far", "--region", "eu-west-1")
         metrics = self.a.metrics()
         self.assertEqual([metrics[series(f"messages_{state}", "depth")]
                           for state in ("visible", "in_flight", "delayed")], [3, 1, 2])
@@ -101,7 +103,7 @@ class Monitoring(WebCase):
                            check=True)
 
     @needs_prometheus
-    @unittest.skipUnless(FULL, "runs with CANOPY_TEST_FULL=1")
+    @full_only
     def test_prometheus_scrapes_the_ring_and_alerts(self):
         targets = [f"127.0.0.1:{peer.port}" for peer in (self.a, self.b, self.c)]
         (self.folder / "prometheus.yml").write_text(json.dumps({

@@ -10,7 +10,8 @@ import unittest
 
 from harness.clients.sns import SnsClient
 from harness.paths import SOURCE
-from support.web_case import DEADLINE_S, GATEWAY, WebCase, group_path, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, WebCase, group_path
 
 PLACE = {"account": "000000000000", "region": "us-east-1"}
 BOUND = 1000
@@ -56,12 +57,12 @@ class Rates(WebCase):
 
     def test_topics_count_deliveries(self):
         peer = self.gateway()
-        peer.canopy("topic", "create", "news")
+        peer.cli("topic", "create", "news")
         for queue, more in (("all", ()), ("none", ("--filter", '{"k": ["v"]}'))):
-            peer.canopy("queue", "create", queue)
-            peer.canopy("topic", "subscribe", "news", "sqs", queue, *more)
+            peer.cli("queue", "create", queue)
+            peer.cli("topic", "subscribe", "news", "sqs", queue, *more)
         for _ in range(3):
-            peer.canopy("topic", "publish", "news", "x")
+            peer.cli("topic", "publish", "news", "x")
         counts = {"published": 3, "delivered": 3, "filtered": 3, "retried": 0, "dropped": 0}
         until(lambda: counts.items() <= peer.ok("/v1/rates")["topics"][0].items())
         metrics = peer.metrics()
@@ -84,7 +85,7 @@ class Rates(WebCase):
 
         for_each(create_topic, names)
         peer.sqs("SendMessage", QueueUrl=urls[-1], MessageBody="x")
-        peer.canopy("topic", "publish", names[-1], "x")
+        peer.cli("topic", "publish", names[-1], "x")
         metrics = peer.metrics()
         for kind, event in (("queue", "sent"), ("topic", "published")):
             name = f"canopy_{kind}_messages_{event}_total"
@@ -102,13 +103,13 @@ class Rates(WebCase):
         peer.start()
         peer.wait_until_listening()
         self.assertEqual(peer.metrics()["canopy_queue_dead_letters" + labels("queue", "z-dead")], 1)
-        self.assertIn("not checked, because there are more than 1,000", peer.canopy("doctor"))
+        self.assertIn("not checked, because there are more than 1,000", peer.cli("doctor"))
 
     def test_the_consumers_that_are_furthest_behind_are_shown(self):
         peer = self.gateway()
         groups = ("g1", "g2", 'g"3')
         for group in groups:
-            peer.canopy("create", group, "--mode", "durable")
+            peer.cli("create", group, "--mode", "durable")
             subprocess.run(peer.client("publish", group, "--lines"), input="x\n" * 10, text=True,
                            check=True, stdout=subprocess.DEVNULL, timeout=DEADLINE_S)
 
@@ -119,7 +120,7 @@ class Rates(WebCase):
 
         for_each(lambda number: commit(groups[number % 3], f"c{number}", 9), range(BOUND + 10))
         commit("g2", "slow", 1)
-        peer.canopy("purge", "g2", "--before", "4")
+        peer.cli("purge", "g2", "--before", "4")
         metrics = peer.metrics()
         named = f'{{group="g2",pool="peer:{peer.name}"'
         self.assertEqual(metrics[f"canopy_durable_group_messages{named}}}"], 7)
@@ -131,7 +132,7 @@ class Rates(WebCase):
         unnamed = 'canopy_consumer_lag_messages{group="",pool="",consumer=""}'
         self.assertEqual(metrics[unnamed], 1)
 
-        peer.canopy("access", "g2", "--allow-join", "peer:nobody")
+        peer.cli("access", "g2", "--allow-join", "peer:nobody")
         metrics = peer.metrics()
         self.assertEqual([sample for sample in metrics if '"g2"' in sample], [])
         self.assertEqual(metrics[unnamed], 7)

@@ -7,7 +7,7 @@ import threading
 import unittest
 
 from diagnosis_case import DiagnosisCase, scrape
-from support.web_case import until
+from support.waiting import until
 
 OLD, NEW = "old-0123456789abcdef", "new-0123456789abcdef"
 

@@ -8,7 +8,8 @@ import time
 import unittest
 
 from harness.clients.nats import RawNats
-from support.web_case import DEADLINE_S, TOKENS, WebCase, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import TOKENS, WebCase
 
 NATS = ("--nats", "127.0.0.1:0", "--nats-allow-anonymous")
 SCOPED = "scoped-0123456789abcdef"
@@ -58,7 +59,7 @@ class Top(WebCase):
         for peer, name, lines in ((self.a, "prices", 40), (self.b, "prices", 4),
                                   (self.b, "orders.eu", 8), (self.c, "unheard", 1)):
             self.publish(peer, name, lines)
-        top = json.loads(self.c.canopy("top", "--json"))
+        top = json.loads(self.c.cli("top", "--json"))
         shown = [(row["group"], row["publisher_names"], row["subscriber_names"])
                  for row in top["names"]]
         self.assertEqual(shown, [("prices", ["a", "b"], ["b"]), ("orders.eu", ["b"], ["a", "c"]),
@@ -66,7 +67,7 @@ class Top(WebCase):
         self.assertEqual((top["peers"], top["complete"]), (3, True))
         self.assertAlmostEqual(sum(row["messages_per_s"] for row in top["names"]),
                                top["messages_per_s"], delta=1)
-        self.assertRegex(self.a.canopy("top", "orders.>"),
+        self.assertRegex(self.a.cli("top", "orders.>"),
                          r"^3 peers, \d+ messages/s, .*/s\n\nNAME +MESSAGES/S +BYTES/S +PUBLISHERS "
                          r"+SUBSCRIBERS\norders.eu +[\d.]+ +[\d.]+ \w+ +b +a, c\n$")
         self.assertEqual(self.names("?limit=1"), ["prices"])
@@ -117,7 +118,7 @@ class Top(WebCase):
 
     def test_shows_only_what_the_token_may_see(self):
         secret, entry = self.group_token("insider")
-        self.a.canopy("create", "orders.secret", "--allow-join", entry)
+        self.a.cli("create", "orders.secret", "--allow-join", entry)
         for name, lines in (("payroll", 20), ("orders.secret", 8), ("orders.us", 1)):
             self.publish(self.a, name, lines)
         self.assertEqual(self.names(token="read"), ["payroll", "orders.us"])

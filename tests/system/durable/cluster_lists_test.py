@@ -4,8 +4,8 @@
 import shutil
 import unittest
 
-from support.cluster_case import PostgresCase, RingCase
 from durable_case import Peers, numbers, publish
+from support.cluster_case import ClusterCase, PostgresCase
 
 
 def rows(peer, *fields):
@@ -42,7 +42,7 @@ class InPostgres(Peers, PostgresCase):
         self.assertEqual(rows(a, "group", "place", "last"), [("g", "default", 3)])
 
 
-class Embedded(Peers, RingCase):
+class Embedded(Peers, ClusterCase):
     def test_a_log_whose_group_was_replaced_is_listed_beside_it(self):
         a = self.peer("a", data=True)
         b = self.peer("b", gateway=True, data=True)

@@ -3,9 +3,9 @@
 import subprocess
 import unittest
 
-from support.cluster_case import PostgresCase, RingCase
 from durable_case import Peers
-from support.gateway_daemon import DEADLINE_S
+from support.cluster_case import ClusterCase, PostgresCase
+from support.waiting import DEADLINE_S
 
 
 class Filters(Peers):
@@ -55,7 +55,7 @@ class Filters(Peers):
         self.assertEqual(self.read("eu", "o.us.>"), ["us", "us"])
 
 
-class Embedded(Filters, RingCase):
+class Embedded(Filters, ClusterCase):
     def start_store(self):
         return self.peer("store", gateway=True, data=True)
 

@@ -12,10 +12,10 @@ import termios
 import time
 import unittest
 
+from durable_case import Follower, Peers, numbers, publish
 from harness.full_run import FULL
-from support.cluster_case import RingCase
-from durable_case import Follower, Peers, command, numbers, publish
-from support.gateway_daemon import DEADLINE_S
+from support.cluster_case import ClusterCase
+from support.waiting import DEADLINE_S
 
 CONSUMER = ("--consumer", "c", "--from", "earliest")
 PIPE = subprocess.PIPE
@@ -33,7 +33,7 @@ def read_line(descriptor):
     return line.decode()
 
 
-class ConsumerCase(Peers, RingCase):
+class ConsumerCase(Peers, ClusterCase):
     def setUp(self):
         super().setUp()
         self.store = self.peer("store", gateway=True, data=True)
@@ -49,7 +49,7 @@ class ConsumerCase(Peers, RingCase):
         return self.out.read_text().split()
 
     def join(self, *words, peer=None, group="g", **streams):
-        return self.spawn(command(peer or self.store, "join", group, *words),
+        return self.spawn((peer or self.store).client("join", group, *words),
                           **{"stdout": PIPE, "stderr": PIPE} | streams)
 
     def to_end(self, *words, group="g"):
@@ -83,7 +83,7 @@ class Stopping(ConsumerCase):
 
     def test_a_stopped_pipeline_commits_only_what_its_reader_took(self):
         publish(self.store, numbers(1, 1000))
-        join = shlex.join(command(self.store, "join", "g", *CONSUMER))
+        join = shlex.join(self.store.client("join", "g", *CONSUMER))
         script = f"{join} | while read x; do sleep 0.02; echo $x {self.append}; done"
         for how in (signal.SIGINT, signal.SIGTERM):
             start = self.position() or 0
@@ -125,14 +125,14 @@ class Stopping(ConsumerCase):
         joins = [self.join("--flow", "drop", group="live", stdout=output)
                  for output in (PIPE, theirs, terminal_end)] + [self.join(*CONSUMER)]
         os.close(terminal_end)
-        reply = self.spawn(command(self.store, "reply", "service", "ok"), stdout=PIPE, stderr=PIPE)
+        reply = self.spawn(self.store.client("reply", "service", "ok"), stdout=PIPE, stderr=PIPE)
         for process in (*joins, reply):
             self.assertIn("joined", process.stderr.readline())
         both = self.join("--flow", "drop", group="live", stderr=subprocess.STDOUT)
         self.assertIn("joined", both.stdout.readline())
         for group in ("live", "g"):
             publish(self.store, numbers(1, 10_000, 100), group=group)
-        self.spawn(command(self.store, "request", "service", "x" * 100_000), stderr=PIPE)
+        self.spawn(self.store.client("request", "service", "x" * 100_000), stderr=PIPE)
         for output in (joins[0].stdout, joins[3].stdout, reply.stdout, both.stdout, ours):
             self.wait(lambda: unread(output) > 50_000)
         self.wait(lambda: unread(terminal) > 0)
@@ -205,7 +205,7 @@ class Exec(ConsumerCase):
         script = ('printf "%s|" "$CANOPY_GROUP" $CANOPY_EPOCH $CANOPY_POSITION '
                   '"$CANOPY_HEADER_TRACE_ID" "${CANOPY_HEADER_OLD-unset}"; cat')
         output = subprocess.check_output(
-            command(self.store, "join", "g", *CONSUMER, "--until-end", "--exec", script),
+            self.store.client("join", "g", *CONSUMER, "--until-end", "--exec", script),
             text=True, env=os.environ | {"CANOPY_HEADER_OLD": "1"}, timeout=DEADLINE_S)
         self.assertEqual(output, f"g|{receipt['epoch']}|1|{text}|unset|{text}")
         self.assertEqual((self.processed(), self.position()), ([], 1))
@@ -251,7 +251,7 @@ class Exec(ConsumerCase):
         chance = random.Random(1)
         publish(self.store, numbers(1, total))
         script = f"x=$(cat); sleep 0.002; echo $x {self.append}"
-        join = shlex.join(command(self.store, "join", "g", *CONSUMER, "--exec", script))
+        join = shlex.join(self.store.client("join", "g", *CONSUMER, "--exec", script))
         for stop in range(stops):
             how = (signal.SIGINT, signal.SIGTERM, signal.SIGKILL)[stop % 3]
             goal = len(self.processed()) + chance.randint(1, 8)

@@ -8,9 +8,9 @@ import subprocess
 import time
 import unittest
 
-from support.cluster_case import PostgresCase, RingCase
-from durable_case import Follower, Peers, command, numbers, publish, take
-from support.gateway_daemon import DEADLINE_S
+from durable_case import Follower, Peers, numbers, publish, take
+from support.cluster_case import ClusterCase, PostgresCase
+from support.waiting import DEADLINE_S
 
 DAY_MS = 86_400_000
 # The numbers of canopy::errc.
@@ -18,7 +18,7 @@ NO_SUCH_GROUP, UNSUPPORTED, NO_STORAGE, BAD_POSITION = 5, 20, 32, 33
 
 
 def run(peer, *words):
-    return subprocess.run(command(peer, "--json", *words), capture_output=True, text=True,
+    return subprocess.run(peer.client("--json", *words), capture_output=True, text=True,
                           timeout=DEADLINE_S, check=False)
 
 
@@ -119,7 +119,7 @@ class Managing(Peers):
         plain.cli("--timeout", 1.9, "create", "h", "--mode", "durable")
 
 
-class Embedded(Managing, RingCase):
+class Embedded(Managing, ClusterCase):
     def start_store(self):
         return self.peer("store", gateway=True, data=True)
 
@@ -188,7 +188,7 @@ class Embedded(Managing, RingCase):
         self.assertEqual(plain.query("history", "g")["consumers"], {})
         take(plain, 1, "--from", 1, "--consumer", "known")
         start = int(time.time() * 1000) + 700
-        reader = self.spawn(command(plain, "join", "g", "--from", iso(start), "--count", 1),
+        reader = self.spawn(plain.client("join", "g", "--from", iso(start), "--count", 1),
                             stdout=subprocess.PIPE)
         last = 1
         while reader.poll() is None:

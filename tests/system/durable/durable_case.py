@@ -4,12 +4,8 @@ import json
 import subprocess
 
 from harness.process import free_port
-from support.cluster_case import Gateway
-from support.gateway_daemon import DEADLINE_S
-
-
-def command(peer, *words):
-    return peer.client(*words)
+from support.gateway_daemon import Gateway
+from support.waiting import DEADLINE_S
 
 
 def numbers(first, last, width=0):
@@ -17,7 +13,7 @@ def numbers(first, last, width=0):
 
 
 def publish(peer, lines, *more, group="g"):
-    subprocess.run(command(peer, "publish", group, "--lines", *more), text=True, check=True,
+    subprocess.run(peer.client("publish", group, "--lines", *more), text=True, check=True,
                    input="\n".join(lines) + "\n", stdout=subprocess.DEVNULL, timeout=DEADLINE_S)
 
 
@@ -32,7 +28,7 @@ class Follower:
         self.path = case.folder / name
         with self.path.open("w") as out:
             self.process = case.spawn(
-                command(peer, "--json", "--reconnect", "forever", "join", *words), stdout=out)
+                peer.client("--json", "--reconnect", "forever", "join", *words), stdout=out)
         case.wait(self.events)
 
     def events(self):
@@ -60,12 +56,9 @@ class Peers:
     def restart(self, peer):
         peer.kill()
         peer.launch()
-        self.wait(lambda: self.succeeds(peer, "groups"))
+        self.wait(lambda: peer.succeeds("groups"))
         if "--gateway" in peer.command:
             self.wait(peer.find_url)
-
-    def succeeds(self, peer, *words):
-        return peer.succeeds(*words)
 
     def create_definitions(self, peer):
         for group in ("g", "closed", "deleted"):

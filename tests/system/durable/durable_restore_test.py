@@ -1,17 +1,15 @@
 #!/usr/bin/env python3
 """Durable groups whose storage goes back in time, or whose gateway's clock jumps."""
-import os
-import pathlib
 import shutil
 import subprocess
 import unittest
 
+from durable_case import Follower, Peers, numbers, publish, take
 from harness.cluster.postgres import program, run
 from harness.full_run import full_only
-from support.cluster_case import PostgresCase, RingCase
-from durable_case import Follower, Peers, command, numbers, publish, take
-from support.gateway_daemon import DEADLINE_S
-
+from support.cluster_case import ClusterCase, PostgresCase
+from support.preloading import preloading
+from support.waiting import DEADLINE_S
 
 OLD, NEW = numbers(1, 6), numbers(101, 108)
 
@@ -46,7 +44,7 @@ class Restoring(Peers):
         publish(plain, OLD)
         gateway = restore()
         self.wait(lambda: "backup from before it" in subprocess.run(
-            command(gateway, "doctor"), capture_output=True, text=True, timeout=DEADLINE_S).stdout)
+            gateway.client("doctor"), capture_output=True, text=True, timeout=DEADLINE_S).stdout)
         plain.cli("create", "g", "--mode", "durable")
         publish(plain, NEW)
         self.assertEqual(take(plain, len(NEW), "--from", 1), NEW)
@@ -79,7 +77,7 @@ class Restoring(Peers):
             self.assertEqual(plain.query("history", group)["last"], 0)
 
 
-class Embedded(Restoring, RingCase):
+class Embedded(Restoring, ClusterCase):
     def setUp(self):
         super().setUp()
         self.store = self.peer("store", gateway=True, data=True)
@@ -131,7 +129,7 @@ class Embedded(Restoring, RingCase):
         other = self.peer("other", gateway=True, data=True)
         other.create("copy.fifo")
         other.cli("bridge", "add", "g", "copy.fifo")
-        strict = self.spawn(command(other, "join", "g", "--fail-on-loss"),
+        strict = self.spawn(other.client("join", "g", "--fail-on-loss"),
                             stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         self.assertIn("joined", strict.stderr.readline())
         publish(other, numbers(1, 20))
@@ -147,7 +145,7 @@ class Embedded(Restoring, RingCase):
     def test_a_restart_reports_nothing(self):
         plain = self.peer("plain")
         plain.cli("create", "g", "--mode", "durable")
-        followers = [Follower(self, peer, f"on-{peer.out_path.stem}", "g")
+        followers = [Follower(self, peer, f"on-{peer.log.stem}", "g")
                      for peer in (plain, self.store)]
         publish(plain, OLD)
         self.restart(self.store)
@@ -156,12 +154,12 @@ class Embedded(Restoring, RingCase):
             self.wait(lambda: NEW[-1] in follower.payloads())
             self.assertEqual(follower.payloads(), OLD + NEW)
 
-    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
+    @full_only
     def test_a_subscriber_that_resumes_waits_for_the_storage(self):
         plain = self.peer("plain", data=True)
         self.peer("seed")
         plain.cli("create", "g", "--mode", "durable")
-        follower = self.spawn(command(plain, "join", "g", "--count", 1),
+        follower = self.spawn(plain.client("join", "g", "--count", 1),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.assertIn("joined", follower.stderr.readline())
         self.store.stop()
@@ -172,13 +170,9 @@ class Embedded(Restoring, RingCase):
         self.assertEqual(follower.communicate(timeout=DEADLINE_S)[0], "1\n")
 
     def test_a_jump_of_the_clock_expires_nothing(self):
-        library, trigger = self.folder / "clock_jump.so", self.folder / "jump"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library,
-                        pathlib.Path(__file__).parents[2] / "support/preload/clock_jump.c"],
-                       check=True)
-        self.store.environment = {
-            "LD_PRELOAD": str(library), "CLOCK_JUMP_TRIGGER": str(trigger),
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        trigger = self.folder / "jump"
+        self.store.environment = preloading("clock_jump.c", self.folder)
+        self.store.environment["CLOCK_JUMP_TRIGGER"] = str(trigger)
         self.restart(self.store)
         self.store.cli("create", "g", "--mode", "durable", "--max-age", "30min")
         publish(self.store, OLD)
@@ -249,10 +243,10 @@ class OnPostgres(Restoring, PostgresCase):
         for peer in peers:
             peer.launch()
         waited = [peer.says("joining the ring once the database") for peer in peers[:2]]
-        joined = [self.succeeds(peer, "--timeout", "1s", "create", "news") for peer in peers]
+        joined = [peer.succeeds("--timeout", "1s", "create", "news") for peer in peers]
         self.cluster.primary.start()
         self.assertEqual((waited, joined), ([True] * 2, [False] * 3))
-        self.wait(lambda: self.succeeds(peers[2], "history", "g"))
+        self.wait(lambda: peers[2].succeeds("history", "g"))
         self.check_definitions(peers[2])
 
 

@@ -4,31 +4,26 @@ import json
 import re
 import signal
 import subprocess
-import sys
-import unittest
 
-from harness.cluster import network
-from harness.errors import NotAllowed
-from support.peer_case import FULL, PeerCase, joins
+from harness.full_run import full_only
+from support.cluster_case import ClusterCase, joins
+from support.namespaces import main_in_namespaces, make_network
 
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
 
 
-class SplitTest(PeerCase):
+class SplitTest(ClusterCase):
     @classmethod
     def setUpClass(cls):
-        try:
-            cls.network = network.Network(7, 0, 0)
-        except NotAllowed as error:
-            raise unittest.SkipTest(str(error)) from error
+        cls.network = make_network(7)
 
     def start_ring(self, names, gateways, *more):
         self.split()
         for host, peer in enumerate(self.peers(names)):
             peer.before = self.network.before(host)
             peer.address = peer.listen = f"{self.network.address(host)}:7400"
-            peer.start(*joins(self.all_peers[:min(host, 1)]),
-                       *([*GATEWAY, *peer.data, *more] if peer.name in gateways else []))
+            peer.launch(*joins(self.all_peers[:min(host, 1)]),
+                        *([*GATEWAY, *peer.data_flag, *more] if peer.name in gateways else []))
         self.wait_for_ring(*self.all_peers)
         return self.all_peers
 
@@ -39,13 +34,8 @@ class SplitTest(PeerCase):
         self.wait_for_ring(*side)
         self.wait_for_ring(*(peer for peer in self.all_peers if peer not in side))
 
-    def ok(self, peer, *words, **options):
-        result = peer.canopy(*words, **options)
-        self.assertEqual(result.returncode, 0, result.stderr)
-        return result.stdout
-
     def replay(self, peer, group="orders"):
-        return self.ok(peer, "join", group, "--from", "earliest", "--until-end", "--raw").split()
+        return peer.cli("join", group, "--from", "earliest", "--until-end", "--raw").split()
 
     def follow(self, peer, *words):
         """Returns a function that lists the payloads and the other events so far."""
@@ -54,7 +44,7 @@ class SplitTest(PeerCase):
             process = self.enterContext(
                 subprocess.Popen(peer.client("--json", "join", *words), stdout=out))
         self.addCleanup(process.kill)
-        self.wait_for(path.read_text, "the subscription")
+        self.wait(path.read_text, "the subscription")
         return lambda: [event.get("payload", event["event"])
                         for event in map(json.loads, path.read_text().split("\n")[1:-1])]
 
@@ -62,58 +52,58 @@ class SplitTest(PeerCase):
         a, a2, b, b2 = peers = self.start_ring(["a", "a2", "b", "b2"], ["a", "b"], *more)
         self.split(b, b2)
         for gateway in a, b:
-            self.ok(gateway, "create", "orders", "--mode", "durable", "--subjects", "orders.>")
-        self.ok(b, "queue", "create", "copies")
-        self.ok(b, "bridge", "add", "orders", "copies")
+            gateway.cli("create", "orders", "--mode", "durable", "--subjects", "orders.>")
+        b.cli("queue", "create", "copies")
+        b.cli("bridge", "add", "orders", "copies")
         at_a, at_b = self.follow(a2, "orders"), self.follow(b2, "orders")
         older, newer = ["1", "2", "3"], [str(number).zfill(2000) for number in range(600)]
-        self.ok(a, "publish", "orders", "--lines", input="\n".join(older))
-        self.ok(b, "publish", "orders.eu", "--lines", input="\n".join(newer))
-        self.wait_for(lambda: (at_a(), at_b()) == (older, newer), "the messages of each side")
+        a.cli("publish", "orders", "--lines", input="\n".join(older))
+        b.cli("publish", "orders.eu", "--lines", input="\n".join(newer))
+        self.wait(lambda: (at_a(), at_b()) == (older, newer), "the messages of each side")
         self.split()
 
-        self.wait_for(lambda: b.counter("durable.logs_set_aside") == 1, "the log to be set aside")
+        self.wait(lambda: b.counter("durable.logs_set_aside") == 1, "the log to be set aside")
         aside = re.search(r"keeps as the group '(orders-split-\w+)'", b.output())[1]
-        self.wait_for(lambda: "lost" in at_a() and "lost" in at_b(), "the reports of the loss")
+        self.wait(lambda: "lost" in at_a() and "lost" in at_b(), "the reports of the loss")
         later = [peer.name for peer in peers]
         for position, peer in enumerate(peers, 4):
-            self.assertIn(f"at #{position}", self.ok(peer, "publish", "orders.eu", peer.name))
-        self.wait_for(lambda: at_a()[-1] == at_b()[-1] == "b2", "the later messages")
+            self.assertIn(f"at #{position}", peer.cli("publish", "orders.eu", peer.name))
+        self.wait(lambda: at_a()[-1] == at_b()[-1] == "b2", "the later messages")
         self.assertEqual(at_a(), [*older, "lost", *later])
         first, *rest = at_b()[len(newer):]
         # A reader that reaches the older log before that log learns of the split is told again.
         if "lost" in rest:
             rest.remove("lost")
         self.assertEqual([first, *rest], ["lost", *older, *later])
-        self.wait_for(lambda: b.query("bridge", "list")["bridges"][0]["sent"]
-                      == len(newer + older + later), "the bridge to follow")
+        self.wait(lambda: b.query("bridge", "list")["bridges"][0]["sent"]
+                  == len(newer + older + later), "the bridge to follow")
         self.assertIn(aside, a2.problems()["durable", "warning"])
 
         b.restart()
         self.wait_for_ring(*peers)
         a.stop()
-        self.assertEqual(b2.canopy("--timeout", "1", "history", "orders").returncode, 1)
-        a.start(*a.arguments)
+        self.assertEqual(b2.try_cli("--timeout", "1", "history", "orders").returncode, 1)
+        a.launch(*a.arguments)
         self.wait_for_ring(*peers)
         for peer in peers:
             self.assertEqual(self.replay(peer), older + later)
         self.assertEqual(self.replay(a2, aside), newer)
         self.assertIn(aside, b.problems()["durable", "warning"])
-        self.ok(b, "delete", aside)
-        self.wait_for(lambda: ("durable", "warning") not in b.problems(), "the warning to end")
+        b.cli("delete", aside)
+        self.wait(lambda: ("durable", "warning") not in b.problems(), "the warning to end")
 
     def test_the_older_of_two_logs_keeps_the_name(self):
         self.check_two_logs()
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_the_same_holds_for_gateways_that_share_their_queues(self):
         self.check_two_logs("--queue-scope", "ring")
 
-    @unittest.skipUnless(FULL, "needs CANOPY_TEST_FULL=1")
+    @full_only
     def test_a_publisher_without_peers_does_not_pass_the_log_by(self):
         gateway, *others = self.start_ring("abcdefg", ["a"])
-        self.ok(gateway, "create", "orders", "--mode", "durable", "--subjects", "orders.>")
-        key = int(json.loads(self.ok(gateway, "--json", "join", "orders", "--until-end")
+        gateway.cli("create", "orders", "--mode", "durable", "--subjects", "orders.>")
+        key = int(json.loads(gateway.cli("--json", "join", "orders", "--until-end")
                              .splitlines()[0])["group_id"], 16)
 
         def distance(peer):
@@ -123,35 +113,29 @@ class SplitTest(PeerCase):
         def assert_refused():
             for name in "orders.eu", "orders":
                 self.assertIn("storage is unreachable",
-                              alone.canopy("--timeout", "50", "publish", name, "x").stderr)
+                              alone.try_cli("--timeout", "50", "publish", name, "x").stderr)
 
         alone = max(others, key=distance)  # it is no replica
         self.follow(alone, "--pattern", ">")
-        self.assertIn("at #1", self.ok(alone, "publish", "orders.eu", "1"))
+        self.assertIn("at #1", alone.cli("publish", "orders.eu", "1"))
         self.split(alone)
         assert_refused()
-        self.wait_for(lambda: alone.counter("pattern.table_filters") <= 2, "the owners to expire")
+        self.wait(lambda: alone.counter("pattern.table_filters") <= 2, "the owners to expire")
         assert_refused()
         self.split()
-        self.assertIn("at #2", self.ok(alone, "publish", "orders.eu", "2"))
+        self.assertIn("at #2", alone.cli("publish", "orders.eu", "2"))
 
         for peer in self.all_peers:
             if peer is not alone:
                 peer.stop(signal.SIGKILL)
         self.wait_for_ring(alone)
         assert_refused()
-        gateway.start(*gateway.arguments)
+        gateway.launch(*gateway.arguments)
         self.wait_for_ring(gateway, alone)
         self.assertEqual(self.replay(alone), ["1", "2"])
-        self.ok(gateway, "delete", "orders")
-        self.assertNotIn("stored", self.ok(alone, "publish", "orders.eu", "live"))
+        gateway.cli("delete", "orders")
+        self.assertNotIn("stored", alone.cli("publish", "orders.eu", "live"))
 
 
 if __name__ == "__main__":
-    if network.is_inside():
-        unittest.main()
-    try:
-        sys.exit(network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

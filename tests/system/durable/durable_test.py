@@ -3,20 +3,18 @@
 import concurrent.futures
 import datetime
 import json
-import os
 import pathlib
 import shutil
 import subprocess
 import unittest
 
-from support.cluster_case import PostgresCase, RingCase
-from durable_case import Follower, Peers, command, numbers, publish, take
-from support.gateway_daemon import DEADLINE_S
+from durable_case import Follower, Peers, numbers, publish, take
+from harness.full_run import FULL
+from support.cluster_case import ClusterCase, PostgresCase
+from support.waiting import DEADLINE_S
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 
-
-class Embedded(Peers, RingCase):
+class Embedded(Peers, ClusterCase):
     def pair(self, *settings):
         store, plain = self.peer("store", gateway=True, data=True), self.peer("plain")
         plain.cli("create", "g", "--mode", "durable", *settings)
@@ -44,7 +42,7 @@ class Embedded(Peers, RingCase):
     def test_a_stalled_subscriber_neither_loses_messages_nor_delays_the_publisher(self):
         store, plain = self.pair()
         lines = numbers(1, 20000, 1000) + numbers(1, 3, 2**20)
-        stalled = self.spawn(command(plain, "join", "g", "--count", len(lines), "--flow", "wait"),
+        stalled = self.spawn(plain.client("join", "g", "--count", len(lines), "--flow", "wait"),
                              stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.assertIn("joined g, durable", stalled.stderr.readline())
         publish(store, lines)
@@ -122,8 +120,8 @@ class Embedded(Peers, RingCase):
         for number, peer in enumerate((other, store, plain), 1):
             self.assertEqual(peer.query("publish", "a.b", number)["position"], number)
         self.wait(lambda: pattern.payloads() == numbers(1, 3))
-        self.spawn(command(plain, "reply", "g", "--exec", "cat"), stdout=subprocess.DEVNULL)
-        self.wait(lambda: self.succeeds(other, "request", "g", "x", "--all"))
+        self.spawn(plain.client("reply", "g", "--exec", "cat"), stdout=subprocess.DEVNULL)
+        self.wait(lambda: other.succeeds("request", "g", "x", "--all"))
         self.assertEqual(other.query("history", "g")["last"], 0)
 
     def test_definitions_apply_at_once_if_the_gateway_was_not_among_their_replicas(self):
@@ -140,7 +138,7 @@ class Embedded(Peers, RingCase):
         other = self.peer("other", gateway=True, data=True)
         store.process.terminate()
         store.process.wait(DEADLINE_S)
-        again = self.spawn(command(other, "create", "g", "--mode", "durable"),
+        again = self.spawn(other.client("create", "g", "--mode", "durable"),
                            stdout=subprocess.DEVNULL)
         self.assertRaises(subprocess.TimeoutExpired, again.wait, 1.5)
         self.restart(store)
@@ -170,7 +168,7 @@ class Embedded(Peers, RingCase):
         runs = [Follower(self, source, "run", group, "--consumer", "c")]
         lines = numbers(1, 600 * (50 if FULL else 3))
         for kill, first in enumerate(range(0, len(lines), 600)):
-            publisher = self.spawn(command(source, "publish", group, "--lines"),
+            publisher = self.spawn(source.client("publish", group, "--lines"),
                                    stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
             victim = (owner, root, reader)[kill % 3]
             for index, line in enumerate(lines[first:first + 600]):
@@ -206,7 +204,7 @@ class OnPostgres(Peers, PostgresCase):
         self.assertEqual(take(b, 40, "--from", 1, "--consumer", "c"), numbers(1, 40))
         a.cli("storage", "weight", "default", 1)
         a.cli("storage", "rm", "old", status=1)
-        drain = self.spawn(command(a, "storage", "drain", "old"), stdout=subprocess.DEVNULL)
+        drain = self.spawn(a.client("storage", "drain", "old"), stdout=subprocess.DEVNULL)
         last = 100
         while drain.poll() is None:
             publish(plain, numbers(last + 1, last := last + 10))
@@ -268,8 +266,8 @@ class OnPostgres(Peers, PostgresCase):
                      if not plain.query("route", "--group", name)["hops"])
         create = ["create", group, "--mode", "durable"]
         self.sql("alter table canopy.entry add constraint stuck check (false) not valid")
-        self.spawn(command(a, *create), stderr=subprocess.DEVNULL)
-        self.wait(lambda: self.succeeds(plain, "access", group))
+        self.spawn(a.client(*create), stderr=subprocess.DEVNULL)
+        self.wait(lambda: plain.succeeds("access", group))
         a.kill()
         self.sql("alter table canopy.entry drop constraint stuck")
         self.assertTrue(self.start("b").query(*create)["existed"])

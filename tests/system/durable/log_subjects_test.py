@@ -3,12 +3,12 @@
 import subprocess
 import unittest
 
-from support.cluster_case import RingCase
-from durable_case import Follower, Peers, command, numbers, publish, take
-from support.gateway_daemon import DEADLINE_S
+from durable_case import Follower, Peers, numbers, publish, take
+from support.cluster_case import ClusterCase
+from support.waiting import DEADLINE_S
 
 
-class Subjects(Peers, RingCase):
+class Subjects(Peers, ClusterCase):
     def setUp(self):
         super().setUp()
         self.store, self.plain = self.peer("store", gateway=True, data=True), self.peer("plain")
@@ -71,8 +71,8 @@ class Subjects(Peers, RingCase):
         self.store.create("rare")
         self.store.cli("bridge", "add", "g", "rare", "--filter", "o.rare")
         reader = Follower(self, self.plain, "reader", "g", "--consumer", "c", "--filter", "o.rare")
-        self.spawn(command(self.plain, "join", "g", "--consumer", "e", "--from", 1,
-                           "--exec", "true", "--filter", "o.rare"), stderr=subprocess.DEVNULL)
+        self.spawn(self.plain.client("join", "g", "--consumer", "e", "--from", 1,
+                         "--exec", "true", "--filter", "o.rare"), stderr=subprocess.DEVNULL)
         publish(self.plain, ["1"], group="o.rare")
         for last in (501, 1001):  # the bridge has passed the first 500 long before the purge
             publish(self.plain, numbers(1, 500), group="o.common")
@@ -98,7 +98,7 @@ class Subjects(Peers, RingCase):
         self.create()
         publish(self.plain, numbers(1, 3))
         first, second = (
-            subprocess.run(command(self.plain, "join", "g", "--consumer", "c", "--until-end"),
+            subprocess.run(self.plain.client("join", "g", "--consumer", "c", "--until-end"),
                            capture_output=True, text=True, check=True).stderr for _ in range(2))
         self.assertRegex(first, "created the consumer 'c' of g, starting at #4.*--from earliest")
         self.assertNotIn("created", second)
@@ -134,7 +134,7 @@ class Subjects(Peers, RingCase):
         self.store.process.terminate()
         self.store.process.wait(DEADLINE_S)
         late = self.peer("late")
-        publisher = self.spawn(command(late, "publish", "o.a", "x"), stdout=subprocess.PIPE)
+        publisher = self.spawn(late.client("publish", "o.a", "x"), stdout=subprocess.PIPE)
         self.wait(lambda: "x" in live.payloads())
         self.assertIsNone(publisher.poll())
         self.restart(self.store)
@@ -158,12 +158,12 @@ class Subjects(Peers, RingCase):
         self.create("g", "o.*.paid,p.>")
         for pattern, warns in [("typo.>", True), ("o.*", True), ("o.eu.paid.>", True), ("p", True),
                                ("*.eu.*", False), ("o.>", False), ("p.a.b", False), ("g", False)]:
-            result = subprocess.run(command(self.plain, "join", "g", "--filter", pattern,
-                                            "--until-end"), capture_output=True, text=True)
+            result = subprocess.run(self.plain.client("join", "g", "--filter", pattern,
+                                          "--until-end"), capture_output=True, text=True)
             self.assertEqual((result.returncode, "matches no message" in result.stderr), (0, warns))
 
 
-class RestrictedCreators(Peers, RingCase):
+class RestrictedCreators(Peers, ClusterCase):
     def test_the_subjects_of_a_log_count_as_created(self):
         option = ("--group-creators", "peer:a")
         a, b = self.peer("a", *option, gateway=True, data=True), self.peer("b", *option)

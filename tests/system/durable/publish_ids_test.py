@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 """Publish ids on real daemons: a durable group stores a message once, whatever crashes."""
 import json
-import os
 import subprocess
 import unittest
 
-from support.cluster_case import PostgresCase, RingCase
-from durable_case import Follower, Peers, command, numbers, publish, take
-from support.gateway_daemon import DEADLINE_S
-
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
+from durable_case import Follower, Peers, numbers, publish, take
+from harness.full_run import FULL
+from support.cluster_case import ClusterCase, PostgresCase
+from support.waiting import DEADLINE_S
 
 
 def place(peer, key, text="x"):
@@ -17,7 +15,7 @@ def place(peer, key, text="x"):
     return result["position"], result.get("duplicate", False)
 
 
-class Embedded(Peers, RingCase):
+class Embedded(Peers, ClusterCase):
     def setUp(self):
         super().setUp()
         self.store, self.plain = self.peer("store", gateway=True, data=True), self.peer("plain")
@@ -43,7 +41,7 @@ class Embedded(Peers, RingCase):
     def test_the_id_of_an_input_stores_only_the_missing_lines(self):
         self.plain.cli("create", "g", "--mode", "durable")
         publish(self.plain, numbers(1, 3000), "--id", "import")
-        again = subprocess.run(command(self.store, "publish", "g", "--lines", "--id", "import"),
+        again = subprocess.run(self.store.client("publish", "g", "--lines", "--id", "import"),
                                input="\n".join(numbers(1, 5000)), text=True, capture_output=True)
         self.assertEqual(again.stdout, "published 5000 messages to g; stored at #1 to #5000, "
                                        "3000 of them earlier\n")
@@ -52,7 +50,7 @@ class Embedded(Peers, RingCase):
 
     def test_a_failed_input_is_completed_with_the_id_that_it_printed(self):
         self.plain.cli("create", "g", "--mode", "durable")
-        failed = subprocess.run(command(self.plain, "publish", "g", "--lines"), text=True,
+        failed = subprocess.run(self.plain.client("publish", "g", "--lines"), text=True,
                                 input="1\n2\n" + "x" * (2**20 + 1), capture_output=True)
         self.assertEqual(failed.returncode, 1)
         publish(self.plain, numbers(1, 3), "--id", failed.stderr.split("--id ")[1].split()[0])
@@ -64,7 +62,7 @@ class Embedded(Peers, RingCase):
             self.plain.cli("publish", "g.a", text, "--id", text)
             self.assertEqual(self.plain.cli("join", "g.a", "--last", "--count", 1), last + "\n")
         self.plain.cli("purge", "g")
-        reader = self.spawn(command(self.plain, "join", "g.a", "--last", "--json"),
+        reader = self.spawn(self.plain.client("join", "g.a", "--last", "--json"),
                             stdout=subprocess.PIPE)
         with reader.stdout as events:
             self.assertEqual([json.loads(events.readline())["event"] for _ in range(2)],
@@ -72,7 +70,7 @@ class Embedded(Peers, RingCase):
 
     def test_an_import_fails_if_it_skips_a_line_that_is_not_stored(self):
         def run(name, key, text):
-            result = subprocess.run(command(self.plain, "publish", name, "--lines", "--id", key),
+            result = subprocess.run(self.plain.client("publish", name, "--lines", "--id", key),
                                     input=text, text=True, capture_output=True)
             return f"{result.returncode} {result.stderr}"
 
@@ -90,7 +88,7 @@ class Embedded(Peers, RingCase):
         lines = numbers(1, count, 60)
         self.plain.cli("create", "g", "--mode", "durable", *settings)
         publisher = self.spawn(
-            command(self.plain, "--reconnect", "forever", "publish", name, "--lines"),
+            self.plain.client("--reconnect", "forever", "publish", name, "--lines"),
             stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
         share = count // kills
         for kill in range(kills):

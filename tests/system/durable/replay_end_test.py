@@ -6,9 +6,9 @@ import subprocess
 import time
 import unittest
 
-from support.cluster_case import RingCase
-from durable_case import Follower, Peers, command, numbers, publish
-from support.gateway_daemon import DEADLINE_S
+from durable_case import Follower, Peers, numbers, publish
+from support.cluster_case import ClusterCase
+from support.waiting import DEADLINE_S
 
 EARLIEST = ("--from", "earliest")
 
@@ -18,7 +18,7 @@ def iso(seconds):
         "%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
 
 
-class Until(Peers, RingCase):
+class Until(Peers, ClusterCase):
     def setUp(self):
         super().setUp()
         self.store = self.peer("store", gateway=True, data=True)
@@ -29,7 +29,7 @@ class Until(Peers, RingCase):
         publish(self.store, numbers(6, 9))
 
     def replay(self, *words):
-        result = subprocess.run(command(self.store, "join", "g", *words), capture_output=True,
+        result = subprocess.run(self.store.client("join", "g", *words), capture_output=True,
                                 text=True, timeout=DEADLINE_S, check=False)
         self.assertEqual(result.returncode, 0, result)
         self.complaint = result.stderr

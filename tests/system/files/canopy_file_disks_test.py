@@ -5,8 +5,8 @@ import os
 import subprocess
 import unittest
 
-from support.daemon_case import eventually
 from file_case import FileCase, snapshot
+from support.waiting import until
 
 NOBODY = 65534
 
@@ -171,7 +171,7 @@ class FileSystems(FileCase):
         self.receiver(self.last, "c", before=self.on_fuse("c"))
         self.assert_exits(earlier, 1)
         self.assertIn("another receiver of this group has started", earlier.output())
-        eventually(lambda: len(self.status()["hosts"]) == 1, "it to leave")
+        until(lambda: len(self.status()["hosts"]) == 1, "it to leave")
         self.send(self.make("data"))
         self.assert_copied(self.work / "data", "real")
 

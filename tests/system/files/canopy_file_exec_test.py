@@ -7,8 +7,8 @@ import select
 import signal
 import unittest
 
-from support.daemon_case import eventually
 from file_case import FileCase
+from support.waiting import until
 
 # It ends with the test's folder at the latest, and writes to the output that it has inherited.
 SERVICE = """echo $$ > $1.new; mv $1.new $1.pid
@@ -41,7 +41,7 @@ class Commands(FileCase):
 
     def assert_serves(self, name):
         ping = self.make(f"{name}.ping", 0)
-        eventually(lambda: not ping.exists(), f"{name} to answer")
+        until(lambda: not ping.exists(), f"{name} to answer")
 
     def has_ended(self, name):
         with contextlib.suppress(ProcessLookupError):
@@ -55,12 +55,12 @@ class Commands(FileCase):
         self.assert_serves("first")
         self.release("sh service failed & until [ -e failed.pid ]; do sleep 0.02; done; false",
                      "--wait-exec", status=1)
-        eventually(lambda: self.has_ended("failed"), "the failed command's process to end")
+        until(lambda: self.has_ended("failed"), "the failed command's process to end")
         self.release("sh service interrupted")
         self.assert_serves("interrupted")
         self.host.signal(signal.SIGTERM)
         self.assert_exits(self.host)
-        eventually(lambda: self.has_ended("interrupted"), "the interrupted command to end")
+        until(lambda: self.has_ended("interrupted"), "the interrupted command to end")
         self.assert_serves("first")
 
     def test_a_receiver_that_exits_by_itself_does_not_wait_for_the_service(self):
@@ -81,7 +81,7 @@ class Commands(FileCase):
         self.assert_serves("hanging")
         self.activate(good)
         for name in ("stubborn", "detached", "hanging"):
-            eventually(lambda: self.has_ended(name), f"{name} to end")
+            until(lambda: self.has_ended(name), f"{name} to end")
         self.assertTrue((self.work / "cleaned").exists())
         self.assert_serves("good")
         self.verify()

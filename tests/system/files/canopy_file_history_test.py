@@ -6,8 +6,8 @@ import shutil
 import signal
 import unittest
 
-from support.daemon_case import eventually
 from file_case import FileCase
+from support.waiting import until
 
 KEEPER = ("--allow-replace", "--keep", "3")
 IS_GOOD = 'grep -q good "$CANOPY_INTO/app/v"'
@@ -277,9 +277,9 @@ class SeveralNames(HistoryCase):
         self.withdraw("conf")
         for _ in range(2):
             receiver = self.receiver(self.last, "c")
-            eventually(lambda: [each["state"] for transfer in self.status()["transfers"]
-                                for each in transfer["receivers"]] == ["complete", "failed"],
-                       "the host to have only the later transfer, and to be outdated")
+            until(lambda: [each["state"] for transfer in self.status()["transfers"]
+                           for each in transfer["receivers"]] == ["complete", "failed"],
+                  "the host to have only the later transfer, and to be outdated")
             self.assertIn("older than the version that was withdrawn", str(self.verify(status=1)))
             receiver.kill()
 
@@ -298,8 +298,8 @@ class SeveralNames(HistoryCase):
         self.deploy({"model/weights": "2" * 100_000}, "--replace")
         shutil.rmtree(self.work / "b/model")
         self.withdraw("model")
-        eventually(lambda: not self.output_of(["sh", "-c", 'find "$0" -size +90k; true',
-                                               self.work / "b"]), "the space to be freed")
+        until(lambda: not self.output_of(["sh", "-c", 'find "$0" -size +90k; true',
+                                          self.work / "b"]), "the space to be freed")
 
     def test_a_missing_directory_is_not_current_without_repairs(self):
         self.deploy({"app/v": "1"})

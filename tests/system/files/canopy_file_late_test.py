@@ -8,8 +8,8 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support.daemon_case import eventually
 from file_case import FileCase
+from support.waiting import until
 
 
 def texts(folder):
@@ -33,13 +33,13 @@ class LateFiles(FileCase):
         self.addCleanup(os.close, directory)
         self.release()
         old = pathlib.Path(f"/proc/self/fd/{directory}").resolve()
-        eventually((old / "a.log").is_symlink, "the link to the new file")
+        until((old / "a.log").is_symlink, "the link to the new file")
         return old
 
     def release_until_removed(self, old, times=1):
         for _ in range(times):
             self.release()
-        eventually(lambda: not old.exists(), "the old tree to be removed")
+        until(lambda: not old.exists(), "the old tree to be removed")
 
     def set_aside(self):
         return [texts(folder) for folder in self.work.glob("b/.canopy-files/*/replaced/*")]

@@ -7,8 +7,8 @@ import socket
 import sqlite3
 import unittest
 
-from support.daemon_case import eventually
 from file_case import FileCase, snapshot
+from support.waiting import until
 
 EXCLUDE = ("--exclude", "/uploads")
 
@@ -173,7 +173,7 @@ class OwnData(FileCase):
         for text in texts:
             self.write("b/app/db", text)
             self.assertEqual(lost(self.release()), [["app/db"]])
-        eventually(lambda: self.saved().count("db") == 10, "the oldest copy to go")
+        until(lambda: self.saved().count("db") == 10, "the oldest copy to go")
         self.assertEqual(self.saved_texts("db"), texts[1:])
         self.assertEqual(self.saved_texts("own"), ["mine"])
 
@@ -255,7 +255,7 @@ class OwnData(FileCase):
         self.see(self.host, "such as 'app/own-00', because ten later")
         for _ in range(2):
             self.release()
-        eventually(lambda: self.saved() == ["code", *names[1:]], "only the own files to stay")
+        until(lambda: self.saved() == ["code", *names[1:]], "only the own files to stay")
 
     def test_withdrawing_and_deleting_frees_the_old_trees(self):
         self.start_host()
@@ -264,7 +264,7 @@ class OwnData(FileCase):
         self.assertEqual(len(self.old_trees("b")), 2)
         shutil.rmtree(self.live)
         self.canopy(self.first, "file", "withdraw", self.group, "app")
-        eventually(lambda: not self.old_trees("b"), "the old trees to go")
+        until(lambda: not self.old_trees("b"), "the old trees to go")
 
     def start_host_beside_another_user(self):
         if os.geteuid() != 0:

@@ -9,8 +9,8 @@ import subprocess
 import sys
 import unittest
 
-from support.daemon_case import eventually
 from file_case import BLOCK, FileCase, overwrite, snapshot
+from support.waiting import until
 
 LINK_CURRENT = 'ln -sfn "$CANOPY_NAMES" "$CANOPY_INTO/current"; echo "ran $CANOPY_NAMES"'
 
@@ -131,8 +131,8 @@ class LocalChanges(FileCase):
         self.send(self.make_package())
         self.run_package(self.work / "b")
         self.see(self.receiver(self.last, "c"), "no running host has an intact copy")
-        eventually(lambda: f"a receiver of {self.group} is stalled on 'app'"
-                   in self.canopy(self.last, "doctor"), "the warning")
+        until(lambda: f"a receiver of {self.group} is stalled on 'app'"
+              in self.canopy(self.last, "doctor"), "the warning")
 
 
 class Status(FileCase):
@@ -194,8 +194,8 @@ class Containers(FileCase):
                                  before=self.isolated("mount -t tmpfs -o size=8m tmpfs b"))
         into = self.seen_by(receiver) / "b"
         sender = self.start_send(self.make("rel-1", 6 << 20), "--bwlimit", "4M")
-        eventually(lambda: sum(path.stat().st_size for path in into.glob("*/*/*.partial/*"))
-                   > 3 << 20, "half of the file")
+        until(lambda: sum(path.stat().st_size for path in into.glob("*/*/*.partial/*"))
+              > 3 << 20, "half of the file")
         sender.signal(number)
         self.assert_exits(sender, 1 if number == signal.SIGINT else -number)
         return into
@@ -215,7 +215,7 @@ class Containers(FileCase):
         for number in range(32):
             self.assertTrue(list(into.glob("*/*/*.partial/rel-1")))
             self.send(self.make(f"later-{number}", 1))
-        eventually(lambda: not list(into.glob("*/*/*.partial")), "the partial files to go")
+        until(lambda: not list(into.glob("*/*/*.partial")), "the partial files to go")
 
 
 class Outage(FileCase):
@@ -226,8 +226,8 @@ class Outage(FileCase):
         for daemon in self.ring.daemons:
             daemon.command[daemon.command.index("--listen") + 1] = daemon.address
             daemon.start()
-            eventually(lambda: daemon.succeeds("status"), "the daemon to start")
-        eventually(self.ring.is_complete, "a complete ring")
+            until(lambda: daemon.succeeds("status"), "the daemon to start")
+        until(self.ring.is_complete, "a complete ring")
 
     def test_a_lost_list_of_peers_opens_no_directory(self):
         self.check_outage("peer:peer-1")
@@ -249,8 +249,8 @@ class Outage(FileCase):
         self.receiver(self.second, "b")
         self.canopy(self.last, "file", "send", self.group, self.make("evil/app"), status=1)
         self.assertIn("has lost its access list", self.complaint)
-        eventually(lambda: f"a receiver of {self.group} did not receive 'app': the group has lost"
-                   in self.canopy(self.second, "doctor"), "the warning")
+        until(lambda: f"a receiver of {self.group} did not receive 'app': the group has lost"
+              in self.canopy(self.second, "doctor"), "the warning")
         # A host that has never seen the list takes the files, and could serve them.
         self.receiver(self.last, "c")
         self.canopy(self.last, "file", "send", self.group, self.work / "evil/app",

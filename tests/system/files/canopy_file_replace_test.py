@@ -17,12 +17,11 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from threading import Event
 
+from file_case import BLOCK, FileCase
+from file_model import Histories, Mirror, differences, entries, entries_at, exclude_flags, remove
 from harness.full_run import FULL
 from harness.process import Process, free_port
-from support.daemon_case import eventually
-from file_case import BLOCK, FileCase
-from file_model import (Histories, Mirror, differences, entries, entries_at, exclude_flags,
-                            remove)
+from support.waiting import until
 
 SEED = int(os.environ.get("CANOPY_SEED", "1"))
 # The steps are drawn from shuffled decks, so that a short run has every kind too.
@@ -120,7 +119,7 @@ class RandomDeployments(FileCase):
         addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
         for number, address in enumerate(addresses):
             cls.ring.launch(f"peer-{number + 1}", ["--join", addresses[0]] * bool(number), address)
-        eventually(cls.ring.is_complete, "a complete ring")
+        until(cls.ring.is_complete, "a complete ring")
 
     def setUp(self):
         super().setUp()
@@ -174,7 +173,7 @@ class RandomDeployments(FileCase):
                     self.start_host(host)
             return condition()
 
-        eventually(holds, what)
+        until(holds, what)
 
     def start_command(self, verb, *words, missing=0):
         if verb != "status":

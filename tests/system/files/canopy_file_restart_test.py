@@ -4,8 +4,8 @@
 import signal
 import unittest
 
-from support.daemon_case import DEADLINE_S, eventually
 from file_case import FileCase
+from support.waiting import DEADLINE_S, until
 
 
 class Restarts(FileCase):
@@ -20,7 +20,7 @@ class Restarts(FileCase):
             daemon.command[daemon.command.index("--listen") + 1] = daemon.address
             daemon.start()
         if all(daemon.is_running() for daemon in self.ring.daemons):
-            eventually(self.ring.is_complete, "a complete ring")
+            until(self.ring.is_complete, "a complete ring")
 
     def release(self, text, *flags):
         self.write("app/version", text)
@@ -34,18 +34,18 @@ class Restarts(FileCase):
         outdated = self.receiver(self.first, "outdated")
         self.release("1", "--require", "2", *token)
         outdated.terminate()
-        eventually(self.first_remembers_the_others, "the peers to be saved")
+        until(self.first_remembers_the_others, "the peers to be saved")
         self.stop(signal.SIGTERM, self.first)
         latest = self.release("2", *token)
         self.stop(how, self.last, self.second)
         holder.kill()
 
         self.launch(self.first)
-        eventually(lambda: self.ring.peers_seen_by(self.first), "the stale daemon to be active")
+        until(lambda: self.ring.peers_seen_by(self.first), "the stale daemon to be active")
         seen = len(self.first.output())
         outdated = self.receiver(self.first, "outdated", "--until-current")
-        eventually(lambda: "may have a newer list" in self.first.output()[seen:]
-                   or not outdated.is_running(), "the daemon to withhold its list")
+        until(lambda: "may have a newer list" in self.first.output()[seen:]
+              or not outdated.is_running(), "the daemon to withhold its list")
         self.assertTrue(outdated.is_running(), outdated.output())
         if asks_early:
             self.assertFalse(self.verify(status=1)["current"])

@@ -12,10 +12,11 @@ import time
 import unittest
 from concurrent.futures import ProcessPoolExecutor
 
-from support.daemon_case import eventually
 from file_case import FileCase
+from harness.full_run import FULL
+from support.waiting import until
 
-RELEASES = 100 if os.environ.get("CANOPY_TEST_FULL") else 15
+RELEASES = 100 if FULL else 15
 FLAGS = ("--replace", "--exclude=/data", "--exclude=*.sqlite*", "--exclude=*.log",
          "--exclude=state*")
 DATABASES = {"data/plain": "delete", "data/wal": "wal",
@@ -105,7 +106,7 @@ class Services(FileCase):
         self.addCleanup(os.close, directory)
         old = pathlib.Path(f"/proc/self/fd/{directory}")
         self.release()
-        eventually((old / "lib/a.log").is_symlink, "the link to the new file")
+        until((old / "lib/a.log").is_symlink, "the link to the new file")
         self.assertEqual(old.resolve().parent, self.live.parent)
         self.assertEqual(old.stat().st_mode, self.live.stat().st_mode)
         for name in ("../orders.log", "lib/a.log", "data/b"):
@@ -124,7 +125,7 @@ class Services(FileCase):
         self.host = self.receiver(self.second, "b", "--allow-replace", "--count", "1",
                                   before=self.with_faults(f"KILL_AT_RENAME={renames}"))
         sender = self.start_send(self.next_version(), *FLAGS)
-        eventually(lambda: not self.host.is_running(), "the receiver to end")
+        until(lambda: not self.host.is_running(), "the receiver to end")
         return sender
 
     def test_no_write_is_lost_wherever_the_receiver_is_killed(self):

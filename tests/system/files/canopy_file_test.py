@@ -10,10 +10,10 @@ import subprocess
 import unittest
 import urllib.request
 
+from file_case import BLOCK, FileCase, overwrite
 from harness.full_run import full_only
 from harness.process import free_port
-from support.daemon_case import DEADLINE_S, eventually
-from file_case import BLOCK, FileCase, overwrite
+from support.waiting import DEADLINE_S, until
 
 
 class Files(FileCase):
@@ -89,7 +89,7 @@ class Files(FileCase):
     def test_a_late_host_gets_the_newest_of_each_name_from_a_restarted_receiver(self):
         one, two = self.make("one"), self.make("two")
         sender = self.start_send(one, two)
-        eventually(lambda: self.status()["transfers"], "the announcement")
+        until(lambda: self.status()["transfers"], "the announcement")
         holder = self.receiver(self.second, "b")
         self.assert_exits(sender)
         self.send(self.make("one"))
@@ -195,7 +195,7 @@ class Files(FileCase):
         self.send(source)
         self.assert_copied(source, "b")
         self.assertEqual(self.status()["transfers"][0]["state"], "complete")
-        eventually(lambda: len(watcher.output()) > 12_000, "the blocks to reach the pattern")
+        until(lambda: len(watcher.output()) > 12_000, "the blocks to reach the pattern")
         self.assertNotRegex(watcher.output(), "confidential|payroll")
         self.see(self.receiver(self.second, "late"), "warning: earlier transfers arrive only if")
         self.canopy(self.second, "file", "send", self.group, source, status=1)
@@ -241,7 +241,7 @@ class RestartedDaemons(FileCase):
         for daemon in (self.second, self.first):
             daemon.terminate()
             daemon.start()
-            eventually(self.ring.is_complete, "a complete ring")
+            until(self.ring.is_complete, "a complete ring")
         self.receiver(self.last, "c")
         self.assert_exits(sender)
         self.assert_copied(source, "b", "c")
@@ -251,7 +251,7 @@ class RestartedDaemons(FileCase):
 class LoneDaemon(FileCase):
     def test_a_receiver_says_that_it_waits_for_the_ring(self):
         lone = self.ring.add(4, ["--join", f"127.0.0.1:{free_port()}"])
-        eventually(lone.has_announced_its_address, "the daemon to listen")
+        until(lone.has_announced_its_address, "the daemon to listen")
         self.see(self.start("b", lone.client("file", "receive", "g", "--into", self.work / "b")),
                  "still waiting to join g")
 

@@ -11,8 +11,8 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support.daemon_case import eventually
 from file_case import BLOCK, FileCase, snapshot
+from support.waiting import until
 
 
 def moved_by(receiver):
@@ -127,7 +127,7 @@ class Replacing(FileCase):
             worker.result()
         # A call that began before a swap can end in the old tree, which is searched at its removal.
         self.send(self.make("app/lib/code").parent.parent, *flags)
-        eventually(lambda: len(self.old_trees("b")) == 1, "old trees to go")
+        until(lambda: len(self.old_trees("b")) == 1, "old trees to go")
         found = [path.name for path in (self.work / "b/app").rglob("*.log")]
         self.assertGreater(len(made), 100)
         self.assertEqual(set(made) - set(found), set())
@@ -193,7 +193,7 @@ class Versions(FileCase):
             self.assertEqual(self.activate("--require", "16")["moved_bytes"], 0)
             for into, keeper in keepers.items():
                 self.assertTrue(snapshot(self.work / into / "app") == wanted)
-                eventually(lambda: len(moved_by(keeper)) == count, "the event")
+                until(lambda: len(moved_by(keeper)) == count, "the event")
                 self.assertEqual(moved_by(keeper)[-1], 0)
         self.verify()
 
@@ -274,7 +274,7 @@ class Versions(FileCase):
         self.canopy(self.last, "file", "withdraw", self.group, "data")
         self.assert_exits(sender, 1)
         self.assertIn("withdrawn", sender.output())
-        eventually(lambda: not list((self.work / "b").glob("*/*/*.partial")), "its files to go")
+        until(lambda: not list((self.work / "b").glob("*/*/*.partial")), "its files to go")
         self.assert_nothing_in("b")
 
 

@@ -4,11 +4,12 @@ import os
 import pathlib
 import shlex
 import subprocess
-import tempfile
 
+from harness.paths import temporary_folder
 from harness.process import Process
 from support.canopy_case import CanopyCase
-from support.daemon_case import DEADLINE_S, eventually
+from support.preloading import preloading
+from support.waiting import DEADLINE_S, until
 
 BLOCK = 65536
 TOKENS = {"receiver-0123456789abcdef": "watch:remote,work:remote._files.>,publish:remote._files.>",
@@ -41,14 +42,14 @@ class FileCase(CanopyCase):
         for number in (1, 2, 3):
             daemon = cls.ring.add(number, [*seed, *cls.flags, "--http", "127.0.0.1:0",
                                            "--http-token-file", tokens])
-            eventually(daemon.has_announced_its_address, "the daemon to listen")
+            until(daemon.has_announced_its_address, "the daemon to listen")
             seed = seed or ["--join", daemon.address]
-        eventually(cls.ring.is_complete, "a complete ring")
+        until(cls.ring.is_complete, "a complete ring")
 
     def setUp(self):
         super().setUp()
         self.second = self.ring.daemons[1]
-        self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.work = self.enterContext(temporary_folder())
         self.group = self.work.name
 
     def make(self, name, size=3 * BLOCK + 5):
@@ -68,7 +69,7 @@ class FileCase(CanopyCase):
 
     def see(self, process, text):
         try:
-            eventually(lambda: text in process.output(), text)
+            until(lambda: text in process.output(), text)
         except Exception as error:
             raise process.failure(f"did not print {text!r}") from error
 
@@ -82,8 +83,8 @@ class FileCase(CanopyCase):
         return self.ask(self.first, "file", "status", self.group)
 
     def wait_for_a_download(self):
-        eventually(lambda: any(each["receivers"] for each in self.status()["transfers"]),
-                   "a receiver to know the transfer")
+        until(lambda: any(each["receivers"] for each in self.status()["transfers"]),
+              "a receiver to know the transfer")
 
     def assert_exits(self, process, status=0):
         process.wait_or_kill(DEADLINE_S)
@@ -122,9 +123,5 @@ class FileCase(CanopyCase):
 
     def with_faults(self, *settings):
         """Words that run a command with the faults of disk_faults.cpp."""
-        library = self.ring.folder / "disk_faults.so"
-        if not library.exists():
-            subprocess.run(["g++", "-std=c++20", "-shared", "-fPIC", "-o", library,
-                            pathlib.Path(__file__).parents[2] / "support/preload/disk_faults.cpp"],
-                           check=True)
-        return ["env", f"LD_PRELOAD={library}", "ASAN_OPTIONS=verify_asan_link_order=0", *settings]
+        variables = preloading("disk_faults.cpp", self.ring.folder)
+        return ["env", *map("=".join, variables.items()), *settings]

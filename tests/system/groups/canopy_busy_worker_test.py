@@ -4,7 +4,8 @@ import subprocess
 import unittest
 
 from canopy_worker_stop_test import WorkerCase
-from support.daemon_case import DEADLINE_S, add_daemon, eventually
+from support.daemon_case import add_daemon
+from support.waiting import DEADLINE_S, until
 
 
 class BusyWorkerTest(WorkerCase):
@@ -25,7 +26,7 @@ class BusyWorkerTest(WorkerCase):
 
     def assert_done(self, worker, count, *more):
         expected = [*map(str, range(count)), *more]
-        eventually(lambda: expected[-1] in self.done(worker), "the last job")
+        until(lambda: expected[-1] in self.done(worker), "the last job")
         self.assertEqual(self.done(worker), expected)
 
     def test_publishers_wait_for_a_long_job(self):
@@ -69,8 +70,8 @@ class BusyWorkerTest(WorkerCase):
             self.stop_daemon(self.last)
             self.start_daemon(self.last)
             for one in workers:
-                eventually(lambda: one.err.read_text().count("rejoined") == number, "a rejoin")
-            eventually(lambda: piped.err.read_text().count("reconnected") == number, "the pipe")
+                until(lambda: one.err.read_text().count("rejoined") == number, "a rejoin")
+            until(lambda: piped.err.read_text().count("reconnected") == number, "the pipe")
             self.canopy(self.first, "publish", self.group, text)
         self.gate.touch()
         for worker in workers:
@@ -116,7 +117,7 @@ class BusyWorkerTest(WorkerCase):
             self.send(10)
             self.assertEqual(worker.wait(DEADLINE_S), 1)
             expected += done
-            eventually(lambda: len(self.done(other)) == expected, "the other jobs")
+            until(lambda: len(self.done(other)) == expected, "the other jobs")
 
 
 if __name__ == "__main__":

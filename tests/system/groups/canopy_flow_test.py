@@ -9,8 +9,9 @@ import time
 import unittest
 
 from harness.process import suspend
-from support.daemon_case import DEADLINE_S, add_daemon, eventually
+from support.daemon_case import add_daemon
 from support.flow_case import FULL, FlowCase
+from support.waiting import DEADLINE_S, until
 
 
 class BurstTest(FlowCase):
@@ -104,7 +105,7 @@ class SlowSubscriberTest(FlowCase):
     def test_limiting_subscriber_is_named_and_releases_the_group_when_it_leaves(self):
         stuck = self.subscribe(self.last, "--name", "stuck", "--flow", "wait", pipe=True)
         publisher = self.publish(self.first, self.lines(200_000))
-        eventually(lambda: self.slow_consumers() == {"stuck": "limiting"}, "the tree to name it")
+        until(lambda: self.slow_consumers() == {"stuck": "limiting"}, "the tree to name it")
         stuck.kill()
         self.finish(publisher)
 
@@ -143,8 +144,8 @@ class SharedWorkTest(FlowCase):
                                  "--timeout", "30")
         # A worker without a limit could take the whole burst before these have their turns.
         self.assertEqual(counting.wait(DEADLINE_S), 0)
-        eventually(lambda: self.counter(prefetching, "tree.anycasts_taken") >= before + 3,
-                   "a full prefetch")
+        until(lambda: self.counter(prefetching, "tree.anycasts_taken") >= before + 3,
+              "a full prefetch")
         self.subscribe(self.last)
         self.assertEqual(collections.Counter(self.finish(publisher).split()),
                          {"peer-2": 2, "peer-3": 3, "peer-4": 295})

@@ -9,7 +9,8 @@ import unittest
 
 from harness.process import suspend
 from support.canopy_case import CanopyCase
-from support.daemon_case import eventually, local_only
+from support.daemon_case import local_only
+from support.waiting import until
 
 
 class MembersTest(CanopyCase):
@@ -31,8 +32,8 @@ class MembersTest(CanopyCase):
             self.assertIn("0 members", self.canopy(self.last, "tree", group, *token))
             self.assertEqual(self.complaint, "")
             with self.join(self.last, group, *token):
-                eventually(lambda: self.canopy(self.last, "members", group).endswith("1 member\n"),
-                           "one member")
+                until(lambda: self.canopy(self.last, "members", group).endswith("1 member\n"),
+                      "one member")
 
     def test_a_tree_says_whose_part_is_missing(self):
         members = [self.join(daemon, "silence") for daemon in self.ring.daemons]
@@ -62,7 +63,7 @@ class MembersTest(CanopyCase):
         finally:
             for daemon in others:
                 os.kill(daemon.process.pid, signal.SIGCONT)
-        eventually(self.ring.is_complete, "one ring again")
+        until(self.ring.is_complete, "one ring again")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from support.canopy_case import CanopyCase
-from support.daemon_case import DEADLINE_S
+from support.waiting import DEADLINE_S
 
 
 class Path(CanopyCase):

@@ -4,8 +4,9 @@ import signal
 import unittest
 
 from harness.process import suspend
-from support.daemon_case import DEADLINE_S, eventually, local_only
+from support.daemon_case import local_only
 from support.flow_case import FlowCase
+from support.waiting import DEADLINE_S, until
 
 
 class PatternCase(FlowCase):
@@ -24,7 +25,7 @@ class PatternCase(FlowCase):
         def received():
             return sorted(event["payload"] for event in self.events(subscriber, "message"))
 
-        eventually(lambda: len(received()) >= len(payloads), f"the messages {payloads}")
+        until(lambda: len(received()) >= len(payloads), f"the messages {payloads}")
         self.assertEqual(received(), sorted(payloads))
 
 
@@ -99,10 +100,10 @@ class PatternTest(PatternCase):
         self.send("eu", "2")
         self.expect(literal, "1", "2")
         literal.wait(DEADLINE_S)
-        eventually(lambda: members() == 1, "one member")
+        until(lambda: members() == 1, "one member")
         self.send("eu", "3")
         self.expect(wild, "2", "3")
-        eventually(lambda: members() == 0, "the group to be left")
+        until(lambda: members() == 0, "the group to be left")
 
     @local_only("needs the daemon's place in an access list")
     def test_access_lists_hold_for_each_pattern(self):
@@ -115,7 +116,7 @@ class PatternTest(PatternCase):
         self.canopy(self.first, "create", secret, "--allow-join", who)
         self.send("secret", "granted", "--ack", "members")
         self.canopy(self.first, "access", secret, "--deny-join", who)
-        eventually(lambda: self.ask(self.first, "members", secret)["members"] == 0, "the eviction")
+        until(lambda: self.ask(self.first, "members", secret)["members"] == 0, "the eviction")
         self.send("secret", "revoked", "--ack", "members")
         self.canopy(self.first, "access", secret, "--allow-join", who)
         self.send("secret", "again", "--ack", "members")
@@ -137,8 +138,8 @@ class PatternTest(PatternCase):
                              "--name", "slow", pipe=True)
         lines = self.lines(20_000, 1000)
         publishers = [self.publish(self.first, lines, group=self.name(rest)) for rest in "ab"]
-        eventually(lambda: "limiting: slow" in self.canopy(self.first, "tree", self.name("a")),
-                   "the subscriber to limit the group")
+        until(lambda: "limiting: slow" in self.canopy(self.first, "tree", self.name("a")),
+              "the subscriber to limit the group")
         self.assertEqual([publisher.poll() for publisher in publishers], [None, None])
         received = [line.split("\t") for line in reader.stdout.readall().decode().splitlines()]
         for rest, publisher in zip("ab", publishers):
@@ -181,7 +182,7 @@ class RootFailureTest(PatternCase):
         self.canopy(self.first, "create", self.name(rest))
         self.send(rest, "before", "--ack", "members")
         self.root(self.name(rest)).process.kill()
-        eventually(lambda: self.events(subscriber, "lost"), "a report of the failure")
+        until(lambda: self.events(subscriber, "lost"), "a report of the failure")
         self.send(rest, "after")
         self.send("new", "new")
         self.expect(subscriber, "before", "after", "new")

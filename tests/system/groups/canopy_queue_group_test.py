@@ -5,7 +5,7 @@ import unittest
 
 from canopy_pattern_test import PatternCase
 from harness.process import suspend
-from support.daemon_case import DEADLINE_S, eventually
+from support.waiting import DEADLINE_S, until
 
 
 class QueueGroupTest(PatternCase):
@@ -17,8 +17,8 @@ class QueueGroupTest(PatternCase):
         return [event["payload"] for event in self.events(subscriber, "message")]
 
     def await_total(self, workers, count):
-        eventually(lambda: sum(len(self.texts(one)) for one in workers) >= count,
-                   f"{count} messages")
+        until(lambda: sum(len(self.texts(one)) for one in workers) >= count,
+              f"{count} messages")
         return [self.texts(one) for one in workers]
 
     def send_lines(self, count, *options, rest="jobs"):

@@ -6,7 +6,8 @@ import subprocess
 import unittest
 
 from harness.cluster.ring import UP_TIMEOUT_S
-from support.daemon_case import DEADLINE_S, RingCase
+from support.daemon_case import RingCase
+from support.waiting import DEADLINE_S
 
 LINES = [f"line {number}" for number in range(1, 61)]
 RATE = 6  # messages a second: what a window of lines waits for is more than a publish may take

@@ -10,8 +10,8 @@ import termios
 import unittest
 
 from harness.process import suspend
-from support.daemon_case import DEADLINE_S, eventually
 from restart_case import RestartCase
+from support.waiting import DEADLINE_S, until
 
 PATIENT = ("--reconnect", "forever")
 
@@ -22,7 +22,7 @@ def feed(process, text):
 
 
 def shows(path, text, times=1):
-    eventually(lambda: path.read_text().count(text) >= times, f"{times} times {text!r}")
+    until(lambda: path.read_text().count(text) >= times, f"{times} times {text!r}")
 
 
 class ReconnectTest(RestartCase):
@@ -109,7 +109,7 @@ class ReconnectTest(RestartCase):
         self.start_last()
         shows(publisher.err, "reconnected")
         polls = itertools.count(self.counter(self.last, "control.requests") + 1)
-        eventually(lambda: self.counter(self.last, "control.requests") > next(polls) + 1, "a retry")
+        until(lambda: self.counter(self.last, "control.requests") > next(polls) + 1, "a retry")
         reader.send_signal(signal.SIGCONT)
         self.assertEqual(self.ends(reader), "one\ntwo\n")
 
@@ -121,7 +121,7 @@ class ReconnectTest(RestartCase):
         publisher = self.launch("publish", group, "--lines", *PATIENT, stdin=sources[0].stdout)
         sender = self.launch("queue", "send", "busy", "-", "--lines", "--json", *PATIENT,
                              stdin=sources[1].stdout)
-        eventually(lambda: reader.out.stat().st_size and sender.out.stat().st_size, "traffic")
+        until(lambda: reader.out.stat().st_size and sender.out.stat().st_size, "traffic")
         self.stop_last()
         for source in sources:
             source.kill()
@@ -152,8 +152,8 @@ class ReconnectTest(RestartCase):
         os.waitid(os.P_PID, self.last.process.pid, os.WSTOPPED)
         for sender in senders:
             feed(sender, "two\n")
-            eventually(lambda: not any(fcntl.ioctl(sender.stdin, termios.FIONREAD, bytes(4))),
-                       "the line to be read")
+            until(lambda: not any(fcntl.ioctl(sender.stdin, termios.FIONREAD, bytes(4))),
+                  "the line to be read")
             sender.stdin.close()
         self.stop_last(signal.SIGKILL)
         self.start_last()

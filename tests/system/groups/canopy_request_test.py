@@ -12,7 +12,7 @@ import subprocess
 import unittest
 
 from support.canopy_case import CanopyCase
-from support.daemon_case import DEADLINE_S, eventually
+from support.waiting import DEADLINE_S, until
 
 PEERS = 3
 
@@ -258,7 +258,7 @@ class RequestTest(CanopyCase):
             self.request("x", "--timeout", "0.5", status=1)
             pid = int(replier.process.stderr.readline())
             self.assertEqual([replier.event()["event"] for _ in range(2)], ["request", "ended"])
-            eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "the command has ended")
+            until(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "the command has ended")
 
     def test_what_has_a_session_of_its_own_is_ended_with_its_command(self):
         command = "setsid -f sh -c 'echo $$ >&2; exec sleep 1000'; sleep 1000"
@@ -268,11 +268,11 @@ class RequestTest(CanopyCase):
                 kept_pid = int(replier.process.stderr.readline())
                 self.request("x", "--timeout", "0.5", status=1)
                 pid = int(replier.process.stderr.readline())
-                eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "it has ended")
+                until(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "it has ended")
                 self.assertTrue(pathlib.Path(f"/proc/{kept_pid}").exists())
                 kept.kill()
                 kept.communicate()
-            eventually(lambda: not pathlib.Path(f"/proc/{kept_pid}").exists(), "it has ended")
+            until(lambda: not pathlib.Path(f"/proc/{kept_pid}").exists(), "it has ended")
 
     def test_ctrl_c_cancels_the_request(self):
         with self.running(self.second, "reply", "--exec", "exec sleep 1000", "--json") as replier:
@@ -291,7 +291,7 @@ class RequestTest(CanopyCase):
                 replier.process.send_signal(signal.SIGTERM)
                 replier.end()
                 self.assertEqual(replier.process.returncode, 0)
-                eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "it has ended")
+                until(lambda: not pathlib.Path(f"/proc/{pid}").exists(), "it has ended")
                 request.kill()
                 request.communicate()
 

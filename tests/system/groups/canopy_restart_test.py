@@ -2,8 +2,8 @@
 
 import unittest
 
-from support.daemon_case import eventually
 from restart_case import RestartCase
+from support.waiting import until
 
 
 class RestartTest(RestartCase):
@@ -26,7 +26,7 @@ class RestartTest(RestartCase):
                 self.finish(self.publish(self.first, self.lines(100), group=group))
             self.start_last()
             for group, (sent, lost) in expected.items():
-                eventually(lambda: sum(self.bridge(group)) >= 100 * restarts, f"bridge {group}")
+                until(lambda: sum(self.bridge(group)) >= 100 * restarts, f"bridge {group}")
                 self.assertEqual(self.bridge(group), (sent * restarts, lost * restarts))
 
     def test_handover_reports_no_loss_but_a_crash_does(self):
@@ -42,13 +42,13 @@ class RestartTest(RestartCase):
         for group in groups:
             self.finish(self.publish(self.ring.daemons[1], self.lines(1), group=group))
         for reader in readers:
-            eventually(lambda: len(self.events(reader, "message")) == 20_001, "every message")
+            until(lambda: len(self.events(reader, "message")) == 20_001, "every message")
         # These have had no message when the root dies.
         readers += [self.subscribe(self.first, "--json", group=group) for group in groups]
         self.last.process.kill()
         self.last.process.wait()
         for reader in reversed(readers):
-            eventually(lambda: self.events(reader, "lost", "gap"), "a loss report")
+            until(lambda: self.events(reader, "lost", "gap"), "a loss report")
             self.assertEqual([event["cause"] for event in self.events(reader, "lost", "gap")],
                              ["root_change"])
         self.start_last()

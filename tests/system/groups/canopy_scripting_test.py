@@ -8,8 +8,9 @@ import subprocess
 import unittest
 
 from harness.paths import BIN
-from support.daemon_case import DEADLINE_S, add_daemon, eventually, local_only
+from support.daemon_case import add_daemon, local_only
 from support.flow_case import FlowCase
+from support.waiting import DEADLINE_S, until
 
 SOCKET_GROUP = 4242 if os.geteuid() == 0 else os.getegid()
 
@@ -120,7 +121,7 @@ class ScriptingTest(FlowCase):
             self.first.control.chmod(mode)
             ring_as("--regid=4243", "--groups=4241", status=1)
             self.assertIn("--control-group", self.complaint)
-        eventually(lambda: "user 4243" in self.first.log.read_text(), "the logged refusal")
+        until(lambda: "user 4243" in self.first.log.read_text(), "the logged refusal")
 
 
 if __name__ == "__main__":

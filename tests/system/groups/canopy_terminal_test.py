@@ -5,8 +5,9 @@ import subprocess
 import unittest
 
 from canopy_worker_stop_test import WorkerCase
-from support.daemon_case import DEADLINE_S, add_daemon, eventually
 from screen import Screen
+from support.daemon_case import add_daemon
+from support.waiting import DEADLINE_S, until
 
 
 class TerminalTest(WorkerCase):
@@ -40,7 +41,7 @@ class TerminalTest(WorkerCase):
                     for job in self.send(30, "--to-one", "--wait", "--timeout=60", daemon=daemon)]
             self.canopy(self.first, "publish", self.group, "end")
             for screen in screens:
-                eventually(screen.lines, "a line")
+                until(screen.lines, "a line")
                 self.assertEqual(screen.lines(), ["end"])
             self.assert_done_once([*jobs, "end"], worker)
 
@@ -50,7 +51,7 @@ class TerminalTest(WorkerCase):
             screens.append(self.watch(daemon, self.group))
             for sender in self.ring.daemons:
                 jobs += self.send(30, "--to-one", daemon=sender)
-        eventually(lambda: sum(len(one.lines()) for one in screens) >= len(jobs), "the jobs")
+        until(lambda: sum(len(one.lines()) for one in screens) >= len(jobs), "the jobs")
         self.assertCountEqual(screens[0].lines() + screens[1].lines(), jobs)
 
     def test_a_terminal_that_takes_nothing_slows_nobody(self):
@@ -77,7 +78,7 @@ class TerminalTest(WorkerCase):
         source = self.spawn(["sh", "-c", "while echo x; do sleep 0.02; done"],
                             stdout=subprocess.PIPE)
         self.spawn(self.first.client("publish", name, "--lines"), stdin=source.stdout)
-        eventually(lambda: name in self.canopy(self.first, "top"), "the whole name in a pipe")
+        until(lambda: name in self.canopy(self.first, "top"), "the whole name in a pipe")
         for columns in 30, 80:
             lines = self.shown("top", "--once", columns=columns)
             self.assertLessEqual(max(len(line) + line.count("名") for line in lines), columns)

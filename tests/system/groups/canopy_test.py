@@ -13,9 +13,11 @@ import subprocess
 import tempfile
 import unittest
 
+from harness.paths import BIN
 from harness.process import memory_mib, suspend
 from support.canopy_case import PEERS, CanopyCase
-from support.daemon_case import BIN, DEADLINE_S, Ring, eventually, local_only
+from support.daemon_case import Ring, local_only
+from support.waiting import DEADLINE_S, until
 
 ID_BITS = 160
 
@@ -120,9 +122,9 @@ class CanopyTest(CanopyCase):
             self.assertEqual(root["root_round_trip_us"], 0)
             self.assertIsNone(root["round_trip_us"])
             # What is not known at the first look is measured for the next.
-            eventually(lambda: all(node["root_round_trip_us"] is not None
-                                   for node in self.ask(self.last, "tree", group)["nodes"]),
-                       "all round trips are known")
+            until(lambda: all(node["root_round_trip_us"] is not None
+                              for node in self.ask(self.last, "tree", group)["nodes"]),
+                  "all round trips are known")
             for node in self.ask(self.last, "tree", group)["nodes"]:
                 if not node["root"]:
                     self.assertGreaterEqual(node["root_round_trip_us"], node["round_trip_us"])
@@ -236,12 +238,12 @@ class CanopyTest(CanopyCase):
         self.canopy(self.first, "create", group)
         self.assertEqual(self.canopy(self.last, "members", group), "0 members\n")
         with self.join(self.first, group), self.join(self.first, group):
-            eventually(lambda: self.canopy(self.last, "members", group) == "1 member\n",
-                       "one member")
+            until(lambda: self.canopy(self.last, "members", group) == "1 member\n",
+                  "one member")
             with self.join(self.last, group):
-                eventually(lambda: self.ask(self.first, "members", group) ==
-                           {"group": group, "creator": "canopy", "members": 2,
-                            "complete": True}, "two members")
+                until(lambda: self.ask(self.first, "members", group) ==
+                      {"group": group, "creator": "canopy", "members": 2,
+                       "complete": True}, "two members")
         self.canopy(self.first, "members", group + "-nobody", status=1)
 
     def test_members_can_be_watched(self):
@@ -341,7 +343,7 @@ class CanopyTest(CanopyCase):
         group = self.group()
         with self.join(self.last, group + "-a", group + "-b", "--count", "2",
                        "--json") as joined:
-            eventually(lambda: self.is_member(self.last, group + "-b"), "both joined")
+            until(lambda: self.is_member(self.last, group + "-b"), "both joined")
             self.canopy(self.first, "publish", group + "-b", "1")
             self.canopy(self.first, "publish", group + "-a", "2")
             got = {(event["group"], event["payload"]) for event in joined.events()
@@ -426,13 +428,13 @@ class CanopyTest(CanopyCase):
             joined.process.send_signal(signal.SIGINT)
             self.assertEqual(joined.lines(), [])
             self.assertEqual(joined.process.returncode, 0)
-        eventually(lambda: not self.is_member(self.last, group), "left")
+        until(lambda: not self.is_member(self.last, group), "left")
 
     def test_a_killed_command_leaves(self):
         group = self.group()
         with self.join(self.last, group) as joined:
             joined.process.kill()
-        eventually(lambda: not self.is_member(self.last, group), "left")
+        until(lambda: not self.is_member(self.last, group), "left")
 
     def test_a_timeout_before_the_count_is_a_failure(self):
         group = self.group()
@@ -447,7 +449,7 @@ class CanopyTest(CanopyCase):
             self.assertEqual(joined.process.wait(DEADLINE_S), 0)
             self.assertEqual(joined.process.stderr.read(), b"")
             joined.process.stdout = None
-        eventually(lambda: not self.is_member(self.last, group), "left")
+        until(lambda: not self.is_member(self.last, group), "left")
 
     def test_a_client_that_does_not_read_costs_little_memory(self):
         group = self.group()
@@ -646,7 +648,7 @@ class ClientLimitTest(CanopyCase):
                 client.connect(str(self.first.control))
             self.canopy(self.first, "status", status=1)
             self.assertRegex(self.complaint, "has reached its limit of 64 clients.*--limit-clients")
-        eventually(lambda: self.ring.ask(self.first, "status"), "room again")
+        until(lambda: self.ring.ask(self.first, "status"), "room again")
 
     def test_too_many_clients_are_turned_away(self):
         with contextlib.ExitStack() as stack:
@@ -657,7 +659,7 @@ class ClientLimitTest(CanopyCase):
                 client.connect(str(self.first.control))
                 clients.append(client)
             self.assertEqual(clients[-1].recv(1), b"")
-        eventually(lambda: self.ring.ask(self.first, "status"), "room again")
+        until(lambda: self.ring.ask(self.first, "status"), "room again")
 
 
 class LonelyDaemonTest(unittest.TestCase):
@@ -674,7 +676,7 @@ class LonelyDaemonTest(unittest.TestCase):
             daemon = subprocess.Popen(start, env=environment, stdout=subprocess.DEVNULL,
                                       stderr=subprocess.DEVNULL)
             try:
-                eventually(lambda: canopy("status").returncode == 0, "answers")
+                until(lambda: canopy("status").returncode == 0, "answers")
                 self.assertIn("solo", canopy("status").stdout)
                 second = subprocess.run(start, env=environment, capture_output=True, text=True,
                                         timeout=DEADLINE_S, check=False)
@@ -700,7 +702,7 @@ class ShutdownTest(unittest.TestCase):
                 self.assertEqual((result.returncode, result.stdout), (0, "peer-2 has stopped\n"))
                 self.assertEqual(daemon.process.wait(DEADLINE_S), 0)
                 self.assertFalse(daemon.control.exists())
-                eventually(lambda: ring.peers_seen_by(ring.daemons[0]) == 1, "gone from the ring")
+                until(lambda: ring.peers_seen_by(ring.daemons[0]) == 1, "gone from the ring")
             finally:
                 ring.stop()
 

@@ -4,15 +4,13 @@ A scripted control socket supplies the trees. console/data_paths_test.py uses re
 """
 
 import json
-import pathlib
 import socket
 import struct
 import subprocess
-import tempfile
 import unittest
 
-from harness.paths import BIN
-from support.daemon_case import DEADLINE_S
+from harness.paths import BIN, temporary_folder
+from support.waiting import DEADLINE_S
 
 UNKNOWN = -1
 
@@ -58,7 +56,7 @@ class TreeTest(unittest.TestCase):
     maxDiff = None
 
     def tree(self, stripes, nodes, *options, status=0):
-        path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "control"
+        path = self.enterContext(temporary_folder()) / "control"
         listener = self.enterContext(socket.socket(socket.AF_UNIX))
         listener.settimeout(DEADLINE_S)
         listener.bind(str(path))

@@ -9,7 +9,8 @@ import unittest
 
 from harness.manuals.help_text import read_commands
 from harness.paths import BIN, SOURCE
-from support.daemon_case import DEADLINE_S, start
+from support.daemon_case import start
+from support.waiting import DEADLINE_S
 
 
 class Usage(unittest.TestCase):

@@ -10,8 +10,8 @@ import threading
 import unittest
 
 from harness.process import suspend
-from support.daemon_case import DEADLINE_S, eventually
 from support.flow_case import FULL, FlowCase
+from support.waiting import DEADLINE_S, until
 
 QUEUE = ("--queue-group", "w")
 SLOW = ("--exec", 'read job; sleep 0.05; echo "$job"')
@@ -45,11 +45,11 @@ class WorkerCase(FlowCase):
         return [line for one in workers for line in one.out.read_text().split("\n")[:-1]]
 
     def assert_done_once(self, jobs, *workers):
-        eventually(lambda: set(self.done(*workers)) >= set(jobs), "all jobs")
+        until(lambda: set(self.done(*workers)) >= set(jobs), "all jobs")
         self.assertCountEqual(self.done(*workers), jobs)
 
     def await_text(self, worker, text):
-        eventually(lambda: text in worker.err.read_text(), repr(text))
+        until(lambda: text in worker.err.read_text(), repr(text))
 
     def stop_daemon(self, daemon):
         daemon.process.terminate()
@@ -103,8 +103,8 @@ class WorkerStopTest(WorkerCase):
             self.assertEqual(json.loads(event)["count"], lost)
             self.assertIn(f"{lost} messages lost", worker.err.read_text())
             self.assertEqual(self.counter(self.last, "work.discarded") - before, lost)
-            eventually(lambda: re.search(f"{self.group}'.*discarded {lost} ", self.last.output()),
-                       "the log line")
+            until(lambda: re.search(f"{self.group}'.*discarded {lost} ", self.last.output()),
+                  "the log line")
 
     def test_a_stopped_worker_reports_the_jobs_that_were_dropped_behind_its_backlog(self):
         leaver = self.subscribe(self.last, "--queue-group", self.group, *HUNG, "--flow", "drop",
@@ -113,7 +113,7 @@ class WorkerStopTest(WorkerCase):
         other = self.subscribe(self.first, "--queue-group", self.group)
         self.stop(leaver, status=1)
         lost = sum(map(int, re.findall(r"(\d+) messages? lost", leaver.err.read_text())))
-        eventually(lambda: len(self.done(leaver, other)) == len(jobs) - lost, "the other jobs")
+        until(lambda: len(self.done(leaver, other)) == len(jobs) - lost, "the other jobs")
 
     def test_jobs_that_are_left_undone_after_a_deletion_are_counted(self):
         before = self.counter(self.last, "work.discarded")
@@ -128,7 +128,7 @@ class WorkerStopTest(WorkerCase):
                 self.assert_done_once(jobs, worker)
         worker.terminate()
         self.await_text(worker, "7 messages lost")
-        eventually(lambda: self.counter(self.last, "work.discarded") - before == 7, "the count")
+        until(lambda: self.counter(self.last, "work.discarded") - before == 7, "the count")
 
     def responder(self, *options):
         process = self.spawn(self.last.client("reply", self.group, *options),

@@ -4,9 +4,9 @@ import tempfile
 import time
 import unittest
 
-from support.daemon_case import eventually, start
+from support.daemon_case import start
 from support.flow_case import FlowCase
-
+from support.waiting import until
 
 COUNT, WIDTH = 4000, 4095  # more than a subscriber's queue and the group's window hold
 
@@ -38,7 +38,7 @@ class DaemonFlowTest(FlowCase):
 
     def assert_waited_for(self, bytes_per_tenth=0):
         """Reads at that rate for longer than the default --flow-period, then takes the rest."""
-        eventually(self.states, "a full queue")
+        until(self.states, "a full queue")
         data = b""
         for _ in range(30):
             data += self.reader.stdout.read(bytes_per_tenth)
@@ -68,7 +68,7 @@ class DaemonFlowTest(FlowCase):
         self.assert_left_behind()
         began = time.monotonic()
         self.spawn(["sed", "d"], stdin=self.reader.stdout)
-        eventually(lambda: "'slow' has caught up" in self.daemon.log.read_text(), "the recovery")
+        until(lambda: "'slow' has caught up" in self.daemon.log.read_text(), "the recovery")
         self.assertLess(time.monotonic() - began, 10)  # the default
         self.assertEqual(self.states(), [])
 

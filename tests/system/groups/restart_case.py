@@ -2,8 +2,9 @@
 
 import signal
 
-from support.daemon_case import DEADLINE_S, add_daemon
+from support.daemon_case import add_daemon
 from support.flow_case import FlowCase
+from support.waiting import DEADLINE_S
 
 
 class RestartCase(FlowCase):

@@ -12,8 +12,9 @@ import unittest
 
 from harness.paths import BIN
 from harness.process import Process
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, TOKENS, WebCase
 from verbs_test import over_http, over_websocket
-from support.web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, until
 
 
 def fingerprint(token):
@@ -65,7 +66,7 @@ class AdminLog(WebCase):
         self.peer.call("/v1/storage/add", {"pool": "p", "url": secret})
         for _ in range(3):
             self.peer.call("/v1/gateway/SendMessage", {"QueueUrl": "q", "MessageBody": secret})
-        self.peer.canopy("shutdown")
+        self.peer.cli("shutdown")
         self.assertEqual(self.logged_requests(), [
             "create group='h'", "create group='w'", r"forget-peer name='x\\x27\\x0aforged'",
             "Storage.add pool='p'", "SendMessage QueueUrl='q'"])
@@ -89,7 +90,7 @@ class AdminLog(WebCase):
         others = self.token_file.read_text()
         self.addCleanup(self.token_file.write_text, others)
         first, *later = (f"token-{number}-0123456789abcdef" for number in range(3))
-        self.peer.canopy("create", "news", "--mode", "ordered")
+        self.peer.cli("create", "news", "--mode", "ordered")
         self.own_token.write_text(first)
         grant(first)
         with Process(self.folder / "join.log",

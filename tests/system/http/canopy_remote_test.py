@@ -10,12 +10,11 @@ import os
 import pathlib
 import subprocess
 import sys
-import tempfile
 import unittest
 
-from harness.paths import BIN
+from harness.full_run import FULL
+from harness.paths import BIN, temporary_folder
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 SYSTEM = pathlib.Path(__file__).resolve().parents[1]
 QUICK = ["canopy_test", "canopy_busy_worker_test:last_worker"]  # a colon selects tests by name
 # canopy_tree_test is missing because it talks to a socket of its own instead of a daemon.
@@ -49,7 +48,7 @@ ON_CONTROL = {
 
 class ThroughServer(unittest.TestCase):
     def test_the_commands_behave_as_on_the_socket(self):
-        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder = self.enterContext(temporary_folder())
         (folder / "tokens").write_text(f"{TOKEN} admin\n")
         for name, on_control in ON_CONTROL.items():
             (folder / name).write_text(

@@ -7,16 +7,13 @@ import os
 import subprocess
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import BIN
 from harness.process import suspend
-from support.web_case import DEADLINE_S, FULL, GATEWAY, TOKENS, WebCase, group_path, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, TOKENS, WebCase, group_path
 
 WEEK_MS = 7 * 86_400_000
-
-
-def run(peer, *words):
-    return subprocess.run(peer.client(*words), capture_output=True, text=True, timeout=DEADLINE_S,
-                          check=False)
 
 
 def remotely(peer, *words):
@@ -32,10 +29,10 @@ def listed(peer, prefix="", **options):
 
 def fill(peer, group, count, *more):
     """Creates a durable group whose consumer `slow` has read the first message."""
-    peer.canopy("create", group, "--mode", "durable", *more)
+    peer.cli("create", group, "--mode", "durable", *more)
     subprocess.run(peer.client("publish", group, "--lines"), input="x\n" * count, text=True,
                    check=True, stdout=subprocess.DEVNULL, timeout=DEADLINE_S)
-    peer.canopy("join", group, "--from", "earliest", "--consumer", "slow", "--count", "1")
+    peer.cli("join", group, "--from", "earliest", "--consumer", "slow", "--count", "1")
 
 
 class Lists(WebCase):
@@ -50,14 +47,14 @@ class Lists(WebCase):
 
     def test_a_daemon_without_a_gateway_lists_created_groups_with_their_logs(self):
         fill(self.a, "x.log", 5)
-        self.b.canopy("create", "x.empty@them", "--mode", "durable", "--max-size", "1MiB")
-        self.d.canopy("create", "x.ordered", "--mode", "ordered")
-        self.d.canopy("create", "x.deleted")
-        self.d.canopy("delete", "x.deleted")
+        self.b.cli("create", "x.empty@them", "--mode", "durable", "--max-size", "1MiB")
+        self.d.cli("create", "x.ordered", "--mode", "ordered")
+        self.d.cli("create", "x.deleted")
+        self.d.cli("delete", "x.deleted")
         self.events(self.e, "x.joined")
 
         def root(group):
-            hops = json.loads(self.c.canopy("--json", "route", "--group", group))["hops"]
+            hops = json.loads(self.c.cli("--json", "route", "--group", group))["hops"]
             return hops[-1]["name"] if hops else "c"
 
         size = self.a.ok(group_path("x.log", "history"))["bytes"]
@@ -70,11 +67,11 @@ class Lists(WebCase):
              "last": 5, "consumers": {"slow": {"behind": 4, "expired": 0}}},
             {"group": "x.ordered", "mode": "ordered", "root": root("x.ordered")}]}
         self.assertEqual(self.c.ok("/v1/groups?all=true&prefix=x.", token="read"), expected)
-        self.assertEqual(json.loads(self.c.canopy("--json", "groups", "--all", "x.")), expected)
+        self.assertEqual(json.loads(self.c.cli("--json", "groups", "--all", "x.")), expected)
         row = rf"x.log +durable +\w +peer:a +5 +{size} B +slow \(4 behind\)"
-        self.assertRegex(self.c.canopy("groups", "--all", "x.l"), rf"^GROUP .*\n{row}\n$")
-        self.assertIn("x.joined", self.e.canopy("groups", "x.j"))
-        self.assertNotIn("x.joined", self.e.canopy("groups", "y"))
+        self.assertRegex(self.c.cli("groups", "--all", "x.l"), rf"^GROUP .*\n{row}\n$")
+        self.assertIn("x.joined", self.e.cli("groups", "x.j"))
+        self.assertNotIn("x.joined", self.e.cli("groups", "y"))
 
     def test_the_contents_of_a_log_need_the_right_to_join(self):
         token, entry = self.group_token("reader")
@@ -82,7 +79,7 @@ class Lists(WebCase):
         fill(self.a, "secret", 3, "--allow-join", "peer:a", "--allow-join", entry)
 
         def local(peer, *more):
-            answer = json.loads(peer.canopy("--json", "groups", "--all", "secret", *more))
+            answer = json.loads(peer.cli("--json", "groups", "--all", "secret", *more))
             return answer["groups"][0]
 
         def remote(peer, given=None):
@@ -112,10 +109,10 @@ class Lists(WebCase):
         first = self.c.ok("/v1/groups?all=true&prefix=many.")
         self.assertLessEqual(len(first["groups"]), 1000)
         self.assertEqual((first["complete"], first["page_complete"]), (False, True))
-        rows = json.loads(self.c.canopy("--json", "groups", "--all", "many."))["groups"]
+        rows = json.loads(self.c.cli("--json", "groups", "--all", "many."))["groups"]
         self.assertEqual([(row["group"], row["place"]) for row in rows],
                          [(name, "peer:" + "aaab"[i % 4]) for i, name in enumerate(names)])
-        few = json.loads(self.c.canopy("--json", "groups", "--all", "many.0007"))["groups"]
+        few = json.loads(self.c.cli("--json", "groups", "--all", "many.0007"))["groups"]
         self.assertEqual([row["group"] for row in few], names[70:80])
 
     def test_peers_report_their_versions_and_resources(self):
@@ -130,7 +127,7 @@ class Lists(WebCase):
             self.assertAlmostEqual(row["open_files"],
                                    len(os.listdir(f"/proc/{peer.process.pid}/fd")), delta=20)
             self.assertGreater(row["memory_bytes"], 1 << 20)
-        self.assertRegex(self.e.canopy("peers"), r"^NAME +VERSION .*\na +\d.* MiB .* http://")
+        self.assertRegex(self.e.cli("peers"), r"^NAME +VERSION .*\na +\d.* MiB .* http://")
 
 
 class MissingPeers(WebCase):
@@ -148,9 +145,9 @@ class MissingPeers(WebCase):
         b.process.kill()
         until(lambda: a.ok("/v1/ring")["gone"])
         self.assertEqual(a.ok("/v1/peers")["reasons"], {"b": "no_answer"})
-        a.canopy("ring", "--forget", "b")
+        a.cli("ring", "--forget", "b")
         self.assertTrue(a.ok("/v1/peers")["complete"])
-        result = run(a, "--json", "groups", "--all")
+        result = a.try_cli("--json", "groups", "--all")
         self.assertEqual(result.returncode, 1)
         self.assertIn("incomplete: b is not in the ring", result.stderr)
         self.assertEqual(json.loads(result.stdout), {
@@ -168,7 +165,7 @@ class Operators(WebCase):
                                for name in ("creator", "one", "other"))
         fill(creator, "open", 3)
         fill(creator, "closed", 3, "--allow-join", f"peer:{prefix}-creator")
-        creator.canopy("shutdown")
+        creator.cli("shutdown")
         return store, one, other
 
     def assert_denied(self, peer, **options):
@@ -180,7 +177,7 @@ class Operators(WebCase):
     def assert_denied_locally(self, peer):
         for words in (("delete",), ("purge",), ("retention", "--max-age", "1d"),
                       ("access", "--allow-join", "anyone")):
-            result = run(peer, words[0], "closed", *words[1:])
+            result = peer.try_cli(words[0], "closed", *words[1:])
             self.assertEqual(result.returncode, 1)
             self.assertRegex(result.stderr, "access denied.*--group-operators")
 
@@ -199,7 +196,7 @@ class Operators(WebCase):
         self.assert_denied(one)
         self.assert_denied_locally(one)
         late = self.start("default-late", "--join", one.address)
-        self.assertRegex(late.canopy("access", "open"), "manage +peer:default-creator\n")
+        self.assertRegex(late.cli("access", "open"), "manage +peer:default-creator\n")
 
     def test_a_named_daemon_manages_and_may_not_read(self):
         store, one, other = self.ring("named", "peer:named-one")
@@ -208,15 +205,15 @@ class Operators(WebCase):
         self.assertEqual(one.call(group_path("open", "delete"), "", token="read")[0], 403)
         self.assertIn("restricted", listed(one, token="read")["closed"])
         self.assertIn("restricted", listed(other)["closed"])
-        self.assertIn("denied", run(one, "join", "closed").stderr)
-        one.canopy("retention", "closed", "--max-age", "1d")
+        self.assertIn("denied", one.try_cli("join", "closed").stderr)
+        one.cli("retention", "closed", "--max-age", "1d")
         self.take_over(store, one)
 
     def test_a_token_manages_through_any_daemon(self):
         token, entry = self.group_token("operator")
         store, one, other = self.ring("token", entry)
         self.assert_denied(one, headers={"Canopy-Group-Token": self.group_token("wrong")[0]})
-        other.canopy("retention", "closed", "--max-age", "1d", "--token-file", entry[6:])
+        other.cli("retention", "closed", "--max-age", "1d", "--token-file", entry[6:])
         self.take_over(store, one, headers={"Canopy-Group-Token": token})
 
     def test_with_anyone_an_admin_token_manages_through_any_daemon(self):
@@ -236,7 +233,7 @@ class Operators(WebCase):
         store = self.start("self-store", *GATEWAY)
         proud = self.start("self-proud", "--join", store.address, "--group-operators", "anyone")
         group = next(name for name in (f"g{number}" for number in range(100))
-                     if not json.loads(store.canopy("--json", "route", "--group", name))["hops"])
+                     if not json.loads(store.cli("--json", "route", "--group", name))["hops"])
         fill(store, group, 1, "--allow-join", "peer:self-store")
         self.assertIn("restricted", listed(proud)[group])
         for route in ("delete", "purge", "set-access?join=anyone"):

@@ -10,7 +10,8 @@ import time
 import unittest
 
 from harness.paths import BIN, SOURCE
-from support.web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, group_path, require, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, TOKENS, WebCase, group_path, require
 
 yaml = require("yaml")
 
@@ -89,8 +90,8 @@ class Access(WebCase):
     def test_a_client_has_neither_the_daemons_rights_nor_another_clients(self):
         token, entry = self.group_token("payroll")
         self.a.call("/v1/groups/payroll/messages", "before the list exists")
-        self.a.canopy("create", "payroll", "--allow-join", "peer:a", "--allow-join", entry,
-                      "--allow-publish", "peer:a", "--allow-publish", entry)
+        self.a.cli("create", "payroll", "--allow-join", "peer:a", "--allow-join", entry,
+                   "--allow-publish", "peer:a", "--allow-publish", entry)
         holder = {"Canopy-Group-Token": token}
         for peer in (self.a, self.b):
             events = self.events(peer, "payroll", headers=holder)
@@ -107,25 +108,25 @@ class Access(WebCase):
         tokens = [self.group_token(name) for name in ("first", "second")]
         for peer, revoked in ((self.a, 0), (self.a, 1), (self.b, 0), (self.b, 1)):
             group = f"changed-{peer.name}-{revoked}"
-            self.a.canopy("create", group, "--mode", "ordered",
-                          "--allow-join", tokens[0][1], "--allow-join", tokens[1][1])
+            self.a.cli("create", group, "--mode", "ordered",
+                       "--allow-join", tokens[0][1], "--allow-join", tokens[1][1])
             streams = [self.events(peer, group, f"?group_token={token}") for token, _ in tokens]
             self.a.publish(group, "before")
             self.assertEqual([stream.next()["payload"] for stream in streams], ["before"] * 2)
-            self.a.canopy("access", group, "--deny-join", tokens[revoked][1])
+            self.a.cli("access", group, "--deny-join", tokens[revoked][1])
             self.a.publish(group, "after")
             self.assertEqual(streams[revoked].next().get("error"), "denied")
             self.assertEqual(streams[1 - revoked].next().get("payload"), "after")
 
     def test_a_pattern_skips_groups_that_only_the_daemon_may_join(self):
         token, entry = self.group_token("hr")
-        self.a.canopy("create", "hr.pay", "--allow-join", "peer:b", "--allow-join", entry)
+        self.a.cli("create", "hr.pay", "--allow-join", "peer:b", "--allow-join", entry)
         holder = self.events(self.b, "hr.*", f"?pattern&group_token={token}")
         other = self.events(self.b, "hr.*", "?pattern")
         self.assertEqual(self.b.call("/v1/groups/hr.pay/events?pattern")[0], 403)
         self.a.publish("hr.pay", "secret")
         self.assertEqual(holder.next()["payload"], "secret")
-        self.a.canopy("access", "hr.pay", "--deny-join", entry)
+        self.a.cli("access", "hr.pay", "--deny-join", entry)
         self.a.publish("hr.pay", "revoked", "?ack=members")
         self.a.publish("hr.news", "public")
         self.assertEqual([stream.next().get("payload") for stream in (holder, other)],

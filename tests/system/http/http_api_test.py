@@ -10,7 +10,8 @@ import sys
 import unittest
 
 from harness.paths import SOURCE
-from support.web_case import DEADLINE_S, MARKUP, TOKENS, WebCase, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import MARKUP, TOKENS, WebCase
 
 
 def batch(payloads):
@@ -43,7 +44,7 @@ class HttpApi(WebCase):
         group = f"{MARKUP}/é %?#\u2028"
         text = f"{MARKUP}\n\nevent: lost\r\nid: 1-1\rdata: x\0\x85\u2028\u2029"
         events = self.events(self.b, group)
-        self.a.canopy("publish", group, "x", "--header", "a\nb=c\n\ndata: d")
+        self.a.cli("publish", group, "x", "--header", "a\nb=c\n\ndata: d")
         self.assertEqual(events.next()["headers"], [{"key": "a\nb", "value": "c\n\ndata: d"}])
         for payload in (text, ""):
             self.a.publish(group, payload)
@@ -54,7 +55,7 @@ class HttpApi(WebCase):
         self.assertEqual(base64.b64decode(events.next()["payload_base64"]), largest)
 
     def test_an_ordered_group_resumes_within_a_batch(self):
-        self.a.canopy("create", "orders", "--mode", "ordered")
+        self.a.cli("create", "orders", "--mode", "ordered")
         events = self.events(self.b, "orders")
         ids = [events.last_id]
         results = self.a.ok("/v1/groups/orders/batch", batch(range(100)))["results"]

@@ -3,11 +3,11 @@
 import asyncio
 import json
 import shutil
-import subprocess
 import time
 import unittest
 
-from support.web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, group_path, require
+from support.waiting import DEADLINE_S
+from support.web_case import GATEWAY, TOKENS, WebCase, group_path, require
 
 websockets = require("websockets")
 
@@ -38,10 +38,10 @@ class Durable(WebCase):
 
     def test_event_streams_are_told_of_a_restore_and_continue_with_the_new_messages(self):
         peer = self.start("restored", *GATEWAY)
-        peer.canopy("create", "g", "--mode", "durable")
+        peer.cli("create", "g", "--mode", "durable")
         stream = self.events(peer, "g")
         peer.publish("g", "kept")
-        peer.canopy("backup", self.folder / "backup")
+        peer.cli("backup", self.folder / "backup")
         peer.publish("g", "lost")
         self.assertEqual([stream.next()["payload"] for _ in range(2)], ["kept", "lost"])
         peer.kill()
@@ -59,7 +59,7 @@ class Durable(WebCase):
         self.assert_refused(peer.call(commit + stream.last_id, ""), 400, "position")
 
     def test_a_token_that_may_only_subscribe_cannot_touch_consumers(self):
-        self.a.canopy("create", "watched", "--mode", "durable")
+        self.a.cli("create", "watched", "--mode", "durable")
         self.a.publish("watched", "a")
         stream = self.events(self.a, "watched", "?from=1", token="subscribe")
         self.assertEqual(stream.next()["payload"], "a")
@@ -70,7 +70,7 @@ class Durable(WebCase):
         self.assertEqual(self.a.ok(group_path("watched", "history"))["consumers"], {})
 
     def test_an_id_is_stored_once_also_within_a_batch(self):
-        self.a.canopy("create", "once", "--mode", "durable")
+        self.a.cli("create", "once", "--mode", "durable")
         self.assertNotIn("duplicate", self.a.publish("once", "a", "?id=a"))
         self.assertTrue(self.a.publish("once", "again", "?id=a")["duplicate"])
         messages = [{"payload": text, "id": text} for text in "babc"] + [{"payload": "d"}]
@@ -101,8 +101,8 @@ class Durable(WebCase):
         self.assert_refused(self.a.call(group_path("shop", "events?filter=a..b")), 400, "filter")
 
     def test_clients_cannot_write_to_a_log_with_the_rights_of_the_daemon(self):
-        self.a.canopy("create", "own", "--mode", "durable", "--subjects", "own.*",
-                      "--allow-publish", "peer:a")
+        self.a.cli("create", "own", "--mode", "durable", "--subjects", "own.*",
+                   "--allow-publish", "peer:a")
         self.assert_refused(self.a.call(group_path("own.x", "messages"), "x"), 403, "in 'own'")
 
     def test_a_replay_has_the_time_that_a_live_stream_of_the_same_message_lacked(self):
@@ -114,7 +114,7 @@ class Durable(WebCase):
                     self.assertNotIn("error", event)
                 return event
 
-        self.a.canopy("create", "timed", "--mode", "durable")
+        self.a.cli("create", "timed", "--mode", "durable")
         live = self.events(self.a, "timed")
         before = time.time()
         self.a.publish("timed", "a")
@@ -135,8 +135,8 @@ class Durable(WebCase):
                     pass
                 return event
 
-        self.a.canopy("create", "kept", "--mode", "durable")
-        self.a.canopy("create", "unkept")
+        self.a.cli("create", "kept", "--mode", "durable")
+        self.a.cli("create", "unkept")
         kept, unkept = (group_path(name, "messages") + "?require_storage=true"
                         for name in ("kept", "unkept"))
         self.assertEqual(self.a.ok(kept, "x")["position"], 1)
@@ -146,10 +146,10 @@ class Durable(WebCase):
                          "not_stored")
 
     def test_errors_keep_their_status_and_name_their_cause(self):
-        self.a.canopy("create", "sorted", "--mode", "ordered")
+        self.a.cli("create", "sorted", "--mode", "ordered")
         for group in ("gone", "log"):
-            self.a.canopy("create", group, "--mode", "durable")
-        self.a.canopy("delete", "gone")
+            self.a.cli("create", group, "--mode", "durable")
+        self.a.cli("delete", "gone")
         self.events(self.a, "joined")
         for group, route, expected, text in [
                 ("gone", "events", (404, "no_such_group", "deleted"), "canopy create"),
@@ -166,7 +166,7 @@ class Durable(WebCase):
             self.assertIn(text, error["message"])
 
     def test_the_513th_consumer_is_told_not_to_retry(self):
-        self.a.canopy("create", "crowded", "--mode", "durable")
+        self.a.cli("create", "crowded", "--mode", "durable")
         epoch = self.a.publish("crowded", "a")["epoch"]
         commit = group_path("crowded", "commit") + f"?position={epoch}-1&consumer="
         for number in range(512):
@@ -181,18 +181,18 @@ class Durable(WebCase):
                 self.assertNotIn("Retry-After", response.headers)
 
     def test_the_hidden_queue_of_a_log_cannot_be_addressed(self):
-        self.a.canopy("create", "hidden", "--mode", "durable")
+        self.a.cli("create", "hidden", "--mode", "durable")
         name = "0" * 40
         self.assert_refused(self.a.call("/v1/gateway/PurgeQueue?region=durable%2Fgroups",
                                         {"QueueUrl": name}), 400, "region")
         url = f"http://localhost/queue/durable%2Fgroups/000000000000/{name}"
         self.assertIn("InvalidAddress",
                       str(self.a.call("/v1/gateway/PurgeQueue", {"QueueUrl": url})))
-        with self.assertRaises(subprocess.CalledProcessError):
-            self.a.canopy("queue", "ls", "--region", "durable/groups")
+        self.assertNotEqual(
+            self.a.try_cli("queue", "ls", "--region", "durable/groups").returncode, 0)
 
     def test_clients_do_not_inherit_the_rights_of_the_daemon(self):
-        self.a.canopy("create", "closed", "--mode", "durable", "--allow-join", "peer:a")
+        self.a.cli("create", "closed", "--mode", "durable", "--allow-join", "peer:a")
         for route, body in [("events?from=1", None), ("history", None),
                             ("commit?consumer=c&position=1-0", ""), ("forget?consumer=c", "")]:
             self.assertEqual(self.a.call(group_path("closed", route), body)[0], 403)

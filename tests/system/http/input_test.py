@@ -12,8 +12,10 @@ import unittest
 import urllib.error
 import urllib.request
 
+from harness.full_run import FULL
 from harness.paths import BIN
-from support.web_case import DEADLINE_S, TOKENS, WebCase, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import TOKENS, WebCase
 
 BOM = b"\xef\xbb\xbf"
 STATEMENT = {"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage"}
@@ -105,7 +107,7 @@ class Options(InputCase):
         self.assertIn("line 2", self.check(1, *GATEWAY, "--credentials", pipe))
         writer.join()
 
-    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL"), "waits for 10 s")
+    @unittest.skipUnless(FULL, "waits for 10 s")
     def test_a_reload_gives_up_on_a_pipe_without_a_writer(self):
         path = self.file("[a]\naws_access_key_id = A\naws_secret_access_key = s\n", "keys")
         peer = self.start("piped", *GATEWAY, "--credentials", path)
@@ -139,7 +141,7 @@ class Requests(InputCase):
         return self.errors_of(self.peer.client(*arguments), 1, data)
 
     def policy_of(self, queue):
-        stats = json.loads(self.peer.canopy("queue", "stats", queue, "--json"))
+        stats = json.loads(self.peer.cli("queue", "stats", queue, "--json"))
         return json.loads(stats["attributes"]["Policy"])
 
     def post_to_gateway(self, body, action=None):
@@ -155,7 +157,7 @@ class Requests(InputCase):
             return response.read().decode()
 
     def test_the_cli_locates_errors_in_every_json_attribute(self):
-        self.peer.canopy("topic", "create", "t")
+        self.peer.cli("topic", "create", "t")
         subscribe = ("topic", "subscribe", "t", "sqs", "declared")
         bad = '{"a": [1],\n}'
         commands = [(*subscribe, "--filter", bad),
@@ -179,10 +181,10 @@ class Requests(InputCase):
         policy = {"Statement": [STATEMENT]}
         self.assertEqual(self.policy_of("declared"), policy)
         path = self.file(BOM + json.dumps(policy, indent=2).replace("\n", "\r\n").encode())
-        self.peer.canopy("queue", "create", "filed", "--attribute", f"Policy=file://{path}")
+        self.peer.cli("queue", "create", "filed", "--attribute", f"Policy=file://{path}")
         self.assertEqual(self.policy_of("filed"), policy)
         self.file('{"QueueName": "filed"}')
-        self.assertIn("/filed", self.peer.canopy("queue", "call", "GetQueueUrl", f"file://{path}"))
+        self.assertIn("/filed", self.peer.cli("queue", "call", "GetQueueUrl", f"file://{path}"))
         self.file("{\n// comment\n}")
         self.assertRegex(self.refusal("topic", "subscribe", "t", "sqs", "q", "--filter",
                                       f"file://{path}"), f"{path}: .*line 2, column 1")
@@ -194,11 +196,11 @@ class Requests(InputCase):
             "topic", "publish", "missing", "x", "--attribute", 'a:String.Array=["a",]'))
 
     def test_body_filters_match_however_deep_the_body_is(self):
-        self.peer.canopy("topic", "create", "deep")
-        self.peer.canopy("queue", "create", "deep")
-        self.peer.canopy("topic", "subscribe", "deep", "sqs", "deep", "--raw", "--filter",
-                         "file://" + str(self.file('{"k": ["x"]}')),
-                         "--attribute", "FilterPolicyScope=MessageBody")
+        self.peer.cli("topic", "create", "deep")
+        self.peer.cli("queue", "create", "deep")
+        self.peer.cli("topic", "subscribe", "deep", "sqs", "deep", "--raw", "--filter",
+                      "file://" + str(self.file('{"k": ["x"]}')),
+                      "--attribute", "FilterPolicyScope=MessageBody")
         arrays = "[" * 20_000 + '"x"' + "]" * 20_000
         objects = '{"k":' * 10_000 + '"x"' + "}" * 10_000
         matching = [f'{{"a": {arrays}, "k": "x"}}', f'{{"a": {objects}, "k": "x"}}',
@@ -208,11 +210,11 @@ class Requests(InputCase):
             self.errors_of(self.peer.client("topic", "publish", "deep", "-"), 0, body.encode())
 
         def outcomes():
-            stats = json.loads(self.peer.canopy("topic", "stats", "deep", "--json"))
+            stats = json.loads(self.peer.cli("topic", "stats", "deep", "--json"))
             return stats["delivered"] + stats["filtered"]
 
         until(lambda: outcomes() == len(others + matching))
-        lines = self.peer.canopy("queue", "receive", "deep", "--max", "10", "--json").splitlines()
+        lines = self.peer.cli("queue", "receive", "deep", "--max", "10", "--json").splitlines()
         self.assertCountEqual([json.loads(line)["body"] for line in lines], matching)
 
     def test_a_batch_is_refused_at_its_first_excess(self):

@@ -18,7 +18,8 @@ import tempfile
 import urllib.parse
 
 from harness.paths import BIN, SOURCE
-from support.web_case import DEADLINE_S, TOKENS, Events, group_path, require
+from support.waiting import DEADLINE_S
+from support.web_case import TOKENS, Events, group_path, require
 
 websockets = require("websockets")
 LIBRARY = str(BIN.parent / "lib/libcanopy.so.1")

@@ -10,7 +10,8 @@ import unittest
 
 import option_clients as clients
 from option_clients import Refused
-from support.web_case import DEADLINE_S, GATEWAY, WebCase, group_path
+from support.waiting import DEADLINE_S
+from support.web_case import GATEWAY, WebCase, group_path
 
 EARLIEST = {"from": "earliest"}
 DURABLE = {"mode": "durable"}

@@ -7,7 +7,8 @@ import subprocess
 import unittest
 
 from remote_cli_test import COMMANDS, RemoteCase, canopy, command_line
-from support.web_case import DEADLINE_S, GATEWAY, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY
 
 RIGHTS = {"named": "queue:jobs,queue:mail-*,queue:steps.fifo,queue:absent", "all": "queue",
           "inspecting": "inspect,queue:jobs", "groups": "admin:>,admin:jobs",
@@ -29,7 +30,7 @@ class QueueRight(RemoteCase):
         cls.url = cls.peer.url
         for words in ("jobs", "jobs2", "mail-eu", "steps.fifo", "secret", "jobs --region eu-west-1",
                       f"jobs --account {OTHER}"):
-            cls.peer.canopy("queue", "create", *words.split())
+            cls.peer.cli("queue", "create", *words.split())
 
     def call(self, action, token="named", **parameters):
         return canopy(self.url, ["queue", "call", action, json.dumps(parameters)],
@@ -71,7 +72,7 @@ class QueueRight(RemoteCase):
                                        QueueOwnerAWSAccountId=OTHER).stderr)
 
     def test_a_handle_of_another_queue_deletes_nothing(self):
-        self.peer.canopy("queue", "send", "secret", "x")
+        self.peer.cli("queue", "send", "secret", "x")
         handle = self.peer.query("queue", "receive", "secret")["receipt_handle"]
         self.refused(self.url, ["queue", "delete", "jobs", handle], "Receipt", TOKEN["named"])
         self.assertEqual(self.peer.query("queue", "ls", "secret")["queues"][0]["in_flight"], 1)
@@ -106,7 +107,7 @@ class QueueRight(RemoteCase):
         self.refused(self.url, "queue peek secret", NEEDS, TOKEN["inspecting"])
 
     def test_a_reload_that_takes_the_queue_away_ends_the_worker(self):
-        self.peer.canopy("queue", "send", "jobs", "x")
+        self.peer.cli("queue", "send", "jobs", "x")
         command, environment = command_line(self.url, "queue work jobs --exec echo", TOKEN["spare"])
         worker = self.enterContext(subprocess.Popen(command, env=environment, text=True,
                                                     stdout=subprocess.PIPE, stderr=subprocess.PIPE))

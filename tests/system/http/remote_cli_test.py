@@ -12,8 +12,10 @@ import subprocess
 import threading
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import BIN
-from support.web_case import DEADLINE_S, FULL, GATEWAY, TOKENS, WebCase, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, TOKENS, WebCase
 
 DENIED = 16
 SCOPED = "scoped-0123456789abcdef"
@@ -174,9 +176,9 @@ class Rights(RemoteCase):
         token, entry = self.group_token("secret")
         grants = [word for right in ("publish", "join", "manage") for who in (entry, "peer:a")
                   for word in (f"--allow-{right}", who)]
-        self.peer.canopy("create", "secret", "--mode", "durable", *grants)
-        self.peer.canopy("queue", "create", "leak")
-        self.peer.canopy("topic", "create", "inject")
+        self.peer.cli("create", "secret", "--mode", "durable", *grants)
+        self.peer.cli("queue", "create", "leak")
+        self.peer.cli("topic", "create", "inject")
         for words in ("publish secret x", "join secret --from earliest --count 1", "tree secret",
                       "members secret", "history secret", "access secret", "bridge add secret leak",
                       "topic subscribe inject canopy secret", "access secret --allow-join peer:b",
@@ -186,7 +188,7 @@ class Rights(RemoteCase):
                 self.ok(self.url, words, CANOPY_TOKEN=token)
 
     def test_a_pattern_without_wildcards_is_checked_like_its_group(self):
-        self.peer.canopy("create", "literal", "--allow-join", "peer:a")
+        self.peer.cli("create", "literal", "--allow-join", "peer:a")
         self.refused(self.url, "join --pattern literal", "access denied")
         self.joined(self.url, "join --pattern open")
 
@@ -263,12 +265,12 @@ class Connections(RemoteCase):
     def resumes_after(self, name, fault):
         peer = self.start(name, *GATEWAY)
         proxy = Proxy(peer.port)
-        peer.canopy("create", "g", "--mode", "ordered")
+        peer.cli("create", "g", "--mode", "ordered")
         subscriber = self.joined(proxy.url, "join g --count 2 --fail-on-loss")
-        peer.canopy("publish", "g", "one")
+        peer.cli("publish", "g", "one")
         self.assertEqual(subscriber.stdout.readline(), "one\n")
         fault(proxy)
-        peer.canopy("publish", "g", "two")
+        peer.cli("publish", "g", "two")
         return peer, subscriber
 
     def test_a_subscriber_resumes_after_a_cut(self):

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Event streams that resume or replay."""
-import os
 import unittest
 
-from support.web_case import GATEWAY, WebCase, group_path, until
+from harness.full_run import FULL
+from support.waiting import until
+from support.web_case import GATEWAY, WebCase, group_path
 
 UNKNOWN_LOSS = {"event": "lost", "count": 0, "cause": "not_subscribed"}
 
@@ -24,16 +25,16 @@ class Resume(WebCase):
             self.assert_refused(self.a.call(group_path("none", "messages"), "x"), 404, "no such")
 
     def test_resuming_a_deleted_log_is_refused_for_good(self):
-        self.a.canopy("create", "deleted", "--mode", "durable")
+        self.a.cli("create", "deleted", "--mode", "durable")
         stream = self.events(self.b, "deleted")
-        self.a.canopy("delete", "deleted")
+        self.a.cli("delete", "deleted")
         self.assertEqual(stream.next()["error"], "no_such_group")
         status, _ = self.b.call(group_path("deleted", "events"),
                                 headers={"Last-Event-ID": stream.last_id})
         self.assertEqual(status, 404)
 
     def test_a_position_that_was_never_issued_is_an_unknown_loss(self):
-        self.a.canopy("create", "prices", "--mode", "ordered")
+        self.a.cli("create", "prices", "--mode", "ordered")
         for peer in (self.a, self.b):
             for ahead in (1, 999):
                 sent = self.a.publish("prices", "old", "?ack=members")
@@ -49,7 +50,7 @@ class Resume(WebCase):
         self.assertEqual(stream.next()["payload"], "live")
 
     def test_last_event_id_as_a_parameter_overrides_after(self):
-        self.a.canopy("create", "polyfill", "--mode", "durable")
+        self.a.cli("create", "polyfill", "--mode", "durable")
         epoch = [self.a.publish("polyfill", text) for text in "1234"][0]["epoch"]
         both = f"?after={epoch}-1&lastEventId={epoch}-2"
         for stream, expected in [(self.events(self.b, "polyfill", both), "3"),
@@ -74,7 +75,7 @@ class Resume(WebCase):
         self.assertEqual(current.next()["payload"], "live")
 
     def test_an_ordered_group_gives_the_last_message_only_if_it_replays_none(self):
-        self.a.canopy("create", "level", "--mode", "ordered")
+        self.a.cli("create", "level", "--mode", "ordered")
         keeper = self.events(self.b, "level")
         epoch = [self.a.publish("level", text) for text in "123"][0]["epoch"]
         self.assertEqual([keeper.next()["payload"] for _ in range(3)], ["1", "2", "3"])
@@ -87,9 +88,9 @@ class Resume(WebCase):
         self.assertEqual([replayed.next()["payload"] for _ in range(3)], ["2", "3", "4"])
         self.assertEqual([stream.next()["payload"] for stream in streams], ["4", "4"])
 
-    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "the history lasts 30 s")
+    @unittest.skipUnless(FULL, "the history lasts 30 s")
     def test_the_last_message_follows_the_gap_of_an_expired_history(self):
-        self.a.canopy("create", "slow", "--mode", "ordered")
+        self.a.cli("create", "slow", "--mode", "ordered")
         self.events(self.b, "slow")
         epoch = [self.a.publish("slow", text) for text in "12"][0]["epoch"]
 
@@ -101,7 +102,7 @@ class Resume(WebCase):
         self.assertEqual((last["payload"], last["last"]), ("2", True))
 
     def test_until_end_closes_the_stream(self):
-        self.a.canopy("create", "log", "--mode", "durable")
+        self.a.cli("create", "log", "--mode", "durable")
         epoch = [self.a.publish("log", text) for text in "12"][0]["epoch"]
         stream = self.events(self.b, "log", "?from=earliest&until_end=true&announce=true")
         self.a.publish("log", "late")

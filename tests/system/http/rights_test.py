@@ -14,8 +14,10 @@ import urllib.parse
 from typing import NamedTuple
 
 from harness.clients.nats import Message, RawNats, pub
+from harness.full_run import FULL
 from harness.paths import BIN
-from support.web_case import DEADLINE_S, FULL, GATEWAY, WebCase, group_path, require, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, WebCase, group_path, require
 
 websockets = require("websockets")
 
@@ -104,8 +106,8 @@ class RightsCase(WebCase):
         with cls.token_file.open("a") as file:
             file.writelines(f"{token(each)} {each}\n" for each in cls.rights)
         cls.peer = cls.start("a", *GATEWAY, "--queue-scope", "ring", "--nats", "127.0.0.1:0")
-        cls.peer.canopy("queue", "create", "jobs")
-        cls.peer.canopy("create", "app.log", "--mode", "durable")
+        cls.peer.cli("queue", "create", "jobs")
+        cls.peer.cli("create", "app.log", "--mode", "durable")
         cls.position = "{epoch}-{position}".format(**cls.peer.publish("app.log", "first"))
 
     @contextlib.contextmanager
@@ -222,10 +224,10 @@ class Work(RightsCase):
                          "no_member")
         self.assertEqual(watcher.flush(), [])
         with self.command("work", "reply service.a pong"):
-            self.assertEqual(self.peer.canopy("request", "service.a", "x"), "pong")
+            self.assertEqual(self.peer.cli("request", "service.a", "x"), "pong")
 
     def test_requests_beyond_the_limit_for_nats_workers_wait_and_are_counted(self):
-        self.peer.canopy("create", "busy")  # a stalled daemon drops searches for an unknown group
+        self.peer.cli("create", "busy")  # a stalled daemon drops searches for an unknown group
         worker = self.nats("work", "SUB busy q 1")
 
         async def ask(count):
@@ -290,7 +292,7 @@ class DaemonGroups(RightsCase):
                 (PLACEMENT, "canopy@.placementcanopy", "nats.requests@$canopy-daemon")):
             with self.subTest(action.server, group=group, protocol=protocol):
                 self.assertFalse(getattr(self, f"try_{protocol}")("admin", action, group))
-        self.peer.canopy("topic", "create", "news")
+        self.peer.cli("topic", "create", "news")
         for words in (f"access {PLACEMENT} --allow-join nobody", "create canopy@.placementcanopy",
                       f"create copy --mode durable --subjects {PLACEMENT}",
                       "topic subscribe news canopy canopy@.placementcanopy",
@@ -301,22 +303,22 @@ class DaemonGroups(RightsCase):
         peer = self.start("strict", *GATEWAY, "--queue-scope", "ring", "--group-creators",
                           "peer:strict", ready=False)
         until(lambda: peer.ok("/v1/status")["state"] == "active")
-        peer.canopy("create", PLACEMENT)
+        peer.cli("create", PLACEMENT)
         until(lambda: peer.call("/readyz")[0] == 200, peer.log_tail)
 
     def test_patterns_and_logs_skip_the_notices_but_no_similar_name(self):
-        self.peer.canopy("create", "all", "--mode", "durable", "--subjects", "canopy.>")
+        self.peer.cli("create", "all", "--mode", "durable", "--subjects", "canopy.>")
         clients = [self.nats("admin", words) for words in ("SUB > 1", "SUB canopy.* q 1")]
         for name in "bc":
             other = self.start(name, *GATEWAY, "--queue-scope", "ring", "--join", self.peer.address)
-            other.canopy("queue", "create", f"at-{name}")
-            until(lambda: f"at-{name}" in self.peer.canopy("queue", "ls"))
+            other.cli("queue", "create", f"at-{name}")
+            until(lambda: f"at-{name}" in self.peer.cli("queue", "ls"))
             self.assertEqual(other.publish("canopy.placements", name)["stored_in"], "all")
             for client in clients:
                 self.assertEqual(client.next(), Message("canopy.placements", "1", name.encode()))
             self.peer.ok(group_path(PLACEMENT, "create"), "")
         self.assertEqual(self.peer.ok(group_path("all", "history"))["last"], 2)
-        self.peer.canopy("access", PLACEMENT, "--allow-join", "anyone")
+        self.peer.cli("access", PLACEMENT, "--allow-join", "anyone")
         events = self.events(self.peer, "canopy.*@shop", "?pattern")
         self.peer.publish(f"{PLACEMENT}@shop", "mine")
         self.assertEqual(events.next()["payload"], "mine")
@@ -335,7 +337,7 @@ class Lists(RightsCase):
         result = self.run_program(*self.peer.client("create", "pay", "--allow-publish",
                                                     "peer:b,peer:a, peer:c"))
         self.assertEqual(result.stderr, "")
-        self.assertRegex(self.peer.canopy("access", "pay", "--deny-publish", "peer:b,peer:c"),
+        self.assertRegex(self.peer.cli("access", "pay", "--deny-publish", "peer:b,peer:c"),
                          r"publish +peer:a\n")
         file = self.folder / "canopy.toml"
         file.write_text('group-creators = "peer:a, peer:b"\n')

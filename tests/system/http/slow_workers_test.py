@@ -6,7 +6,9 @@ import subprocess
 import unittest
 
 from harness.clients.nats import RawNats
-from support.web_case import DEADLINE_S, FULL, WebCase
+from harness.full_run import FULL
+from support.waiting import DEADLINE_S
+from support.web_case import WebCase
 
 JOBS = 600
 PAUSE_S = 70 if FULL else 2  # other clients are disconnected after 60 s

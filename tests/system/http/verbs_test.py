@@ -8,7 +8,8 @@ import unittest
 import urllib.parse
 
 from harness.paths import BIN
-from support.web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, group_path, require
+from support.waiting import DEADLINE_S
+from support.web_case import GATEWAY, TOKENS, WebCase, group_path, require
 
 websockets = require("websockets")
 
@@ -140,8 +141,8 @@ class Verbs(WebCase):
         token, entry = self.group_token("manager")
         for call in REMOTE:
             with self.subTest(group := f"closed-{call.__name__}"):
-                self.b.canopy("create", group, "--allow-join", "peer:b", "--allow-manage", "peer:b",
-                              "--allow-manage", entry)
+                self.b.cli("create", group, "--allow-join", "peer:b", "--allow-manage", "peer:b",
+                           "--allow-manage", entry)
                 for verb, parameters in (("set-access", {"join": "anyone"}), ("delete", {}),
                                          ("access", {}), ("members", {})):
                     self.assertEqual(call(self.b, verb, group, **parameters)["error"], "denied")
@@ -150,8 +151,8 @@ class Verbs(WebCase):
 
     def test_retention_and_purging_need_the_right_to_manage(self):
         token, entry = self.group_token("trimmer")
-        self.b.canopy("create", "guarded", "--mode", "durable", "--allow-join", "peer:b",
-                      "--allow-manage", "peer:b", "--allow-manage", entry)
+        self.b.cli("create", "guarded", "--mode", "durable", "--allow-join", "peer:b",
+                   "--allow-manage", "peer:b", "--allow-manage", entry)
         for call in REMOTE:
             position = self.b.publish("guarded", "m")["position"]
             for verb, parameters in (("set-retention", {"max_size": "1"}), ("purge", {})):

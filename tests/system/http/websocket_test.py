@@ -9,7 +9,8 @@ import ssl
 import time
 import unittest
 
-from support.web_case import DEADLINE_S, GATEWAY, TOKENS, WebCase, require, until
+from support.waiting import DEADLINE_S, until
+from support.web_case import GATEWAY, TOKENS, WebCase, require
 
 websockets = require("websockets")
 
@@ -78,7 +79,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         subscription = {"group": "g", "consumer": "c", "from": "earliest", "until_end": True}
         self.assertEqual((await client.call("subscribe", **subscription))["error"], "no_such_group")
         self.assertEqual(peer.call("/v1/groups/g/messages", "x")[0], 404)
-        peer.canopy("create", "g", "--mode", "durable")
+        peer.cli("create", "g", "--mode", "durable")
         epoch = [peer.publish("g", text) for text in "abc"][0]["epoch"]
         for expected, position in (("abc", 1), ("bc", 3), ("", 3)):
             await client.ok("subscribe", **subscription)
@@ -89,7 +90,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
 
     async def test_replays_leave_room_for_a_live_subscription(self):
         peer = self.start("replaying", *GATEWAY)
-        peer.canopy("create", "log", "--mode", "durable")
+        peer.cli("create", "log", "--mode", "durable")
         for _ in range(6):
             peer.publish("log", "x" * 10**6)
         client = await self.connect(peer)
@@ -110,8 +111,8 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
 
     async def test_a_resumed_subscription_is_told_of_a_restored_durable_group(self):
         peer = self.start("restored", *GATEWAY)
-        peer.canopy("create", "g", "--mode", "durable")
-        peer.canopy("backup", self.folder / "backup")
+        peer.cli("create", "g", "--mode", "durable")
+        peer.cli("backup", self.folder / "backup")
         lost = peer.publish("g", "lost")
         peer.kill()
         shutil.rmtree(self.folder / "restored")
@@ -137,8 +138,8 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
     async def test_a_log_keeps_the_order_while_access_lists_are_fetched(self):
         peer = self.start("log", *GATEWAY)
         for group in ("kept.0", "kept.1"):
-            peer.canopy("create", group)
-        peer.canopy("create", "kept", "--mode", "durable", "--subjects", "kept.*")
+            peer.cli("create", group)
+        peer.cli("create", "kept", "--mode", "durable", "--subjects", "kept.*")
         reader, writer = await self.connect(peer), await self.connect(peer)
         await reader.ok("subscribe", group="kept")
         sent = [(f"kept.{number % 4}", str(number)) for number in range(1000)]
@@ -292,7 +293,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
                               [("request_ended", request) for request in taken])
 
     async def test_each_command_needs_its_rights(self):
-        self.a.canopy("create", "own", "--allow-join", "peer:a", "--allow-publish", "peer:a")
+        self.a.cli("create", "own", "--allow-join", "peer:a", "--allow-publish", "peer:a")
         for token, op, fields, error in [
             ("read", "publish", {"payload": ""}, "forbidden"),
             ("read", "request", {"payload": ""}, "forbidden"),

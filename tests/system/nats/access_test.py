@@ -10,7 +10,9 @@ import unittest
 
 from harness.clients.nats import Message, pub
 from harness.paths import BIN
-from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
+from nats_case import ANONYMOUS, NatsCase
+from support.certificates import self_signed
+from support.waiting import DEADLINE_S, until
 
 RIGHTS = {"all": "publish,subscribe", "member": "publish,subscribe", "reader": "subscribe",
           "writer": "publish", "orders": "publish:orders.>,subscribe:orders.*",
@@ -131,9 +133,7 @@ class Listener(NatsCase):
 
     def test_tls_follows_the_plain_greeting(self):
         certificate, key = self.folder / "cert.pem", self.folder / "key.pem"
-        self.run_program("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
-                         "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate,
-                         "-keyout", key)
+        self_signed(certificate, key)
         self.alone("--nats-certificate", certificate, "--nats-key", key)
         client = self.raw(tls=ssl.create_default_context(cafile=certificate))
         self.assertTrue(client.info["tls_required"])
@@ -144,9 +144,7 @@ class Listener(NatsCase):
 
     def test_the_time_for_connect_starts_after_the_tls_handshake(self):
         certificate, key, tokens = (self.folder / name for name in ("slow.pem", "slow.key", "slow"))
-        self.run_program("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj",
-                         "/CN=test", "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate,
-                         "-keyout", key)
+        self_signed(certificate, key)
         password = "p@ss!word-0123456789"
         tokens.write_text(f"{password} publish\n")
         self.urls = [self.start("slow", "--nats-certificate", certificate, "--nats-key", key,

@@ -5,7 +5,8 @@ import time
 import unittest
 
 from harness.clients.nats import Message, pub
-from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
+from nats_case import ANONYMOUS, NatsCase
+from support.waiting import DEADLINE_S, until
 
 
 class BusyWorkers(NatsCase):

@@ -7,7 +7,8 @@ import unittest
 
 from harness.clients.nats import Message, pub
 from harness.process import Process
-from nats_case import ANONYMOUS, DEADLINE_S, HERE, NatsCase, until
+from nats_case import ANONYMOUS, HERE, NatsCase
+from support.waiting import DEADLINE_S, until
 
 
 class Failover(NatsCase):

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Subscriptions that come and go use nothing up, and a limit that is reached is named."""
 
-import os
 import unittest
 
 from harness.clients.nats import Message, pub
-from nats_case import ANONYMOUS, NatsCase, until
+from harness.full_run import FULL
+from nats_case import ANONYMOUS, NatsCase
+from support.waiting import until
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 GROUPS_MAX = 4096 + 1  # the empty ones, and that of the listeners
 AT_A_TIME = 250
 REFUSAL = "-ERR 'maximum subscriptions exceeded'"

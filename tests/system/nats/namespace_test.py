@@ -8,7 +8,8 @@ import unittest
 import urllib.request
 
 from harness.clients.nats import Message, pub
-from nats_case import ANONYMOUS, DEADLINE_S, NO_RESPONDERS, NatsCase, until
+from nats_case import ANONYMOUS, NO_RESPONDERS, NatsCase
+from support.waiting import DEADLINE_S, until
 
 BLOCK = b"NATS/1.0\r\ntrace: 7\r\n\r\n"
 

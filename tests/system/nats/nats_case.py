@@ -8,32 +8,27 @@ import tempfile
 import unittest
 
 from harness.clients.nats import RawNats
-from harness.cluster.daemon import ANY_PORT, Daemon
+from harness.cluster.daemon import ANY_PORT
 from harness.cluster.nats import Nats, nats_server
-from harness.paths import BIN, SOURCE
+from harness.paths import SOURCE, temporary_folder
 from harness.process import Process
-from harness.waiting import wait_until
+from support.daemon import Daemon
+from support.waiting import DEADLINE_S, until
 
 HERE = pathlib.Path(__file__).resolve().parent
 MODULES = pathlib.Path(os.environ.get("CANOPY_NODE_MODULES") or SOURCE / "build/node_modules")
-DEADLINE_S = 60
 ANONYMOUS = "--nats-allow-anonymous"
 NO_RESPONDERS = b"NATS/1.0 503\r\n\r\n"
-
-
-def until(condition, what):
-    return wait_until(condition, what, DEADLINE_S, 0.02)
 
 
 class NatsCase(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.folder = cls.enterClassContext(temporary_folder())
 
     @classmethod
     def start(cls, name, *arguments, address=ANY_PORT):
-        daemon = cls.enterClassContext(Daemon(name, cls.folder, BIN, [
-            "--nats", address, *arguments]))
+        daemon = cls.enterClassContext(Daemon(name, cls.folder, ["--nats", address, *arguments]))
         daemon.wait_for_log(r"NATS clients at .*\n")
         assert daemon.has_announced_its_address()
         until(lambda: daemon.query("status")["state"] == "active", f"{name} to join")
@@ -63,10 +58,7 @@ class NatsCase(unittest.TestCase):
         return client
 
     def canopy(self, number, *words, status=0):
-        result = subprocess.run(self.daemons[number].client(*words), capture_output=True, text=True,
-                                timeout=DEADLINE_S)
-        self.assertEqual(result.returncode, status, result.stderr)
-        return result.stderr if status else result.stdout
+        return self.daemons[number].cli(*words, status=status)
 
     def background(self, number, *words):
         """Returns a `canopy` command that has joined. Its log has only its standard output."""

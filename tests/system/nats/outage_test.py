@@ -8,7 +8,8 @@ import unittest
 from contextlib import suppress
 
 from harness.clients.nats import Message, pub
-from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
+from nats_case import ANONYMOUS, NatsCase
+from support.waiting import DEADLINE_S, until
 
 PATIENT = ("--scribe-heartbeat", "40s", "--pastry-probe-timeout", "40s", "--pastry-lease", "1min")
 

@@ -6,7 +6,8 @@ import unittest
 
 from harness.clients.nats import Message, pub
 from harness.process import suspend
-from nats_case import ANONYMOUS, DEADLINE_S, NatsCase, until
+from nats_case import ANONYMOUS, NatsCase
+from support.waiting import DEADLINE_S, until
 
 
 class Routes(NatsCase):

@@ -11,10 +11,11 @@ import subprocess
 import unittest
 
 from harness.clients.nats import RawNats
-from harness.cluster.daemon import Daemon
 from harness.paths import BIN, SOURCE
 from harness.process import Process
-from nats_case import DEADLINE_S, HERE, NatsCase, until
+from nats_case import HERE, NatsCase
+from support.daemon import Daemon
+from support.waiting import DEADLINE_S, until
 
 PAGE = (SOURCE / "docs/deploying.md").read_text().replace("canopy.internal", "localhost")
 PREPARE = re.search(r"^canopy ca init.*?^EOF\n", PAGE, re.MULTILINE | re.DOTALL)[0]
@@ -50,7 +51,7 @@ class TlsFailover(NatsCase):
         config.write_text(text.replace("/etc/canopy", str(self.site / name)))
         seed = ["--join", self.daemons[0].address] if self.daemons else []
         daemon = self.enterContext(
-            Daemon(name, self.site, BIN, ["--config", config, *seed, *arguments]))
+            Daemon(name, self.site, ["--config", config, *seed, *arguments]))
         daemon.wait_for_log(r"metrics at .*\n")
         assert daemon.has_announced_its_address()
         until(lambda: daemon.query("status")["state"] == "active", f"{name} to join")

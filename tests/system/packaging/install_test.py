@@ -11,8 +11,7 @@ import unittest
 import urllib.request
 
 from harness.full_run import full_only
-from harness.paths import BIN, SOURCE
-
+from harness.paths import BIN, SOURCE, temporary_folder
 
 packaged_only = unittest.skipUnless(
     "CANOPY_PRIVATE_FMT:BOOL=ON" in (BIN.parent / "CMakeCache.txt").read_text(),
@@ -32,7 +31,7 @@ def run(*command, **options):
 class InstallTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        cls.root = cls.enterClassContext(temporary_folder())
         run("cmake", "--install", BIN.parent, "--prefix", cls.root / "first")
         cls.prefix = (cls.root / "first").rename(cls.root / "moved prefix")
 

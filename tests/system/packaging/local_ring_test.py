@@ -1,15 +1,13 @@
 """scripts/run's ring: it works with the real programs, and stand-ins that misbehave are told."""
 
 import os
-import pathlib
 import signal
 import stat
 import subprocess
 import sys
-import tempfile
 import unittest
 
-from harness.paths import BIN, SOURCE
+from harness.paths import BIN, SOURCE, temporary_folder
 from harness.waiting import wait_until
 
 TIMEOUT_S = 120
@@ -17,9 +15,7 @@ TIMEOUT_S = 120
 
 class LocalRingTest(unittest.TestCase):
     def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.folder = self.enterContext(temporary_folder())
         # The rings' own temporary folders go here, so that a test sees whether one was left.
         self.rings = self.folder / "rings"
         self.rings.mkdir()

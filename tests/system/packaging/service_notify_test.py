@@ -7,7 +7,8 @@ import tempfile
 import unittest
 from unittest import mock
 
-from support.daemon_case import DEADLINE_S, eventually, start
+from support.daemon_case import start
+from support.waiting import DEADLINE_S, until
 
 
 class NotifyTest(unittest.TestCase):
@@ -23,7 +24,7 @@ class NotifyTest(unittest.TestCase):
             self.assertEqual(manager.recv(999), b"STATUS=Joining the cluster")
             self.assertEqual(manager.recv(999), b"READY=1\nSTATUS=Active in the ring")
             daemon.process.send_signal(signal.SIGHUP)
-            eventually(lambda: "to reload" in daemon.log.read_text(), "the reload")
+            until(lambda: "to reload" in daemon.log.read_text(), "the reload")
             self.assertEqual(ring.ask(daemon, "status")["state"], "active")
             self.assertEqual(ring.stop(), [])
             self.assertEqual(manager.recv(999), b"STOPPING=1\nSTATUS=Shutting down")

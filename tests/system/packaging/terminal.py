@@ -8,7 +8,7 @@ import signal
 import subprocess
 import time
 
-DEADLINE_S = 60
+from support.waiting import DEADLINE_S
 
 
 def line_pattern(shown):

@@ -5,7 +5,8 @@ import subprocess
 import unittest
 
 from harness.cluster.postgres import program
-from support.cluster_case import Gateway, PostgresCase
+from support.cluster_case import PostgresCase
+from support.gateway_daemon import Gateway
 
 
 class DatabaseCopy(PostgresCase):
@@ -39,7 +40,7 @@ class DatabaseCopy(PostgresCase):
     def test_the_copy_stays_apart_in_the_same_ring(self):
         original = self.start("a", "--queue", "q")
         self.check_trial("--join",
-                         re.search(r"listening on (\S+)", original.out_path.read_text())[1])
+                         re.search(r"listening on (\S+)", original.output())[1])
 
     def test_the_copy_leaves_the_other_pools_and_stores_of_the_original_alone(self):
         original = self.start("a", data=True)

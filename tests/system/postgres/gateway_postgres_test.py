@@ -10,6 +10,7 @@ import subprocess
 import sys
 
 from harness.cluster.postgres import Cluster
+from harness.full_run import FULL
 
 SYSTEM = pathlib.Path(__file__).resolve().parents[1]
 
@@ -42,7 +43,7 @@ def main():
     if sys.argv[1:2] in (["-h"], ["--help"]):
         print(__doc__)
         return 0
-    lines = MAIN + (REMAINING if os.environ.get("CANOPY_TEST_FULL") == "1" else [])
+    lines = MAIN + (REMAINING if FULL else [])
     failed = []
     # These tests kill gateways but not the machine, so a single server is enough.
     with Cluster() as cluster:

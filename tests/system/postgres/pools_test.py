@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Several pools: placement, migration, the catalogue and shards."""
 import contextlib
-import os
 import random
 import threading
 import time
@@ -9,6 +8,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.clients.sqs import ACCOUNT
+from harness.full_run import FULL
 from support.cluster_case import PostgresCase, arn_of, redrive_to
 
 
@@ -111,7 +111,7 @@ class Pools(PostgresCase):
             return 0 if None in counts else sum(counts)
 
         # The victim also drives the migrations, so the two partitions must settle them alone.
-        for name in "ab" * (12 if os.environ.get("CANOPY_TEST_FULL") == "1" else 1):
+        for name in "ab" * (12 if FULL else 1):
             victim, stop, moves = self.gateways[name], threading.Event(), []
             sent.append(str(len(sent)))
             victim.send("q.fifo", sent[-1])

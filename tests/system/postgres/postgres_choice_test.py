@@ -10,8 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.cluster.postgres import ROLE, program, run
 from harness.full_run import full_only
 from harness.paths import BIN
-from support.cluster_case import Gateway, PostgresCase
 from postgres_proxies import pgbouncer, statement_tracker, tls_proxy
+from support.cluster_case import PostgresCase
+from support.gateway_daemon import Gateway
 
 WAITING_COMMITS = "select count(*) from pg_stat_activity where wait_event = 'SyncRep'"
 
@@ -38,7 +39,7 @@ class ServersCase(PostgresCase):
         return before
 
     def storage_findings(self, gateway):
-        output = subprocess.run([BIN / "canopy", "--control", gateway.out_path.with_suffix(".sock"),
+        output = subprocess.run([BIN / "canopy", "--control", gateway.log.with_suffix(".sock"),
                                  "--json", "doctor"], capture_output=True, check=False).stdout
         return [f"{one['severity']}: {one['message']}" for one in json.loads(output)["findings"]
                 if one["check"] == "storage" and one["severity"] != "ok"]

@@ -9,7 +9,8 @@ import unittest
 from harness.cluster.postgres import ROLE, SUPERUSER, run
 from harness.full_run import FULL, full_only
 from support.cluster_case import PostgresCase
-from support.gateway_daemon import DEADLINE_S, Failed, eventually
+from support.gateway_daemon import Failed
+from support.waiting import DEADLINE_S, eventually
 
 CLONE_NEWNS = 0x20000
 RESUME_S = 30

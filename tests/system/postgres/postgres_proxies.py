@@ -10,9 +10,9 @@ import subprocess
 import threading
 import unittest
 
-from harness.cluster.postgres import ROLE, run, server_directory, unprivileged, unused_port
+from harness.cluster.postgres import ROLE, server_directory, unprivileged, unused_port
 from harness.waiting import wait_until
-
+from support.certificates import self_signed
 
 PGBOUNCERS = ["/usr/sbin/pgbouncer", pathlib.Path(__file__).resolve().parents[3]
               / "build/deps/pgbouncer/usr/sbin/pgbouncer"]
@@ -43,8 +43,7 @@ def relay(client, context, port):
 def tls_proxy(folder, port):
     """Ends TLS, and writes each of the server's responses at once. Yields its port."""
     pem = folder / "proxy.pem"
-    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-        "-nodes", "-subj", "/CN=proxy", "-keyout", pem, "-out", pem)
+    self_signed(pem, pem, "ec")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(pem)
     yield from serve(relay, context, port)

@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.cluster.postgres import program
 from harness.paths import BIN
-from support.cluster_case import Gateway, PostgresCase, arn_of, redrive_to
+from support.cluster_case import PostgresCase, arn_of, redrive_to
+from support.gateway_daemon import Gateway
 
 
 class Serving(PostgresCase):
@@ -18,7 +19,7 @@ class Serving(PostgresCase):
                           name=f"n{next(self.numbers)}")
         self.addCleanup(gateway.kill)
         self.assertNotEqual(gateway.run(), 0)
-        self.assertNotIn("hunter", gateway.errors() + gateway.out_path.read_text())
+        self.assertNotIn("hunter", gateway.errors() + gateway.output())
         return gateway.errors()
 
     def test_errors_name_the_cause_and_hide_the_password(self):

@@ -9,8 +9,8 @@ import threading
 from urllib.parse import urlsplit
 
 from harness.clients.nats import RawNats, pub
-from support.cluster_case import RingCase
-from support.gateway_daemon import DEADLINE_S
+from support.cluster_case import ClusterCase
+from support.waiting import DEADLINE_S
 
 LISTENERS = ["--http", "127.0.0.1:0", "--http-allow-anonymous",
              "--nats", "127.0.0.1:0", "--nats-allow-anonymous"]
@@ -83,7 +83,7 @@ def column(gateway, name):
     return [row[name] for row in gateway.query("bridge", "list")["bridges"]]
 
 
-class BridgeCase(RingCase):
+class BridgeCase(ClusterCase):
     arguments = []
 
     def stream(self, name, group, **options):

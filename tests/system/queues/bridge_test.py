@@ -3,34 +3,20 @@
 messages, and what did not come is counted."""
 import contextlib
 import itertools
-import json
-import pathlib
 import re
 import subprocess
-import tempfile
 import threading
 import unittest
 
 from harness.full_run import full_only
-from support.gateway_daemon import DEADLINE_S, Daemon, eventually
+from support.cluster_case import ClusterCase
+from support.waiting import DEADLINE_S
 
 MESSAGES_A_ROUND = 200
 
 
-def canopy(daemon, *words, data=None):
-    return subprocess.run(daemon.client(*words), input=data, capture_output=True, text=True,
-                          timeout=DEADLINE_S, check=False)
-
-
-def ask(daemon, *words):
-    result = canopy(daemon, *words, "--json")
-    if result.returncode != 0:
-        raise AssertionError((words, result))
-    return json.loads(result.stdout)
-
-
 def bridges(daemon):
-    return ask(daemon, "bridge", "list")["bridges"]
+    return daemon.query("bridge", "list")["bridges"]
 
 
 class Publisher(threading.Thread):
@@ -50,7 +36,7 @@ class Publisher(threading.Thread):
             lines = "".join(f"{number}\n" for number in range(first, first + 20))
             # What is lost when a root dies, its publisher is told; here it is counted.
             with contextlib.suppress(subprocess.TimeoutExpired):
-                canopy(self.daemon_asked, "publish", self.group, "-", "--lines", data=lines)
+                self.daemon_asked.try_cli("publish", self.group, "-", "--lines", input=lines)
             self.published = first + 20
 
     def end(self):
@@ -58,33 +44,20 @@ class Publisher(threading.Thread):
         self.join(DEADLINE_S)
 
 
-class BridgeOfAPeer(unittest.TestCase):
+class BridgeOfAPeer(ClusterCase):
+    arguments = ()
     group = "prices"  # its root is another peer
     lost_by_clean_restart = 0
 
     def setUp(self):
-        folder = tempfile.TemporaryDirectory(prefix="canopy-bridge-")
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
-        self.founder = self.started("f")
-        address = self.founder.peer_address()
-        self.member = self.started("m", "--join", address)
-        self.gateway = self.started("g", "--join", address, "--queue", "jobs", "--queue",
-                                    "ordered.fifo")
-        self.wait_for(lambda: len(ask(self.founder, "ring")["peers"]) == 3, "a ring of three")
+        super().setUp()
+        self.founder = self.start("f", data=True)
+        self.member = self.start("m", data=True)
+        self.gateway = self.start("g", "--queue", "jobs", "--queue", "ordered.fifo", data=True)
+        self.wait(lambda: len(self.founder.query("ring")["peers"]) == 3, "a ring of three")
         for queue in ("jobs", "ordered.fifo"):
-            result = canopy(self.gateway, "bridge", "add", self.group, queue)
+            result = self.gateway.try_cli("bridge", "add", self.group, queue)
             self.assertEqual((result.returncode, result.stderr), (0, ""))
-
-    def started(self, name, *arguments):
-        daemon = Daemon(self.folder, *arguments, name=name)
-        self.addCleanup(daemon.kill)
-        daemon.start()
-        self.wait_for(lambda: ask(daemon, "status")["state"] == "active", f"{name} to be active")
-        return daemon
-
-    def wait_for(self, condition, what):
-        self.assertTrue(eventually(condition), f"not in time: {what}")
 
     def sent(self):
         return {bridge["queue"]: bridge["sent"] for bridge in bridges(self.gateway)}
@@ -96,10 +69,10 @@ class BridgeOfAPeer(unittest.TestCase):
         """Numbered messages, once the bridges have them."""
         before = self.sent()
         lines = "".join(f"{number}\n" for number in range(count))
-        result = canopy(daemon, "publish", self.group, "-", "--lines", data=lines)
+        result = daemon.try_cli("publish", self.group, "-", "--lines", input=lines)
         self.assertEqual((result.returncode, result.stderr), (0, ""))
-        self.wait_for(lambda: all(sent == before[queue] + count
-                                  for queue, sent in self.sent().items()), "the messages")
+        self.wait(lambda: all(sent == before[queue] + count
+                              for queue, sent in self.sent().items()), "the messages")
 
     def take(self, queue, by_publisher):
         """Adds the numbers and bodies of its messages, in the order in which they come."""
@@ -127,7 +100,7 @@ class BridgeOfAPeer(unittest.TestCase):
             self.take(queue, by_publisher)
             return len(by_publisher) == 2 and all(
                 any(body == last for _, body in messages) for messages in by_publisher.values())
-        self.wait_for(whole, "the last messages")
+        self.wait(whole, "the last messages")
         return by_publisher
 
     def test_messages_counts_and_memberships_survive_restarts(self):
@@ -135,7 +108,7 @@ class BridgeOfAPeer(unittest.TestCase):
         before = bridges(self.gateway)
         self.assertEqual(self.gateway.stop(), 0, self.gateway.errors())
         self.gateway.start()
-        self.wait_for(self.joined, "the bridges to join again")
+        self.wait(self.joined, "the bridges to join again")
         # A loss is stored before the messages that follow it.
         self.published_through(self.member, 50)
         self.assertEqual(bridges(self.gateway), [
@@ -143,7 +116,7 @@ class BridgeOfAPeer(unittest.TestCase):
                       "sent": 100, "lost": self.lost_by_clean_restart}
             for bridge in before])
         self.gateway.restart()
-        self.wait_for(self.joined, "the bridges to join again")
+        self.wait(self.joined, "the bridges to join again")
         self.published_through(self.founder, 50)
         for queue in ("jobs", "ordered.fifo"):
             by_publisher = self.taken(queue)
@@ -152,7 +125,7 @@ class BridgeOfAPeer(unittest.TestCase):
                 self.assertEqual(len(set(messages)), len(messages))
                 if queue == "ordered.fifo":
                     self.assertEqual(messages, sorted(messages))
-        canopy(self.gateway, "bridge", "remove", self.group, "jobs")
+        self.gateway.try_cli("bridge", "remove", self.group, "jobs")
         self.gateway.restart()
         self.assertEqual([bridge["queue"] for bridge in bridges(self.gateway)], ["ordered.fifo"])
 
@@ -163,14 +136,14 @@ class BridgeOfAPeer(unittest.TestCase):
             self.addCleanup(publisher.end)
         for _ in range(3):
             before = self.sent()
-            self.wait_for(lambda: all(sent >= before[queue] + MESSAGES_A_ROUND
-                                      for queue, sent in self.sent().items()), "more messages")
+            self.wait(lambda: all(sent >= before[queue] + MESSAGES_A_ROUND
+                                  for queue, sent in self.sent().items()), "more messages")
             self.gateway.restart()
-            self.wait_for(self.joined, "the bridges to join again")
+            self.wait(self.joined, "the bridges to join again")
         for publisher in publishers:
             publisher.end()
         for daemon in (self.founder, self.member):
-            self.assertEqual(canopy(daemon, "publish", self.group, "the last").returncode, 0)
+            self.assertEqual(daemon.try_cli("publish", self.group, "the last").returncode, 0)
         for queue in ("jobs", "ordered.fifo"):
             by_publisher = self.taken_until(queue, "the last")
             counts = {bridge["queue"]: bridge for bridge in bridges(self.gateway)}
@@ -194,7 +167,7 @@ class BridgeOfTheRoot(BridgeOfAPeer):
     lost_by_clean_restart = 1  # a loss of unknown size, because the root has changed twice
 
     def test_the_gateway_is_the_root(self):
-        route = ask(self.founder, "route", "--group", self.group)
+        route = self.founder.query("route", "--group", self.group)
         self.assertEqual(route["root"]["name"], "g")
 
 

@@ -1,22 +1,15 @@
 """Gateways in network namespaces, two of which cannot reach each other."""
 
-import sys
-import unittest
-
-from harness.cluster import network as chaos_network
-from harness.errors import NotAllowed
-from support.peer_case import PeerCase, joins
+from support.cluster_case import ClusterCase, joins
+from support.namespaces import main_in_namespaces, make_network
 
 GATEWAY = ("--gateway", "127.0.0.1:0", "--allow-anonymous", "--queue-scope", "ring")
 
 
-class BrokenLink(PeerCase):
+class BrokenLink(ClusterCase):
     @classmethod
     def setUpClass(cls):
-        try:
-            cls.network = chaos_network.Network(5, 0, 0)
-        except NotAllowed as error:
-            raise unittest.SkipTest(str(error)) from error
+        cls.network = make_network(5)
 
     def hosts(self, names):
         self.sever()
@@ -30,29 +23,24 @@ class BrokenLink(PeerCase):
         self.network.apply()
 
     def start_ring(self, first, *others):
-        first.start(*first.data, *GATEWAY)
+        first.launch(*first.data_flag, *GATEWAY)
         for peer in others:
-            peer.start(*peer.data, *GATEWAY, *joins([first]))
+            peer.launch(*peer.data_flag, *GATEWAY, *joins([first]))
         self.wait_for_ring(first, *others)
 
-    def output_of(self, peer, *words):
-        result = peer.canopy(*words)
-        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
-        return result.stdout
-
     def create_storage(self, owner):
-        self.output_of(owner, "queue", "create", "jobs")
-        self.output_of(owner, "create", "orders", "--mode", "durable")
+        owner.cli("queue", "create", "jobs")
+        owner.cli("create", "orders", "--mode", "durable")
 
     def wait_for_queue(self, peer):
-        self.wait_for(lambda: peer.canopy("queue", "peek", "jobs").returncode == 0, "the queue")
+        self.wait(lambda: peer.try_cli("queue", "peek", "jobs").returncode == 0, "the queue")
 
     def assert_storage_works_at(self, peer):
         self.wait_for_queue(peer)
-        self.output_of(peer, "queue", "send", "jobs", "job 1")
-        self.assertIn("job 1", self.output_of(peer, "queue", "receive", "jobs", "--delete"))
-        self.output_of(peer, "publish", "orders", "order 1")
-        self.assertEqual(self.output_of(peer, "join", "orders", "--from", "1d", "--until-end"),
+        peer.cli("queue", "send", "jobs", "job 1")
+        self.assertIn("job 1", peer.cli("queue", "receive", "jobs", "--delete"))
+        peer.cli("publish", "orders", "order 1")
+        self.assertEqual(peer.cli("join", "orders", "--from", "1d", "--until-end"),
                          "order 1\n")
 
     def cut_after(self, places):
@@ -76,7 +64,7 @@ class BrokenLink(PeerCase):
         self.start_ring(a, b)
         self.create_storage(a)
         self.sever((a, c))
-        c.start(*c.data, *GATEWAY, *joins([b]))
+        c.launch(*c.data_flag, *GATEWAY, *joins([b]))
         self.wait_for_ring(a, b, c)
         self.assertIn("peer 'a' is unreachable", c.output())
         self.assert_storage_works_at(c)
@@ -85,16 +73,10 @@ class BrokenLink(PeerCase):
         a, b, c = self.hosts("abc")
         self.start_ring(a, b)
         self.sever((a, c))
-        c.start(*joins([b]), "--pastry-probe-timeout", "40s", "--pastry-lease", "1min")
+        c.launch(*joins([b]), "--pastry-probe-timeout", "40s", "--pastry-lease", "1min")
         self.wait_for_log(c, "peer 'a' is unreachable")
         self.assertIn("cannot reach peer 'a'", c.problems()["ring", "error"])
 
 
 if __name__ == "__main__":
-    if chaos_network.is_inside():
-        unittest.main()
-    try:
-        sys.exit(chaos_network.enter(sys.argv))
-    except NotAllowed as reason:
-        print(f"skipped: {reason}")
-        sys.exit(77)
+    main_in_namespaces()

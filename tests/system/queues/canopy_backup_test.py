@@ -6,8 +6,9 @@ import subprocess
 import unittest
 
 from harness.paths import BIN
-from support.daemon_case import add_daemon, eventually, start
+from support.daemon_case import add_daemon, start
 from support.flow_case import FlowCase
+from support.waiting import until
 
 GATEWAY = ("--gateway", "127.0.0.1:0")
 
@@ -25,12 +26,12 @@ class BackupTest(FlowCase):
         folder.mkdir(exist_ok=True)
         ring, daemon = start(folder, *arguments)
         self.addCleanup(ring.stop)
-        eventually(ring.is_complete, "the daemon")
+        until(ring.is_complete, "the daemon")
         return daemon
 
     def assert_snapshot_removed(self):
         staging = self.ring.folder / self.first.name / ".backup-staging"
-        eventually(lambda: not list(staging.iterdir()), "the removal of the snapshot")
+        until(lambda: not list(staging.iterdir()), "the removal of the snapshot")
 
     def test_a_copy_under_load_is_a_prefix_with_everything_acknowledged(self):
         large = [random.Random(seed).randbytes(400_000).hex() for seed in range(4)]
@@ -46,7 +47,7 @@ class BackupTest(FlowCase):
             sender = self.spawn(
                 self.first.client("queue", "send", "jobs", "-", "--lines", "--json"),
                 stdin=source.stdout, stdout=out)
-        eventually(acks.read_text, "traffic")
+        until(acks.read_text, "traffic")
         acknowledged = acks.read_text().count("\n")
         result = self.ask(self.first, "backup", str(self.copy))
         sender.kill()

@@ -8,8 +8,9 @@ import subprocess
 import tempfile
 import unittest
 
-from support.daemon_case import (BIN, DEADLINE_S, DaemonCase, add_daemon, eventually, local_only,
-                             start)
+from harness.paths import BIN
+from support.daemon_case import DaemonCase, add_daemon, local_only, start
+from support.waiting import DEADLINE_S, until
 
 ACCOUNT = "000000000000"
 NOTHING = {"duplicates": 0, "late": 0, "unseen": 0, "lost": 0, "refused": 0, "encoded": 0,
@@ -21,7 +22,7 @@ class BridgeTest(DaemonCase):
 
     def setUp(self):
         # The node joins its ring, which its gateway does not wait for.
-        eventually(lambda: self.ask("status")["state"] == "active", "an active node")
+        until(lambda: self.ask("status")["state"] == "active", "an active node")
         self.name = self.id().rsplit(".", 1)[-1]
 
     def bridged(self, *attributes, queue=None):
@@ -71,7 +72,7 @@ class BridgeTest(DaemonCase):
         self.assertEqual(self.ask("bridge", "add", f"{self.name}@canopy", url), said)
         self.assertEqual(self.bridge(), said)
         self.publish("-", "--lines", data=b"a\nb\nc\n")
-        eventually(lambda: self.bridge()["sent"] == 3, "three messages")
+        until(lambda: self.bridge()["sent"] == 3, "three messages")
         lines = [line.split() for line in self.output("bridge", "list").splitlines()]
         self.assertEqual(lines[0], ["GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE", "UNSEEN",
                                     "LOST", "REFUSED", "BACKLOG", "STATE"])
@@ -120,7 +121,7 @@ class BridgeTest(DaemonCase):
         queue = self.bridged(queue=f"{self.name}.fifo")
         texts = [str(number) for number in range(200)]
         self.publish("-", "--lines", data="".join(f"{text}\n" for text in texts).encode())
-        eventually(lambda: self.bridge()["sent"] == len(texts), "all messages")
+        until(lambda: self.bridge()["sent"] == len(texts), "all messages")
         self.assertEqual(self.output("queue", "receive", queue, "--max", "1000", "--delete"),
                          "".join(f"{text}\n" for text in texts))
 
@@ -140,13 +141,13 @@ class BridgeTest(DaemonCase):
         self.output("bridge", "add", self.name, self.name)
         self.output("queue", "rm", self.name)
         self.assertNotIn(self.name, self.output("bridge", "list"))
-        eventually(lambda: not self.is_member(), "the daemon to leave the group")
+        until(lambda: not self.is_member(), "the daemon to leave the group")
         # Also if nobody looks.
         self.output("queue", "create", self.name)
         self.output("bridge", "add", self.name, self.name)
         self.output("queue", "rm", self.name)
         self.publish("nobody")
-        eventually(lambda: not self.is_member(), "the daemon to leave the group")
+        until(lambda: not self.is_member(), "the daemon to leave the group")
 
     def is_member(self):
         return any(group["group"] == self.name and group["member"]
@@ -230,7 +231,7 @@ class TokenTest(DaemonCase):
             subprocess.run([BIN / "canopy", "token"], stdout=out, check=True, timeout=DEADLINE_S)
 
     def setUp(self):
-        eventually(lambda: self.ask("status")["state"] == "active", "an active node")
+        until(lambda: self.ask("status")["state"] == "active", "an active node")
 
     def bridged(self, group, file):
         """A bridge from a group that is closed to whoever has not this token."""
@@ -254,14 +255,14 @@ class TokenTest(DaemonCase):
         self.assertFalse(self.bridged("sports", wanted)["joined"])
 
         self.reload("prices", wanted.read_bytes())
-        eventually(lambda: self.is_joined("prices"), "the bridge to join by its group's token")
+        until(lambda: self.is_joined("prices"), "the bridge to join by its group's token")
         self.assertFalse(self.is_joined("sports"))
         self.reload("common", wanted.read_bytes())
-        eventually(lambda: self.is_joined("sports"), "the bridge to join by the common token")
+        until(lambda: self.is_joined("sports"), "the bridge to join by the common token")
 
         self.reload("common", b"")
-        eventually(lambda: "keeping the previous" in self.daemon.log.read_text(encoding="utf-8"),
-                   "a complaint")
+        until(lambda: "keeping the previous" in self.daemon.log.read_text(encoding="utf-8"),
+              "a complaint")
 
     def reload(self, name, token):
         self.files[name].write_bytes(token)

@@ -8,7 +8,8 @@ import time
 import unittest
 
 from harness.process import Process
-from support.daemon_case import DEADLINE_S, DaemonCase, eventually, start
+from support.daemon_case import DaemonCase, start
+from support.waiting import DEADLINE_S, until
 
 GATEWAY = ("--gateway", "127.0.0.1:0")
 
@@ -100,7 +101,7 @@ class Stopping(JobCase):
     def test_after_the_grace_every_process_of_the_job_may_clean_up(self):
         child = "sh -c 'trap \"sleep 0.5; echo cleaned\" TERM; sleep 60 & echo started; wait'"
         worker = self.busy_worker(f"{child} & setsid {child}; true", "--grace", "200ms")
-        eventually(lambda: worker.output().count("started") == 2, "both children")
+        until(lambda: worker.output().count("started") == 2, "both children")
         worker.signal(signal.SIGTERM)
         self.assert_ends(worker)
         self.assertEqual(worker.output().count("cleaned"), 2)

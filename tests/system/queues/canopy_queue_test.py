@@ -12,7 +12,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-from support.daemon_case import DEADLINE_S, DaemonCase, eventually, start
+from support.daemon_case import DaemonCase, start
+from support.waiting import DEADLINE_S, until
 
 
 class QueueTest(DaemonCase):
@@ -107,7 +108,7 @@ class QueueTest(DaemonCase):
         name = self.created()
         self.queue("send", name, "--lines", data=b"a\nb\n")
         self.assertEqual(self.queue("purge", name), f"purged {name}\n")
-        eventually(lambda: self.depth(name) == 0, "an empty queue")
+        until(lambda: self.depth(name) == 0, "an empty queue")
 
     def on_terminal(self, answer, *arguments):
         """Runs a command that asks: its status, and what it asked."""
@@ -286,7 +287,7 @@ class QueueTest(DaemonCase):
             before = self.receives_begun()
             receivers = [self.begun("receive", name, "--wait", "60", "--delete")
                          for _ in range(3)]
-            eventually(lambda: self.receives_begun() >= before + 3, "long polls")
+            until(lambda: self.receives_begun() >= before + 3, "long polls")
             for receiver in receivers:
                 receiver.send_signal(number)
                 receiver.wait(DEADLINE_S)
@@ -409,9 +410,9 @@ class QueueTest(DaemonCase):
             with subprocess.Popen([*queue, "receive", "others", "--wait", "60", "--reconnect", "0"],
                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE) as waiting:
                 stats = [*queue, "call", "GetAPIStats"]
-                eventually(lambda: b"ReceiveMessage" in subprocess.run(
+                until(lambda: b"ReceiveMessage" in subprocess.run(
                     stats, capture_output=True, timeout=DEADLINE_S, check=True).stdout,
-                           "the long poll")
+                      "the long poll")
                 self.assertEqual(ring.stop(), [])
                 _, complaint = waiting.communicate(timeout=DEADLINE_S)
                 self.assertEqual(waiting.returncode, 1)

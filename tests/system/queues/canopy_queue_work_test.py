@@ -5,7 +5,8 @@ import signal
 import unittest
 
 from harness.process import Process
-from support.daemon_case import DEADLINE_S, DaemonCase, eventually
+from support.daemon_case import DaemonCase
+from support.waiting import DEADLINE_S, until
 
 
 class WorkTest(DaemonCase):
@@ -45,7 +46,7 @@ class WorkTest(DaemonCase):
     def test_a_long_job_stays_hidden_until_its_worker_is_killed(self):
         self.output("send", self.name, "job")
         worker = self.worker("a", "cat; while kill -0 $PPID; do sleep 1; done", "--visibility", "4")
-        eventually(worker.output, "the job to start")
+        until(worker.output, "the job to start")
         self.assertEqual(self.output("receive", self.name, "--wait", "5"), "")
         worker.kill()
         self.assertEqual(self.output("work", self.name, "--count", "1", "--exec", "cat"), "job")
@@ -53,7 +54,7 @@ class WorkTest(DaemonCase):
     def test_a_stopped_worker_returns_its_job_at_once(self):
         self.output("send", self.name, "job")
         worker = self.worker("a", "cat; sleep 600", "--visibility", "600")
-        eventually(worker.output, "the job to start")
+        until(worker.output, "the job to start")
         worker.signal(signal.SIGTERM)
         self.assertEqual(worker.process.wait(DEADLINE_S), 0)
         self.assertEqual(self.stored(), (1, 0))
@@ -63,7 +64,7 @@ class WorkTest(DaemonCase):
         self.output("work", self.name, "--exec", "./missing", status=1)
         self.assertEqual(self.stored(), (50, 0))
         worker = self.worker("a", "cat /proc/uptime; false")
-        eventually(lambda: worker.output().count("exited") >= 4, "four failures")
+        until(lambda: worker.output().count("exited") >= 4, "four failures")
         times = [float(line.split()[0]) for line in worker.output().splitlines()[:8:2]]
         self.assertGreater(times[3] - times[0], 0.7)
 

@@ -5,13 +5,14 @@ import os
 import pathlib
 import re
 import subprocess
-import tempfile
 
 from harness.clients.sqs import ACCOUNT
 from harness.full_run import full_only
-from support.gateway_daemon import DEADLINE_S, Daemon
+from harness.paths import SOURCE, temporary_folder
+from support.gateway_daemon import Gateway
+from support.waiting import DEADLINE_S
 
-MANUAL = pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "docs/queues.md"
+MANUAL = SOURCE / "docs/queues.md"
 MANUAL_PORT = "9324"
 
 
@@ -38,10 +39,8 @@ class CliCases:
 
     @classmethod
     def setUpClass(cls):
-        folder = tempfile.TemporaryDirectory(prefix="canopy-cli-")
-        cls.addClassCleanup(folder.cleanup)
-        cls.folder = pathlib.Path(folder.name)
-        cls.daemon = Daemon(cls.folder)
+        cls.folder = cls.enterClassContext(temporary_folder())
+        cls.daemon = Gateway(cls.folder)
         cls.daemon.start()
         cls.addClassCleanup(cls.daemon.close)
 

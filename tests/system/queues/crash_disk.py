@@ -9,9 +9,9 @@ import signal
 import struct
 import subprocess
 
-from support.gateway_daemon import DEADLINE_S, eventually
+from support.preloading import preloading
+from support.waiting import DEADLINE_S, eventually
 
-SOURCE = pathlib.Path(__file__).resolve().parents[2] / "support/preload/lost_writes.c"
 CLONE_NEWNS = 0x20000
 EXT4_IOC_SHUTDOWN = 0x8004587d  # _IOR('X', 125, __u32)
 LOG_FLUSHED, NOTHING_FLUSHED = 1, 2
@@ -43,11 +43,8 @@ class Disk:
             self.preload(no_sync)
 
     def preload(self, no_sync):
-        library = self.folder / "lost_writes.so"
-        run("cc", "-shared", "-fPIC", "-O2", "-pthread", "-o", library, SOURCE)
-        self.environment = {"LD_PRELOAD": str(library), "LOST_WRITES_DATA": str(self.data),
-                            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") +
-                            ":verify_asan_link_order=0"}
+        self.environment = preloading("lost_writes.c", self.folder)
+        self.environment["LOST_WRITES_DATA"] = str(self.data)
         if no_sync:
             part, first = no_sync
             self.environment |= {"LOST_WRITES_NO_SYNC": part, "LOST_WRITES_FIRST_SYNCS": str(first)}

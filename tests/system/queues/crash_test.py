@@ -9,7 +9,6 @@ was is back, FIFO groups are in order and without duplicates, deduplication ids 
 are remembered, queues are as they were made. What got no answer may have happened or not."""
 
 import argparse
-import os
 import random
 import signal
 import subprocess
@@ -21,7 +20,8 @@ import unittest
 import crash_load
 from crash_disk import DISKS, Unavailable
 from crash_ledger import Definitions, Problems, QueueLedger
-from support.gateway_daemon import Daemon, Failed, check_store, url_of
+from harness.full_run import full_only
+from support.gateway_daemon import Failed, Gateway, check_store, url_of
 
 QUEUES = ("standard", "ordered.fifo")
 ROUND_S_MAX = 1.2
@@ -44,9 +44,9 @@ class Rounds:
         self.counts = crash_load.Counts()
         self.restart_s_max = 0
         # With little memory the store writes files, and the log is cut, in a short time.
-        self.daemon = Daemon(folder, *(f"--queue={name}" for name in QUEUES),
-                             f"--limit-storage-memory={memory}", data=self.disk.data,
-                             environment=self.disk.environment)
+        self.daemon = Gateway(folder, *(f"--queue={name}" for name in QUEUES),
+                              f"--limit-storage-memory={memory}", data=self.disk.data,
+                              environment=self.disk.environment)
 
     def close(self):
         self.daemon.kill()
@@ -221,7 +221,7 @@ class Crashes(unittest.TestCase):
         self.run_on("shim", rounds=3)
 
 
-@unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "needs a full run")
+@full_only
 class WithoutSyncs(Crashes):
     """A canopyd with that bug is found out within ten rounds: the tests test something."""
 

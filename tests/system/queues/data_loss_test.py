@@ -9,11 +9,11 @@ import subprocess
 import unittest
 
 from harness.paths import BIN, SOURCE
-from support.cluster_case import RingCase
-from support.peer_case import run
+from support.cluster_case import ClusterCase
+from support.daemon import run
 
 
-class DataLoss(RingCase):
+class DataLoss(ClusterCase):
     def test_sends_are_refused_once_a_restart_would_not_find_them(self):
         def replace(data):
             shutil.copytree(data.rename(data.with_suffix(".old")), data)

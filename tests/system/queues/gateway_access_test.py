@@ -5,9 +5,9 @@ import unittest
 
 from harness.clients.sqs import ACCOUNT
 from support.gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, statement
-from support.gateway_daemon import eventually
 from support.protocols import ARN
 from support.sdk import botocore, error_of
+from support.waiting import eventually
 
 ALLOW = statement("Allow")
 DENY_PLAIN_HTTP = statement("Deny", Condition={"Bool": {"aws:SecureTransport": False}})

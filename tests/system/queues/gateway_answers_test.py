@@ -13,10 +13,9 @@ import unittest
 import urllib.parse
 
 from harness.clients.sqs import ACCOUNT
-from support.gateway_daemon import Daemon, url_of
-from support.protocols import (ARN, NAMESPACE, Json, Query, exchange, flattened, in_namespace, parsed,
-                           text)
-
+from support.gateway_daemon import Gateway, url_of
+from support.protocols import (ARN, NAMESPACE, Json, Query, exchange, flattened, in_namespace,
+                               parsed, text)
 
 UUID = r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}"
 BODIES = ["zażółć 🎈", "\r", "\r\n\t", "&quot;", "]]>", "<a>&amp;'\"", " ", "{\"a\":\"\\u0000\"}"]
@@ -48,7 +47,7 @@ class Answers(unittest.TestCase):
     def setUpClass(cls):
         folder = tempfile.TemporaryDirectory(prefix="canopy-answers-")
         cls.addClassCleanup(folder.cleanup)
-        cls.daemon = Daemon(folder.name)
+        cls.daemon = Gateway(folder.name)
         cls.daemon.start()
         cls.addClassCleanup(cls.daemon.close)
         cls.json, cls.query = Json(cls.daemon.port), Query(cls.daemon.port)

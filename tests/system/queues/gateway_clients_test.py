@@ -6,14 +6,14 @@ import time
 import unittest
 
 from support import sdk
-from support.gateway_daemon import Daemon
+from support.gateway_daemon import Gateway
 from support.sdk import ACCOUNT, BODIES, OTHER_ACCOUNT, OTHER_KEY, REGION, error_of
 
 
 class Signed(sdk.Signed):
     @classmethod
     def serve(cls, folder, keys):
-        daemon = Daemon(folder, "--credentials", keys)
+        daemon = Gateway(folder, "--credentials", keys)
         daemon.start()
         return daemon
 

@@ -5,8 +5,8 @@ import subprocess
 import time
 import unittest
 
-from support.cluster_case import RingCase
-from support.gateway_daemon import DEADLINE_S
+from support.cluster_case import ClusterCase
+from support.waiting import DEADLINE_S
 
 
 def pools_of(gateway):
@@ -20,7 +20,7 @@ def storage_errors(gateway):
             if (finding["check"], finding["severity"]) == ("storage", "error")]
 
 
-class Departures(RingCase):
+class Departures(ClusterCase):
     def test_an_empty_gateway_is_forgotten_and_can_return(self):
         a, b = self.start("a", data=True), self.start("b", data=True)
         # The others cannot infer that this store is empty: only its last notice tells them.
@@ -70,7 +70,7 @@ class Departures(RingCase):
         self.wait(lambda: pools_of(a) == ["peer:a", "peer:b"])
 
 
-class Draining(RingCase):
+class Draining(ClusterCase):
     def test_queues_topics_and_logs_move_to_a_lasting_gateway(self):
         old, memory = self.start("old", data=True), self.start("memory")
         names = [f"q{number}" for number in range(8)]

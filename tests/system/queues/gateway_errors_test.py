@@ -7,7 +7,7 @@ import unittest
 import uuid
 
 from harness.clients.sqs import ACCOUNT
-from support.gateway_daemon import Daemon, url_of
+from support.gateway_daemon import Gateway, url_of
 from support.protocols import ARN, Json, Query, text
 
 QUERY = "AWS.SimpleQueueService."
@@ -57,7 +57,7 @@ class Refusals(unittest.TestCase):
                   "source RedrivePolicy=" + json.dumps(cls.redrive("dead", 5),
                                                        separators=(",", ":")))
         arguments = [word for queue in queues for word in ("--queue", queue)]
-        cls.daemon = Daemon(folder.name, *arguments, data=False)
+        cls.daemon = Gateway(folder.name, *arguments, data=False)
         cls.daemon.start()
         cls.addClassCleanup(cls.daemon.close)
         cls.protocols = (Json(cls.daemon.port), Query(cls.daemon.port))

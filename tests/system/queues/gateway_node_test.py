@@ -4,17 +4,18 @@ import os
 import pathlib
 import shutil
 import subprocess
-import tempfile
 import unittest
 
+from harness.paths import SOURCE, temporary_folder
 from support import skipping
-from support.gateway_daemon import DEADLINE_S, Daemon
+from support.gateway_daemon import Gateway
+from support.waiting import DEADLINE_S
 
 HERE = pathlib.Path(__file__).resolve().parent
 
 SCRIPTS = HERE / "node"
 MODULES = pathlib.Path(os.environ.get("CANOPY_NODE_MODULES") or
-                       pathlib.Path(os.environ["CANOPY_SOURCE_DIR"]) / "build/node_modules")
+                       SOURCE / "build/node_modules")
 
 
 @unittest.skipIf(shutil.which("node") is None, "node is not installed")
@@ -23,7 +24,7 @@ class Node(unittest.TestCase):
         for module in modules:
             if not (MODULES / module / "package.json").exists():
                 self.skipTest(f"{module} is not in {MODULES}")
-        with tempfile.TemporaryDirectory(prefix="canopy-node-") as folder, Daemon(folder) as daemon:
+        with temporary_folder() as folder, Gateway(folder) as daemon:
             environment = os.environ | {"CANOPY_NODE_MODULES": str(MODULES),
                                         "ENDPOINT": daemon.url}
             result = subprocess.run(["node", str(SCRIPTS / script)], capture_output=True, text=True,

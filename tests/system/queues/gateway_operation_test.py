@@ -8,8 +8,9 @@ import unittest
 
 from harness.clients.sqs import ACCOUNT
 from support.gateway_case import OTHER_ACCOUNT, QUEUE_PATH, GatewayCase, outcome, policy, statement
-from support.gateway_daemon import DEADLINE_S, Daemon
+from support.gateway_daemon import Gateway
 from support.protocols import ARN, Json, Query, text
+from support.waiting import DEADLINE_S
 
 
 def redrive(target):
@@ -104,7 +105,7 @@ class Emulator(GatewayCase):
         queues = (f"a {redrive('b')} Policy={document} DelaySeconds=1; b {redrive('a')};"
                   "c.fifo ContentBasedDeduplication=True")
         self.daemon = self.enterContext(
-            Daemon(self.folder, data=False, environment={"CANOPY_QUEUE": queues}))
+            Gateway(self.folder, data=False, environment={"CANOPY_QUEUE": queues}))
         shown = self.client().get_queue_attributes(QueueUrl="a",
                                                    AttributeNames=["All"])["Attributes"]
         self.assertEqual(json.loads(shown["RedrivePolicy"])["deadLetterTargetArn"], ARN + "b")
@@ -117,9 +118,9 @@ class Emulator(GatewayCase):
                                      'q RedriveAllowPolicy={"redrivePermission": "denyAll"}')
         self.start(data=True)
         self.daemon.stop()
-        check = Daemon(self.folder, *declaration, "--check-config")
+        check = Gateway(self.folder, *declaration, "--check-config")
         self.assertEqual(check.run(), 0, check.errors())
-        self.assertRegex(check.out_path.read_text(), r"in.flight.fifo = 120000")
+        self.assertRegex(check.output(), r"in.flight.fifo = 120000")
 
     def test_the_log_says_where_a_missing_queue_exists(self):
         self.start()

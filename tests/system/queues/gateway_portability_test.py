@@ -6,8 +6,8 @@ import unittest
 from harness.clients.sns import queue_arn
 from harness.clients.sqs import ACCOUNT
 from support.gateway_case import OTHER_ACCOUNT, outcome, policy, statement
-from support.gateway_daemon import eventually
 from support.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute, redrive
+from support.waiting import eventually
 
 RAW = {"RawMessageDelivery": "true"}
 MIB = 1 << 20

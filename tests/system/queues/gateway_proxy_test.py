@@ -12,9 +12,9 @@ import urllib.request
 from harness.clients.sqs import ACCOUNT
 from harness.process import free_port, stop_with_parent
 from support.gateway_case import QUEUE_PATH, GatewayCase, outcome, statement
-from support.gateway_daemon import DEADLINE_S, eventually
 from support.protocols import Json, Query
 from support.sdk import error_of
+from support.waiting import DEADLINE_S, eventually
 
 HERE = pathlib.Path(__file__).resolve().parent
 

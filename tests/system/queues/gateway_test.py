@@ -10,22 +10,22 @@ import signal
 import socket
 import ssl
 import subprocess
-import tempfile
 import threading
 import time
 import unittest
 
-from support.gateway_daemon import DEADLINE_S, Daemon, Failed, check_store, eventually, url_of
+from harness.paths import temporary_folder
+from support.certificates import self_signed
+from support.gateway_daemon import Failed, Gateway, check_store, url_of
+from support.waiting import DEADLINE_S, eventually
 
 
 class InFolder(unittest.TestCase):
     def setUp(self):
-        folder = tempfile.TemporaryDirectory(prefix="canopy-gateway-")
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
+        self.folder = self.enterContext(temporary_folder())
 
     def daemon(self, *arguments, **more):
-        daemon = Daemon(self.folder, *arguments, **more)
+        daemon = Gateway(self.folder, *arguments, **more)
         self.addCleanup(daemon.kill)
         return daemon
 
@@ -322,10 +322,7 @@ class Options(InFolder):
 
     def test_tls(self):
         certificate, key = self.folder / "certificate", self.folder / "key"
-        subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2",
-                        "-subj", "/CN=localhost", "-addext",
-                        "subjectAltName=DNS:localhost,IP:127.0.0.1", "-keyout", key, "-out",
-                        certificate], check=True, capture_output=True, timeout=DEADLINE_S)
+        self_signed(certificate, key, "rsa:2048", "localhost", "DNS:localhost,IP:127.0.0.1")
         daemon = self.started("--gateway-certificate", certificate, "--gateway-key", key)
         self.assertTrue(daemon.url.startswith("https://"))
         with daemon.connect() as connection:

@@ -6,10 +6,10 @@ With CANOPY_TEST_FULL=1 the queue has 100,000 groups.
 import os
 import unittest
 
-from support.cluster_case import PostgresCase, RingCase, redrive_to
+from harness.full_run import FULL
+from support.cluster_case import ClusterCase, PostgresCase, redrive_to
 from support.gateway_daemon import url_of
 
-FULL = os.environ.get("CANOPY_TEST_FULL") == "1"
 GROUPS = 100_000 if FULL else 1_500
 
 
@@ -77,7 +77,7 @@ class DeliveryCases:
             self.assertLess(max(filled, drained), 64)
 
 
-class Embedded(DeliveryCases, RingCase):
+class Embedded(DeliveryCases, ClusterCase):
     arguments = []
 
     def test_a_restart_keeps_receives(self):

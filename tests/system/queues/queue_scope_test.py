@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
 """--queue-scope ring: embedded queues that every gateway serves."""
-import os
 import shutil
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from support.cluster_case import RingCase, arn_of, redrive_to
+from harness.full_run import FULL
+from support.cluster_case import ClusterCase, arn_of, redrive_to
 
 
-class QueueScope(RingCase):
+class QueueScope(ClusterCase):
     def test_queues_are_local_by_default(self):
         a, b = self.start("a", arguments=[]), self.start("b", arguments=[])
         a.create("q")
@@ -52,7 +52,7 @@ class QueueScope(RingCase):
             "{:<22}{:<11}{:<11}{}".format(*row)
             for row in [("NAME", "AVAILABLE", "IN FLIGHT", "DELAYED"), *rows]])
 
-    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "moves 200 MiB")
+    @unittest.skipUnless(FULL, "moves 200 MiB")
     def test_large_receives_pass_through_another_gateway(self):
         a = self.start("a", "--sqs-batch-entries", 100, "--queue", "q")
         b = self.start("b", "--sqs-batch-entries", 100)

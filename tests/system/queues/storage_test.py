@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import json
-import os
 import pathlib
 import random
 import shutil
@@ -14,10 +13,11 @@ import time
 import unittest
 
 from harness.full_run import FULL, full_only
+from harness.paths import temporary_folder
 from support import skipping
-from support.gateway_daemon import Daemon, Failed, check_store, eventually, url_of
-
-LIB = pathlib.Path(__file__).resolve().parents[2] / "support/preload"
+from support.gateway_daemon import Failed, Gateway, check_store, url_of
+from support.preloading import preloading
+from support.waiting import eventually
 
 NOISE = base64.b64encode(random.Random(1).randbytes(150_000)).decode()  # does not compress
 
@@ -42,12 +42,12 @@ def table_bytes(data):
 
 class StorageCase(unittest.TestCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.enterContext(temporary_folder())
 
 
 class Permissions(StorageCase):
     def test_new_and_existing_directories_are_private(self):
-        daemon = self.enterContext(Daemon(self.folder))
+        daemon = self.enterContext(Gateway(self.folder))
         directories = [daemon.data / name for name in (".", "log", "store", "groups")]
         for _ in ("new", "existing"):
             self.assertEqual([stat.S_IMODE(d.stat().st_mode) for d in directories], [0o700] * 4)
@@ -57,7 +57,7 @@ class Permissions(StorageCase):
 
     def test_a_shared_directory_keeps_its_mode(self):
         self.folder.chmod(0o1777)
-        with Daemon(self.folder, data=self.folder) as daemon:
+        with Gateway(self.folder, data=self.folder) as daemon:
             self.assertTrue(daemon.says("private to its owner"))
         self.assertEqual(stat.S_IMODE(self.folder.stat().st_mode), 0o1777)
         self.assertEqual(stat.S_IMODE((self.folder / "store").stat().st_mode), 0o700)
@@ -74,7 +74,7 @@ class FullDisk(StorageCase):
                   f'mount -t tmpfs -o size={self.MEBIBYTES}m disk "$0" && exec "$@"', str(mount)]
         if subprocess.run([*prefix, "true"], capture_output=True, check=False).returncode:
             self.skipTest("mounting is not allowed here")
-        self.daemon = self.enterContext(Daemon(
+        self.daemon = self.enterContext(Gateway(
             self.folder, "--queue", "q", "--queue", "other", "--queue", "q.fifo",
             prefix=prefix, data=mount / "data"))
         self.data = pathlib.Path(f"/proc/{self.daemon.process.pid}/root{mount}/data")
@@ -137,12 +137,12 @@ class FullDisk(StorageCase):
         self.assertEqual(self.fill("q"), len(self.connection.take_all("q")))
         self.expect_recovery(0.02)
 
-    @unittest.skipUnless(FULL, "runs with CANOPY_TEST_FULL=1")
+    @full_only
     def test_deleting_every_fifo_message(self):
         self.assertEqual(self.fill("q.fifo"), len(self.connection.take_all("q.fifo")))
         self.expect_recovery(0.02)
 
-    @unittest.skipUnless(FULL, "runs with CANOPY_TEST_FULL=1")
+    @full_only
     def test_deleting_one_of_two_queues(self):
         sent = self.fill("other", "q")
         self.connection.call("DeleteQueue", QueueUrl=url_of("other"))
@@ -162,12 +162,9 @@ class IoErrors(StorageCase):
 
     def setUp(self):
         super().setUp()
-        library = self.folder / "io_error.so"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, LIB / "io_error.c"], check=True)
         self.trigger = self.folder / "trigger"
-        self.environment = {
-            "LD_PRELOAD": str(library), "IO_ERROR_TRIGGER": str(self.trigger),
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        self.environment = preloading("io_error.c", self.folder)
+        self.environment["IO_ERROR_TRIGGER"] = str(self.trigger)
 
     def survive(self, rules, daemon):
         acknowledged = []
@@ -203,13 +200,13 @@ class IoErrors(StorageCase):
         for rules in self.QUICK + (self.OTHERS if FULL else []):
             self.trigger.unlink(missing_ok=True)
             with (self.subTest(rules), tempfile.TemporaryDirectory() as folder,
-                  Daemon(folder, "--queue", "q", "--limit-storage-memory", "16MiB",
-                         environment=self.environment) as daemon):
+                  Gateway(folder, "--queue", "q", "--limit-storage-memory", "16MiB",
+                          environment=self.environment) as daemon):
                 self.survive(rules, daemon)
 
     def test_a_missing_directory_is_not_replaced_by_an_empty_one(self):
-        with (Daemon(self.folder, "--queue", "q", "--limit-storage-memory", "8MiB",
-                     environment=self.environment) as daemon, daemon.connect() as connection):
+        with (Gateway(self.folder, "--queue", "q", "--limit-storage-memory", "8MiB",
+                      environment=self.environment) as daemon, daemon.connect() as connection):
             connection.send("q", "kept")
             self.trigger.symlink_to("fsync */store")
             self.assertTrue(eventually(lambda: not accepted(connection, "q", NOISE)))
@@ -223,12 +220,13 @@ class IoErrors(StorageCase):
 
     def test_a_first_peer_with_a_slow_disk_takes_commands_once_it_has_announced_itself(self):
         slow = self.environment | {"IO_ERROR_SLOW_SYNCS": "1"}
-        with Daemon(self.folder, environment=slow) as daemon:
+        with Gateway(self.folder, environment=slow) as daemon:
             self.assertEqual(daemon.query("status")["state"], "active")
 
     def test_the_parent_of_a_new_data_directory_is_synced(self):
         self.trigger.symlink_to("fsync */parent")
-        daemon = Daemon(self.folder, data=self.folder / "parent/data", environment=self.environment)
+        daemon = Gateway(self.folder, data=self.folder / "parent/data",
+                         environment=self.environment)
         self.addCleanup(daemon.kill)
         self.assertEqual(daemon.run(), 1)
         self.assertIn("parent/data: Input/output error", daemon.errors())

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """Kills the daemon during fan-out to 100 queues and 10 HTTP subscribers."""
-import os
 import random
 import tempfile
 import threading
@@ -9,9 +8,11 @@ import unittest
 from harness.clients.sns import SnsClient
 from harness.clients.sns_endpoint import Endpoint
 from harness.clients.sqs import Unanswered, Unavailable
-from support.gateway_daemon import Daemon, eventually
+from harness.full_run import FULL
+from support.gateway_daemon import Gateway
+from support.waiting import eventually
 
-KILLS = 50 if os.environ.get("CANOPY_TEST_FULL") == "1" else 3
+KILLS = 50 if FULL else 3
 QUEUES_PER_TOPIC = 50
 BATCHES_PER_RUN = 3
 PATHS = [f"/{number}" for number in range(10)]
@@ -70,7 +71,7 @@ class Crashes(unittest.TestCase):
 
     def test_every_acknowledged_message_arrives(self):
         folder = self.enterContext(tempfile.TemporaryDirectory())
-        daemon = self.enterContext(Daemon(folder, "--sqs-batch-entries=1000"))
+        daemon = self.enterContext(Gateway(folder, "--sqs-batch-entries=1000"))
         endpoint = self.enterContext(Endpoint())
         client = self.connect(daemon)
         standard, fifo = both = [Publisher(client.create_topic(name)) for name in ("t", "t.fifo")]

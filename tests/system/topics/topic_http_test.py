@@ -10,8 +10,8 @@ import unittest
 import urllib.request
 
 from harness.clients.sns_endpoint import ENDLESS_BODY, HANG, Endpoint, Handler
-from support.gateway_daemon import eventually
 from support.topic_case import TOPIC, TopicCase, redrive
+from support.waiting import eventually
 
 
 def immediate_retries(count):

@@ -5,8 +5,9 @@ import unittest
 
 from harness.clients.sqs import ACCOUNT
 from support.gateway_case import statement
-from support.gateway_daemon import Daemon, eventually
+from support.gateway_daemon import Gateway
 from support.topic_case import FIFO, TOPIC, TOPICS, TopicCase, attribute
+from support.waiting import eventually
 
 
 class Operation(TopicCase):
@@ -54,8 +55,8 @@ class Operation(TopicCase):
     def test_the_operator_is_warned_of_a_subscription_that_cannot_deliver(self):
         refusal = "the policy of the queue 'q' does not admit the topic"
         declared = ["--credentials", self.keys, "--subscription", "t sqs q"]
-        check = Daemon(self.folder, "--queue", "q", "--topic", "t", *declared, "--check-config",
-                       data=False, name="check")
+        check = Gateway(self.folder, "--queue", "q", "--topic", "t", *declared, "--check-config",
+                        data=False, name="check")
         self.assertEqual(check.run(), 0)
         self.assertIn(refusal, check.errors())
         self.start(*declared)
