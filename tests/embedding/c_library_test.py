@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The installed C library, as a C99 program uses it."""
 
 import re

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The C++ library behaves well in a process that it does not own, and builds into any program."""
 
 import os

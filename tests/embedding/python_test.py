@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The Python package, with peers and with clients."""
 
 import asyncio

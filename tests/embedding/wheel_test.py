@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The wheel suffices in a fresh environment. It needs root, for two hosts of its own."""
 
 import os

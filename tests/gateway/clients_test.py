@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """boto3 against the gateway: its JSON, the query protocol of its predecessors, its signatures."""
 import base64
 import unittest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The gateway's HTTP server, where client libraries hide what matters."""
 import contextlib
 import json

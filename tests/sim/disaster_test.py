@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim disaster: rings come right again, in time and without storms."""
 import json
 import subprocess

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim failures: every run keeps the promise of docs/reference/failures.md."""
 
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim fuzz: random faults leave a sound ring, and planted bugs are found."""
 import json
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim links: the share of the link rate in virtual time, which is the same in every run."""
 
 import json

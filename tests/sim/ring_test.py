@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim ring: what it measures, that it repeats, and what it prints."""
 import json
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim scenario: the given files, random ones against the oracle, and bad input."""
 import json
 import os

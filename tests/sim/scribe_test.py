@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim scribe: its figures at a small scale, that they repeat, and what it prints."""
 import json
 import os

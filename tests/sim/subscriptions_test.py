@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopy-sim subscriptions: what a peer sends does not grow with the ring."""
 
 import json

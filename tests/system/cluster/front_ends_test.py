@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Real clients of every protocol notice no more of a failure than docs/reference/failures.md says.
 
 The daemons are in network namespaces. The clients are outside, so a cut does not affect them.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Groups and bridges among four daemons, of which one restarts, hangs or dies.
 
 The names decide the roots: c is that of news, b that of orders, and d that of lamp.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What the console changes and shows, in headless Chromium. The API confirms each effect."""
 
 import contextlib

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The routes that serve the console: bridges, clients, the queue search and a topic's errors."""
 
 import http.server

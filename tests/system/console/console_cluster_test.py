@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What the console says about a whole cluster, healthy and broken, in headless Chromium."""
 
 import unittest

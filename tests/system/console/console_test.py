@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The web console in headless Chromium, against a real ring."""
 
 import contextlib

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The tree route and `canopy tree` show the paths that a group's data takes on real daemons."""
 
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Lost messages and reached limits, as the log, doctor, alerts and console report them."""
 
 import re

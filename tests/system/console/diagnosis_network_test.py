@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Splits and firewalls between network namespaces, as doctor, alerts and console report them."""
 
 from diagnosis_case import DiagnosisCase, scrape, slow

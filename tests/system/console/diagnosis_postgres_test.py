@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Faults of PostgreSQL, as doctor, alerts and console report them."""
 
 import ctypes

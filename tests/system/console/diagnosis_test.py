@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Faults of peers, deliveries and embedded stores, as doctor, alerts and console report them."""
 
 import json

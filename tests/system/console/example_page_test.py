@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The example page in Chromium, across restarts of its daemon, directly and behind nginx."""
 
 import functools

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Metrics, probes and the example alert rules, with promtool and a real Prometheus."""
 
 import json

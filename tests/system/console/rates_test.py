@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Metrics for each queue, topic, durable group and consumer, their bounds, and the verb `rates`."""
 
 import concurrent.futures

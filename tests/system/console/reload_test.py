@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Files that change under a running daemon, with and without --auto-reload."""
 
 import os

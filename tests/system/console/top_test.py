@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy top` and the verb behind it, on a ring of three daemons."""
 
 import json

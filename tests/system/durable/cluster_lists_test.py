@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`groups --all` with logs in PostgreSQL, and with logs that have outlived their definitions."""
 
 import shutil

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A consumer keeps its filter, on both stores."""
 import subprocess
 import unittest

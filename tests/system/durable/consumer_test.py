@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy join` on durable groups: how it stops, what it commits, --until-end and --exec."""
 import fcntl
 import json

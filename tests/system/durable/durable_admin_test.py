@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Managing durable groups: retention, purging, takeover by create, and the causes of errors."""
 import datetime
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Durable groups whose storage goes back in time, or whose gateway's clock jumps."""
 import shutil
 import subprocess

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Durable groups on real daemons: replay, consumers, retention, access, bridges and crashes."""
 import concurrent.futures
 import datetime

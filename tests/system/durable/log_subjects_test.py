@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Durable groups with --subjects on real daemons: one log for a family of names."""
 import subprocess
 import unittest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Publish ids on real daemons: a durable group stores a message once, whatever crashes."""
 import json
 import subprocess

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy join --until` ends a replay at a position or a time."""
 import datetime
 import json

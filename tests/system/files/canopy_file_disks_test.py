@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy file` on mounts, FUSE, exFAT and failing disks."""
 
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Which processes of `canopy file receive --exec` keep running, and which an activation ends."""
 
 import contextlib

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Each name has one history of whole trees, which rollbacks, new hosts and `status` follow."""
 
 import itertools

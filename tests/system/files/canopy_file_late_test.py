@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Excluded files that a program writes into a tree after `--replace` has swapped it out."""
 
 import os

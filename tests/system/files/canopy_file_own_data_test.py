@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A transfer names and saves what hosts lose that was never sent, and going back restores it."""
 
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy file` ends with the right version, loses no data, and reports no false success."""
 
 import os

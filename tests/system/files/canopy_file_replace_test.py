@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Random deployments go to receivers that are killed at random, and are compared with rsync.
 
 After each step, the running hosts must become current, and must then equal lib/file_model.py.

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The list of transfers survives a restart of all daemons."""
 
 import signal

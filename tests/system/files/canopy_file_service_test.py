@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Services keep writing excluded data while `--replace` swaps their directory."""
 
 import collections

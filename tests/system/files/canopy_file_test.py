@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy file` with real daemons and disks."""
 
 import json

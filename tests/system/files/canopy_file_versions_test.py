@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy file` replaces, keeps and activates versions, and chooses what it sends."""
 
 import contextlib

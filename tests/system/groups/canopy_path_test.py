@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy tree` says which way a name's messages take, also if the name has no tree."""
 
 import json

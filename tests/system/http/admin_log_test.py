@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The log of admin requests, the fingerprints of tokens, and replacing a token that is in use."""
 
 import hashlib

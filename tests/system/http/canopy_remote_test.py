@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Repeats the system tests of the `canopy` command through --server.
 
 The tests get a folder of wrappers in place of the programs. Each daemon then also listens for HTTP,

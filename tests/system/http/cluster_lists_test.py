@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`groups --all` and `peers`, and operators who manage groups that were created elsewhere."""
 
 import concurrent.futures

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Tokens, group access lists, the Origin and Host checks, and TLS on --http."""
 
 import re

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Publishing, event streams and the read-only routes, through real daemons."""
 
 import base64

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Durable groups through the HTTP API."""
 import asyncio
 import json

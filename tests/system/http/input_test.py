@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Every listener and option refuses malformed or oversized input with its cause and place."""
 
 import json

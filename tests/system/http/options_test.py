@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """One set of cases for the options of join, publish and create, run through every client."""
 
 import contextlib

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The `queue` right of API tokens reaches the messages of the queues that it names, and no more."""
 
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy --server`: tokens, access lists, TLS, proxies and broken connections."""
 
 import contextlib

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Event streams that resume or replay."""
 import unittest
 

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Each right against each action in each protocol, the daemons' own groups, and typed lists."""
 
 import asyncio

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Publishers wait for queue members that read nothing for a while, over HTTP and NATS."""
 
 import re

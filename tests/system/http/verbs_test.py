@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The table of verbs gives the same answers over HTTP, WebSocket and the control socket."""
 
 import asyncio

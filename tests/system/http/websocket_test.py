@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The WebSocket protocol, with the websockets library against real daemons."""
 
 import asyncio

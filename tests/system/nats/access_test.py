@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Tokens, TLS, access lists and limits of --nats."""
 
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What a NATS client sees. The same tests run against nats-server and against three daemons."""
 
 import socket

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Jobs of NATS clients that have to wait for a full queue group."""
 
 import time

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """NATS clients while daemons stop, fail and restart."""
 
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Subscriptions that come and go use nothing up, and a limit that is reached is named."""
 
 import unittest

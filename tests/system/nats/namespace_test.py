@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """NATS clients share names with the `canopy` command, durable groups and the HTTP API."""
 
 import json

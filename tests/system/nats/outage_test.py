@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What NATS clients notice when a daemon pauses or stops. `scripts/bench-routes` compares it."""
 
 import signal

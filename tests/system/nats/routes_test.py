@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Messages between NATS clients keep their order, and depend only on the clients' own daemons."""
 
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """New subscriptions start for the daemons that answer, while another is paused or dead."""
 
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Daemons on loopback with the configuration and the certificates of docs/deploying.md.
 
 The name that the certificates have in common is localhost here, so that it needs no DNS.

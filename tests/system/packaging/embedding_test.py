@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The manual's program in a CMake project of its own, which has this one below it."""
 import pathlib
 import re

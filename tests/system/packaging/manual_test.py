@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The examples in the README and the guides work, and links and generated pages are current.
 
 The `console` blocks of a page run in one shell, from the top, in an empty directory. Each guide

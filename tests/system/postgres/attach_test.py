@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A gateway with embedded queues attaches PostgreSQL while it runs."""
 import socket
 import threading

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A gateway on a copy of the database never acts on the original."""
 import re
 import subprocess

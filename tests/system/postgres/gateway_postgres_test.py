@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Runs the SQS and SNS system tests on PostgreSQL, through a gateway that owns no queue.
 
   gateway_postgres_test.py                     the main tests, or all with CANOPY_TEST_FULL=1

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Several pools: placement, migration, the catalogue and shards."""
 import contextlib
 import random

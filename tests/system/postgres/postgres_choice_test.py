@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Which server a gateway uses, when it acknowledges a send, and how it meets a late database."""
 import json
 import os

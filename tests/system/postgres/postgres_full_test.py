@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A database whose disk fills up. It is in a tablespace on a small, private tmpfs."""
 import ctypes
 import os

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Storage that has gone back: lagging standbys that are promoted, and restores."""
 import os
 import random

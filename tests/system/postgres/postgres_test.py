@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Gateways on PostgreSQL: start-up errors, forwarding, takeovers and database failures."""
 import os
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A bridge loses no acknowledged message when it starts, stops, moves or is removed."""
 import signal
 import time

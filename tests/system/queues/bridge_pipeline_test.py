@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Messages pass through groups, bridges and topics whole, in order, and without false successes."""
 import base64
 import unittest

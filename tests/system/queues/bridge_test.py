@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Bridges of a peer that is stopped and killed, while others publish: no multicast becomes two
 messages, and what did not come is counted."""
 import contextlib

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopyd is killed at random moments under load, on a disk that then loses what was not synced.
 
     crash_test.py                         the tests

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """A gateway whose files are gone or incomplete says so, and acknowledges nothing that it loses."""
 
 import json

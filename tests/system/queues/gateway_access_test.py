@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What signatures and queue policies allow, checked with boto3 against canopyd."""
 import json
 import unittest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What canopyd's gateway answers, field by field as AWS does, by both protocols."""
 import base64
 import concurrent.futures

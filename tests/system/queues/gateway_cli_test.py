@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The AWS CLI on the PATH against canopyd's gateway."""
 import shutil
 import unittest

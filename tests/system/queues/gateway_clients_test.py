@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """boto3 against canopyd's gateway, in both protocols, with signatures."""
 import json
 import threading

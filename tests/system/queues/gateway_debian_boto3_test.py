@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The boto3 of Debian 12, which speaks the query protocol to SQS, against canopyd's gateway."""
 import os
 import pathlib

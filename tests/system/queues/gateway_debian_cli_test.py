@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Debian's awscli, of which Debian 12's speaks the query protocol, against canopyd's gateway."""
 import pathlib
 import unittest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Gateways with --queue-scope ring are drained, leave and are forgotten."""
 import json
 import subprocess

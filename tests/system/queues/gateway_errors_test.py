@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What canopyd's gateway refuses, in AWS's codes and words, by both protocols."""
 import base64
 import json

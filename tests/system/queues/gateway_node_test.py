@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Clients of npm against canopyd's gateway; docs/contributing.md says how to get them."""
 import os
 import pathlib

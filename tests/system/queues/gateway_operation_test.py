@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The gateway's request limits, emulator features, TLS, reloading and file limit."""
 import json
 import signal

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What applications and provisioning tools that were written for AWS expect of the gateway."""
 import json
 import unittest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Queue URLs: behind a real nginx that terminates TLS, by forwarding headers, across regions."""
 import os
 import pathlib

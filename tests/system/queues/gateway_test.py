@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """canopyd with a gateway: what it keeps, how it begins and ends, its options."""
 import contextlib
 import http.client

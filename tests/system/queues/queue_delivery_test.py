@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Standard queues on real daemons: many message groups, orderly stops, limits and expiry.
 
 With CANOPY_TEST_FULL=1 the queue has 100,000 groups.

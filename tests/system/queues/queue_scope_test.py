@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """--queue-scope ring: embedded queues that every gateway serves."""
 import shutil
 import subprocess

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The queue store of a real daemon: full disks, I/O errors and permissions."""
 import base64
 import contextlib

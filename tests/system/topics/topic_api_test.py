@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """The responses, limits and error messages of the SNS actions, checked with boto3."""
 import base64
 import json

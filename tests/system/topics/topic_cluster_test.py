@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Topics on several gateways that share PostgreSQL."""
 import json
 import unittest

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Kills the daemon during fan-out to 100 queues and 10 HTTP subscribers."""
 import random
 import tempfile

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """What topics deliver to queues, and what policies allow."""
 import hashlib
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Delivery to HTTP and HTTPS subscribers, which are loopback servers of this test."""
 import hashlib
 import json

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """`canopy topic`, declared topics, statistics, and topics that are connected to groups."""
 import json
 import unittest
