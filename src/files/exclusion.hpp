@@ -1,4 +1,4 @@
-// The patterns of `--exclude`, which docs/files.md describes.
+// The patterns of `--exclude`, which docs/reference/files.md describes.
 #pragma once
 
 #include <optional>

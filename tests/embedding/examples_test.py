@@ -1,9 +1,10 @@
 """The example files of the manual, with only the rights that they say they need."""
 
 import unittest
+import urllib.error
 import urllib.request
 
-from embedding_case import ENVIRONMENT, FROM_SOURCE, LIBRARY, SYSTEM_PYTHON
+from embedding_case import ENVIRONMENT, FROM_SOURCE, LIBRARY, SYSTEM_PYTHON, examples
 from harness.paths import BIN, SOURCE
 from harness.process import Process
 from harness.waiting import wait_until
@@ -38,6 +39,28 @@ class Examples(PythonCase):
         for stream in browsers.values():
             self.assertEqual(next(line for line in stream if line.startswith(b"data")),
                              b'data: "two\\nlines"\n')
+
+    def test_a_forked_wsgi_worker_succeeds_only_if_it_has_published(self):
+        daemon = self.start_daemon("a")
+        server = self.start(SYSTEM_PYTHON, "-m", "gunicorn", "wsgi_app:app", "--workers", "2",
+                            "--threads", "2", "--preload", "--bind", "127.0.0.1:0",
+                            "--pythonpath", EXAMPLES / "python", "--graceful-timeout", "1",
+                            CANOPY_SERVER=daemon.console_url(),
+                            CANOPY_SERVER_TOKEN=TOKENS["publish:orders"])
+        self.addCleanup(server.terminate)
+        url = server.wait_for_log(r"Listening at: (\S+) ")[1]
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with self.assertRaisesRegex(urllib.error.HTTPError, "503"):
+            direct.open(url, b"nobody has joined", WAIT)
+        orders = self.client(daemon).subscribe("orders")
+        direct.open(url, b"order 1", WAIT).close()
+        self.assertEqual(orders.receive(WAIT).data, b"order 1")
+
+    def test_the_guide_quotes_the_web_applications(self):
+        excerpts = examples("docs/python.md", "py")
+        for excerpt, name in zip(excerpts, ("wsgi_app.py", "web_events.py"), strict=True):
+            for definition in excerpt.split("\n\n\n"):
+                self.assertIn(definition, (EXAMPLES / "python" / name).read_text())
 
     def test_the_pytest_fixture(self):
         self.assertIn("2 passed", self.run_program(

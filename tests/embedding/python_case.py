@@ -14,7 +14,8 @@ sys.path.insert(0, FROM_SOURCE["PYTHONPATH"])
 import canopy_p2p as canopy  # noqa: E402
 
 WAIT = 30
-RIGHTS = ("admin", "watch", "work", "publish:orders.>", "publish,watch", "publish,work")
+RIGHTS = ("admin", "watch", "work", "publish:orders.>", "publish,watch", "publish,work",
+          "publish:orders")
 TOKENS = {rights: f"a-token-for-tests-{number}" for number, rights in enumerate(RIGHTS)}
 STORAGE = ("--gateway", "127.0.0.1:0", "--allow-anonymous")
 

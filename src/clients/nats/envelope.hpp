@@ -2,7 +2,7 @@
 //
 // The fields of the block become ordinary headers. If they would not give the same block again, as
 // with a status line or unusual spacing, the block travels in a further header. A block that is too
-// large for that precedes the payload. docs/nats.md lists these headers.
+// large for that precedes the payload. docs/reference/clients.md lists these headers.
 #pragma once
 
 #include <string>

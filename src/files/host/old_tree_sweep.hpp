@@ -1,4 +1,4 @@
-// Decides how long old trees stay. docs/files.md states the rules. Problems become warnings of
+// Decides how long old trees stay (docs/reference/files.md). Problems become warnings of
 // the workspace. For the thread of Env::offload.
 #pragma once
 

@@ -137,7 +137,7 @@ class GuaranteeChecker {
            sent.sent_at < one.ended_at && matches(one, sent) && is_admitted(one, sent.name);
   }
 
-  // groups.md, Limits: peers that may not join a restricted group can delay one that may.
+  // delivery.md, Patterns: peers that may not join a restricted group can delay one that may.
   bool may_join_late(const SubscriberRecord& one, const std::string& name) const {
     return one.name != name && pattern_matches(one.name, name) && !group(name).admitted.empty();
   }
@@ -208,14 +208,14 @@ class GuaranteeChecker {
 
   bool is_exempt(const SubscriberRecord& one, const SentRecord& sent) const {
     if (is_calm(sent)) return false;
-    // durable-groups.md, Limits: a publisher may not know of the log, and then gets no position.
+    // storage.md, Unknown logs: a publisher may not know of the log, and then gets no position.
     if (reads_log(one))
       return sent.stored_at == 0 && (has_just_started(sent) || is_first_use_in_cut(sent));
-    // groups.md, Limits: a publisher has missed a pattern, and stops before it learns of it.
+    // failures.md: a publisher has missed a pattern, and stops before it learns of it.
     if ((one.name != sent.name || !one.queue_group.empty()) &&
         goes_down(sent.node, sent.sent_at, repaired_at(sent)))
       return true;
-    // groups.md, Delivery guarantees: a temporary root's side is lost before the partition heals.
+    // failures.md: a temporary root's side is lost before the partition heals.
     return has_fault(sent.sent_at - failure_aftermath, due(sent), [&](const FaultRecord& cut) {
       return cut.kind == FaultKind::cut && std::ranges::count(cut.nodes, sent.node) != 0 &&
              std::ranges::all_of(cut.nodes, [&](NodeIndex node) {
@@ -266,7 +266,7 @@ class GuaranteeChecker {
     }
   }
 
-  // workers.md: so may a job that is in transit when a stopping peer passes its work on.
+  // delivery.md: so may a job that is in transit when a stopping peer passes its work on.
   bool may_run_twice(const SentRecord& sent, MonoTime until) const {
     return has_failure(sent.sent_at, until) || has(FaultKind::stop, sent.sent_at, until);
   }
@@ -330,7 +330,7 @@ class GuaranteeChecker {
   // --- What a subscriber may see ---
 
   void check_life(const SubscriberRecord& one) {
-    // durable-groups.md, Limits: one side of a partition may not know that the group is durable.
+    // storage.md, Unknown logs: one side of a partition may not know that the group is durable.
     if (one.is_live_only && one.queue_group.empty() && group(one.name).mode == GroupMode::durable &&
         one.asked_at > group(one.name).created_at && !has_failure(one.asked_at, one.joined_at))
       find(one, "does not read the log");
@@ -478,7 +478,7 @@ class GuaranteeChecker {
              (sent.kind == SendKind::publish || !was_behind(one, sent)) &&
              (sent.kind < SendKind::request || (one.responds && !one.may_drop));
     });
-    // workers.md: a job fails if its last worker leaves and no other comes.
+    // delivery.md: a job fails if its last worker leaves and no other comes.
     const auto left_meanwhile = [&](const SubscriberRecord& one) {
       return !one.queue_group.empty() && matches(one, sent) &&
              sent.sent_at - transit_max <= one.ended_at && one.ended_at <= sent.completed_at;

@@ -221,7 +221,7 @@ class FailureRun {
     return one && one->is_reading() && !is_out_of_reach(one->record().node);
   }
 
-  // docs/groups.md: nobody can report what a side acknowledged that never returns.
+  // failures.md: nobody can report what a side acknowledged that never returns.
   bool is_owed(const SentRecord& sent) const {
     return sent.acknowledged() && !(is_out_of_reach(sent.node) && sent.completed_at >= event_at_);
   }

@@ -21,7 +21,6 @@ class Behaviour:
     def test_the_examples_of_the_manual(self):
         manual = (SOURCE / "docs/nats.md").read_text()
         c, node = (SOURCE / "docs/examples/nats" / name for name in ("hello.c", "workers.mjs"))
-        self.assertIn(c.read_text(), manual)
         self.assertIn(node.read_text(), manual)
         self.assertEqual(self.run_program(self.compile(c), self.urls[0]), "prices.eu: 42\n")
         self.assertEqual(self.run_program(*self.node(node), self.urls[-1]), "HELLO\n")

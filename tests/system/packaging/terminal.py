@@ -13,7 +13,7 @@ from support.waiting import DEADLINE_S
 
 def line_pattern(shown):
     """Matches a whole line, where `...` is any text and the width of spaces does not matter."""
-    parts = (" +".join(map(re.escape, part.split())) for part in shown.split("..."))
+    parts = (r"[ \t]+".join(map(re.escape, part.split())) for part in shown.split("..."))
     # Output without a final newline runs into the status marker.
     return "^ *" + ".*".join(parts) + r" *(\n|\[status )"
 

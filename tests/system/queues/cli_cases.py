@@ -3,7 +3,6 @@
 import json
 import os
 import pathlib
-import re
 import subprocess
 
 from harness.clients.sqs import ACCOUNT
@@ -30,8 +29,8 @@ def environment_of(program):
 def manual_example():
     """The commands of the manual's block that calls the AWS CLI."""
     block = next(block for block in MANUAL.read_text(encoding="utf-8").split("```")
-                 if block.startswith("console") and "alias sqs='aws" in block)
-    return re.findall(r"^\$ (.*)$", block, re.MULTILINE)
+                 if block.startswith("sh\n") and "alias sqs='aws" in block)
+    return block.splitlines()[1:]
 
 
 class CliCases:

@@ -21,10 +21,10 @@ def link_between(parent: Stage, stage: Stage) -> Subscription:
 
 
 def set_for_reader(subscription: Subscription, kind: str, stage: Stage) -> None:
-    # queues.md and groups.md: standard queues, and queue groups without keys, keep no order.
+    # queues.md and delivery.md: standard queues, and queue groups without keys, keep no order.
     subscription.keeps_order = stage.is_fifo or (stage.kind == "group"
                                                  and kind not in ("worker", "nats-queue"))
-    if kind == "endpoint":  # topics.md
+    if kind == "endpoint":  # reference/queues.md
         subscription.repeats.append(ALWAYS)
     if kind in ("pattern", "nats-wildcard"):  # groups.md: a pattern does not read the log
         subscription.common_order_in = ("ordered",)
@@ -46,7 +46,7 @@ def reader_is_away(reader: Reader, period: Period, all_stop: bool, has_colleague
 
 def hosts_stop_under_bridge(stage: Stage, period: Period, stopped: list[Host],
                             testbed: Testbed) -> None:
-    """queues.md: a bridge misses what other peers publish while no gateway can run it."""
+    """reference/queues.md: a bridge misses what others publish while no gateway can run it."""
     assert stage.parent
     able = testbed.gateways if testbed.database else [stage.host]
     if set(able) <= set(stopped) and not can_replay(stage.parent, stopped == testbed.hosts):
@@ -62,12 +62,12 @@ def reader_is_flooded(reader: Reader, period: Period) -> None:
 
 
 def group_is_deleted_under_reader(reader: Reader) -> None:
-    """nats.md: from then on, a NATS subscription gets its messages like a queue member."""
+    """differences.md: from then on, a NATS subscription gets its messages like a queue member."""
     if reader.kind == "nats":
         reader.subscription.common_order_in = ()
 
 
 def group_is_deleted_under_bridge(stage: Stage, period: Period) -> None:
-    """groups.md: a deletion ends the group's subscriptions, and removes its log."""
+    """delivery.md: a deletion ends the group's subscriptions, and removes its log."""
     stage.bridge_may_warn = True
     stage.path[-1].excuses.append(Excuse(period, needs_report=False))

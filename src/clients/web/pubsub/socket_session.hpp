@@ -1,4 +1,4 @@
-// The commands of one WebSocket client, as docs/http-api.md specifies them.
+// The commands of one WebSocket client, as docs/reference/clients.md specifies them.
 #pragma once
 
 #include <memory>
