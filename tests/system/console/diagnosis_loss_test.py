@@ -6,8 +6,8 @@ import subprocess
 import unittest
 
 from diagnosis_case import DiagnosisCase, scrape, slow
-from harness.paths import SOURCE
 from harness.process import suspend
+from harness.reference import metrics
 from support.waiting import DEADLINE_S, until
 from support.web_case import GATEWAY, group_path
 
@@ -20,14 +20,17 @@ def publish_lines(peer, group, count, size):
 
 
 class Losses(DiagnosisCase):
-    def test_every_watched_counter_exists(self):
-        table = (SOURCE / "src/base/text/counter_table.cpp").read_text()
-        watched = set(re.findall(r'^ +\{"([\w.]+)",', table, re.MULTILINE))
-        self.assertIn("bridge.refused", watched)
+    def test_the_reference_has_every_metric_and_watched_ones_exist(self):
+        declared = list(metrics.declared())
+        names = {each.name for each in declared}
+        self.assertEqual(len(names), len(declared))
+        watched = [each for each in declared if each.check]
+        self.assertEqual({each.check for each in watched}, {"loss", "limit", "disk"})
         a = self.daemon("all", *GATEWAY, "--queue-scope", "ring", "--nats", "127.0.0.1:0")
-        self.assertEqual(watched - set(a.counters()), set())
-        self.assertEqual({f"canopy_{name.replace('.', '_')}_total" for name in watched}
-                         - set(a.metrics()), set())
+        exported = {re.sub(r"(_bucket|_sum|_count)?(\{.*)?$", "", name) for name in a.metrics()}
+        self.assertEqual(exported - names, set())
+        self.assertEqual({each.name for each in watched} - exported, set())
+        self.assertEqual({each.counter for each in watched} - set(a.counters()), set())
 
     def test_messages_that_expire_before_a_consumer_reads_them(self):
         a = self.daemon("expiry", *GATEWAY)
