@@ -2,12 +2,21 @@
 
 import json
 import os
+import re
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.full_run import FULL
-from harness.paths import BIN
+from harness.paths import BIN, SOURCE
+
+
+def worst_effect(outcomes):
+    for field, effect in (("lost", "Loss"), ("repeated", "Repeat"), ("reordered", "Reordering"),
+                          ("reports", "Warning")):
+        if any(outcome[field] for outcome in outcomes):
+            return effect
+    return "Nothing"
 
 
 class Failures(unittest.TestCase):
@@ -25,6 +34,16 @@ class Failures(unittest.TestCase):
         with ThreadPoolExecutor(2) as pool:
             for outcomes in pool.map(lambda layout: self.simulate("--only", layout), "ab"):
                 self.assertGreater(len(outcomes), 4000)
+
+    def test_the_manuals_table_shows_the_simulated_effects(self):
+        page = (SOURCE / "docs/reference/failures.md").read_text(encoding="utf-8")
+        rows = re.findall(r"(?m)^\| .* \(`([\w-]+)`\) \| (\w+) \| (\w+) \| (\w+) \|$", page)
+        self.assertEqual(len(rows), 7)
+        for subscriber, *shown in rows:
+            with self.subTest(subscriber):
+                one, three, crash = (self.simulate("--only", f"{subscriber},quiet,{event}")
+                                     for event in ("stall-8", "split-8", "kill-5,root"))
+                self.assertEqual(shown, [worst_effect(runs) for runs in (one, one + three, crash)])
 
     def test_every_kind_of_outage_delays_messages(self):
         for event in ("pause", "cut", "stall", "split", "blackout", "ends-in-cut", "all-in-cut"):

@@ -1,5 +1,5 @@
 // The end of other members' life cycles: the neighbours that have left or failed, whether they have
-// been replaced, and when they are forgotten. README.md has the rules. No I/O.
+// been replaced, and when they are forgotten. overlay/PROTOCOLS.md has the rules. No I/O.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The life cycle of a member: where it takes its cluster from, when it is ready, and when it
-// forgets the members that have gone. README.md has the rules.
+// forgets the members that have gone. overlay/PROTOCOLS.md has the rules.
 //
 //     created -> choosing -> joining -> active -> stopped
 //        |                      ^
