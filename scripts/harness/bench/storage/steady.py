@@ -20,7 +20,7 @@ RATE_SHARE_MIN = 0.9
 
 
 def predicted_mb(backlog_mb: float, mb_per_minute: float, partitions: int) -> int:
-    """The sizing rule of docs/postgresql.md."""
+    """The sizing rule of docs/reference/storage.md."""
     reserves_mb = (8 * partitions + 24) * 2**20 / MB
     return round(2 * backlog_mb + 8 * mb_per_minute + reserves_mb)
 
