@@ -1,6 +1,4 @@
 // How an application embeds a gateway, and what is refused at its start.
-#include <cstdlib>
-#include <filesystem>
 #include <fstream>
 #include <functional>
 #include <future>
@@ -21,6 +19,8 @@
 
 #include <canopy/gateway.hpp>
 
+#include "support/scratch_directory.hpp"
+
 namespace canopy {
 namespace {
 
@@ -29,12 +29,6 @@ using Tcp = asio::ip::tcp;
 
 class GatewayTest : public testing::Test {
  protected:
-  GatewayTest() {
-    std::string pattern = testing::TempDir() + "canopy-gateway-XXXXXX";
-    root_ = ::mkdtemp(pattern.data());
-  }
-  ~GatewayTest() override { std::filesystem::remove_all(root_); }
-
   NodeOptions node_options(bool keeps) const {
     NodeOptions options;
     options.name = "a";
@@ -74,7 +68,8 @@ class GatewayTest : public testing::Test {
     return "";
   }
 
-  std::string root_;
+  const ScratchDirectory scratch_;
+  const std::string root_ = scratch_.path();
   asio::io_context io_;
 };
 

@@ -1,9 +1,10 @@
 #include "io/directories.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 
 #include <gtest/gtest.h>
+
+#include "support/scratch_directory.hpp"
 
 namespace canopy::files {
 namespace {
@@ -11,8 +12,8 @@ namespace {
 namespace fs = std::filesystem;
 
 TEST(Directories, are_made_private_unless_they_are_shared) {
-  std::string root = (fs::temp_directory_path() / "canopy-test-XXXXXX").string();
-  ASSERT_NE(::mkdtemp(root.data()), nullptr);
+  const ScratchDirectory scratch;
+  const std::string root = scratch.path();
   const std::string path = root + "/parent/data/";
   EXPECT_EQ(sync_directory(path).value(), ENOENT);
   EXPECT_FALSE(make_private_directory(path));
@@ -25,7 +26,6 @@ TEST(Directories, are_made_private_unless_they_are_shared) {
 
   fs::permissions(path, fs::perms::all | fs::perms::sticky_bit);
   EXPECT_EQ(restrict_to_owner(path).value(), EPERM);
-  fs::remove_all(root);
 }
 
 }  // namespace

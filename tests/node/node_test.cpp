@@ -1,6 +1,5 @@
 // Nodes in one process, over real sockets.
 #include <chrono>
-#include <filesystem>
 #include <future>
 #include <memory>
 #include <string>
@@ -16,6 +15,8 @@
 #include <stdlib.h>
 
 #include <canopy/node.hpp>
+
+#include "support/scratch_directory.hpp"
 
 namespace canopy {
 namespace {
@@ -232,10 +233,9 @@ TEST_F(NodeTest, JoinsAtOnceWithDifferentTokensEachCount) {
 }
 
 TEST_F(NodeTest, ANodeThatIsStartedAgainStillHasItsGroups) {
-  char directory[] = "/tmp/canopy-node-XXXXXX";
-  ASSERT_NE(::mkdtemp(directory), nullptr);
+  const ScratchDirectory directory;
   NodeOptions kept = options("a");
-  kept.data_directory = directory;
+  kept.data_directory = directory.path();
   CreateOptions closed;
   closed.mode = GroupMode::ordered;
   closed.access.join = {false, {Key::of("b")}, {}};
@@ -254,7 +254,6 @@ TEST_F(NodeTest, ANodeThatIsStartedAgainStillHasItsGroups) {
   wait(third.async_start(use_future));
   EXPECT_EQ(error_of(third.async_join({"g", ""}, {}, use_future)), errc::no_such_group);
   nodes_.clear();
-  std::filesystem::remove_all(directory);
 }
 
 TEST_F(NodeTest, OnlyCreatorsFoundGroupsAndLimitsHold) {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "io/listen_error.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -15,8 +16,6 @@ namespace {
 class ControlPath : public testing::Test {
  protected:
   ControlPath() {
-    std::string name = "/tmp/canopy-path-XXXXXX";
-    folder = ::mkdtemp(name.data());
     if (const char* set = std::getenv("XDG_RUNTIME_DIR")) before = set;
     ::setenv("XDG_RUNTIME_DIR", folder.c_str(), 1);
   }
@@ -25,9 +24,9 @@ class ControlPath : public testing::Test {
       ::unsetenv("XDG_RUNTIME_DIR");
     else
       ::setenv("XDG_RUNTIME_DIR", before.c_str(), 1);
-    std::filesystem::remove_all(folder);
   }
-  std::string folder;
+  const ScratchDirectory scratch;
+  const std::string folder = scratch.path();
   std::string before;
 };
 

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
-#include <filesystem>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -23,6 +21,7 @@
 #include "clients/queues/gateway_queues.hpp"
 #include "overlay/wire/control_codec.hpp"
 #include "support/control_requests.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -92,7 +91,7 @@ class TestClient {
 
 class ControlServerTest : public testing::Test {
  protected:
-  ControlServerTest() : folder_(make_folder()), logger_before_(spdlog::default_logger()) {
+  ControlServerTest() : logger_before_(spdlog::default_logger()) {
     auto logger = std::make_shared<spdlog::logger>(
         "test", std::make_shared<spdlog::sinks::ostream_sink_mt>(log));
     logger->set_level(spdlog::level::warn);
@@ -115,7 +114,6 @@ class ControlServerTest : public testing::Test {
     gateway.reset();
     node.reset();
     spdlog::set_default_logger(logger_before_);
-    std::filesystem::remove_all(folder_);
   }
 
   void serve(ControlLimits limits = {}) {
@@ -200,13 +198,8 @@ class ControlServerTest : public testing::Test {
     run_until([&] { return done; });
   }
 
-  static std::string make_folder() {
-    std::string name = "/tmp/canopy-control-XXXXXX";
-    EXPECT_NE(::mkdtemp(name.data()), nullptr);
-    return name;
-  }
-
-  std::string folder_;
+  const ScratchDirectory scratch_;
+  const std::string folder_ = scratch_.path();
   std::shared_ptr<spdlog::logger> logger_before_;
   asio::io_context io;
   std::optional<Node> node;

@@ -10,6 +10,7 @@
 #include <canopy/options.hpp>
 
 #include "daemon/modules/store_check.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -20,12 +21,6 @@ constexpr WallTime group_files_now{std::chrono::hours(24 * 365 * 50)};
 
 class GroupFilesTest : public testing::Test {
  protected:
-  GroupFilesTest() {
-    char name[] = "/tmp/canopy-groups-XXXXXX";
-    directory_ = ::mkdtemp(name);
-  }
-  ~GroupFilesTest() override { std::filesystem::remove_all(directory_); }
-
   static wire::GroupState state(const std::string& name) {
     wire::GroupState state;
     state.group = Id::hash_of(name);
@@ -53,7 +48,8 @@ class GroupFilesTest : public testing::Test {
     return {};
   }
 
-  std::string directory_;
+  const ScratchDirectory scratch_;
+  const std::string directory_ = scratch_.path();
 };
 
 TEST_F(GroupFilesTest, WhatWasWrittenIsReadAgain) {

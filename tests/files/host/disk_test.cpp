@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "files/signed_manifest.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::files {
 namespace {
@@ -14,8 +15,6 @@ namespace {
 namespace fs = std::filesystem;
 
 struct FileDisk : testing::Test {
-  ~FileDisk() override { fs::remove_all(root); }
-
   void put(const std::string& path, const std::string& data) const {
     fs::create_directories((root / path).parent_path());
     std::ofstream(root / path) << data;
@@ -37,7 +36,8 @@ struct FileDisk : testing::Test {
     return sent.offer.blocks() - found.size();
   }
 
-  const fs::path root = fs::temp_directory_path() / ("canopy-files-" + std::to_string(::getpid()));
+  const ScratchDirectory scratch;
+  const fs::path root = scratch.path();
   const std::shared_ptr<Destination> destination = open_destination({.into = root / "into"}, {});
   std::shared_ptr<Staging> staging;
 };

@@ -10,14 +10,15 @@
 
 #include <canopy/files.hpp>
 
+#include "support/scratch_directory.hpp"
+
 namespace canopy {
 namespace {
 
 TEST(EmbeddedFiles, AreSentListedAndServedUntilTheReceiverIsStopped) {
   using boost::system::error_code;
-  const auto root =
-      std::filesystem::temp_directory_path() / ("canopy-embedded-" + std::to_string(::getpid()));
-  std::filesystem::create_directories(root);
+  const ScratchDirectory scratch;
+  const std::filesystem::path root = scratch.path();
   std::ofstream(root / "data") << std::string(300'000, 'x');
   boost::asio::io_context io;
   int pending = 0;
@@ -63,7 +64,6 @@ TEST(EmbeddedFiles, AreSentListedAndServedUntilTheReceiverIsStopped) {
   EXPECT_TRUE(sent.problem.starts_with("cannot read"));
   second.async_stop(expect({}));
   run_until_pending(0);
-  std::filesystem::remove_all(root);
 }
 
 }  // namespace

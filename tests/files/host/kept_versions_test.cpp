@@ -5,24 +5,19 @@
 #include "files/host/block_search.hpp"
 #include "files/memory_disk.hpp"
 #include "files/signed_manifest.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::files {
 namespace {
 
 struct KeptFiles : testing::Test {
-  ~KeptFiles() override { std::filesystem::remove_all(workspace.into); }
-
-  static std::filesystem::path make_folder() {
-    auto path = std::filesystem::temp_directory_path() / ("canopy-kept-" + random_token());
-    std::filesystem::create_directories(path);
-    return path;
-  }
   static SignedManifest manifest_of(const FileSet& files) {
     MemorySource source(files);
     return SignedManifest(source);
   }
 
-  Workspace workspace{make_folder(), "group", {}};
+  const ScratchDirectory scratch;
+  Workspace workspace{scratch.path(), "group", {}};
 };
 
 TEST_F(KeptFiles, ALongManifestIsReadInPartsAndATruncatedOneIsRefused) {

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::detail {
 namespace {
@@ -13,14 +13,14 @@ class BacklogMarkTest : public testing::Test {
  protected:
   // What a start would find if the process were killed now.
   bool is_set_after_a_crash() const {
-    const store::ScratchDirectory copy;
+    const ScratchDirectory copy;
     std::filesystem::copy(directory_.path(), copy.path());
     return BacklogMark(copy.path()).was_set();
   }
 
   std::string file() const { return directory_.path() + "/bridge-backlog"; }
 
-  store::ScratchDirectory directory_;
+  ScratchDirectory directory_;
   std::shared_ptr<BacklogMark> mark_ = std::make_shared<BacklogMark>(directory_.path());
 };
 

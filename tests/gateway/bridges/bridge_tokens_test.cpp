@@ -1,6 +1,5 @@
 #include "gateway/bridges/bridge_tokens.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
@@ -8,17 +7,13 @@
 
 #include <canopy/access.hpp>
 
+#include "support/scratch_directory.hpp"
+
 namespace canopy::node {
 namespace {
 
 class BridgeTokensTest : public testing::Test {
  protected:
-  BridgeTokensTest() {
-    std::string name = (std::filesystem::temp_directory_path() / "canopy-test-XXXXXX").string();
-    folder_ = ::mkdtemp(name.data());
-  }
-  ~BridgeTokensTest() override { std::filesystem::remove_all(folder_); }
-
   std::string file(const std::string& name, const std::string& token) {
     const auto path = folder_ / name;
     std::ofstream(path) << token << "\n";
@@ -34,7 +29,8 @@ class BridgeTokensTest : public testing::Test {
   }
 
  private:
-  std::filesystem::path folder_;
+  const ScratchDirectory scratch_;
+  const std::filesystem::path folder_ = scratch_.path();
 };
 
 TEST_F(BridgeTokensTest, AreOfAGroupOrOfAllOthers) {

@@ -15,7 +15,7 @@
 #include <canopy/error.hpp>
 
 #include "node/node_core.hpp"
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::detail {
 namespace {
@@ -137,7 +137,7 @@ class BridgesTest : public testing::Test {
   }
 
   bool is_marked() const {
-    const store::ScratchDirectory copy;
+    const ScratchDirectory copy;
     std::filesystem::copy(data_.path(), copy.path());
     return BacklogMark(copy.path()).was_set();
   }
@@ -146,7 +146,7 @@ class BridgesTest : public testing::Test {
   std::shared_ptr<NodeCore> core_ = std::make_shared<NodeCore>(io_.get_executor(), options());
   NodeRef node_{core_, io_.get_executor()};
   FakeQueues queues_;
-  store::ScratchDirectory data_;
+  ScratchDirectory data_;
   std::shared_ptr<Bridges> bridges_ =
       std::make_shared<Bridges>(node_, io_.get_executor(), queues_,
                                 gateway::Place{"us-east-1", "000000000000", "http://localhost"},

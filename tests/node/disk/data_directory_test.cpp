@@ -1,6 +1,5 @@
 #include "node/disk/data_directory.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -10,6 +9,8 @@
 
 #include <canopy/options.hpp>
 
+#include "support/scratch_directory.hpp"
+
 namespace canopy::node {
 namespace {
 
@@ -17,12 +18,7 @@ const WallTime written_at(WallClock::duration(1'700'000'000'000));
 
 class DataDirectoryTest : public testing::Test {
  protected:
-  DataDirectoryTest() {
-    std::string pattern = testing::TempDir() + "canopy-data-XXXXXX";
-    root_ = ::mkdtemp(pattern.data());
-    path_ = root_ + "/data";
-  }
-  ~DataDirectoryTest() override { std::filesystem::remove_all(root_); }
+  DataDirectoryTest() { path_ = root_ + "/data"; }
 
   static Identity wanted(const std::string& name = "a") {
     Identity identity;
@@ -44,7 +40,8 @@ class DataDirectoryTest : public testing::Test {
 
   void write(const std::string& text) const { std::ofstream(path_ + "/node.json") << text; }
 
-  std::string root_;
+  const ScratchDirectory scratch_;
+  const std::string root_ = scratch_.path();
   std::string path_;
 };
 

@@ -1,6 +1,5 @@
 #include "node/disk/known_peers.hpp"
 
-#include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <string>
@@ -12,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "node/disk/peer_record.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -24,12 +24,6 @@ const WallTime present(WallClock::duration(1'700'000'000'000));
 
 class KnownPeersTest : public testing::Test {
  protected:
-  KnownPeersTest() {
-    std::string pattern = testing::TempDir() + "canopy-peers-XXXXXX";
-    directory_ = ::mkdtemp(pattern.data());
-  }
-  ~KnownPeersTest() override { std::filesystem::remove_all(directory_); }
-
   std::string path() const { return directory_ + "/peers.json"; }
   void put(const std::string& text) const { std::ofstream(path()) << text; }
   KnownPeers read() const { return read_known_peers(directory_, cluster); }
@@ -40,7 +34,8 @@ class KnownPeersTest : public testing::Test {
            R"(", "peers": [)" + entries + "]}";
   }
 
-  std::string directory_;
+  const ScratchDirectory scratch_;
+  const std::string directory_ = scratch_.path();
 };
 
 TEST_F(KnownPeersTest, AreThereAgain) {

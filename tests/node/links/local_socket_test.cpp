@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "node/links/link_harness.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::net {
 namespace {
@@ -26,12 +27,7 @@ wire::EncodedFrame frame(std::uint8_t kind, const std::string& body) {
 
 class LocalSocketTest : public ::testing::Test {
  protected:
-  LocalSocketTest() {
-    std::string pattern = (fs::temp_directory_path() / "canopy-net-XXXXXX").string();
-    folder = ::mkdtemp(pattern.data());
-    path = (folder / "control.sock").string();
-  }
-  ~LocalSocketTest() override { fs::remove_all(folder); }
+  LocalSocketTest() { path = (folder / "control.sock").string(); }
 
   std::unique_ptr<LocalListener> listen(LocalListenerOptions options = {}) {
     return std::make_unique<LocalListener>(
@@ -69,7 +65,8 @@ class LocalSocketTest : public ::testing::Test {
   }
 
   asio::io_context io;
-  fs::path folder;
+  const ScratchDirectory scratch;
+  const fs::path folder = scratch.path();
   std::string path;
   std::vector<Channel> accepted;
 };

@@ -2,8 +2,6 @@
 
 #include <atomic>
 #include <condition_variable>
-#include <cstdlib>
-#include <filesystem>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -11,6 +9,8 @@
 #include <gtest/gtest.h>
 
 #include <canopy/options.hpp>
+
+#include "support/scratch_directory.hpp"
 
 namespace canopy::node {
 namespace {
@@ -52,15 +52,10 @@ class WaitingCall final : public gateway::Call {
 class QueueServiceTest : public testing::Test {
  protected:
   QueueServiceTest() {
-    std::string pattern = testing::TempDir() + "canopy-queues-XXXXXX";
-    root_ = ::mkdtemp(pattern.data());
     options_.host.machine.origin = {1, 1 << 16};
     options_.host.machine.fresh_key.fill('k');
   }
-  ~QueueServiceTest() override {
-    service_.reset();
-    std::filesystem::remove_all(root_);
-  }
+  ~QueueServiceTest() override { service_.reset(); }
 
   void keep() {
     options_.directory = root_;
@@ -91,7 +86,8 @@ class QueueServiceTest : public testing::Test {
     return std::get<queue::ReceiveMessageResult>(call.outcome().value()).messages.size();
   }
 
-  std::string root_;
+  const ScratchDirectory scratch_;
+  const std::string root_ = scratch_.path();
   QueueServiceOptions options_;
   std::unique_ptr<QueueService> service_;
 };

@@ -11,8 +11,8 @@
 #include "base/random.hpp"
 #include "storage/store/memory_store.hpp"
 #include "storage/store/rocks_store.hpp"
-#include "storage/store/scratch_directory.hpp"
 #include "support/fault_store.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

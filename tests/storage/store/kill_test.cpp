@@ -16,8 +16,8 @@
 #include "base/random.hpp"
 #include "storage/store/loop.hpp"
 #include "storage/store/posix_disk.hpp"
-#include "storage/store/scratch_directory.hpp"
 #include "storage/store/segmented_log.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

@@ -13,7 +13,7 @@
 #include "storage/store/damage.hpp"
 #include "storage/store/loop.hpp"
 #include "storage/store/noise.hpp"
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

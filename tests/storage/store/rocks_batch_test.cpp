@@ -11,7 +11,7 @@
 #include "storage/store/erased_ranges.hpp"
 #include "storage/store/noise.hpp"
 #include "storage/store/rocks_layout.hpp"
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

@@ -7,7 +7,7 @@
 #include <rocksdb/utilities/stackable_db.h>
 
 #include "storage/store/noise.hpp"
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

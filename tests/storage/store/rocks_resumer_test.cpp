@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rocksdb/utilities/stackable_db.h>
 
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

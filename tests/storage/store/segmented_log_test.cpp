@@ -15,7 +15,7 @@
 #include "storage/store/damage.hpp"
 #include "storage/store/loop.hpp"
 #include "storage/store/posix_disk.hpp"
-#include "storage/store/scratch_directory.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::store {
 namespace {

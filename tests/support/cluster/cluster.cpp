@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <set>
 #include <stdexcept>
 #include <utility>
@@ -24,12 +23,6 @@ std::vector<std::string> command_line(const std::string& name, const std::string
     words.insert(words.end(), {"--listen", "127.0.0.1:0"});
   words.insert(words.end(), arguments.begin(), arguments.end());
   return words;
-}
-
-std::string make_directory() {
-  std::string pattern = "/tmp/canopy-test-XXXXXX";
-  if (!::mkdtemp(pattern.data())) throw std::runtime_error("cannot make a directory below /tmp");
-  return pattern;
 }
 
 }  // namespace
@@ -92,13 +85,9 @@ std::vector<control::TreeNode> Daemon::tree(const std::string& group) {
   return nodes;
 }
 
-Cluster::Cluster(std::vector<std::string> arguments)
-    : directory_(make_directory()), arguments_(std::move(arguments)) {}
+Cluster::Cluster(std::vector<std::string> arguments) : arguments_(std::move(arguments)) {}
 
-Cluster::~Cluster() {
-  daemons_.clear();
-  std::filesystem::remove_all(directory_);
-}
+Cluster::~Cluster() { daemons_.clear(); }
 
 Daemon& Cluster::add(const std::string& name, std::vector<std::string> arguments) {
   const bool told = std::find(arguments.begin(), arguments.end(), "--join") != arguments.end();
@@ -109,7 +98,7 @@ Daemon& Cluster::add(const std::string& name, std::vector<std::string> arguments
 
 Daemon& Cluster::add_stranger(const std::string& name, std::vector<std::string> arguments) {
   arguments.insert(arguments.end(), arguments_.begin(), arguments_.end());
-  daemons_.push_back(std::make_unique<Daemon>(io_, name, directory_, std::move(arguments)));
+  daemons_.push_back(std::make_unique<Daemon>(io_, name, directory(), std::move(arguments)));
   return *daemons_.back();
 }
 

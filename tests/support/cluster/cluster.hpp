@@ -12,6 +12,7 @@
 
 #include "support/cluster/client.hpp"
 #include "support/cluster/process.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::system_test {
 
@@ -67,7 +68,7 @@ class Cluster {
   void move_to_end(std::size_t count);
 
   boost::asio::io_context& io() noexcept { return io_; }
-  const std::string& directory() const noexcept { return directory_; }
+  const std::string& directory() const noexcept { return directory_.path(); }
 
   // Whether every running daemon sees exactly the running ones as the ring.
   bool is_one_ring();
@@ -90,7 +91,7 @@ class Cluster {
 
  private:
   boost::asio::io_context io_;
-  std::string directory_;
+  ScratchDirectory directory_;
   std::vector<std::string> arguments_;
   std::vector<std::unique_ptr<Daemon>> daemons_;
 };

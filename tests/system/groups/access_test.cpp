@@ -2,7 +2,6 @@
 // and after everything was off.
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <functional>
 #include <optional>
 #include <string>
@@ -19,6 +18,7 @@
 #include "support/cluster/cluster.hpp"
 #include "support/cluster/figures.hpp"
 #include "support/cluster/told.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::system_test {
 namespace {
@@ -42,14 +42,8 @@ class AccessTest : public testing::Test {
   std::string data_of(std::size_t index) const { return directory_ + "/" + name_of_daemon(index); }
 
   void SetUp() override {
-    char name[] = "/tmp/canopy-access-XXXXXX";
-    directory_ = ::mkdtemp(name);
     cluster_.emplace();
     ASSERT_NO_FATAL_FAILURE(start());
-  }
-  void TearDown() override {
-    cluster_.reset();
-    std::filesystem::remove_all(directory_);
   }
 
   // Closed to all but who has the token, and the last daemon.
@@ -159,7 +153,8 @@ class AccessTest : public testing::Test {
         });
   }
 
-  std::string directory_;
+  const ScratchDirectory scratch_;
+  const std::string directory_ = scratch_.path();
   std::optional<Cluster> cluster_;
   const std::string secret_ = make_token();
 };

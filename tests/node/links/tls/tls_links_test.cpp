@@ -8,6 +8,7 @@
 #include "io/clock.hpp"
 #include "node/links/link_harness.hpp"
 #include "node/links/tls/certificate_authority.hpp"
+#include "support/scratch_directory.hpp"
 
 namespace canopy::net::testing {
 namespace {
@@ -16,8 +17,6 @@ using namespace std::chrono_literals;
 
 class TlsLinksTest : public ::testing::Test {
  protected:
-  ~TlsLinksTest() override { std::filesystem::remove_all(folder_); }
-
   void certify(TestPeer& peer, bool required = true, std::chrono::seconds lifetime = 1h) {
     const CertifiedKey own =
         issue_certificate(authority_, peer.descriptor().name, wall_now() + lifetime);
@@ -37,7 +36,8 @@ class TlsLinksTest : public ::testing::Test {
 
   boost::asio::io_context io_;
   CertifiedKey authority_ = create_authority(wall_now() + 2h);
-  std::string folder_ = ::testing::TempDir() + "canopy-tls-" + std::to_string(::getpid());
+  const ScratchDirectory scratch_;
+  const std::string folder_ = scratch_.path();
 };
 
 TEST_F(TlsLinksTest, CarriesMessagesOfAllSizesInBothDirectionsAcrossAKeyUpdate) {

@@ -3,17 +3,15 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <stdexcept>
 #include <string>
 
-#include <gtest/gtest.h>
-
-namespace canopy::store {
+namespace canopy {
 
 class ScratchDirectory {
  public:
   ScratchDirectory() {
-    std::string pattern = testing::TempDir() + "canopy-store-XXXXXX";
-    path_ = ::mkdtemp(pattern.data());
+    if (!::mkdtemp(path_.data())) throw std::runtime_error("cannot create " + path_);
   }
   ScratchDirectory(const ScratchDirectory&) = delete;
   ScratchDirectory& operator=(const ScratchDirectory&) = delete;
@@ -25,7 +23,7 @@ class ScratchDirectory {
   const std::string& path() const { return path_; }
 
  private:
-  std::string path_;
+  std::string path_ = std::filesystem::temp_directory_path() / "canopy-test-XXXXXX";
 };
 
-}  // namespace canopy::store
+}  // namespace canopy
