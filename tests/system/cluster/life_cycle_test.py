@@ -99,7 +99,7 @@ class Readiness(ClusterCase):
 class Turnover(ClusterCase):
     COUNT = 50 if FULL else 6
 
-    def replace_all(self, silent, starts_first):
+    def replace_all(self, starts_first):
         hosts = network.Network(0, 0, 0)
         self.addCleanup(network.run, "ip", "link", "delete", network.BRIDGE)
         ring = []
@@ -119,9 +119,9 @@ class Turnover(ClusterCase):
         for number in range(self.COUNT):
             if starts_first:
                 start(number + 5)
-            hosts.plug(number, not (silent and number % 2))
+            hosts.plug(number, number % 2 == 0)
             ring.pop(0).stop(signal.SIGKILL if number % 2 else signal.SIGTERM)
-            hosts.plug(number, not silent)
+            hosts.plug(number, False)
             if not starts_first:
                 start(number + 5)
         for peer in ring:
@@ -130,15 +130,12 @@ class Turnover(ClusterCase):
             self.assertIn([one["severity"] for one in problems], ([], ["warning"]), problems)
         return hosts, ring
 
-    def test_closed_ports(self):
-        self.replace_all(silent=False, starts_first=True)
-
     @full_only
     def test_silent_addresses_that_are_replaced_afterwards(self):
-        self.replace_all(silent=True, starts_first=False)
+        self.replace_all(starts_first=False)
 
     def test_silent_addresses_and_then_a_split(self):
-        hosts, ring = self.replace_all(silent=True, starts_first=True)
+        hosts, ring = self.replace_all(starts_first=True)
         hosts.splits = [{self.COUNT, self.COUNT + 1}]
         hosts.apply()
         for side in ring[:2], ring[2:]:

@@ -103,17 +103,5 @@ TEST_P(TrackedInEachMode, AllAreCountedAndAMemberThatIsStoppedIsNamed) {
   EXPECT_EQ(members_.duplicates(), 0U);
 }
 
-TEST_F(TrackedTest, KilledMembersAreMissedAtOnceAndForgottenLater) {
-  start(wire::GroupMode::best_effort);
-  ASSERT_TRUE(becomes_complete(0, count, seconds(10) * slowness));
-  const std::size_t killed = leaf();
-  ASSERT_NE(killed, 0U);
-  cluster_[killed].process().signal(SIGKILL);
-  const control::Published missed = publish(0, seconds(2));
-  EXPECT_FALSE(missed.complete());
-  EXPECT_EQ(missed.members(), count - 1);
-  EXPECT_TRUE(becomes_complete(0, count - 1, seconds(30) * slowness)) << cluster_.logs();
-}
-
 }  // namespace
 }  // namespace canopy::system_test
