@@ -113,10 +113,6 @@ void Cluster::remove(std::size_t index) {
   daemons_.erase(daemons_.begin() + static_cast<std::ptrdiff_t>(index));
 }
 
-void Cluster::move_to_end(std::size_t count) {
-  std::ranges::rotate(daemons_, daemons_.begin() + static_cast<std::ptrdiff_t>(count));
-}
-
 bool Cluster::is_one_ring() {
   std::set<std::string> running;
   for (auto& daemon : daemons_)

@@ -64,8 +64,6 @@ class Cluster {
   std::size_t size() const noexcept { return daemons_.size(); }
   Daemon& operator[](std::size_t index) { return *daemons_.at(index); }
   void remove(std::size_t index);
-  // Renumbers the daemons so that the first `count` come last.
-  void move_to_end(std::size_t count);
 
   boost::asio::io_context& io() noexcept { return io_; }
   const std::string& directory() const noexcept { return directory_.path(); }

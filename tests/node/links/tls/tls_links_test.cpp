@@ -1,4 +1,3 @@
-#include <filesystem>
 #include <fstream>
 #include <list>
 
@@ -21,7 +20,6 @@ class TlsLinksTest : public ::testing::Test {
     const CertifiedKey own =
         issue_certificate(authority_, peer.descriptor().name, wall_now() + lifetime);
     const TlsFiles files{folder_ + "/ca", folder_ + "/own", folder_ + "/own"};
-    std::filesystem::create_directory(folder_);
     std::ofstream(files.ca) << to_pem(*authority_.certificate);
     std::ofstream(files.key) << to_pem(*own.key) << to_pem(*own.certificate);
     peer.links->use_tls(std::make_shared<const TlsCredentials>(files), required);
