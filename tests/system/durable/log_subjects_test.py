@@ -70,8 +70,10 @@ class Subjects(Peers, ClusterCase):
         self.store.create("rare")
         self.store.cli("bridge", "add", "g", "rare", "--filter", "o.rare")
         reader = Follower(self, self.plain, "reader", "g", "--consumer", "c", "--filter", "o.rare")
-        self.spawn(self.plain.client("join", "g", "--consumer", "e", "--from", 1,
-                         "--exec", "true", "--filter", "o.rare"), stderr=subprocess.DEVNULL)
+        self.spawn(
+            self.plain.client("join", "g", "--consumer", "e", "--from", 1,
+                              "--exec", "true", "--filter", "o.rare"),
+            stderr=subprocess.DEVNULL)
         publish(self.plain, ["1"], group="o.rare")
         for last in (501, 1001):  # the bridge has passed the first 500 long before the purge
             publish(self.plain, numbers(1, 500), group="o.common")
@@ -157,8 +159,9 @@ class Subjects(Peers, ClusterCase):
         self.create("g", "o.*.paid,p.>")
         for pattern, warns in [("typo.>", True), ("o.*", True), ("o.eu.paid.>", True), ("p", True),
                                ("*.eu.*", False), ("o.>", False), ("p.a.b", False), ("g", False)]:
-            result = subprocess.run(self.plain.client("join", "g", "--filter", pattern,
-                                          "--until-end"), capture_output=True, text=True)
+            result = subprocess.run(
+                self.plain.client("join", "g", "--filter", pattern, "--until-end"),
+                capture_output=True, text=True)
             self.assertEqual((result.returncode, "matches no message" in result.stderr), (0, warns))
 
 
