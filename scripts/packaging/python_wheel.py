@@ -51,6 +51,11 @@ def pack(build: Path, output: Path, bundles: bool) -> str:
             run("scripts/packaging/bundle-libraries", "--private", package / "libraries",
                 information / "bundled", package / "libcanopy.so.1")
         shutil.copy(SOURCE / "LICENSE", information)
+        manual = root / f"{NAME}-{VERSION}.data/data/share/doc/canopy-p2p"
+        shutil.copytree(SOURCE / "docs", manual / "docs",
+                        ignore=shutil.ignore_patterns("__pycache__"))
+        for name in "README.md", "CHANGELOG.md", "LICENSE":
+            shutil.copy(SOURCE / name, manual)
         (information / "METADATA").write_text(METADATA)
         (information / "WHEEL").write_text(
             f"Wheel-Version: 1.0\nGenerator: canopy\nRoot-Is-Purelib: false\nTag: {tag}\n")

@@ -42,6 +42,8 @@ class Wheel(EmbeddingCase):
         shutil.copytree(PROGRAMS, self.folder, dirs_exist_ok=True)
         self.run_program(*inside, python, "-m", "venv", "venv")
         self.run_program(*inside, "venv/bin/pip", "install", "--no-index", wheel.name)
+        manual = self.folder / "venv/share/doc/canopy-p2p/docs"
+        self.assertTrue((manual / "reference/python-api.md").is_file())
         python = [*inside, "venv/bin/python"]
         for start in ("import ssl", "import canopy_p2p"):
             self.assertEqual(self.run_program(*python, "-c", f"{start}; import beside_others"),
