@@ -2,11 +2,14 @@
 
 # The command has two units: what `publish --lines` and `join` run for each message, and the rest.
 canopy_program(canopy DEPENDS clients LIBS canopy_tools_common)
-set(per_message client input join line_.* output payload_format publish.* subscriber/.* values)
-list(JOIN per_message "|" per_message)
-get_target_property(hot canopy SOURCES)
-set(cold ${hot})
-list(FILTER hot INCLUDE REGEX "/tools/canopy/(${per_message})\\.cpp$")
+set(hot
+  commands/join/backlog commands/join/consumer_position commands/join/join
+  commands/join/join_delivery commands/join/join_printer commands/join/subscriber_output
+  commands/join/work_ledger commands/publish/publish commands/publish/publish_report
+  daemon/client input/input output/line_tally output/output output/payload_format output/values
+  process/stop_signals)
+list(TRANSFORM hot REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/tools/canopy/\\1.cpp")
+get_target_property(cold canopy SOURCES)
 list(REMOVE_ITEM cold ${hot})
 set_target_properties(canopy PROPERTIES SOURCES "${hot}")
 add_library(canopy_commands STATIC ${cold})

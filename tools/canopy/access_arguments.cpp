@@ -4,7 +4,7 @@
 
 #include "base/list_text.hpp"
 #include "canopy/failure.hpp"
-#include "canopy/output.hpp"
+#include "canopy/output/output.hpp"
 #include "node/convert/access_text.hpp"
 
 namespace canopy::tools {

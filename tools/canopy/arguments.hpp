@@ -14,7 +14,7 @@
 #include "base/id.hpp"
 #include "base/time.hpp"
 #include "canopy/access_arguments.hpp"
-#include "canopy/ca/ca.hpp"
+#include "canopy/commands/ca/ca.hpp"
 #include "canopy/queues/bridge_arguments.hpp"
 #include "canopy/queues/queue_arguments.hpp"
 #include "canopy/queues/topic_arguments.hpp"

@@ -12,10 +12,10 @@
 #include <canopy/error.hpp>
 
 #include "canopy/arguments.hpp"
-#include "canopy/client.hpp"
+#include "canopy/daemon/client.hpp"
+#include "canopy/daemon/reconnector.hpp"
 #include "canopy/failure.hpp"
-#include "canopy/input.hpp"
-#include "canopy/reconnector.hpp"
+#include "canopy/input/input.hpp"
 
 namespace canopy::tools {
 

@@ -4,7 +4,7 @@
 
 #include "base/list_text.hpp"
 #include "canopy/failure.hpp"
-#include "canopy/output.hpp"
+#include "canopy/output/output.hpp"
 
 namespace canopy::tools {
 

@@ -6,7 +6,7 @@
 
 #include "base/user_file.hpp"
 #include "canopy/commands.hpp"
-#include "canopy/output.hpp"
+#include "canopy/output/output.hpp"
 #include "canopy/token_form.hpp"
 #include "common/standard_files.hpp"
 

@@ -1,10 +1,10 @@
 // The options of the commands that create, change and inspect groups.
 #include "base/list_text.hpp"
-#include "canopy/durable/retention.hpp"
+#include "canopy/commands/groups/retention.hpp"
 #include "canopy/failure.hpp"
+#include "canopy/input/table_flags.hpp"
 #include "canopy/options/command_set.hpp"
-#include "canopy/options/table_flags.hpp"
-#include "canopy/output.hpp"
+#include "canopy/output/output.hpp"
 
 namespace canopy::tools {
 

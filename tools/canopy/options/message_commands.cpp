@@ -4,12 +4,12 @@
 #include <canopy/pattern.hpp>
 
 #include "base/list_text.hpp"
+#include "canopy/commands/file/file_commands.hpp"
 #include "canopy/failure.hpp"
-#include "canopy/files/file_commands.hpp"
 #include "canopy/header_arguments.hpp"
+#include "canopy/input/table_flags.hpp"
 #include "canopy/options/command_set.hpp"
-#include "canopy/options/table_flags.hpp"
-#include "canopy/output.hpp"
+#include "canopy/output/output.hpp"
 #include "common/whole_number.hpp"
 #include "overlay/wire/key_header.hpp"
 

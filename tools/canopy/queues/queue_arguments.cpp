@@ -5,7 +5,7 @@
 #include "base/list_text.hpp"
 #include "base/options/option_value.hpp"
 #include "canopy/failure.hpp"
-#include "canopy/output.hpp"
+#include "canopy/output/output.hpp"
 #include "common/whole_number.hpp"
 
 namespace canopy::tools {

@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "canopy/payload_format.hpp"
+#include "canopy/output/payload_format.hpp"
 #include "common/cli.hpp"
 
 namespace canopy::tools {

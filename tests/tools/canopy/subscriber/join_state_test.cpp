@@ -1,4 +1,4 @@
-#include "canopy/subscriber/join_state.hpp"
+#include "canopy/commands/join/join_state.hpp"
 
 #include <gtest/gtest.h>
 

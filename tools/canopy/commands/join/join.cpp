@@ -1,0 +1,333 @@
+// join: subscribes to groups, also after an outage, and passes the answers to JoinDelivery.
+
+#include <set>
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include "canopy/commands/join/busy_reports.hpp"
+#include "canopy/commands/join/join_closing.hpp"
+#include "canopy/commands/join/join_request.hpp"
+#include "canopy/daemon/filter_check.hpp"
+#include "canopy/input/descriptor_watch.hpp"
+#include "canopy/output/output.hpp"
+#include "canopy/output/values.hpp"
+
+namespace canopy::tools {
+namespace {
+
+constexpr std::size_t urgent_notices_max = 1024;  // further ones wait in the backlog
+
+class Joining {
+ public:
+  Joining(Context& context, const JoinCommand& command) : context_(context), command_(command) {
+    // Where nobody reads standard output any more, the groups are left before
+    // the next message comes.
+    if (output_.works()) output_.wait([this] { state_.stop(JoinStop::output_closed); });
+    if (command_.exec && !command.consumer.empty()) {
+      committer_.emplace(context.client.address());
+      committer_reconnector_.emplace(*committer_, context.reconnector.window());
+    }
+  }
+
+  int run() {
+    if (context_.timeout) join_.deadline = Clock::now() + *context_.timeout;
+    check_daemon(context_, command_);
+    for (const std::string& text : command_.groups) {
+      warn_of_idle_filter(context_, text, command_.token, command_.filter);
+      warn_of_changed_filter(context_, text, command_);
+      add(parse_group(text));
+    }
+    if (ReplayEnd::is_by_time(command_) || join_.shares()) watch_clock();
+    try {
+      if (!follow()) state_.stop(JoinStop::timeout);
+    } catch (const OutputClosed&) {
+      state_.stop(JoinStop::output_closed);
+    } catch (const Failure&) {
+      join_.lines.drain();
+      leave_work(join_, delivery_);
+      throw;
+    }
+    join_.note_signal();
+    if (state_.may_commit()) {
+      close_join(join_, delivery_);
+    } else {
+      leave_work(join_, delivery_);
+      if (!state_.has(JoinStop::loss)) throw OutputClosed();
+    }
+    return exit_status();  // the end of the connection leaves the groups
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+
+  int exit_status() {
+    join_.note_signal();
+    const JoinState::Result result = state_.result();
+    if (result == JoinState::Result::success) return 0;
+    if (result == JoinState::Result::failure) return 1;
+    if (result == JoinState::Result::not_joined) {
+      std::string missing;
+      for (const Membership& member : join_.members)
+        if (state_.is_joining(member.index))
+          missing += (missing.empty() ? "" : ", ") + member.label;
+      throw Failure(fmt::format("could not join {} in time: try a longer --timeout", missing));
+    }
+    if (command_.until) throw Failure("--timeout expired before the replay reached --until");
+    if (command_.until_end) throw Failure("--timeout expired before the end of the log");
+    throw Failure(fmt::format("{} of {} messages arrived before --timeout expired",
+                              state_.received(), command_.count));
+  }
+
+  void add(const wire::GroupName& group) {
+    Membership& member = join_.members.emplace_back(command_);
+    member.index = join_.members.size() - 1;
+    member.group = group;
+    member.work = &join_.work.add_account(join_.shares());
+    member.given_creator = group.creator;
+    member.label = display_name(group, "");
+    if (command_.consumer.empty()) return;
+    auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
+    commit.header.mutable_commit()->set_consumer(command_.consumer);
+    member.consumer.emplace(committer_ ? *committer_ : context_.client,
+                            committer_ ? *committer_reconnector_ : context_.reconnector,
+                            join_.lines, std::move(commit));
+  }
+
+  // Receives across restarts of the daemon. Returns false if the deadline comes first.
+  bool follow() {
+    while (true) {
+      for (Membership& member : join_.members)
+        if (!state_.is_final(member.index)) subscribe(member);
+      try {
+        const bool in_time = serve();
+        if (join_.finished() || !in_time || !join_.outage) return in_time;
+      } catch (const Failure& failure) {
+        if (!is_outage(failure)) throw;
+        join_.outage = failure;
+        if (command_.until) drop_deferred();
+      }
+      disconnected();
+      if (!context_.reconnector.reconnect(
+              *join_.outage, DaemonService::groups, [this] { return join_.finished(); },
+              join_.deadline))
+        break;
+      reconnected();
+    }
+    for (Membership& member : join_.members) {
+      if (!state_.is(member.index, GroupState::suspended)) continue;
+      if (!join_.finished()) member.suspension.set_text("the daemon has shut down");
+      delivery_.end(member, member.suspension);
+    }
+    if (state_.has_active() && !state_.has(JoinStop::output_closed)) throw Failure(*join_.outage);
+    return true;
+  }
+
+  // Handles answers until the daemon has gone and the backlog is done. Returns false if the
+  // deadline comes first.
+  bool serve() {
+    Client& client = context_.client;
+    const auto has_task = [&] {
+      return join_.over() || join_.work.is_recalled() || delivery_.member_to_end() != nullptr ||
+             (join_.backlog.has_answers() && (!join_.lines.full() || client.hung_up())) ||
+             delivery_.can_report();
+    };
+    while (client.run(has_task, join_.deadline)) {
+      delivery_.report_urgent();
+      if (join_.over()) return true;
+      if (join_.work.is_recalled()) {
+        delivery_.settle_recall();
+      } else if (Membership* member = delivery_.member_to_end()) {
+        delivery_.find_until(*member);
+      } else if (!join_.lines.full()) {
+        if (!join_.backlog.empty()) delivery_.receive_deferred();
+      } else if (join_.deadline && Clock::now() >= *join_.deadline) {
+        break;
+      } else {  // the answers wait for the output
+        rejoin_early();
+        client.io().restart();
+        client.io().run_one_for(std::chrono::milliseconds(50));
+      }
+    }
+    return false;
+  }
+
+  // Keeps in touch with the daemon while a command runs.
+  void attend() {
+    join_.work.poll();
+    if (!context_.json) delivery_.report_urgent();  // an event would cut into the command's output
+    rejoin_early();
+    if (join_.backlog.urgent().empty()) busy_.ask_for_losses();
+    busy_.report_working();
+  }
+
+  // Wakes serve(), so that the time of --until also ends a group without messages. A worker
+  // whose output is full learns of its losses.
+  void watch_clock() {
+    clock_timer_.expires_after(std::chrono::milliseconds(250));
+    clock_timer_.async_wait([this](boost::system::error_code error) {
+      if (error) return;
+      if (join_.shares() && join_.lines.full() && join_.backlog.urgent().empty())
+        busy_.ask_for_losses();
+      watch_clock();
+    });
+  }
+
+  void subscribe(Membership& member) {
+    state_.enter(member.index, GroupState::subscribed);
+    if (member.end.needs_log_end()) return find_end(member);
+    start_join(member);
+  }
+
+  void find_end(Membership& member) {
+    member.request = context_.client.start(
+        control::group_request(&control::Request::mutable_history, member.group, command_.token),
+        [this, &member](const control::AnswerEnvelope& answer, bool) {
+          if (join_.over() || !member.end.needs_log_end()) return;
+          // A token may watch without seeing the history. The daemon's end then applies.
+          if (answer.header.failure().error() == static_cast<unsigned>(errc::denied))
+            return start_join(member);
+          if (answer.header.has_failure()) return arrive(member, answer);
+          member.end.set_log_end(answer.header.history().last());
+          start_join(member);
+        });
+  }
+
+  void start_join(Membership& member) {
+    auto request = join_request(context_, command_, member.group, messages_wanted());
+    member.resume.prepare(*request.header.mutable_join());
+    member.request = context_.client.start(
+        std::move(request),
+        [this, &member](const control::AnswerEnvelope& answer, bool) { arrive(member, answer); });
+  }
+
+  // What --count still needs from the daemon.
+  std::uint64_t messages_wanted() {
+    if (command_.count == 0) return 0;
+    std::uint64_t have = state_.received() +
+                         (join_.backlog.current().returned ? 1 : join_.backlog.current().messages);
+    for (const Backlog::Entry& entry : join_.backlog.entries())
+      have += client::message_count(entry.answer.header);
+    return command_.count - std::min(command_.count, have);
+  }
+
+  // Notes what a new subscription depends on, which cannot wait for the answer's turn.
+  void arrive(Membership& member, const control::AnswerEnvelope& answer) {
+    using State = WorkLedger::Account::State;
+    const control::Answer& header = answer.header;
+    const bool is_work = join_.work.note(*member.work, header) != 0;
+    if (header.has_handed_back() && member.work->state == State::returned)
+      join_.backlog.drop_returned(member.index);
+    if (join_.over() && join_.shares() && header.has_lost())
+      join_.backlog.push({member.index, answer});
+    if (join_.over() || state_.is(member.index, GroupState::complete) ||
+        (header.has_failure() && retries(member, header.failure())))
+      return;
+    const bool may_have_missed = member.resume.note(header);
+    if (header.has_joined()) join_.backlog.set_daemon_can_hold(header.joined().can_hold());
+    admit(member, answer, is_work && member.work->state != State::own);
+    if (may_have_missed) admit(member, client::ResumePoint::unknown_loss(), false);
+  }
+
+  void admit(Membership& member, const control::AnswerEnvelope& answer, bool returnable) {
+    if (!command_.exec && !join_.lines.full() && !join_.backlog.has_answers() &&
+        !WorkLedger::is_handing_back(*member.work))
+      return delivery_.receive(member, answer);
+    // In a log, and among the lines of a plain subscriber, a notice has to keep its place.
+    const control::Answer& header = answer.header;
+    if ((header.has_joined() || header.has_lost() || header.has_gap()) && join_.is_worker() &&
+        member.resume.is_live() && join_.backlog.urgent().size() < urgent_notices_max)
+      return join_.backlog.urgent().push_back({member.index, answer});
+    join_.backlog.push({member.index, answer, returnable});
+  }
+
+  void disconnected() {
+    state_.on_disconnected();
+    join_.work.disconnected();
+  }
+
+  void reconnected() {
+    join_.outage.reset();
+    join_.lines.reconnected();
+    join_.backlog.reconnected();
+    for (Membership& member : join_.members)
+      if (member.consumer && !command_.exec) member.consumer->reconnected();
+  }
+
+  // Subscribes again without waiting for the end of the backlog. Only a log's readers have time.
+  void rejoin_early() {
+    const auto is_live = [](const Membership& member) { return member.resume.is_live(); };
+    if (!context_.client.hung_up() || join_.over() || state_.has(JoinStop::loss) ||
+        std::ranges::none_of(join_.members, is_live) ||
+        (command_.count != 0 && messages_wanted() == 0))
+      return;
+    disconnected();
+    if (!context_.reconnector.try_reconnect([this] { return join_.finished(); })) return;
+    reconnected();
+    join_.backlog.erase_if([](const Backlog::Entry& entry) {
+      return entry.answer.header.failure().error() == static_cast<unsigned>(errc::shutting_down);
+    });
+    std::set<std::size_t> ending;
+    for (const Backlog::Entry& entry : join_.backlog.entries())
+      if (entry.answer.header.has_failure()) ending.insert(entry.member);
+    for (Membership& member : join_.members) {
+      if (state_.is_final(member.index) || ending.contains(member.index)) continue;
+      subscribe(member);
+    }
+  }
+
+  // delivery_.find_until() may fail while answers are waiting. The next subscription brings them
+  // again.
+  void drop_deferred() {
+    join_.backlog.erase_if([](const Backlog::Entry&) { return true; });
+    for (Membership& member : join_.members) member.resume.rewind(member.position);
+  }
+
+  // Returns true if it will subscribe again. A subscription to a durable group outlasts an outage
+  // of the storage, and so must a resumption.
+  bool retries(Membership& member, const control::Failure& failure) {
+    const Failure cause(failure.text(), failure.error());
+    if (!(member.resume.is_in_log() && is_temporary(cause)) &&
+        !context_.reconnector.may_retry(cause))
+      return false;
+    retry_later(member, failure.text());
+    return true;
+  }
+
+  void retry_later(Membership& member, const std::string& reason) {
+    if (std::exchange(member.retry_reason, reason) != reason)
+      complain(fmt::format("{}: {}; trying again", member.label, reason));
+    state_.enter(member.index, GroupState::retrying);
+    if (std::exchange(retry_timer_set_, true)) return;
+    retry_timer_.expires_after(Reconnector::retry_pause);
+    retry_timer_.async_wait([this](boost::system::error_code error) {
+      if (error) return;
+      retry_timer_set_ = false;
+      if (state_.has(JoinStop::closing)) return;
+      for (Membership& waiting : join_.members)
+        if (state_.is(waiting.index, GroupState::retrying)) subscribe(waiting);
+    });
+  }
+
+  Context& context_;
+  const JoinCommand& command_;
+  StopSignals signals_{context_.client.io(), {.on_hangup = command_.exec.has_value()}};
+  DescriptorWatch output_{context_.client.io(), STDOUT_FILENO, 0};
+  // With --exec, commits have their own connection. On the other, their answers would wait behind
+  // the messages that have not been processed yet.
+  std::optional<Client> committer_;
+  std::optional<Reconnector> committer_reconnector_;
+  JoinSession join_{context_, command_};
+  JoinState& state_ = join_.state;
+  JoinDelivery delivery_{join_, [this] { attend(); }};
+  BusyReports busy_{context_.client};
+  boost::asio::steady_timer clock_timer_{context_.client.io()};
+  boost::asio::steady_timer retry_timer_{context_.client.io()};
+  bool retry_timer_set_ = false;
+};
+
+}  // namespace
+
+int run(Context& context, const JoinCommand& command) { return Joining(context, command).run(); }
+
+}  // namespace canopy::tools

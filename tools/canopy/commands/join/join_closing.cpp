@@ -1,0 +1,107 @@
+#include "canopy/commands/join/join_closing.hpp"
+
+#include <fmt/format.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "canopy/commands/join/loss_text.hpp"
+#include "canopy/output/output.hpp"
+
+namespace canopy::tools {
+namespace {
+
+// How long a consumer that is exiting waits for a reader that takes nothing.
+constexpr std::chrono::seconds reader_patience{30};
+// How long a worker that is stopped waits to see whether the signal has ended its reader too.
+constexpr std::chrono::milliseconds reader_exit_time{250};
+
+// Jobs were dropped behind those that this worker has not got to.
+void report_deferred_losses(JoinSession& join, JoinDelivery& delivery, bool may_print) {
+  while (!join.backlog.empty()) join.backlog.urgent().push_back(join.backlog.pop());
+  for (const Backlog::Entry& next : std::exchange(join.backlog.urgent(), {})) {
+    Membership& member = join.members[next.member];
+    const control::Lost& lost = next.answer.header.lost();
+    if (lost.count() == 0) continue;
+    if (may_print) {
+      delivery.report_loss(member, lost);
+    } else {
+      complain(fmt::format("{}: {}", member.label, loss_text(lost)));
+      join.note_loss();
+    }
+  }
+}
+
+// The log still has them. A message that has been written in part is completed.
+void drop_unwritten_messages(JoinSession& join) {
+  for (Membership& member : join.members)
+    join.lines.truncate(member.consumer->message_end(join.lines.written()));
+}
+
+void await_reader(JoinSession& join) {
+  boost::asio::io_context& io = join.context.client.io();
+  std::uint64_t consumed = 0;
+  for (auto give_up_at = Reconnector::Clock::now() + reader_patience;;) {
+    if (stop_requested()) drop_unwritten_messages(join);
+    join.lines.count_read();
+    if (join.lines.consumed() == join.lines.appended() || join.state.has(JoinStop::output_closed))
+      return;
+    // The rest of the buffer waits for the reader without a limit, as any output does.
+    if (std::exchange(consumed, join.lines.consumed()) != join.lines.consumed() ||
+        join.lines.written() < join.lines.appended())
+      give_up_at = Reconnector::Clock::now() + reader_patience;
+    if (stop_overdue() || Reconnector::Clock::now() >= give_up_at)
+      return complain("warning: the output has unread messages, which the next run repeats");
+    try {
+      io.restart();
+      io.run_one_for(std::chrono::milliseconds(5));
+    } catch (const OutputClosed&) {
+      join.state.stop(JoinStop::output_closed);
+    }
+  }
+}
+
+}  // namespace
+
+void leave_work(JoinSession& join, JoinDelivery& delivery) {
+  join.state.stop(JoinStop::closing);
+  // A pipe whose reader has gone reports an error at once.
+  pollfd output{STDOUT_FILENO, 0, 0};
+  while (!join.state.has(JoinStop::output_closed) && join.work.has_unread_lines()) {
+    const bool waits = stop_requested() && !stop_overdue(reader_exit_time);
+    if (::poll(&output, 1, waits ? 10 : 0) > 0) join.state.stop(JoinStop::output_closed);
+    if (!waits) break;
+  }
+  const bool may_print =
+      !join.state.has(JoinStop::output_closed) && join.lines.written() == join.lines.appended();
+  join.work.close(join.state.has(JoinStop::output_closed));
+  if (join.shares() && !join.state.has_enough()) report_deferred_losses(join, delivery, may_print);
+  for (Membership& member : join.members) delivery.report_work(member, may_print);
+  // The grace of a stop may be over, so one attempt has to do.
+  if (may_print) join.lines.write_once();
+}
+
+void close_join(JoinSession& join, JoinDelivery& delivery) {
+  join.state.stop(JoinStop::closing);
+  if (join.command.consumer.empty() || join.command.exec) {
+    try {
+      if (!join.state.has(JoinStop::output_closed) && !join.lines.drain() && !join.shares())
+        complain("warning: the output is full, so the last messages were not written");
+    } catch (const OutputClosed&) {
+      join.state.stop(JoinStop::output_closed);
+      leave_work(join, delivery);
+      if (join.state.has(JoinStop::loss)) return;
+      throw;
+    }
+  } else {
+    for (Membership& member : join.members)
+      if (member.work->received == 0) join.context.client.cancel(member.request);
+    join.context.client.set_reading(true);
+    await_reader(join);
+  }
+  leave_work(join, delivery);
+  for (Membership& member : join.members)
+    if (member.consumer && !join.state.is(member.index, GroupState::failed))
+      member.consumer->finish();
+}
+
+}  // namespace canopy::tools

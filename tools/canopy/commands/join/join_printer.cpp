@@ -1,0 +1,147 @@
+#include "canopy/commands/join/join_printer.hpp"
+
+#include <boost/json/serialize.hpp>
+#include <fmt/format.h>
+
+#include <canopy/pattern.hpp>
+
+#include "canopy/commands/join/loss_text.hpp"
+#include "canopy/output/output.hpp"
+#include "canopy/output/presence.hpp"
+#include "canopy/output/values.hpp"
+
+namespace canopy::tools {
+
+namespace json = boost::json;
+
+void JoinPrinter::set_matched_name(const JoinedGroup& member, std::string_view name) {
+  matched_name_ = name;
+  if (!format_.raw()) matched_label_ = display_name({matched_name_, member.given_creator}, "");
+}
+
+void JoinPrinter::append(const JoinedGroup& member, const control::Message& message,
+                         const wire::Headers& headers, std::string_view payload) {
+  std::string& text = lines_.text();
+  if (json_) {
+    json::object object = event("message", member);
+    if (member.named) object["group"] = matched_name_;
+    if (member.named && !command_.pattern) object["stored_in"] = member.group.name;
+    object["id"] = to_json(message.id());
+    if (message.epoch() != 0) {
+      object["epoch"] = message.epoch();
+      object["position"] = message.position();
+    }
+    if (message.stored_at_ms() != 0) object["stored_at_ms"] = message.stored_at_ms();
+    object["anycast"] = message.anycast();
+    if (message.last()) object["last"] = true;
+    put_headers(object, headers);
+    put_bytes(object, "payload", payload);
+    text.append(json::serialize(object)) += '\n';
+  } else {
+    if ((member.named || command_.groups.size() > 1) && !format_.raw())
+      text.append(message_label(member)) += '\t';
+    format_.append(text, payload);
+  }
+}
+
+void JoinPrinter::joined(const JoinedGroup& member, const control::Joined& joined, bool again) {
+  if (json_) {
+    json::object object = event("joined", member);
+    if (again) object["reconnected"] = true;
+    if (!command_.queue_group.empty()) object["queue_group"] = command_.queue_group;
+    if (joined.new_consumer_at() != 0) object["new_consumer_at"] = joined.new_consumer_at();
+    object["group_id"] = to_hex(joined.group_id());
+    object["mode"] = text_of(control::mode_of(joined.mode()));
+    print_event(object);
+  } else if (!command_.queue_group.empty()) {
+    complain(fmt::format("{} {}, in the queue group {}", again ? "rejoined" : "joined",
+                         member.label, command_.queue_group));
+  } else {
+    complain(
+        fmt::format("{} {}, {}", again ? "rejoined" : "joined", member.label,
+                    command_.pattern ? "as a pattern" : text_of(control::mode_of(joined.mode()))));
+  }
+  if (joined.new_consumer_at() != 0 && !json_)
+    complain(
+        fmt::format("created the consumer '{}' of {}, starting at #{}{}", command_.consumer,
+                    member.label, joined.new_consumer_at(),
+                    command_.from || joined.new_consumer_at() == 1
+                        ? ""
+                        : ": it skips all earlier messages, which --from earliest would include"));
+  if (!again && command_.until_end && !command_.from && command_.consumer.empty() && !command_.last)
+    complain("starting at the end of the log: add --from earliest to read what it holds");
+  if (!again && !command_.pattern && looks_like_pattern(member.group.name))
+    complain(fmt::format("'{}' is taken as a literal name: add --pattern to use wildcards",
+                         member.label));
+}
+
+void JoinPrinter::no_last(const JoinedGroup& member) {
+  if (json_) {
+    print_event(event("no_last", member));
+  } else {
+    complain(fmt::format("{}: no message yet, waiting for the first", member.label));
+  }
+}
+
+void JoinPrinter::presence(const JoinedGroup& member, const control::Presence& presence) {
+  if (json_) {
+    json::object object = event("presence", member);
+    put_presence(object, presence);
+    print_event(object);
+  } else {
+    const std::string label = command_.groups.size() > 1 ? member.label + ": " : "";
+    complain(label + text_of(presence));
+  }
+}
+
+void JoinPrinter::lost(const JoinedGroup& member, const control::Lost& lost) {
+  if (json_) {
+    json::object object = event("lost", member);
+    object["count"] = lost.count();
+    object["on_the_way"] = lost.on_the_way();
+    object["cause"] = cause_name(control::cause_of(lost.cause()));
+    print_event(object);
+  } else {
+    complain(fmt::format("{}: {}", member.label, loss_text(lost)));
+  }
+}
+
+void JoinPrinter::gap(const JoinedGroup& member, const control::Gap& gap) {
+  if (json_) {
+    json::object object = event("gap", member);
+    object["epoch"] = gap.epoch();
+    object["first"] = gap.first();
+    object["last"] = gap.last() == 0 ? json::value(nullptr) : json::value(gap.last());
+    object["cause"] = cause_name(control::cause_of(gap.cause()));
+    print_event(object);
+  } else {
+    complain(fmt::format("{}: {}", member.label, loss_text(gap)));
+  }
+}
+
+void JoinPrinter::ended(const JoinedGroup& member, const control::Failure& failure,
+                        bool had_joined) {
+  if (json_) {
+    json::object object = event(had_joined ? "detached" : "failed", member);
+    object["error"] = failure.error();
+    if (failure.cause() != 0) object["cause"] = to_string(static_cast<ErrorCause>(failure.cause()));
+    object["text"] = failure.text();
+    print_event(object);
+  }
+  complain(fmt::format("{}: {}", member.label, failure.text()));
+}
+
+json::object JoinPrinter::event(const char* name, const JoinedGroup& member) const {
+  json::object object;
+  object["event"] = name;
+  put_group(object, member.group);
+  if (command_.pattern) object["pattern"] = member.group.name;
+  return object;
+}
+
+void JoinPrinter::print_event(const json::object& object) {
+  lines_.text() += json::serialize(object) + '\n';
+  lines_.commit({});
+}
+
+}  // namespace canopy::tools

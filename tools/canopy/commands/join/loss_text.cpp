@@ -1,0 +1,48 @@
+#include "canopy/commands/join/loss_text.hpp"
+
+#include <fmt/format.h>
+
+namespace canopy::tools {
+namespace {
+
+const char* cause_text(LossCause cause) noexcept {
+  switch (cause) {
+    case LossCause::slow_subscriber: return "this command reads too slowly (see --flow)";
+    case LossCause::congestion: return "of congestion: a link or peer on their way was too slow";
+    case LossCause::peer_failure: return "a peer or link on their way has failed";
+    case LossCause::root_change: return "the group's root failed or was cut off, and was replaced";
+    case LossCause::not_subscribed:
+      return "they were published while this command was not in the group";
+    case LossCause::expired:
+      return "they have expired under the group's retention limits, or were purged or deleted";
+    case LossCause::restored:
+      return "the group's storage has gone back to an earlier state (a restore or a failover), "
+             "or had a second log during a split (see `canopy doctor`)";
+    case LossCause::unknown: break;
+  }
+  return "they could not be delivered";
+}
+
+std::string count_text(std::uint64_t count) {
+  return fmt::format("{} {} lost", count, count == 1 ? "message" : "messages");
+}
+
+}  // namespace
+
+std::string loss_text(const control::Lost& lost) {
+  return fmt::format(
+      "{}, because {}", lost.count() == 0 ? "messages may be missing" : count_text(lost.count()),
+      cause_text(lost.on_the_way() ? control::cause_of(lost.cause()) : LossCause::slow_subscriber));
+}
+
+std::string loss_text(const control::Gap& gap) {
+  if (gap.last() == 0)
+    return fmt::format("messages from #{} on may be missing, because {}", gap.first(),
+                       cause_text(control::cause_of(gap.cause())));
+  return fmt::format("{} (#{}{}), because {}", count_text(gap.last() - gap.first() + 1),
+                     gap.first(),
+                     gap.last() == gap.first() ? "" : fmt::format(" to #{}", gap.last()),
+                     cause_text(control::cause_of(gap.cause())));
+}
+
+}  // namespace canopy::tools

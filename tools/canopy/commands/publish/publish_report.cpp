@@ -1,0 +1,228 @@
+#include "canopy/commands/publish/publish_report.hpp"
+
+#include <algorithm>
+
+#include <boost/json/array.hpp>
+#include <unistd.h>
+
+#include "canopy/output/output.hpp"
+#include "canopy/output/values.hpp"
+#include "overlay/durable/calls.hpp"
+
+namespace canopy::tools {
+
+namespace json = boost::json;
+
+namespace {
+
+const char* ack_name(wire::AckMode ack) {
+  switch (ack) {
+    case wire::AckMode::none: return "none";
+    case wire::AckMode::root: break;
+    case wire::AckMode::members: return "members";
+  }
+  return "root";
+}
+
+// A daemon of an earlier version does not say so.
+bool is_stored(const control::Published& published) {
+  return published.persisted() || durable::is_log_epoch(published.epoch());
+}
+
+std::string place_text(const std::string& log) { return log.empty() ? "" : " in " + log; }
+
+std::string members_text(std::uint64_t members) {
+  return fmt::format("{} {}", members, members == 1 ? "member" : "members");
+}
+
+// Names the subtrees that did not answer. Empty if there are none, or if they are unknown.
+std::string unreachable_text(const control::Published& published) {
+  std::string text;
+  for (const control::Peer& peer : published.unreachable())
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", peer.name(), short_id(peer.id()));
+  if (published.unreachable_more() == 0) return text;
+  const char* const what = published.unreachable_more() == 1 ? "part" : "parts";
+  return text.empty() ? fmt::format("{} {} of the tree", published.unreachable_more(), what)
+                      : text + fmt::format(" and {} more", published.unreachable_more());
+}
+
+std::string reach_text(const control::Published& published) {
+  const std::uint64_t members = published.members();
+  const std::string have =
+      fmt::format("; {} {} it", members_text(members), members == 1 ? "has" : "have");
+  if (published.complete()) return have + ", which is all";
+  const std::string missing = unreachable_text(published);
+  return have + ", maybe not all" + (missing.empty() ? "" : ": no answer from " + missing);
+}
+
+void put_reach(json::object& object, const control::Published& published) {
+  object["members"] = published.members();
+  object["complete"] = published.complete();
+  json::array unreachable;
+  for (const control::Peer& peer : published.unreachable()) unreachable.push_back(to_json(peer));
+  object["unreachable"] = std::move(unreachable);
+  object["unreachable_more"] = published.unreachable_more();
+}
+
+}  // namespace
+
+PublishReport::PublishReport(const PublishCommand& command, wire::GroupName group, bool as_json)
+    : command_(command), group_(std::move(group)), json_(as_json) {}
+
+void PublishReport::published(const control::Published& first, std::uint32_t count) {
+  fewest_ = published_ == 0 ? first.members() : std::min(fewest_, first.members());
+  published_ += count;
+  if (first.duplicate()) duplicates_ += count;
+  if (is_stored(first)) {
+    if (stored_ == 0) first_position_ = first.position();
+    stored_ += count;
+    first_position_ = std::min(first_position_, first.position());
+    last_position_ = std::max(last_position_, first.position() + count - 1);
+    log_ = first.stored_in();
+  }
+  if (!first.complete()) incomplete_ += count;
+  if (json_)
+    print_each(first, count);
+  else if (!command_.lines)
+    print_line(text_of(first));
+  if (!first.no_subscribers() || command_.allow_empty || json_) return;
+  if (without_subscribers_ == 0 && (!command_.lines || ::isatty(STDERR_FILENO) != 0))
+    complain(fmt::format("{} has no subscribers: nobody {}", name(),
+                         command_.lines ? "is getting the messages" : "got the message"));
+  without_subscribers_ += count;
+}
+
+void PublishReport::discarded(std::uint32_t count) {
+  discarded_ += count;
+  if (json_) {
+    json::object object{
+        {"id", nullptr}, {"ack", ack_name(command_.ack)}, {"root", nullptr}, {"discarded", true}};
+    put_group(object, group_);
+    for (; count > 0; --count) print_json(object);
+  } else if (!command_.lines) {
+    print_line(fmt::format("{} has no subscribers: the message was discarded", name()));
+  }
+}
+
+void PublishReport::finish() const {
+  if (!command_.lines || command_.to_one || json_) return;
+  print_line(summary() + storage_summary() +
+             (discarded_ == 0
+                  ? ""
+                  : fmt::format("; discarded {} while it had no subscribers", discarded_)));
+  if (without_subscribers_ != 0)
+    complain(fmt::format("{}: nobody got {} of the messages", name(), without_subscribers_));
+}
+
+std::string PublishReport::summary() const {
+  // Without acknowledgements, the root may have dropped some.
+  const char* const done = command_.ack == wire::AckMode::none ? "sent" : "published";
+  std::string text = fmt::format("{} {} {} to {}", done, published_,
+                                 published_ == 1 ? "message" : "messages", name());
+  if (command_.ack != wire::AckMode::members || published_ == 0) return text;
+  text += fmt::format(", each to at least {}", members_text(fewest_));
+  return incomplete_ == 0
+             ? text + ", which is all"
+             : text + fmt::format("; delivery of {} to all members was not confirmed", incomplete_);
+}
+
+std::string PublishReport::storage_summary() const {
+  if (stored_ == 0) return {};
+  std::string text = fmt::format("; {}stored{} at #{}",
+                                 stored_ == published_ ? "" : fmt::format("only {} ", stored_),
+                                 place_text(log_), first_position_);
+  if (last_position_ != first_position_) text += fmt::format(" to #{}", last_position_);
+  return duplicates_ == 0 ? text : text + fmt::format(", {} of them earlier", duplicates_);
+}
+
+void PublishReport::print_each(control::Published published, std::uint32_t lines) const {
+  for (; lines > 0; --lines) {
+    print_json(to_json(published));
+    published.mutable_id()->set_sequence(published.id().sequence() + 1);
+    published.set_position(published.position() + 1);
+  }
+}
+
+void PublishReport::taken(const control::Published& first, std::uint32_t lines) const {
+  if (!json_) {
+    std::string names = first.root().name();
+    while (--lines > 0) names.append("\n").append(first.root().name());
+    return print_line(names);
+  }
+  control::Taken each;
+  *each.mutable_id() = first.id();
+  *each.mutable_member() = first.root();
+  for (; lines > 0; --lines) {
+    taken(each);
+    each.mutable_id()->set_sequence(each.id().sequence() + 1);
+  }
+}
+
+void PublishReport::taken(const control::Taken& taken) const {
+  if (json_) {
+    json::object object;
+    put_group(object, group_);
+    object["id"] = tools::to_json(taken.id());
+    object["member"] = tools::to_json(taken.member());
+    print_json(object);
+  } else if (command_.lines) {
+    print_line(taken.member().name());
+  } else {
+    print_line(fmt::format("sent to {} as {}-{}, taken by {}", name(),
+                           short_id(taken.id().publisher()), taken.id().sequence(),
+                           taken.member().name()));
+  }
+}
+
+// A daemon of an earlier version counts nobody.
+std::string PublishReport::shortfall(const control::Published& published) const {
+  const std::uint64_t members = published.members();
+  if (members >= command_.require) return {};
+  std::string text = fmt::format("{} {} it, fewer than the {} required", members_text(members),
+                                 members == 1 ? "has" : "have", command_.require);
+  const std::string missing = unreachable_text(published);
+  if (!missing.empty()) text += "; no answer from " + missing;
+  return text;
+}
+
+json::object PublishReport::to_json(const control::Published& published) const {
+  json::object object;
+  put_group(object, group_);
+  object["id"] = tools::to_json(published.id());
+  if (published.epoch() != 0) {
+    object["epoch"] = published.epoch();
+    object["position"] = published.position();
+  }
+  object["stored"] = is_stored(published);
+  if (published.duplicate()) object["duplicate"] = true;
+  if (!published.stored_in().empty()) object["stored_in"] = published.stored_in();
+  if (published.no_subscribers()) object["no_subscribers"] = true;
+  object["ack"] = ack_name(command_.ack);
+  if (command_.ack == wire::AckMode::members) put_reach(object, published);
+  if (published.has_root())
+    object["root"] = tools::to_json(published.root());
+  else
+    object["root"] = nullptr;
+  return object;
+}
+
+std::string PublishReport::text_of(const control::Published& published) const {
+  if (published.duplicate())
+    return fmt::format("{} already has a message with this id, at #{}",
+                       published.stored_in().empty() ? name() : published.stored_in(),
+                       published.position());
+  std::string text = fmt::format("published to {} as {}-{}", name(),
+                                 short_id(published.id().publisher()), published.id().sequence());
+  if (is_stored(published))
+    text +=
+        fmt::format(", stored{} at #{}", place_text(published.stored_in()), published.position());
+  if (!published.has_root()) return text;
+  const bool acknowledged = command_.ack != wire::AckMode::none;
+  text += fmt::format(", {} its root {}", acknowledged ? "acknowledged by" : "sent to",
+                      published.root().name());
+  return command_.ack == wire::AckMode::members ? text + reach_text(published) : text;
+}
+
+std::string PublishReport::name() const { return display_name(parse_group(command_.group), ""); }
+
+}  // namespace canopy::tools

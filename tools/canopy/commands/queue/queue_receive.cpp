@@ -1,0 +1,218 @@
+// queue receive, peek and delete.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <boost/json/array.hpp>
+#include <boost/json/serialize.hpp>
+#include <fmt/format.h>
+
+#include "canopy/commands/queue/queue_commands.hpp"
+#include "canopy/commands/queue/receive_stream.hpp"
+#include "canopy/output/output.hpp"
+
+namespace canopy::tools {
+
+namespace json = boost::json;
+using std::chrono::steady_clock;
+
+namespace {
+
+// Of one request, by AWS's rules.
+constexpr std::uint64_t batch_max = 10;
+constexpr std::chrono::seconds wait_max{20};
+
+constexpr std::chrono::milliseconds distant_from{10};
+// Answers that take this long fill the link by themselves, and would time out behind each other.
+constexpr std::chrono::milliseconds slow_from{1500};
+
+json::array messages_of(const json::object& answer) {
+  const json::value* messages = answer.if_contains("Messages");
+  return messages ? messages->as_array() : json::array();
+}
+
+json::object attribute_values(const json::object& message) {
+  json::object values;
+  const json::value* attributes = message.if_contains("MessageAttributes");
+  if (!attributes) return values;
+  for (const auto& attribute : attributes->as_object()) {
+    const json::object& given = attribute.value().as_object();
+    json::object value;
+    value["type"] = text_of(given, "DataType");
+    if (given.contains("BinaryValue"))
+      value["value_base64"] = text_of(given, "BinaryValue");
+    else
+      value["value"] = text_of(given, "StringValue");
+    values[attribute.key()] = std::move(value);
+  }
+  return values;
+}
+
+void print_as_json(const json::object& message) {
+  json::object object;
+  object["id"] = text_of(message, "MessageId");
+  object["body"] = text_of(message, "Body");
+  if (message.contains("ReceiptHandle"))
+    object["receipt_handle"] = text_of(message, "ReceiptHandle");
+  const json::value* attributes = message.if_contains("Attributes");
+  object["attributes"] = attributes ? *attributes : json::value(json::object());
+  object["message_attributes"] = attribute_values(message);
+  print_json(object);
+}
+
+class MessagePrinter {
+ public:
+  template <class Command>
+  MessagePrinter(const Context& context, const Command& command)
+      : json_(context.json), format_(command.raw, command.messages_max == 1, context.json) {}
+
+  void print(const json::object& message, bool with_handle) {
+    if (json_) return print_as_json(message);
+    std::string text;
+    format_.append(text, text_of(message, "Body"));
+    tools::print(text);
+    if (!with_handle) return;
+    const std::string handle = "receipt handle " + text_of(message, "ReceiptHandle");
+    format_.raw() ? complain(handle) : print_line("  " + handle);
+  }
+
+ private:
+  bool json_;
+  PayloadFormat format_;
+};
+
+int tell_if_none(QueueClient& queues, std::uint64_t count) {
+  if (count == 0 && !queues.context().json)
+    complain(fmt::format("no message in {}", name_of(queues.queue())));
+  return 0;
+}
+
+class Receiving {
+ public:
+  Receiving(QueueClient& queues, const QueueReceive& command)
+      : queues_(queues),
+        command_(command),
+        until_(steady_clock::now() + std::chrono::seconds(command.wait_seconds)),
+        printer_(queues.context(), command) {}
+
+  int run() {
+    // A connection counts as lost only after the daemon has answered on it.
+    if (command_.wait_seconds != 0) queues_.context().client.version(queues_.context().deadline());
+    while (received_ < command_.messages_max) {
+      Reconnector& reconnector = queues_.context().reconnector;
+      const auto asked = steady_clock::now();
+      const json::array messages =
+          reconnector.retry(DaemonService::queues, [this] { return receive(next_wait()); });
+      quickest_ = std::min(quickest_, steady_clock::now() - asked);
+      for (const json::value& message : messages)
+        printer_.print(message.as_object(), !command_.remove);
+      if (command_.remove && !messages.empty())
+        reconnector.retry(DaemonService::queues, [&] { remove(messages); });
+      received_ += messages.size();
+      if (messages.empty() && steady_clock::now() >= until_) break;
+      if (messages.size() == batch_max && should_stream()) stream();
+    }
+    return tell_if_none(queues_, received_);
+  }
+
+ private:
+  // Rounded up, so that the last wait is not one of no time.
+  std::chrono::seconds next_wait() const {
+    const auto left = std::chrono::ceil<std::chrono::seconds>(until_ - steady_clock::now());
+    return std::clamp(left, std::chrono::seconds(0), wait_max);
+  }
+
+  // Messages that are received ahead stay hidden if the command ends early, so a queue that answers
+  // quickly is read one call at a time.
+  bool should_stream() {
+    const bool is_distant = queues_.context().client.address().server || quickest_ >= distant_from;
+    if (!is_distant || quickest_ >= slow_from ||
+        command_.messages_max - received_ <= 2 * batch_max ||
+        name_of(queues_.queue()).ends_with(".fifo"))
+      return false;
+    if (!visibility_)
+      visibility_ = queues_.context().reconnector.retry(DaemonService::queues,
+                                                        [this] { return visibility(); });
+    return *visibility_ >= ReceiveStream::visibility_min;
+  }
+
+  std::chrono::seconds visibility() {
+    if (command_.visibility_seconds) return std::chrono::seconds(*command_.visibility_seconds);
+    json::object parameters = queues_.parameters();
+    parameters["AttributeNames"].emplace_array().emplace_back("VisibilityTimeout");
+    const QueueReply reply = queues_.ask("GetQueueAttributes", json::serialize(parameters));
+    if (reply.failure) return {};
+    return std::chrono::seconds(
+        std::stoll(text_of(reply.object().at("Attributes").as_object(), "VisibilityTimeout")));
+  }
+
+  void stream() {
+    ReceiveStream(queues_, receive_parameters({}), command_.remove,
+                  [this](const json::object& message) {
+                    printer_.print(message, !command_.remove);
+                    ++received_;
+                  })
+        .run(command_.messages_max - received_);
+  }
+
+  json::object receive_parameters(std::chrono::seconds wait) const {
+    json::object parameters = queues_.parameters();
+    parameters["MaxNumberOfMessages"] = std::min(command_.messages_max - received_, batch_max);
+    parameters["WaitTimeSeconds"] = wait.count();
+    if (command_.visibility_seconds) parameters["VisibilityTimeout"] = *command_.visibility_seconds;
+    parameters["AttributeNames"] = json::array{"All"};
+    parameters["MessageAttributeNames"] = json::array{"All"};
+    return parameters;
+  }
+
+  json::array receive(std::chrono::seconds wait) {
+    return messages_of(queues_.ask("ReceiveMessage", receive_parameters(wait), wait));
+  }
+
+  void remove(const json::array& messages) {
+    require_deleted(queues_, queues_.ask("DeleteMessageBatch", deletion_of(queues_, messages)));
+  }
+
+  QueueClient& queues_;
+  const QueueReceive& command_;
+  const steady_clock::time_point until_;
+  std::uint64_t received_ = 0;
+  steady_clock::duration quickest_ = steady_clock::duration::max();  // of the receives
+  std::optional<std::chrono::seconds> visibility_;
+  MessagePrinter printer_;
+};
+
+}  // namespace
+
+int run(QueueClient& queues, const QueueReceive& command) {
+  return Receiving(queues, command).run();
+}
+
+int run(QueueClient& queues, const QueuePeek& command) {
+  json::object parameters = queues.parameters();
+  parameters["MaxNumberOfMessages"] = command.messages_max;
+  const json::array messages = messages_of(queues.ask("PeekMessage", parameters));
+  MessagePrinter printer(queues.context(), command);
+  for (const json::value& message : messages) printer.print(message.as_object(), false);
+  return tell_if_none(queues, messages.size());
+}
+
+int run(QueueClient& queues, const QueueDelete& command) {
+  std::uint64_t deleted = 0;
+  for (const std::string& handle : command.receipt_handles) {
+    json::object parameters = queues.parameters();
+    parameters["ReceiptHandle"] = handle;
+    queues.ask("DeleteMessage", parameters);
+    ++deleted;
+  }
+  if (queues.context().json) {
+    json::object object;
+    object["deleted"] = deleted;
+    print_json(object);
+  } else {
+    print_line(fmt::format("deleted {} {}", deleted, deleted == 1 ? "message" : "messages"));
+  }
+  return 0;
+}
+
+}  // namespace canopy::tools
