@@ -15,7 +15,8 @@ set_target_properties(canopy PROPERTIES SOURCES "${hot}")
 add_library(canopy_commands STATIC ${cold})
 set_target_properties(canopy_commands PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_link_libraries(canopy_commands PRIVATE canopy_clients canopy_tools_common canopy_warnings)
-target_link_libraries(canopy PRIVATE canopy_commands)
+# Commands register themselves, so nothing refers to their objects.
+target_link_libraries(canopy PRIVATE -Wl,--whole-archive canopy_commands -Wl,--no-whole-archive)
 
 file(GLOB common CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tools/common/*.cpp)
 if(common)

@@ -1,55 +1,58 @@
 // `canopy`: the command line of a daemon.
 #include <algorithm>
 #include <csignal>
-#include <cstdlib>
 #include <string_view>
 
-#include "base/user_file.hpp"
-#include "canopy/commands.hpp"
+#include "canopy/command.hpp"
 #include "canopy/output/output.hpp"
-#include "canopy/token_form.hpp"
 #include "common/standard_files.hpp"
 
 namespace canopy::tools {
 
 namespace {
 
+constexpr const char* summary =
+    "canopy: subscribe, publish, use queues and inspect a Canopy cluster\n"
+    "through the local canopyd daemon";
+
+constexpr const char* examples =
+    "A group is named NAME or NAME@CREATOR. A plain NAME means the same group on every\n"
+    "peer of the cluster.\n\n"
+    "Examples:\n"
+    "  canopy join prices                      print what arrives, until Ctrl-C\n"
+    "  canopy join prices --count 1 --json     wait for one message, as JSON\n"
+    "  canopy join prices --last --count 1     print the latest message and exit\n"
+    "  canopy publish prices 'ACME 12.50'\n"
+    "  canopy publish jobs 'resize 17.png' --to-one  deliver to one subscriber\n"
+    "  canopy request upper 'hello'            ask a member, and print its reply\n"
+    "  tail -f app.log | canopy publish logs - --lines --allow-empty\n"
+    "  canopy file send models ./weights       copy a directory to every receiver\n"
+    "  canopy tree prices --dot | dot -Tsvg > prices.svg\n"
+    "  canopy create prices --allow-publish peer:a\n"
+    "  canopy route --name order-4711          show the route to a key\n"
+    "  canopy queue send jobs 'resize 17.png'  canopy queue --help shows more\n"
+    "  canopy bridge add prices jobs           copy a group's messages into a queue\n"
+    "  canopy --control /tmp/a.sock status     use another daemon\n"
+    "  canopy --server https://a:7480 doctor   use a daemon on another machine\n\n"
+    "Exit status: 0 success, 1 failure, 2 usage error. With --json, a failure also prints\n"
+    "{\"error\": {\"code\": C, \"message\": TEXT}} on standard output. C is a number for daemon\n"
+    "errors, the AWS error name for queue errors, and absent otherwise. join reports the\n"
+    "failure of a group as an event.\n";
+
 // Also where the command line is too wrong to be taken apart.
 bool wants_json(int argc, const char* const* argv) {
   return std::find(argv, argv + argc, std::string_view("--json")) != argv + argc;
 }
 
-std::string control_socket(const std::string& given) {
-  try {
-    return resolve_user_path(given, std::getenv("HOME"));
-  } catch (const std::runtime_error& error) {
-    throw Failure(fmt::format("control socket {}: {}", given, error.what()));
-  }
-}
-
-DaemonAddress daemon_address(const Arguments& arguments) {
-  if (!arguments.server) return {control_socket(arguments.control)};
-  return {arguments.server->url, arguments.server,
-          arguments.timeout.value_or(std::chrono::seconds(10))};
-}
-
 int run_command(int argc, const char* const* argv) {
-  auto arguments = parse_arguments(argc, argv);
-  if (!arguments) return end_output("canopy", 0);
-  if (const auto* ca = std::get_if<CaCommand>(&arguments->command))
-    return run(*ca, arguments->json);
-  if (const auto* token = std::get_if<TokenCommand>(&arguments->command))
-    return run(*token, arguments->json);
-  Client client(daemon_address(*arguments));
-  Context context{client, arguments->json, arguments->timeout,
-                  Reconnector(client, arguments->reconnect)};
-  select_token_form(context, *arguments);
-  return std::visit(
-      [&](const auto& command) {
-        if constexpr (requires { run(context, command); }) return run(context, command);
-        return 1;
-      },
-      arguments->command);
+  cli::CommandLine line("canopy", summary, "Print the version");
+  line.footer(examples);
+  Command program(line);
+  auto& globals = program.options<GlobalOptions>();
+  globals.declare(line);
+  Registration::declare_all(program);
+  line.add_help_command().list_under("Help");
+  return line.parse(argc, argv) ? program.execute(globals) : end_output("canopy", 0);
 }
 
 int fail(const Failure& failure, bool json, int status) {
@@ -68,6 +71,8 @@ int run_program(int argc, const char* const* argv) {
     return run_command(argc, argv);
   } catch (const OutputClosed&) {
     return 0;  // whoever read the output has seen enough
+  } catch (const cli::Mistake& mistake) {
+    return fail(Failure(mistake.what()), json, 2);
   } catch (const UsageError& error) {
     return fail(error, json, 2);
   } catch (const Failure& error) {

@@ -49,7 +49,7 @@ std::optional<std::string> stored_filter(const control::History& history,
 }
 
 void warn_of_changed_filter(Context& context, const std::string& group,
-                            const JoinCommand& command) {
+                            const JoinOptions& command) {
   if (command.consumer.empty()) return;
   const auto history = history_if_quick(context, parse_group(group), command.token);
   if (!history ||

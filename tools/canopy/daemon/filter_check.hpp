@@ -1,7 +1,9 @@
 // Checks a --filter against the names that a durable group stores.
 #pragma once
 
-#include "canopy/commands.hpp"
+#include <canopy/subscription.hpp>
+
+#include "canopy/daemon/context.hpp"
 
 namespace canopy::tools {
 
@@ -12,7 +14,7 @@ void warn_of_idle_filter(Context& context, const std::string& group, const std::
 
 // Says if the command's consumer has another filter, or none stored yet. The daemon refuses a
 // filter that would skip the consumer's messages.
-void warn_of_changed_filter(Context& context, const std::string& group, const JoinCommand& command);
+void warn_of_changed_filter(Context& context, const std::string& group, const JoinOptions& command);
 
 std::optional<std::string> stored_filter(const control::History& history,
                                          const std::string& consumer);

@@ -10,6 +10,7 @@
 
 #include "base/text.hpp"
 #include "base/text_reader.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "io/json_attribute.hpp"
 
@@ -111,11 +112,11 @@ json::object QueueReply::object() const {
   return parse(json);
 }
 
-QueueClient::QueueClient(Context& context, const QueueCommand& command, std::string queue)
-    : context_(context), command_(command), queue_(std::move(queue)) {
+QueueClient::QueueClient(Context& context, const QueueScope& scope, std::string queue)
+    : context_(context), scope_(scope), queue_(std::move(queue)) {
   require_utf8("the queue", queue_);
-  require_utf8("the account", command.account);
-  require_utf8("the region", command.region);
+  require_utf8("the account", scope.account);
+  require_utf8("the region", scope.region);
 }
 
 json::object QueueClient::parameters() const {
@@ -133,8 +134,8 @@ void QueueClient::start(std::string_view action, std::string json,
         json.size(), control::queue_call_bytes_max));
   control::QueueCall call;
   call.set_action(std::string(action));
-  call.set_account(command_.account);
-  call.set_region(command_.region);
+  call.set_account(scope_.account);
+  call.set_region(scope_.region);
   auto request = control::request(&control::Request::mutable_queue_call, std::move(call),
                                   Buffer::copy_of(json));
   if (context_.client.address().server && action == "SNS.Subscribe")
@@ -161,6 +162,13 @@ void QueueClient::start(std::string_view action, const json::object& parameters,
   start(action, json::serialize(parameters), std::move(done));
 }
 
+std::shared_ptr<std::optional<QueueReply>> QueueClient::start(std::string_view action,
+                                                              const json::object& parameters) {
+  auto reply = std::make_shared<std::optional<QueueReply>>();
+  start(action, parameters, [reply](QueueReply answer) { *reply = std::move(answer); });
+  return reply;
+}
+
 json::object QueueClient::ask(std::string_view action, const json::object& parameters,
                               Duration wait) {
   for (const auto& parameter : parameters) require_utf8_strings(parameter.key(), parameter.value());
@@ -176,6 +184,14 @@ QueueReply QueueClient::ask(std::string_view action, std::string json, Duration 
   if (!context_.client.run([&] { return reply.has_value(); }, deadline))
     throw Failure("timed out: try a longer --timeout");
   return *std::move(reply);
+}
+
+std::optional<std::uint64_t> QueueClient::number(std::string_view attribute) {
+  json::object question = parameters();
+  question["AttributeNames"].emplace_array().emplace_back(attribute);
+  const QueueReply reply = ask("GetQueueAttributes", json::serialize(question));
+  if (reply.failure) return std::nullopt;
+  return std::stoull(text_of(reply.object().at("Attributes").as_object(), attribute));
 }
 
 void require_utf8(std::string_view what, std::string_view text) {
@@ -227,6 +243,14 @@ void look_at_host(QueueClient& queues) {
 std::string text_of(const json::object& object, std::string_view member) {
   const json::value* value = object.if_contains(member);
   return value && value->is_string() ? std::string(value->get_string()) : std::string();
+}
+
+std::optional<Failure> failure_in_batch(const QueueClient& queues, const json::object& answer) {
+  const json::value* failed = answer.if_contains("Failed");
+  if (!failed || failed->as_array().empty()) return std::nullopt;
+  const json::object& first = failed->as_array().front().as_object();
+  const std::string code = text_of(first, "Code");
+  return Failure(fmt::format("{}: {} ({})", queues.queue(), text_of(first, "Message"), code), code);
 }
 
 }  // namespace canopy::tools

@@ -11,9 +11,19 @@
 
 #include <boost/json/object.hpp>
 
-#include "canopy/commands.hpp"
+#include "canopy/daemon/context.hpp"
 
 namespace canopy::tools {
+
+// The limits of one request, by AWS's rules.
+inline constexpr std::uint64_t batch_entries_max = 10;
+inline constexpr std::chrono::seconds receive_wait_max{20};
+
+// What --account and --region say. Empty means the daemon's.
+struct QueueScope {
+  std::string account;
+  std::string region;
+};
 
 struct QueueReply {
   std::string json;                // the action's answer
@@ -26,13 +36,13 @@ struct QueueReply {
 
 class QueueClient {
  public:
-  // `queue`: as the user called it; may be empty. The command must outlive it.
-  QueueClient(Context& context, const QueueCommand& command, std::string queue);
+  // `queue`: as the user called it; may be empty. The scope must outlive it.
+  QueueClient(Context& context, const QueueScope& scope, std::string queue);
 
   Context& context() noexcept { return context_; }
   const std::string& queue() const noexcept { return queue_; }
   // The same for another queue.
-  QueueClient of(std::string queue) const { return {context_, command_, std::move(queue)}; }
+  QueueClient of(std::string queue) const { return {context_, scope_, std::move(queue)}; }
 
   // Parameters with the queue's URL among them.
   boost::json::object parameters() const;
@@ -43,14 +53,19 @@ class QueueClient {
   void start(std::string_view action, const boost::json::object& parameters,
              std::function<void(QueueReply)> done);
 
+  // The result is filled when the answer arrives.
+  std::shared_ptr<std::optional<QueueReply>> start(std::string_view action,
+                                                   const boost::json::object& parameters);
   // Waits for the answer: --timeout, and `wait` on top of it. Throws Failure.
   boost::json::object ask(std::string_view action, const boost::json::object& parameters,
                           Duration wait = {});
   QueueReply ask(std::string_view action, std::string json, Duration wait = {});
+  // A numeric attribute of the queue, or nothing if the daemon refuses to tell.
+  std::optional<std::uint64_t> number(std::string_view attribute);
 
  private:
   Context& context_;
-  const QueueCommand& command_;
+  const QueueScope& scope_;
   std::string queue_;
 };
 
@@ -76,5 +91,9 @@ std::string text_of(const boost::json::object& object, std::string_view member);
 
 // Adds what is wrong with the JSON attributes among the parameters of a refused action.
 Failure explained(const Failure& failure, const boost::json::object& parameters);
+
+// What the failed part of a batch's answer says first, if it has one.
+std::optional<Failure> failure_in_batch(const QueueClient& queues,
+                                        const boost::json::object& answer);
 
 }  // namespace canopy::tools

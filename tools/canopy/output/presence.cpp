@@ -1,13 +1,9 @@
-// members, and what join --presence prints.
 #include "canopy/output/presence.hpp"
 
 #include <boost/json/array.hpp>
 #include <fmt/format.h>
 
-#include "canopy/commands.hpp"
-#include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
-#include "canopy/process/stop_signals.hpp"
 
 namespace canopy::tools {
 
@@ -16,8 +12,6 @@ namespace json = boost::json;
 namespace {
 
 using MemberNames = google::protobuf::RepeatedPtrField<control::MemberName>;
-
-constexpr auto watch_interval = std::chrono::seconds(1);
 
 // "+2: b and 1 more", or nothing.
 std::string changes_text(char sign, const MemberNames& names, std::uint64_t more) {
@@ -34,43 +28,6 @@ json::array list_of(const MemberNames& names) {
   for (const control::MemberName& name : names)
     list.push_back(json::object{{"id", to_hex(name.id())}, {"name", name.name()}});
   return list;
-}
-
-void print_count(const Context& context, const control::MemberCount& count) {
-  if (!context.json) return print_line(member_count_text(count.members(), count.complete()));
-  json::object object;
-  put_group(object, from_proto(count.group()));
-  object["members"] = count.members();
-  object["complete"] = count.complete();
-  print_json(object);
-}
-
-control::MemberCount ask_for_count(Context& context, const std::string& group,
-                                   const control::RequestEnvelope& question) {
-  return about(group, [&] {
-    return context.client.ask<control::MemberCount>(question, context.deadline());
-  });
-}
-
-// Until a signal comes, or the time is over.
-int watch(Context& context, const std::string& group, const control::RequestEnvelope& question) {
-  Client& client = context.client;
-  Client::Deadline end;
-  if (context.timeout) end = std::chrono::steady_clock::now() + *context.timeout;
-  const StopSignals signals(client.io());
-  std::optional<control::MemberCount> shown;
-  while (true) {
-    const auto count = context.reconnector.retry(
-        DaemonService::groups, [&] { return ask_for_count(context, group, question); },
-        stop_requested, end);
-    if (!shown || count.members() != shown->members() || count.complete() != shown->complete())
-      print_count(context, count);
-    shown = count;
-    const auto next = std::chrono::steady_clock::now() + watch_interval;
-    client.run([&] { return stop_requested() || client.hung_up(); },
-               std::min(next, end.value_or(next)));
-    if (stop_requested() || (end && std::chrono::steady_clock::now() >= *end)) return 0;
-  }
 }
 
 }  // namespace
@@ -94,14 +51,6 @@ void put_presence(json::object& object, const control::Presence& presence) {
   object["left"] = list_of(presence.left());
   object["more_joined"] = presence.more_joined();
   object["more_left"] = presence.more_left();
-}
-
-int run(Context& context, const MembersCommand& command) {
-  const auto question = control::group_request(&control::Request::mutable_members,
-                                               group_of(context, command.group), command.token);
-  if (command.watch) return watch(context, command.group, question);
-  print_count(context, ask_for_count(context, command.group, question));
-  return 0;
 }
 
 }  // namespace canopy::tools

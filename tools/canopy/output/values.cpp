@@ -30,31 +30,6 @@ json::object to_json(const control::Peer& peer) {
   return object;
 }
 
-json::object to_json(const control::Status& status) {
-  json::object object = to_json(status.self());
-  object["state"] = status.state();
-  object["version"] = status.version();
-  object["cluster"] = status.cluster();
-  object["cluster_uuid"] = status.cluster_uuid();
-  object["founded"] = status.founded();
-  object["digit_bits"] = status.digit_bits();
-  object["leaf_set_size"] = status.leaf_set_size();
-  object["uptime_ms"] = status.uptime_ms();
-  json::array leaves;
-  for (const control::Peer& leaf : status.leaves()) leaves.push_back(to_json(leaf));
-  object["leaves"] = std::move(leaves);
-  object["table_entries"] = status.table_entries();
-  object["neighbors"] = status.neighbors();
-  object["links"] = status.links();
-  object["groups"] = status.groups();
-  object["subscriptions"] = status.subscriptions();
-  json::object counters;
-  for (const control::Counter& counter : status.counters())
-    counters[counter.name()] = counter.value();
-  object["counters"] = std::move(counters);
-  return object;
-}
-
 const char* text_of(wire::GroupMode mode) noexcept {
   switch (mode) {
     case wire::GroupMode::best_effort: break;
@@ -62,45 +37,6 @@ const char* text_of(wire::GroupMode mode) noexcept {
     case wire::GroupMode::durable: return "durable";
   }
   return "best-effort";
-}
-
-json::object to_json(const control::Group& group) {
-  json::object object;
-  put_group(object, from_proto(group.name()));
-  object["id"] = to_hex(group.id());
-  object["root"] = group.root();
-  object["member"] = group.member();
-  object["attached"] = group.attached();
-  object["mode"] = text_of(control::mode_of(group.mode()));
-  if (group.has_parent())
-    object["parent"] = to_json(group.parent());
-  else
-    object["parent"] = nullptr;
-  object["depth"] = group.depth();
-  object["children"] = group.children();
-  object["subscriptions"] = group.subscriptions();
-  return object;
-}
-
-json::object to_json(const control::Bridge& bridge) {
-  json::object object;
-  put_group(object, from_proto(bridge.group()));
-  object["queue"] = bridge.queue();
-  if (!bridge.filter().empty()) object["filter"] = bridge.filter();
-  object["url"] = bridge.queue_url();
-  object["joined"] = bridge.joined();
-  if (!bridge.problem().empty()) object["problem"] = bridge.problem();
-  if (bridge.by_key()) object["by_key"] = true;
-  object["backlog"] = bridge.backlog();
-  object["sent"] = bridge.counts().sent();
-  object["duplicates"] = bridge.counts().duplicates();
-  object["late"] = bridge.counts().late();
-  object["unseen"] = bridge.counts().unseen();
-  object["lost"] = bridge.counts().lost();
-  object["refused"] = bridge.counts().refused();
-  object["encoded"] = bridge.counts().encoded();
-  object["headers_left_out"] = bridge.counts().headers_left_out();
-  return object;
 }
 
 json::object to_json(const control::MessageId& id) {

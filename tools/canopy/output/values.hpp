@@ -23,9 +23,6 @@ std::string display_name(const wire::GroupName& group, const std::string& defaul
 const char* text_of(wire::GroupMode mode) noexcept;
 
 boost::json::object to_json(const control::Peer& peer);
-boost::json::object to_json(const control::Status& status);
-boost::json::object to_json(const control::Group& group);
-boost::json::object to_json(const control::Bridge& bridge);
 boost::json::object to_json(const control::MessageId& id);
 
 // Adds "headers".

@@ -7,7 +7,7 @@
 
 #include "base/transfer_window.hpp"
 #include "base/user_file.hpp"
-#include "canopy/commands.hpp"
+#include "canopy/command.hpp"
 #include "canopy/commands/admin/backup_writer.hpp"
 #include "canopy/output/output.hpp"
 #include "clients/control/backup_files.hpp"
@@ -16,6 +16,10 @@
 
 namespace canopy::tools {
 namespace {
+
+struct BackupCommand {
+  std::string directory;
+};
 
 // Requested and not yet written. A chunk has up to 1 MiB of one file.
 constexpr std::size_t backup_chunks_min = 4;
@@ -91,9 +95,7 @@ BackupSize copy_backup(Context& context, const std::string& directory) {
   return {writer.file_count(), bytes, omission.substr(0, omission.find('\n'))};
 }
 
-}  // namespace
-
-int run(Context& context, const BackupCommand& command) {
+int run_backup(Context& context, const BackupCommand& command) {
   if (command.directory.empty()) throw UsageError("backup: the directory's name is empty");
   const std::string directory = resolve_user_path(command.directory, std::getenv("HOME"));
   const BackupSize size =
@@ -111,4 +113,18 @@ int run(Context& context, const BackupCommand& command) {
   return 0;
 }
 
+void declare_backup(Command& command) {
+  auto& given = command.runs(run_backup);
+  command.option("directory", given.directory, "A new or empty directory")
+      .required()
+      .value_name("DIR");
+  command.footer(
+      "The copy is consistent, and holds everything that was acknowledged before the command\n"
+      "began. To restore it, start canopyd with the same --name and with --data DIR.");
+}
+
+const Registration backup_entry(Section::admin, 40, "backup", declare_backup,
+                                "Copy the running daemon's queues, created groups and identity");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -1,28 +1,16 @@
 // call: runs any administrative verb of the daemon.
-#include <boost/json/parse.hpp>
-#include <boost/json/serialize.hpp>
-
-#include "canopy/commands.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
-#include "common/escaped.hpp"
 
 namespace canopy::tools {
+namespace {
 
-boost::json::object call_verb(Context& context, const std::string& verb,
-                              const wire::GroupName& group, const std::string& token,
-                              const boost::json::object& parameters) {
-  control::RequestEnvelope request;
-  control::Call& call = *request.header.mutable_call();
-  call.set_verb(escaped(verb));
-  if (!group.name.empty()) *call.mutable_group() = control::to_proto(group);
-  call.set_token(token);
-  call.set_parameters(boost::json::serialize(parameters));
-  std::string text;
-  context.client.ask<control::QueueAnswer>(std::move(request), context.deadline(), &text);
-  return boost::json::parse(text).as_object();
-}
+struct CallCommand : GroupCommand {
+  std::string verb;
+  std::vector<std::string> parameters;  // NAME=VALUE
+};
 
-int run(Context& context, const CallCommand& command) {
+int run_call(Context& context, const CallCommand& command) {
   boost::json::object parameters;
   for (const std::string& parameter : command.parameters) {
     const std::size_t equals = parameter.find('=');
@@ -31,8 +19,30 @@ int run(Context& context, const CallCommand& command) {
       throw UsageError("call: --set gives a parameter twice");
   }
   const auto group = command.group.empty() ? wire::GroupName() : group_of(context, command.group);
-  print_json(call_verb(context, command.verb, group, command.group_token, parameters));
+  print_json(call_verb(context, command.verb, group, command.token, parameters));
   return 0;
 }
 
+void declare_call(Command& command) {
+  auto& given = command.runs(run_call);
+  command
+      .option("verb", given.verb,
+              "Such as members, access or commit; an unknown verb lists them all")
+      .required()
+      .value_name("VERB");
+  command.option("group", given.group, "NAME or NAME@CREATOR").value_name("GROUP");
+  command.option("--set", given.parameters, "A parameter of the verb")
+      .repeatable()
+      .value_name("NAME=VALUE");
+  add_token_file(command, given.token_file);
+  command.check([&] {
+    if (!given.group.empty()) parse_group(given.group);
+    given.token = presented_token(given.token_file);
+  });
+}
+
+const Registration call_entry(Section::admin, 30, "call", declare_call,
+                              "Run one of the daemon's administrative verbs, and print its JSON");
+
+}  // namespace
 }  // namespace canopy::tools

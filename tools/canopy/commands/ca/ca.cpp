@@ -1,15 +1,25 @@
-#include "canopy/commands/ca/ca.hpp"
-
+// ca: a certificate authority in a directory, for TLS between peers. It needs no daemon.
 #include <boost/json/array.hpp>
 #include <fmt/core.h>
 #include <unistd.h>
 
+#include "canopy/command.hpp"
 #include "canopy/commands/ca/ca_directory.hpp"
 #include "canopy/output/output.hpp"
 #include "io/clock.hpp"
 
 namespace canopy::tools {
 namespace {
+
+struct CaCommand {
+  std::string directory;
+  std::string name;
+  std::vector<std::string> files;
+  std::vector<std::string> alt_names;
+  std::optional<std::uint64_t> days;
+  bool renew = false;
+  bool keep_current = false;
+};
 
 constexpr const char* ca_footer =
     "Examples:\n"
@@ -36,7 +46,19 @@ void report_certificate(const CaDirectory& directory, const std::string& name, W
   print_json(object);
 }
 
-void report_revocation(const CaDirectory& directory, std::size_t count, bool as_json) {
+void init_ca(CaDirectory& directory, const CaCommand& command, bool as_json) {
+  const WallTime expiry = directory.init(expiry_after(command.days.value_or(3650)));
+  report_certificate(directory, "ca", expiry, as_json);
+}
+
+void issue_for_peer(CaDirectory& directory, const CaCommand& command, bool as_json) {
+  const WallTime expiry = directory.issue(command.name, expiry_after(command.days.value_or(365)),
+                                          command.renew, command.alt_names);
+  report_certificate(directory, command.name, expiry, as_json);
+}
+
+void revoke_peer(CaDirectory& directory, const CaCommand& command, bool as_json) {
+  const std::size_t count = directory.revoke(command.name, command.keep_current);
   const std::string list = directory.path_of("crl.pem");
   if (!as_json)
     return print_line(escaped(
@@ -48,7 +70,7 @@ void report_revocation(const CaDirectory& directory, std::size_t count, bool as_
   print_json(object);
 }
 
-void report_issued(const CaDirectory& directory, bool as_json) {
+void list_issued(CaDirectory& directory, const CaCommand& /*command*/, bool as_json) {
   std::vector<std::vector<std::string>> rows{{"NAME", "SERIAL", "EXPIRES", "STATE"}};
   boost::json::array objects;
   for (const CaDirectory::Issued& issued : directory.list()) {
@@ -76,18 +98,20 @@ void print_bundle(CaDirectory& directory, const CaCommand& command, bool as_json
   print(to_tar(files));
 }
 
-}  // namespace
-
-void add_ca_commands(cli::Command ca, CaCommand& command) {
-  using Action = CaCommand::Action;
-  ca.require_command();
+void declare_ca(Command& ca) {
+  using Action = void (*)(CaDirectory&, const CaCommand&, bool as_json);
+  auto& command = ca.options<CaCommand>();
   ca.footer(ca_footer);
-  const auto add = [&](Action action, const char* name, const char* help) {
-    cli::Command added = ca.command(name, help);
-    added.take_options_of_parent();
-    added.action([&command, action] { command.action = action; });
+  const auto add = [&](Action action, const char* name, const char* help) -> cli::Command {
+    Command& added = ca.add_subcommand(name, help);
+    added.footer(ca_footer);
+    added.runs_without_daemon([&command, action](bool as_json) {
+      CaDirectory directory(command.directory, action == init_ca);
+      action(directory, command, as_json);
+      return 0;
+    });
     added.option("directory", command.directory, "The CA's directory").required().value_name("DIR");
-    if (action != Action::init && action != Action::list)
+    if (action != init_ca && action != list_issued)
       added.option("name", command.name, "The peer's --name")
           .required()
           .check(CaDirectory::name_problem)
@@ -100,13 +124,13 @@ void add_ca_commands(cli::Command ca, CaCommand& command) {
         .range(1, 36'500)
         .value_name("N");
   };
-  add_days(add(Action::init, "init", "Create a CA: DIR/ca.pem, DIR/ca.key and DIR/crl.pem"),
+  add_days(add(init_ca, "init", "Create a CA: DIR/ca.pem, DIR/ca.key and DIR/crl.pem"),
            "Days of validity (default 3650)");
   cli::Command issue =
-      add(Action::issue, "issue", "Issue a peer certificate: DIR/NAME.pem and DIR/NAME.key");
+      add(issue_for_peer, "issue", "Issue a peer certificate: DIR/NAME.pem and DIR/NAME.key");
   add_days(issue, "Days of validity (default 365), limited by the CA's");
   issue.flag("--renew", command.renew, "Replace existing files; the old certificate stays valid");
-  cli::Command bundle = add(Action::bundle, "bundle",
+  cli::Command bundle = add(print_bundle, "bundle",
                             "Print a tar archive of a host's files for /etc/canopy: ca.pem, "
                             "crl.pem, peer.pem and peer.key. Issues a missing certificate");
   bundle.option("files", command.files, "Further files, such as canopyd.toml").value_name("FILE");
@@ -122,32 +146,13 @@ void add_ca_commands(cli::Command ca, CaCommand& command) {
         .repeatable()
         .check(check_alt_name)
         .value_name("HOST");
-  add(Action::revoke, "revoke", "Add all certificates of a peer to DIR/crl.pem")
+  add(revoke_peer, "revoke", "Add all certificates of a peer to DIR/crl.pem")
       .flag("--keep-current", command.keep_current, "Do not revoke the one in DIR/NAME.pem");
-  add(Action::list, "list", "List the issued certificates");
+  add(list_issued, "list", "List the issued certificates");
 }
 
-int run(const CaCommand& command, bool as_json) {
-  using Action = CaCommand::Action;
-  CaDirectory directory(command.directory, command.action == Action::init);
-  switch (command.action) {
-    case Action::init:
-      report_certificate(directory, "ca", directory.init(expiry_after(command.days.value_or(3650))),
-                         as_json);
-      break;
-    case Action::issue:
-      report_certificate(directory, command.name,
-                         directory.issue(command.name, expiry_after(command.days.value_or(365)),
-                                         command.renew, command.alt_names),
-                         as_json);
-      break;
-    case Action::bundle: print_bundle(directory, command, as_json); break;
-    case Action::revoke:
-      report_revocation(directory, directory.revoke(command.name, command.keep_current), as_json);
-      break;
-    case Action::list: report_issued(directory, as_json); break;
-  }
-  return 0;
-}
+const Registration ca_entry(Section::admin, 20, "ca", declare_ca,
+                            "Create and revoke certificates for TLS between peers");
 
+}  // namespace
 }  // namespace canopy::tools

@@ -3,18 +3,21 @@
 
 #include <boost/json/array.hpp>
 
-#include "canopy/commands.hpp"
+#include "canopy/command.hpp"
 #include "canopy/output/output.hpp"
 #include "common/progress_bar.hpp"
 
 namespace canopy::tools {
 namespace {
 
+struct DoctorCommand {
+  bool strict = false;
+};
+
 control::Diagnosis request_diagnosis(Context& context) {
   ProgressBar progress;
   progress.show("checking peers", 0);
-  return context.client.ask<control::Diagnosis>(
-      control::request(&control::Request::mutable_diagnose), context.deadline());
+  return context.ask<control::Diagnosis>(control::request(&control::Request::mutable_diagnose));
 }
 
 void print_diagnosis_json(const control::Diagnosis& diagnosis, bool healthy) {
@@ -37,9 +40,7 @@ void print_diagnosis(const control::Diagnosis& diagnosis) {
   }
 }
 
-}  // namespace
-
-int run(Context& context, const DoctorCommand& command) {
+int run_doctor(Context& context, const DoctorCommand& command) {
   const control::Diagnosis diagnosis = request_diagnosis(context);
   const bool healthy = std::all_of(diagnosis.findings().begin(), diagnosis.findings().end(),
                                    [&](const control::Finding& finding) {
@@ -53,4 +54,16 @@ int run(Context& context, const DoctorCommand& command) {
   return healthy ? 0 : 1;
 }
 
+void declare_doctor(Command& command) {
+  auto& given = command.runs(run_doctor);
+  command.flag("--strict", given.strict, "Exit with status 1 on warnings, too");
+  command.footer(
+      "The daemon connects to up to 32 neighbours and seeds, and asks each to connect back.\n"
+      "Each problem comes with a remedy. The exit status is 1 if there is an error.");
+}
+
+const Registration doctor_entry(Section::cluster, 30, "doctor", declare_doctor,
+                                "Check the ring, certificates, disk space, storage and deliveries");
+
+}  // namespace
 }  // namespace canopy::tools

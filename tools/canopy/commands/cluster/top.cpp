@@ -4,22 +4,31 @@
 
 #include <unistd.h>
 
-#include "canopy/commands.hpp"
+#include <canopy/pattern.hpp>
+
+#include "base/text_reader.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/reports.hpp"
 #include "canopy/process/stop_signals.hpp"
-#include "common/escaped.hpp"
 
 namespace canopy::tools {
 namespace {
 
 namespace json = boost::json;
 
+struct TopCommand {
+  std::string pattern;
+  std::uint64_t limit = 10;
+  Duration interval = std::chrono::seconds(1);
+  bool once = false;
+  bool watch = false;
+  std::string token_file;
+  std::string token;
+};
+
 constexpr std::size_t shown_peers_max = 3;
 constexpr std::string_view clear_screen = "\x1b[H\x1b[2J";
-
-std::string top_text(const json::value& row, std::string_view name) {
-  return escaped(row.at(name).as_string());
-}
 
 std::string message_rate(const json::value& row) {
   const auto rate = row.at("messages_per_s").to_number<double>();
@@ -48,15 +57,16 @@ std::string traffic_text(const json::object& traffic, std::size_t width) {
   std::vector<std::vector<std::string>> rows{
       {"NAME", "MESSAGES/S", "BYTES/S", "PUBLISHERS", "SUBSCRIBERS"}};
   for (const json::value& name : traffic.at("names").as_array())
-    rows.push_back({top_text(name, "group"), message_rate(name), byte_rate(name),
+    rows.push_back({listed_text(name, "group"), message_rate(name), byte_rate(name),
                     peers_cell(name, "publisher"), peers_cell(name, "subscriber")});
   text += "\n\n" + (rows.size() > 1 ? table(rows, width) : "No traffic to show.\n");
   rows = {{"SLOW SUBSCRIBER", "PEER", "NAME", "STATE", "LOST"}};
   for (const json::value& slow : traffic.at("slow").as_array()) {
     const auto lost = slow.at("lost").to_number<std::uint64_t>();
-    const std::string state = top_text(slow, "state");
-    rows.push_back({top_text(slow, "subscriber"), top_text(slow, "peer"), top_text(slow, "group"),
-                    state, lost == 0 && state == "losing" ? "unknown" : std::to_string(lost)});
+    const std::string state = listed_text(slow, "state");
+    rows.push_back({listed_text(slow, "subscriber"), listed_text(slow, "peer"),
+                    listed_text(slow, "group"), state,
+                    lost == 0 && state == "losing" ? "unknown" : std::to_string(lost)});
   }
   return rows.size() > 1 ? text + "\n" + table(rows, width) : text;
 }
@@ -75,9 +85,7 @@ std::string fitted_text(const json::object& traffic, bool one_screen) {
   return text;
 }
 
-}  // namespace
-
-int run(Context& context, const TopCommand& command) {
+int run_top(Context& context, const TopCommand& command) {
   const bool on_screen = !context.json && !command.once && ::isatty(STDOUT_FILENO) != 0;
   json::object parameters{{"limit", command.limit},
                           {"window_ms", command.interval / std::chrono::milliseconds(1)}};
@@ -86,6 +94,7 @@ int run(Context& context, const TopCommand& command) {
     try {
       return call_verb(context, "top", {}, command.token, parameters);
     } catch (const Failure& failure) {
+      // Daemons that lack this verb send no cause, and list the verbs that they have.
       if (std::string_view(failure.what()).find("must be one of") == std::string_view::npos) throw;
       throw Failure("the daemon is of a release before 0.4.0, which cannot measure traffic",
                     failure);
@@ -94,9 +103,7 @@ int run(Context& context, const TopCommand& command) {
   const auto show = [&](const json::object& traffic, std::string_view before) {
     context.json ? print_json(traffic)
                  : print(std::string(before) + fitted_text(traffic, on_screen));
-    const std::string missing = missing_peers_text(traffic);
-    if (!missing.empty()) complain(missing);
-    return missing.empty() ? 0 : 1;
+    return report_missing(traffic);
   };
   if (!on_screen && !command.watch) return show(measure(), "");
   const StopSignals signals(context.client.io());
@@ -106,4 +113,50 @@ int run(Context& context, const TopCommand& command) {
   return 0;
 }
 
+std::string read_interval(const std::string& text, Duration& interval) {
+  const auto given = parse_time_option(text);
+  if (!given || *given < std::chrono::seconds(1) || *given > std::chrono::seconds(20))
+    return "'" + text + "' is not allowed: give a duration from 1s to 20s";
+  interval = *given;
+  return "";
+}
+
+void declare_top(Command& command) {
+  auto& given = command.runs(run_top);
+  command.option("pattern", given.pattern, "Show only the names that match, such as 'orders.>'")
+      .value_name("PATTERN");
+  command.option("--limit", given.limit, "Show so many names (default 10)")
+      .range(std::size_t{1}, std::size_t{100})
+      .value_name("N");
+  command
+      .option_read_by(
+          "--interval",
+          [&](const std::string& text) { return read_interval(text, given.interval); },
+          "Measure for this long, from 1s to 20s (default 1s)")
+      .value_name("DURATION");
+  command.flag("--once", given.once, "Measure once, also on a terminal");
+  command.flag("--watch", given.watch, "Repeat until Ctrl-C, also into a pipe or with --json");
+  add_token_file(command, given.token_file);
+  command.check([&] {
+    if (given.once && given.watch) throw UsageError("top: give one of --once and --watch");
+    const std::string_view problem =
+        given.pattern.empty() ? "" : pattern_error(parse_group(given.pattern).name);
+    if (!problem.empty())
+      throw UsageError(fmt::format("top: invalid pattern '{}': {}", given.pattern, problem));
+    given.token = trim_blanks(presented_token(given.token_file));
+  });
+  command.footer(
+      "On a terminal it repeats until Ctrl-C. Rates count what is published, however many get "
+      "it.\n"
+      "Publishers and subscribers are daemons. All inboxes count as _INBOX.>.\n\n"
+      "limiting  Publishers wait for this subscriber.\n"
+      "lagging   Publishers have stopped waiting for it.\n"
+      "losing    It has lost messages during the interval, or may have.\n\n"
+      "After a single measurement, the exit status is 1 if a peer did not answer.");
+}
+
+const Registration top_entry(Section::cluster, 20, "top", declare_top,
+                             "Show the cluster's busiest names, and who is slow");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -15,8 +15,8 @@ constexpr std::chrono::milliseconds transfer_report_interval{500};
 
 files::Locality locality_of(Context& context, const std::string& name) {
   const wire::GroupName group = parse_group(name);
-  const auto status = context.client.ask<control::Status>(
-      control::request(&control::Request::mutable_status), context.deadline());
+  const auto status =
+      context.ask<control::Status>(control::request(&control::Request::mutable_status));
   return {group.name, group.creator.empty() ? status.cluster() : group.creator,
           status.self().name(), control::id_of(status.self().id()), context.payload_limit().bytes};
 }

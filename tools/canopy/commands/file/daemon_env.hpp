@@ -1,7 +1,7 @@
 // Runs a job of file distribution through the connection to a daemon, and across its restarts.
 #pragma once
 
-#include "canopy/commands.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/process/stop_signals.hpp"
 #include "files/host/loop_env.hpp"
 

@@ -1,20 +1,12 @@
-// The commands below `canopy file`, and how they print a transfer.
+// How the commands below `canopy file` print a transfer.
 #pragma once
 
 #include <canopy/file_transfer.hpp>
 
-#include "canopy/commands.hpp"
 #include "clients/session/transfer_json.hpp"
-#include "common/cli.hpp"
 #include "common/escaped.hpp"
 
 namespace canopy::tools {
-
-GroupCommand::Run declare_file_send(cli::Command command);
-GroupCommand::Run declare_file_activate(cli::Command command);
-GroupCommand::Run declare_file_withdraw(cli::Command command);
-GroupCommand::Run declare_file_receive(cli::Command command);
-GroupCommand::Run declare_file_status(cli::Command command);
 
 inline std::string escape_text(std::string_view text) { return escaped(text); }
 inline boost::json::object transfer_json(const FileTransfer& transfer, bool all_commands = false) {

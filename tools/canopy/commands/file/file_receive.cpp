@@ -8,14 +8,13 @@
 #include "canopy/output/values.hpp"
 #include "canopy/process/shell_command.hpp"
 #include "common/progress_bar.hpp"
-#include "common/whole_number.hpp"
 #include "files/host/disk.hpp"
 #include "files/receiver.hpp"
 
 namespace canopy::tools {
 namespace {
 
-struct FileReceiveArguments {
+struct FileReceiveCommand : GroupCommand {
   ReceiveFilesOptions options;
   std::optional<std::string> exec;
   bool no_repair = false;
@@ -24,8 +23,8 @@ struct FileReceiveArguments {
 
 class FileReceiving {
  public:
-  FileReceiving(Context& context, const GroupCommand& command, const FileReceiveArguments& given)
-      : context_(context), group_(command.group), given_(given), env_(context, command) {}
+  FileReceiving(Context& context, const FileReceiveCommand& given)
+      : context_(context), group_(given.group), given_(given), env_(context, given) {}
 
   int run() {
     ReceiveFilesOptions options = given_.options;
@@ -136,7 +135,7 @@ class FileReceiving {
 
   Context& context_;
   const std::string group_;
-  const FileReceiveArguments& given_;
+  const FileReceiveCommand& given_;
   DaemonEnv env_;
   ProgressBar bar_;
   std::optional<ShellCommand> running_;
@@ -145,36 +144,38 @@ class FileReceiving {
   bool command_failed_ = false;
 };
 
-}  // namespace
+int run_file_receive(Context& context, const FileReceiveCommand& given) {
+  return FileReceiving(context, given).run();
+}
 
-GroupCommand::Run declare_file_receive(cli::Command command) {
-  const auto given = std::make_shared<FileReceiveArguments>();
-  command.option("--into", given->options.into, "Where the files arrive; created if necessary")
+void declare_file_receive(Command& command) {
+  auto& given = command.runs(run_file_receive);
+  add_group(command, given.group);
+  add_token(command, given);
+  command.option("--into", given.options.into, "Where the files arrive; created if necessary")
       .required()
       .value_name("DIR");
-  command.option("--count", given->options.count, "Exit after this many transfers")
-      .check(counting_number)
-      .value_name("N");
-  command.flag("--until-current", given->options.until_current,
+  add_count(command, "--count", given.options.count, "Exit after this many transfers");
+  command.flag("--until-current", given.options.until_current,
                "Exit once the directory has the latest transfers");
-  command.flag("--allow-replace", given->options.allow_replace,
+  command.flag("--allow-replace", given.options.allow_replace,
                "Accept `send --replace`, which deletes files");
-  command.flag("--allow-unsafe-links", given->options.allow_unsafe_links,
+  command.flag("--allow-unsafe-links", given.options.allow_unsafe_links,
                "Accept links that lead outside DIR");
   command
-      .option("--keep", given->options.keep,
+      .option("--keep", given.options.keep,
               "Keep the last N versions untouched, with the current one")
       .range(std::size_t{1}, std::size_t{files::kept_versions_max})
       .value_name("N");
-  command.flag("--no-repair", given->no_repair,
+  command.flag("--no-repair", given.no_repair,
                "At the start, leave changed and deleted files alone");
-  command.flag("--no-perms", given->no_permissions, "Do not set permissions");
-  const auto read_size = [given](const std::string& text) {
-    given->options.bytes_max = parse_byte_size(text).value_or(0);
-    return given->options.bytes_max != 0 ? "" : "give a size above 0, such as 500MiB or 20GiB";
+  command.flag("--no-perms", given.no_permissions, "Do not set permissions");
+  const auto read_size = [&given](const std::string& text) {
+    given.options.bytes_max = parse_byte_size(text).value_or(0);
+    return given.options.bytes_max != 0 ? "" : "give a size above 0, such as 500MiB or 20GiB";
   };
   command.option_read_by("--max-size", read_size, "Refuse larger transfers").value_name("SIZE");
-  command.option("--exec", given->exec, "Shell command to run after each complete transfer")
+  command.option("--exec", given.exec, "Shell command to run after each complete transfer")
       .value_name("COMMAND");
   command.footer(
       "Runs until it is stopped. It first catches up with the group's latest transfers, and "
@@ -185,9 +186,10 @@ GroupCommand::Run declare_file_receive(cli::Command command) {
       "COMMAND gets CANOPY_INTO, CANOPY_NAMES (one name per line), CANOPY_PATH (of the first),\n"
       "CANOPY_GROUP and CANOPY_TRANSFER in its environment. If it succeeds, the processes that it\n"
       "has started in the background keep running.");
-  return [given](Context& context, const GroupCommand& group) {
-    return FileReceiving(context, group, *given).run();
-  };
 }
 
+const Registration file_receive_entry("file", 20, "receive", declare_file_receive,
+                                      "Receive a group's files into a directory");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -4,13 +4,21 @@
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 #include "common/progress_bar.hpp"
-#include "common/whole_number.hpp"
 #include "files/commands/dry_run.hpp"
 #include "files/commands/version_jobs.hpp"
 #include "files/host/disk.hpp"
 
 namespace canopy::tools {
 namespace {
+
+struct FileSendCommand : GroupCommand {
+  SendFilesOptions options;
+  std::string version;  // to activate
+};
+
+struct FileWithdrawCommand : GroupCommand {
+  WithdrawFilesOptions options;
+};
 
 void print_changes(const FileTransfer& transfer) {
   for (const FileChange& change : transfer.changes)
@@ -132,35 +140,45 @@ int run_sender(Context& context, const GroupCommand& command, const SendFilesOpt
   return problem ? 1 : 0;
 }
 
-void declare_waiting(cli::Command& command, SendFilesOptions& options) {
-  command.option("--require", options.require, "Wait for this many receivers first (default 1)")
-      .check(counting_number)
-      .value_name("N");
+void declare_waiting(Command& command, SendFilesOptions& options) {
+  add_count(command, "--require", options.require,
+            "Wait for this many receivers first (default 1)");
   command.flag("--wait-exec", options.wait_for_commands,
                "Also wait for each receiver's --exec, and fail if it does");
 }
 
-}  // namespace
+int run_file_send(Context& context, const FileSendCommand& given) {
+  SendFilesOptions options = given.options;
+  return run_sender(context, given, options, [&](files::Env& env, const TransferHandler& show) {
+    options.on_progress = show;
+    return files::make_send_job(env, files::open_source(options), options);
+  });
+}
 
-GroupCommand::Run declare_file_send(cli::Command command) {
-  const auto options = std::make_shared<SendFilesOptions>();
-  command.option("paths", options->paths, "Files and directories").required().value_name("PATH");
-  declare_waiting(command, *options);
-  command.flag("--replace", options->replace,
+void declare_file_send(Command& command) {
+  auto& given = command.runs(run_file_send);
+  add_group(command, given.group);
+  add_token(command, given);
+  command.option("paths", given.options.paths, "Files and directories")
+      .required()
+      .value_name("PATH");
+  declare_waiting(command, given.options);
+  command.flag("--replace", given.options.replace,
                "Swap each directory in one step, deleting what was not sent");
-  command.option("--exclude", options->exclude, "Neither send nor delete matching paths")
+  command.option("--exclude", given.options.exclude, "Neither send nor delete matching paths")
       .repeatable()
       .value_name("PATTERN");
-  command.flag("--copy-links", options->copy_links, "Send what symbolic links point to");
-  command.flag("--unsafe-links", options->unsafe_links,
+  command.flag("--copy-links", given.options.copy_links, "Send what symbolic links point to");
+  command.flag("--unsafe-links", given.options.unsafe_links,
                "Send links that are absolute or lead outside");
-  command.flag("--times", options->times, "Copy modification times");
-  command.flag("--sparse", options->sparse,
+  command.flag("--times", given.options.times, "Copy modification times");
+  command.flag("--sparse", given.options.sparse,
                "Turn blocks of zeros into holes, and do not send them");
-  command.flag("--dry-run", options->dry_run, "Only list the differences from the latest version");
-  const auto read_rate = [options](const std::string& text) {
+  command.flag("--dry-run", given.options.dry_run,
+               "Only list the differences from the latest version");
+  const auto read_rate = [&given](const std::string& text) {
     const auto rate = files::parse_rate(text);
-    options->bytes_per_second = rate.value_or(0);
+    given.options.bytes_per_second = rate.value_or(0);
     return rate && (*rate == 0 || *rate >= files::bytes_per_second_min)
                ? ""
                : "give a whole number of at least 32KiB, such as 500KiB or 20MiB, or 0 for no "
@@ -174,59 +192,71 @@ GroupCommand::Run declare_file_send(cli::Command command) {
       "or until --timeout. It exits with 0 only if all have them, and names those that do not.\n\n"
       "Receivers accept --replace only with --allow-replace, and --unsafe-links only with\n"
       "--allow-unsafe-links.");
-  return [options](Context& context, const GroupCommand& given) {
-    return run_sender(context, given, *options, [&](files::Env& env, const TransferHandler& show) {
-      options->on_progress = show;
-      return files::make_send_job(env, files::open_source(*options), *options);
-    });
-  };
 }
 
-GroupCommand::Run declare_file_activate(cli::Command command) {
-  const auto options = std::make_shared<SendFilesOptions>();
-  const auto version = std::make_shared<std::string>();
+const Registration file_send_entry("file", 10, "send", declare_file_send,
+                                   "Send files and directories to a group's receivers");
+
+int run_file_activate(Context& context, const FileSendCommand& given) {
+  return run_sender(
+      context, given, given.options, [&](files::Env& env, const TransferHandler& show) {
+        return std::make_unique<files::Activation>(
+            env,
+            ActivateFilesOptions{
+                given.version, given.options.require, {}, show, given.options.wait_for_commands});
+      });
+}
+
+void declare_file_activate(Command& command) {
+  auto& given = command.runs(run_file_activate);
+  add_group(command, given.group);
+  add_token(command, given);
   command
-      .option("version", *version, "A transfer's id, or a name for the version before its latest")
+      .option("version", given.version,
+              "A transfer's id, or a name for the version before its latest")
       .value_name("VERSION");
-  declare_waiting(command, *options);
+  declare_waiting(command, given.options);
   command.footer(
       "Without VERSION, it undoes the group's latest transfer. Running it again undoes that in\n"
       "turn if it has succeeded, and otherwise tries the same version again. Receivers need\n"
       "--keep, and one that lacks the version fetches it from the others. `canopy file status`\n"
       "lists the kept versions.");
-  return [options, version](Context& context, const GroupCommand& given) {
-    return run_sender(context, given, *options, [&](files::Env& env, const TransferHandler& show) {
-      return std::make_unique<files::Activation>(
-          env,
-          ActivateFilesOptions{*version, options->require, {}, show, options->wait_for_commands});
-    });
-  };
 }
 
-GroupCommand::Run declare_file_withdraw(cli::Command command) {
-  const auto options = std::make_shared<WithdrawFilesOptions>();
-  command.option("transfer", options->transfer, "A transfer's id or name")
+const Registration file_activate_entry("file", 40, "activate", declare_file_activate,
+                                       "Return all receivers to a version that they keep");
+
+int run_file_withdraw(Context& context, const FileWithdrawCommand& given) {
+  DaemonEnv env(context, given);
+  files::Withdrawal withdrawal(env, given.options);
+  const files::Problem problem = env.run(withdrawal, nullptr);
+  if (problem) throw Failure(problem.text, static_cast<unsigned>(problem.code));
+  const std::vector<FileTransfer> all = withdrawal.transfers();
+  boost::json::object result = result_json(env, all.front(), problem, false);
+  boost::json::array& ids = result["withdrawn_ids"].emplace_array();
+  for (const FileTransfer& each : all) {
+    ids.emplace_back(each.id);
+    if (!context.json)
+      print_line(escaped(fmt::format("withdrew {}: {}", each.id, transfer_title(each))));
+  }
+  if (context.json) print_json(result);
+  return 0;
+}
+
+void declare_file_withdraw(Command& command) {
+  auto& given = command.runs(run_file_withdraw);
+  add_group(command, given.group);
+  add_token(command, given);
+  command.option("transfer", given.options.transfer, "A transfer's id or name")
       .required()
       .value_name("TRANSFER");
   command.footer(
       "No receiver fetches or repairs the transfer any more, or runs its --exec. Files that are\n"
       "installed stay; `canopy file activate` goes back to the version before.");
-  return [options](Context& context, const GroupCommand& given) {
-    DaemonEnv env(context, given);
-    files::Withdrawal withdrawal(env, *options);
-    const files::Problem problem = env.run(withdrawal, nullptr);
-    if (problem) throw Failure(problem.text, static_cast<unsigned>(problem.code));
-    const std::vector<FileTransfer> all = withdrawal.transfers();
-    boost::json::object result = result_json(env, all.front(), problem, false);
-    boost::json::array& ids = result["withdrawn_ids"].emplace_array();
-    for (const FileTransfer& each : all) {
-      ids.emplace_back(each.id);
-      if (!context.json)
-        print_line(escaped(fmt::format("withdrew {}: {}", each.id, transfer_title(each))));
-    }
-    if (context.json) print_json(result);
-    return 0;
-  };
 }
 
+const Registration file_withdraw_entry("file", 50, "withdraw", declare_file_withdraw,
+                                       "Stop receivers from fetching or repairing a transfer");
+
+}  // namespace
 }  // namespace canopy::tools

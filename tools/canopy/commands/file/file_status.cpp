@@ -6,13 +6,12 @@
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 #include "common/progress_bar.hpp"
-#include "common/whole_number.hpp"
 #include "files/commands/status_query.hpp"
 
 namespace canopy::tools {
 namespace {
 
-struct FileStatusArguments {
+struct FileStatusCommand : GroupCommand {
   bool verify = false;
   std::uint64_t require = 0;
 };
@@ -51,9 +50,8 @@ void print_file_status(const FileStatus& found) {
                             each.withdrawn ? "withdrawn, " : "", receiver_names(each.receivers))));
 }
 
-int show_file_status(Context& context, const GroupCommand& command,
-                     const FileStatusArguments& given) {
-  DaemonEnv env(context, command);
+int run_file_status(Context& context, const FileStatusCommand& given) {
+  DaemonEnv env(context, given);
   files::StatusQuery query(env, given.verify);
   ProgressBar bar;
   const files::Problem problem = env.run(query, nullptr, [&] {
@@ -61,7 +59,7 @@ int show_file_status(Context& context, const GroupCommand& command,
   });
   bar.clear();
   if (problem)
-    throw Failure(command.group + ": " + problem.text, static_cast<unsigned>(problem.code));
+    throw Failure(given.group + ": " + problem.text, static_cast<unsigned>(problem.code));
   const FileStatus found = query.status();
   // For a minute after a daemon has crashed, answers to all are reported as incomplete.
   const bool is_current =
@@ -87,43 +85,21 @@ int show_file_status(Context& context, const GroupCommand& command,
   return 1;
 }
 
-}  // namespace
-
-std::string transfer_title(const FileTransfer& transfer) {
-  return fmt::format("{} ({}, {})", transfer.label, counted(transfer.files, "file"),
-                     rounded_size(transfer.bytes));
-}
-
-std::string receiver_names(const std::vector<ReceiverStatus>& receivers) {
-  std::vector<std::string> names;
-  for (const ReceiverStatus& each : receivers) {
-    const bool is_ambiguous = std::ranges::any_of(receivers, [&](const ReceiverStatus& other) {
-      return other.host == each.host && other.machine != each.machine;
-    });
-    names.push_back(is_ambiguous && !each.machine.empty() ? each.host + " (" + each.machine + ")"
-                                                          : each.host);
-  }
-  return fmt::to_string(fmt::join(names, ", "));
-}
-
-double share_of(std::uint64_t done_bytes, const FileTransfer& transfer) {
-  if (done_bytes >= transfer.bytes) return 1;
-  return static_cast<double>(done_bytes) / static_cast<double>(transfer.bytes);
-}
-
-GroupCommand::Run declare_file_status(cli::Command command) {
-  const auto given = std::make_shared<FileStatusArguments>();
-  command.flag("--verify", given->verify,
+void declare_file_status(Command& command) {
+  auto& given = command.runs(run_file_status);
+  add_group(command, given.group);
+  add_token(command, given);
+  command.flag("--verify", given.verify,
                "Check the contents, and exit with 1 unless all are current");
-  command.option("--require", given->require, "Fewer running receivers than this are not current")
-      .check(counting_number)
-      .value_name("N");
+  add_count(command, "--require", given.require,
+            "Fewer running receivers than this are not current");
   command.footer(
       "Only receivers that are running answer, after checking the names and sizes of their files.\n"
       "The newest transfer comes first, and the kept earlier versions last.");
-  return [given](Context& context, const GroupCommand& group) {
-    return show_file_status(context, group, *given);
-  };
 }
 
+const Registration file_status_entry("file", 30, "status", declare_file_status,
+                                     "Show which receivers have the latest transfers");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -3,11 +3,12 @@
 #include <fmt/format.h>
 
 #include <canopy/error.hpp>
+#include <canopy/pattern.hpp>
 
 #include "base/text_reader.hpp"
-#include "canopy/commands.hpp"
 #include "canopy/daemon/filter_check.hpp"
 #include "canopy/daemon/queue_client.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 
@@ -16,6 +17,35 @@ namespace canopy::tools {
 namespace json = boost::json;
 
 namespace {
+
+struct BridgeCommand {
+  std::string group;
+  std::string queue;  // a name or URL
+  std::string filter;
+  std::string token_file;
+  bool by_key = false;
+};
+
+json::object bridge_json(const control::Bridge& bridge) {
+  json::object object;
+  put_group(object, from_proto(bridge.group()));
+  object["queue"] = bridge.queue();
+  if (!bridge.filter().empty()) object["filter"] = bridge.filter();
+  object["url"] = bridge.queue_url();
+  object["joined"] = bridge.joined();
+  if (!bridge.problem().empty()) object["problem"] = bridge.problem();
+  if (bridge.by_key()) object["by_key"] = true;
+  object["backlog"] = bridge.backlog();
+  object["sent"] = bridge.counts().sent();
+  object["duplicates"] = bridge.counts().duplicates();
+  object["late"] = bridge.counts().late();
+  object["unseen"] = bridge.counts().unseen();
+  object["lost"] = bridge.counts().lost();
+  object["refused"] = bridge.counts().refused();
+  object["encoded"] = bridge.counts().encoded();
+  object["headers_left_out"] = bridge.counts().headers_left_out();
+  return object;
+}
 
 std::string with_filter(const std::string& group, const std::string& filter) {
   return filter.empty() ? group : fmt::format("{} (filter {})", group, filter);
@@ -49,20 +79,20 @@ std::string with_filter(const std::string& group, const std::string& filter) {
 
 template <class Answer>
 Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*verb)(),
-                     const auto& command, const std::string& token = {}) {
+                     const BridgeCommand& command, const std::string& token = {}) {
   const std::string& group = command.group;
   const std::string& queue = command.queue;
   const std::string& filter = command.filter;
   if (!filter.empty()) context.client.require_log_labels("--filter", context.deadline());
   control::BridgeName name;
   name.set_filter(filter);
-  if constexpr (requires { command.by_key; }) name.set_by_key(command.by_key);
+  name.set_by_key(command.by_key);
   *name.mutable_group() = control::to_proto(parse_group(group));
   name.set_queue(queue);
   auto request = control::request(verb, std::move(name));
   request.header.set_group_token(token);
   try {
-    return context.client.ask<Answer>(std::move(request), context.deadline());
+    return context.ask<Answer>(std::move(request));
   } catch (const Failure& failure) {
     throw_of_bridge(failure, with_filter(group, filter), queue);
   }
@@ -73,7 +103,7 @@ std::string state_of(const control::Bridge& bridge) {
   return bridge.joined() ? "joined" : "joining";
 }
 
-void print_bridges(const control::Bridges& all, const std::string& cluster) {
+std::string bridges_table(const control::Bridges& all, const std::string& cluster) {
   std::vector<std::vector<std::string>> rows{{"GROUP", "QUEUE", "SENT", "DUPLICATES", "LATE",
                                               "UNSEEN", "LOST", "REFUSED", "BACKLOG", "STATE"}};
   for (const control::Bridge& bridge : all.bridges()) {
@@ -87,10 +117,10 @@ void print_bridges(const control::Bridges& all, const std::string& cluster) {
                     std::to_string(counts.lost()), std::to_string(counts.refused()),
                     std::to_string(bridge.backlog()), state_of(bridge)});
   }
-  print(table(rows));
+  return table(rows);
 }
 
-int run(Context& context, const BridgeAdd& command) {
+int run_bridge_add(Context& context, const BridgeCommand& command) {
   require_utf8("the queue", command.queue);
   if (command.by_key && !context.client.version(context.deadline()).bridge_keys())
     throw Failure("this daemon does not support --by-key: upgrade canopyd");
@@ -105,10 +135,8 @@ int run(Context& context, const BridgeAdd& command) {
   if (command.by_key && !bridge.by_key())
     throw Failure(
         "this bridge exists without --by-key: remove it with `canopy bridge remove` first");
-  if (context.json)
-    print_json(to_json(bridge));
-  else
-    print_line(fmt::format("bridged {} to {}", command.group, bridge.queue_url()));
+  context.report(bridge_json(bridge),
+                 fmt::format("bridged {} to {}\n", command.group, bridge.queue_url()));
   tell_of_another_host(command.queue, bridge.queue_url());
   warn_of_idle_filter(context, command.group, {}, command.filter);
   if (!bridge.joined())
@@ -119,43 +147,104 @@ int run(Context& context, const BridgeAdd& command) {
   return 0;
 }
 
-int run(Context& context, const BridgeRemove& command) {
+int run_bridge_remove(Context& context, const BridgeCommand& command) {
   require_utf8("the queue", command.queue);
   ask_of_bridge<control::Done>(context, &control::Request::mutable_remove_bridge, command);
-  if (context.json) {
-    json::object removed;
-    removed["group"] = command.group;
-    removed["queue"] = name_of(command.queue);
-    json::object object;
-    object["removed"] = std::move(removed);
-    print_json(object);
-  } else {
-    print_line(
-        fmt::format("removed the bridge from {} to {}", command.group, name_of(command.queue)));
-  }
+  const std::string queue = name_of(command.queue);
+  context.report({{"removed", json::object{{"group", command.group}, {"queue", queue}}}},
+                 fmt::format("removed the bridge from {} to {}\n", command.group, queue));
   return 0;
 }
 
-int run(Context& context, const BridgeList&) {
+int run_bridge_list(Context& context) {
   const std::string cluster = cluster_name(context);
-  const auto all = context.client.ask<control::Bridges>(
-      control::request(&control::Request::mutable_bridges), context.deadline());
-  if (!context.json) {
-    print_bridges(all, cluster);
-    return 0;
-  }
+  const auto all =
+      context.ask<control::Bridges>(control::request(&control::Request::mutable_bridges));
   json::array list;
-  for (const control::Bridge& bridge : all.bridges()) list.push_back(to_json(bridge));
-  json::object object;
-  object["bridges"] = std::move(list);
-  print_json(object);
+  for (const control::Bridge& bridge : all.bridges()) list.push_back(bridge_json(bridge));
+  context.report({{"bridges", list}}, bridges_table(all, cluster));
   return 0;
 }
+
+void add_bridge_names(Command& command, BridgeCommand& given) {
+  add_group(command, given.group);
+  command.option("queue", given.queue, "Name or URL, or topic:NAME").required().value_name("QUEUE");
+  command
+      .option("--filter", given.filter,
+              "Of a durable group with --subjects, only the names that match")
+      .check([](const std::string& text) { return std::string(pattern_error(text)); })
+      .value_name("PATTERN");
+}
+
+void declare_bridge(Command& command) {
+  command.footer(
+      "A bridge copies each message of a group into a queue. The daemon needs a gateway, and\n"
+      "stores its bridges with its queues: canopyd --gateway 127.0.0.1:9324 --data DIR.\n\n"
+      "GROUP is NAME or NAME@CREATOR. QUEUE is a queue name or URL. To feed a topic instead,\n"
+      "give topic:NAME or the topic's ARN.\n\n"
+      "Examples:\n"
+      "  canopy queue create jobs\n"
+      "  canopy bridge add prices jobs\n"
+      "  canopy publish prices 'ACME 12.50' --header source=nyse\n"
+      "  canopy queue receive jobs --wait 20 --delete\n"
+      "  canopy bridge list                          show delivery and loss counters\n"
+      "  canopy bridge remove prices jobs\n\n"
+      "A message has the attributes canopy.group, canopy.publisher, canopy.incarnation and\n"
+      "canopy.sequence, and the publisher's headers as far as Amazon's rules allow. A body that\n"
+      "is empty or not text is base64-encoded, with canopy.encoding=base64.\n");
+}
+
+const Registration bridge_entry(Section::gateway, 30, "bridge", declare_bridge,
+                                "Subscribe queues to groups");
+
+void declare_bridge_add(Command& command) {
+  auto& given = command.runs(run_bridge_add);
+  add_bridge_names(command, given);
+  command.flag("--by-key", given.by_key,
+               "In a FIFO queue or topic, a message's --key is its message group");
+  command
+      .option("--token-file", given.token_file,
+              "With --server, a token that may join the group (default: that in CANOPY_TOKEN)")
+      .value_name("FILE");
+  command.footer(
+      "Prints \"bridged\" once the bridge is stored and subscribed. Adding an existing bridge\n"
+      "changes nothing. On a FIFO queue each publishing daemon gets its own message group.\n"
+      "With --by-key each key does, whichever daemons its messages come from.");
+}
+
+const Registration bridge_add_entry("bridge", 10, "add", declare_bridge_add,
+                                    "Subscribe a queue to a group");
+
+void declare_bridge_list(Command& command) {
+  command.runs(run_bridge_list);
+  command.also_called("ls");
+  command.footer(
+      "SENT        messages written to the queue\n"
+      "DUPLICATES  repeated messages that were discarded\n"
+      "LATE        messages discarded because they were too old to check for duplicates\n"
+      "UNSEEN      gaps in publishers' sequence numbers. Includes messages sent to other groups,\n"
+      "            so it is not a count of losses.\n"
+      "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
+      "            A root failure counts as 1. Alert on this counter.\n"
+      "REFUSED     payloads above the queue's MaximumMessageSize; the daemon's log names them\n"
+      "BACKLOG     messages that still wait for the queue or topic\n"
+      "Counters survive restarts. --json also counts base64-encoded bodies (encoded) and\n"
+      "headers that could not become attributes (headers_left_out).");
+}
+
+const Registration bridge_list_entry("bridge", 20, "list", declare_bridge_list,
+                                     "List bridges and their counters");
+
+void declare_bridge_remove(Command& command) {
+  add_bridge_names(command, command.runs(run_bridge_remove));
+  command.also_called("rm");
+  command.footer(
+      "The bridge first stores its backlog. The queue and its messages stay. Deleting the queue\n"
+      "removes its bridges, too.");
+}
+
+const Registration bridge_remove_entry("bridge", 30, "remove", declare_bridge_remove,
+                                       "End a queue's subscription to a group");
 
 }  // namespace
-
-int run(Context& context, const BridgeCommand& command) {
-  return std::visit([&](const auto& what) { return run(context, what); }, command.what);
-}
-
 }  // namespace canopy::tools

@@ -12,6 +12,18 @@ namespace json = boost::json;
 
 namespace {
 
+struct StorageAction : QueueCommand {
+  std::string command;
+  std::optional<std::string> pool;
+  std::optional<std::string> url;
+  std::optional<std::string> zone;
+  std::optional<std::string> account;
+  std::optional<std::uint64_t> weight;
+  std::optional<std::uint64_t> partitions;
+  bool allow_unreplicated = false;
+  bool delete_duplicates = false;
+};
+
 std::string storage_cell(const json::value& value) {
   if (value.is_null() || value == "") return "-";
   return value.is_string() ? escaped(value.get_string()) : json::serialize(value);
@@ -84,9 +96,7 @@ json::object await_job(QueueClient& queues, const json::object& job, std::string
   }
 }
 
-}  // namespace
-
-int run(QueueClient& queues, const StorageAction& action) {
+int run_storage(QueueClient& queues, const StorageAction& action) {
   json::object parameters;
   const auto set = [&parameters](const char* member, const auto& value) {
     if (value) parameters[member] = *value;
@@ -114,4 +124,93 @@ int run(QueueClient& queues, const StorageAction& action) {
   return 0;
 }
 
+void declare_storage(Command& storage) {
+  auto& action = storage.options<StorageAction>();
+  storage.footer(
+      "Examples:\n"
+      "  canopy storage ls\n"
+      "  canopy storage attach postgresql://canopy@db1,db2,db3/canopy\n"
+      "  canopy storage add big postgresql://canopy@db4,db5,db6/canopy --weight 3\n"
+      "  canopy storage drain peer:a    move gateway a's queues to PostgreSQL or other gateways");
+  const auto add = [&](const char* name, const char* help) -> cli::Command {
+    Command& command = storage.add_subcommand(name, help);
+    command.runs([&action, name](Context& context) {
+      action.command = name;
+      const QueueScope daemons_own;
+      QueueClient queues(context, daemons_own, {});
+      return run_storage(queues, action);
+    });
+    return command;
+  };
+  const auto with_pool = [&action](cli::Command command) {
+    command.option("pool", action.pool, "Name of the pool").required().value_name("POOL");
+    return command;
+  };
+  const auto with_account = [&action](cli::Command command) {
+    command.option("account", action.account, "Twelve digits").required().value_name("ACCOUNT");
+    return command;
+  };
+
+  const auto with_database = [&action](cli::Command command) {
+    command.option("url", action.url, "postgresql://USER@HOST1,HOST2/DATABASE, without a password")
+        .required()
+        .value_name("URL");
+    command.option("--partitions", action.partitions, "Number of partitions (default 8)")
+        .value_name("N");
+    return command;
+  };
+
+  add("ls", "List the pools, their partitions and their owners").also_called("list");
+  with_database(add("attach", "Connect a gateway with embedded queues to its first database"))
+      .flag("--storage-allow-unreplicated", action.allow_unreplicated,
+            "Accept a server without synchronous replication or fsync");
+  cli::Command create = with_database(with_pool(add("add", "Add a PostgreSQL group as a pool")));
+  create.option("--weight", action.weight, "Its share of new queues (default 1)").value_name("N");
+  create.option("--zone", action.zone, "Prefer gateways with this --zone as owners")
+      .value_name("ZONE");
+  with_pool(add("weight", "Set a pool's share of new queues"))
+      .option("weight", action.weight, "0 to 1000000")
+      .required()
+      .value_name("N");
+  with_pool(add("zone", "Set the zone whose gateways own a pool's partitions"))
+      .option("zone", action.zone, "A gateway's --zone, or '' for any")
+      .required()
+      .value_name("ZONE");
+  with_pool(with_account(add("pin", "Create an account's new queues in one pool")));
+  with_account(add("unpin", "Place an account's new queues by weight again"));
+  with_pool(add("drain", "Set a pool's weight to 0 and migrate everything out of it"))
+      .flag("--delete-duplicates", action.delete_duplicates,
+            "Delete the embedded queues, topics and durable groups that also exist elsewhere, with "
+            "their messages");
+  with_pool(add("rm", "Remove an empty pool, or the store of a gateway that is gone"))
+      .also_called("remove");
+  with_pool(add("forget", "Give up the queues that a gateway lost with its data directory"));
+  add("rebuild", "Restore the catalogue's entries from the pools");
+}
+
+const Registration storage_entry(Section::gateway, 40, "storage", declare_storage,
+                                 "Show and change where queues are stored");
+
+void declare_queue_where(Command& command) {
+  auto& given = runs_on_queue(command, run_storage);
+  given.command = "where";
+  add_queue(command, given.queue);
+}
+
+const Registration queue_where_entry("queue", 110, "where", declare_queue_where,
+                                     "Show the pool, partition and gateway that hold a queue");
+
+void declare_queue_migrate(Command& command) {
+  auto& given = runs_on_queue(command, run_storage);
+  given.command = "migrate";
+  add_queue(command, given.queue);
+  command.option("--to", given.pool, "A pool, or peer:NAME for a gateway's embedded store")
+      .required()
+      .value_name("POOL");
+}
+
+const Registration queue_migrate_entry("queue", 120, "migrate", declare_queue_migrate,
+                                       "Move a queue to another pool while it is in use");
+
+}  // namespace
 }  // namespace canopy::tools

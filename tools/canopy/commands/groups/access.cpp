@@ -1,4 +1,4 @@
-// create, access, delete and token.
+// create, access and delete.
 #include <map>
 #include <utility>
 
@@ -8,12 +8,12 @@
 #include <canopy/error.hpp>
 #include <canopy/pattern.hpp>
 
-#include "canopy/commands.hpp"
-#include "canopy/commands/groups/retention.hpp"
+#include "base/list_text.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/reports.hpp"
 #include "canopy/output/values.hpp"
 #include "clients/control/control_values.hpp"
-#include "clients/session/rights.hpp"
 #include "node/convert/access_text.hpp"
 #include "overlay/peer/common/values.hpp"
 
@@ -22,6 +22,43 @@ namespace canopy::tools {
 namespace json = boost::json;
 
 namespace {
+
+// What --allow-... and --deny-... say, in their order for each right.
+struct AccessChanges {
+  struct Right {
+    std::vector<std::string> allow;
+    std::vector<std::string> deny;
+    bool empty() const noexcept { return allow.empty() && deny.empty(); }
+  };
+  Right publish;
+  Right join;
+  Right manage;
+  bool empty() const noexcept { return publish.empty() && join.empty() && manage.empty(); }
+
+  // Throws Failure: somebody that is not there is taken out.
+  void apply(AccessList& list) const;
+};
+
+struct CreateCommand : GroupCommand, clients::CreateChoices {
+  AccessChanges access;
+};
+
+struct AccessCommand : GroupCommand {
+  AccessChanges changes;  // none: shows
+};
+
+const char* const who_footer =
+    "WHO is one of:\n"
+    "  anyone           every peer\n"
+    "  nobody           no peer\n"
+    "  peer:NAME        the daemon with this name\n"
+    "  id:HEX           the daemon with this 40-digit id\n"
+    "  token:FILE       holders of the token in this file\n"
+    "  token:@VARIABLE  holders of the token in this environment variable\n"
+    "  key:HEX          holders of the token with this public key (see `canopy token FILE`)\n"
+    "Repeat an option, or separate its entries by commas, as in peer:a,peer:b.\n"
+    "Naming a peer or token restricts a right that was open to anyone.\n"
+    "Without TLS between peers their names are not verified, so prefer tokens there.";
 
 constexpr int tries_max = 5;  // when others change the list at the same time
 
@@ -69,15 +106,15 @@ std::map<Id, std::string> peer_names(Context& context, const control::Access& ac
             for (const json::value& peer : peers->as_array()) learn(peer.at("name").as_string());
       },
       [&] {  // for a daemon that has no verbs
-        const auto ring = context.client.ask<control::Ring>(
-            control::request(&control::Request::mutable_ring), context.deadline());
+        const auto ring =
+            context.ask<control::Ring>(control::request(&control::Request::mutable_ring));
         for (const control::Peer& peer : ring.peers()) learn(peer.name());
       }};
   for (const auto& source : sources) {
     try {
       if (!knows_all()) source();
     } catch (const Failure& failure) {  // ids do, too
-      if (failure.code() == static_cast<unsigned>(errc::timed_out)) break;
+      if (failure.is(errc::timed_out)) break;
     }
   }
   return names;
@@ -132,9 +169,9 @@ control::Access change(Context& context, const AccessCommand& command,
     request.header.mutable_set_access()->set_version(now.version());
     *request.header.mutable_set_access()->mutable_access() = node::to_rights(list);
     try {
-      return context.client.ask<control::Access>(std::move(request), context.deadline());
+      return context.ask<control::Access>(std::move(request));
     } catch (const Failure& failure) {
-      const bool conflict = failure.code() == static_cast<unsigned>(errc::conflict);
+      const bool conflict = failure.is(errc::conflict);
       if (!conflict || tries == tries_max) throw;
     }
   }
@@ -179,49 +216,26 @@ json::array report_unapplied(const CreateCommand& command, const control::Done& 
   return names;
 }
 
-// Returns them as a token file has them.
-std::string checked_rights(const TokenCommand& command) {
-  if (command.rights.empty()) return {};
-  if (!command.file.empty()) throw UsageError("token: --rights makes a new token, so give no FILE");
-  std::string rights = fmt::to_string(fmt::join(command.rights, ","));
-  if (rights.find_first_of("#\r\n") != std::string::npos)
-    throw UsageError("token: --rights cannot contain # or a line break");
-  const clients::ParsedRights parsed = clients::parse_rights(rights);
-  if (!parsed.problem.empty()) throw UsageError("token: --rights: " + parsed.problem);
-  warn_about("--rights", parsed.warning);
-  return rights;
-}
-
-}  // namespace
-
-control::Access access_of(Context& context, const wire::GroupName& group,
-                          const std::string& token) {
-  auto request = control::request(&control::Request::mutable_access, control::to_proto(group));
-  request.header.set_group_token(token);
-  return context.client.ask<control::Access>(std::move(request), context.deadline());
-}
-
-int run(Context& context, const CreateCommand& command) {
+int run_create(Context& context, const CreateCommand& command) {
   const std::string cluster = cluster_name(context);
+  const auto mode = static_cast<wire::GroupMode>(command.options.mode);
   wire::GroupName group = parse_group(command.group);
   auto request = control::group_request(&control::Request::mutable_create, group, command.token);
   control::Create& create = *request.header.mutable_create();
-  create.set_mode(static_cast<std::uint32_t>(command.mode));
+  create.set_mode(static_cast<std::uint32_t>(mode));
   create.set_ignore_subscribers(command.flow == FlowPolicy::drop);
   create.mutable_retention()->set_age_ms(
       static_cast<std::uint64_t>(command.max_age.value_or(Retention().age).count()));
   create.mutable_retention()->set_bytes(command.max_size.value_or(0));
-  if (!command.subjects.empty())
+  if (!command.options.subjects.empty())
     context.client.require_log_labels("--subjects", context.deadline());
-  create.mutable_subjects()->Add(command.subjects.begin(), command.subjects.end());
+  create.mutable_subjects()->Add(command.options.subjects.begin(), command.options.subjects.end());
   if (!command.access.empty()) {
     AccessList list;
     command.access.apply(list);
     *create.mutable_access() = node::to_rights(list);
   }
-  const auto done = about(command.group, [&] {
-    return context.client.ask<control::Done>(request, context.deadline());
-  });
+  const auto done = about(command.group, [&] { return context.ask<control::Done>(request); });
   if (group.creator.empty()) group.creator = cluster;
   const json::array unapplied = report_unapplied(command, done);
   if (looks_like_pattern(group.name))
@@ -231,7 +245,7 @@ int run(Context& context, const CreateCommand& command) {
     json::object object;
     put_group(object, group);
     object["group_id"] = id.to_hex();
-    object["mode"] = text_of(command.mode);
+    object["mode"] = text_of(mode);
     object["existed"] = done.existed();
     if (done.has_retention()) {
       object["max_age_ms"] = done.retention().age_ms();
@@ -241,17 +255,16 @@ int run(Context& context, const CreateCommand& command) {
     print_json(object);
   } else if (done.existed()) {
     print_line(fmt::format(
-        "{} was there already ({}), {}{}", display_name(group, cluster), id.to_hex(),
-        text_of(command.mode),
+        "{} was there already ({}), {}{}", display_name(group, cluster), id.to_hex(), text_of(mode),
         command.access.empty() ? "" : "; who may what stays as it is: see canopy access"));
   } else {
     print_line(fmt::format("created {} ({}), {}", display_name(group, cluster), id.to_hex(),
-                           text_of(command.mode)));
+                           text_of(mode)));
   }
   return 0;
 }
 
-int run(Context& context, const AccessCommand& command) {
+int run_access(Context& context, const AccessCommand& command) {
   const std::string cluster = cluster_name(context);
   const wire::GroupName group = group_of(context, command.group);
   const auto access =
@@ -262,48 +275,121 @@ int run(Context& context, const AccessCommand& command) {
   return 0;
 }
 
-int run(Context& context, const DeleteCommand& command) {
+int run_delete(Context& context, const GroupCommand& command) {
   const std::string cluster = cluster_name(context);
   const wire::GroupName group = group_of(context, command.group);
   managing(command.group, [&] {
-    return context.client.ask<control::Done>(
-        control::group_request(&control::Request::mutable_delete_group, group, command.token),
-        context.deadline());
+    return context.ask<control::Done>(
+        control::group_request(&control::Request::mutable_delete_group, group, command.token));
   });
-  if (context.json) {
-    json::object object;
-    put_group(object, group);
-    object["deleted"] = true;
-    print_json(object);
-  } else {
-    print_line(fmt::format("deleted {}", display_name(group, cluster)));
-  }
+  context.report({{"group", group.name}, {"creator", group.creator}, {"deleted", true}},
+                 fmt::format("deleted {}\n", display_name(group, cluster)));
   return 0;
 }
 
-int run(const TokenCommand& command, bool as_json) {
-  const std::string rights = checked_rights(command);
-  std::string token;
-  if (command.file.empty()) {
-    token = make_token();
-  } else {
-    node::TokenText read = node::read_token(command.file);
-    if (!read.problem.empty()) throw UsageError("token: " + read.problem);
-    token = std::move(read.token);
+// First who is taken off: `--deny-join anyone --allow-join peer:b` leaves b.
+void apply_to(Grant& grant, const AccessChanges::Right& right, const std::string& name) {
+  for (const std::string& who : right.deny) {
+    if (const std::string problem = remove_from(grant, who); !problem.empty())
+      throw UsageError("--deny-" + name + ": " + problem);
   }
-  const std::string key = to_text(Grant{false, {}, {token_id(token)}});
-  if (as_json) {
-    json::object object;
-    if (command.file.empty()) object["token"] = token;
-    object["key"] = key;
-    if (!rights.empty()) object["rights"] = rights;
-    print_json(object);
-  } else if (!rights.empty()) {
-    print_line(token + ' ' + rights);
-  } else {
-    print_line(command.file.empty() ? token : key);
+  for (const std::string& who : right.allow) {
+    if (const std::string problem = add_to(grant, who); !problem.empty())
+      throw UsageError("--allow-" + name + ": " + problem);
   }
-  return 0;
 }
 
+void AccessChanges::apply(AccessList& list) const {
+  apply_to(list.publish, publish, "publish");
+  apply_to(list.join, join, "join");
+  apply_to(list.manage, manage, "manage");
+  const bool changed = !manage.allow.empty() || !manage.deny.empty();
+  if (changed && list.manage == Grant{.everybody = false})
+    throw UsageError("nobody could change or delete the group any more: keep at least one manager");
+}
+
+void add_allow_options(cli::Command command, AccessChanges& changes) {
+  const auto add = [&](const char* name, std::vector<std::string>& who, const char* help) {
+    command.option(name, who, help).value_name("WHO").repeatable();
+  };
+  add("--allow-publish", changes.publish.allow, "Allow WHO to publish");
+  add("--allow-join", changes.join.allow, "Allow WHO to join");
+  add("--allow-manage", changes.manage.allow,
+      "Allow WHO to change the access list and delete the group");
+}
+
+void add_deny_options(cli::Command command, AccessChanges& changes) {
+  const auto add = [&](const char* name, std::vector<std::string>& who, const char* help) {
+    command.option(name, who, help).value_name("WHO").repeatable();
+  };
+  add("--deny-publish", changes.publish.deny, "Revoke the right to publish");
+  add("--deny-join", changes.join.deny,
+      "Revoke the right to join, which ends existing subscriptions");
+  add("--deny-manage", changes.manage.deny, "Revoke the right to manage");
+}
+
+void check_access(const AccessChanges& changes) {
+  AccessList list;
+  AccessChanges named = changes;
+  named.publish.deny = named.join.deny = named.manage.deny = {};
+  named.apply(list);
+  const auto warn = [](const char* option, const AccessChanges::Right& right) {
+    for (const std::string& who : right.allow) warn_about(option, principals_warning(who));
+  };
+  warn("--allow-publish", changes.publish);
+  warn("--allow-join", changes.join);
+  warn("--allow-manage", changes.manage);
+}
+
+void declare_create(Command& command) {
+  auto& given = command.runs(run_create);
+  add_group(command, given.group);
+  add_table_options(command, "create", clients::GroupCall::create, [&](clients::CallSource& flags) {
+    static_cast<clients::CreateChoices&>(given) = clients::read_create(flags);
+    warn_about("--subjects", subjects_warning(given.options.subjects));
+  });
+  add_allow_options(command, given.access);
+  command.check([&] { check_access(given.access); });
+  add_token(command, given);
+  command.footer(
+      std::string(
+          "best-effort  Each publisher's order is kept. A long outage may lose messages.\n"
+          "ordered      All subscribers get the same messages in the same order. Missing "
+          "messages\n"
+          "             are retransmitted, or reported as a gap.\n"
+          "durable      Ordered, and stored for replay by a gateway with --data or --storage.\n\n"
+          "By default anyone may publish and join, and this daemon manages the group.\n") +
+      who_footer);
+}
+
+const Registration create_entry(Section::groups, 10, "create", declare_create,
+                                "Create a group with a delivery mode and an access list");
+
+void declare_access(Command& command) {
+  auto& given = command.runs(run_access);
+  add_group(command, given.group);
+  add_allow_options(command, given.changes);
+  add_deny_options(command, given.changes);
+  command.check([&] { check_access(given.changes); });
+  add_token(command, given, &control::AccessRights::manage);
+  command.footer(
+      std::string("Without options, prints the list. Changing it needs the right to manage.\n") +
+      who_footer);
+}
+
+const Registration access_entry(Section::groups, 20, "access", declare_access,
+                                "Show or change the access list of a created group");
+
+void declare_delete(Command& command) {
+  auto& given = command.runs(run_delete);
+  add_group(command, given.group);
+  add_token(command, given, &control::AccessRights::manage);
+  command.footer(
+      "Needs the right to manage. The group cannot be joined until it is created again.");
+}
+
+const Registration delete_entry(Section::groups, 30, "delete", declare_delete,
+                                "Delete a created group and end its subscriptions");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -1,9 +1,9 @@
 // history: shows what a durable group has stored, and removes consumers.
 #include "base/text.hpp"
-#include "canopy/commands.hpp"
-#include "canopy/commands/groups/retention.hpp"
 #include "canopy/daemon/filter_check.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/reports.hpp"
 #include "canopy/output/values.hpp"
 #include "node/convert/replay_text.hpp"
 
@@ -14,6 +14,10 @@ struct canopy::control::AnswerField<canopy::control::History> {
 
 namespace canopy::tools {
 namespace {
+
+struct HistoryCommand : GroupCommand {
+  std::string forget;
+};
 
 void print_history(const control::History& history) {
   print_line(history.first() > history.last()
@@ -58,18 +62,17 @@ void print_history_json(const wire::GroupName& group, const control::History& hi
 }
 
 // Uses typed requests instead of call_verb, so that it works with a daemon not yet upgraded.
-int show_history(Context& context, const GroupCommand& command, const std::string& forget) {
+int run_history(Context& context, const HistoryCommand& command) {
   const wire::GroupName group = group_of(context, command.group);
   const auto history = about(command.group, [&] {
-    if (!forget.empty()) {
+    if (!command.forget.empty()) {
       auto request =
           control::group_request(&control::Request::mutable_commit, group, command.token);
-      request.header.mutable_commit()->set_consumer(forget);
-      context.client.ask<control::Done>(request, context.deadline());
+      request.header.mutable_commit()->set_consumer(command.forget);
+      context.ask<control::Done>(request);
     }
-    return context.client.ask<control::History>(
-        control::group_request(&control::Request::mutable_history, group, command.token),
-        context.deadline());
+    return context.ask<control::History>(
+        control::group_request(&control::Request::mutable_history, group, command.token));
   });
   if (context.json)
     print_history_json(group, history);
@@ -78,18 +81,19 @@ int show_history(Context& context, const GroupCommand& command, const std::strin
   return 0;
 }
 
-}  // namespace
-
-GroupCommand::Run declare_history(cli::Command command) {
-  const auto forget = std::make_shared<std::string>();
-  command.option("--forget", *forget, "Remove this consumer first")
+void declare_history(Command& command) {
+  auto& given = command.runs(run_history);
+  add_group(command, given.group);
+  add_token(command, given);
+  command.option("--forget", given.forget, "Remove this consumer first")
       .check([](const std::string& name) {
         return is_valid_name(name) ? "" : "give 1 to 255 bytes of printable text";
       })
       .value_name("CONSUMER");
-  return [forget](Context& context, const GroupCommand& given) {
-    return show_history(context, given, *forget);
-  };
 }
 
+const Registration history_entry(Section::groups, 70, "history", declare_history,
+                                 "Show a durable group's stored range, limits and consumers");
+
+}  // namespace
 }  // namespace canopy::tools

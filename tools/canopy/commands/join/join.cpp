@@ -5,11 +5,15 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include <canopy/pattern.hpp>
+
+#include "base/list_text.hpp"
 #include "canopy/commands/join/busy_reports.hpp"
 #include "canopy/commands/join/join_closing.hpp"
 #include "canopy/commands/join/join_request.hpp"
 #include "canopy/daemon/filter_check.hpp"
 #include "canopy/input/descriptor_watch.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 
@@ -326,8 +330,82 @@ class Joining {
   bool retry_timer_set_ = false;
 };
 
+int run_join(Context& context, const JoinCommand& command) {
+  return Joining(context, command).run();
+}
+
+void check_join(JoinCommand& given) {
+  for (const std::string& group : given.groups) {
+    const std::string_view error = pattern_error(parse_group(group).name);
+    if (given.pattern && !error.empty())
+      throw UsageError("join: invalid pattern '" + group + "': " + std::string(error));
+    if (group.find_first_of(",;") != std::string::npos)
+      warn_about("join", name_warning(group, "name", "give several as separate arguments"));
+  }
+  if (given.exec && (given.raw.raw || given.raw.delimiter))
+    throw UsageError("join: --exec always passes the exact bytes: omit --raw and --delimiter");
+  given.token = presented_token(given.token_file);
+  const bool shares = !given.queue_group.empty();
+  // Somebody who only looks at a name must not change what the others get.
+  given.standby = ::isatty(STDOUT_FILENO) != 0 && !given.exec && !shares && given.prefetch == 0;
+  if (given.standby && !given.flow && !given.fail_on_loss) given.flow = FlowPolicy::drop;
+}
+
+void declare_join(Command& command) {
+  auto& given = command.runs(run_join);
+  command.also_called("subscribe");
+  command.also_called("sub");
+  command.option("groups", given.groups, "One or more groups, as NAME or NAME@CREATOR")
+      .required()
+      .value_name("GROUP");
+  add_table_options(command, "join", clients::GroupCall::join, [&](clients::CallSource& flags) {
+    static_cast<JoinOptions&>(given) = clients::read_join(flags);
+  });
+  add_count(command, "--count", given.count, "Exit after this many messages");
+  add_raw_options(command, given.raw);
+  command
+      .option_read_by(
+          "--exec",
+          [&](const std::string& text) -> std::string {
+            given.exec = text;
+            return text.empty() ? "give a shell command" : "";
+          },
+          "Run this for each message, and commit --consumer after it has succeeded")
+      .value_name("COMMAND");
+  add_token_file(command, given.token_file);
+  command.flag("--fail-on-loss", given.fail_on_loss,
+               "Exit with status 1 if a message may have been lost");
+  command.check([&] { check_join(given); });
+  command.prepare([&](Context& context) {
+    select_token_form(context, given.groups, &control::AccessRights::join, given.token);
+  });
+  command.footer(
+      "Each message is printed as one line, with control characters and binary data escaped.\n"
+      "--raw and --json keep the exact bytes. To pipe JSON: canopy join GROUP --raw | jq .\n\n"
+      "In a pattern, * matches one dot-separated segment, and a final > matches one or more.\n"
+      "Each line starts with the group's name and a tab.\n\n"
+      "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
+      "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n\n"
+      "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
+      "unless --reconnect DURATION|forever is given.\n\n"
+      "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
+      "             that it is lagging, and loses messages. This is the daemon's default.\n"
+      "--flow wait  Publishers wait unless it takes nothing for 30 s while no --exec runs.\n"
+      "--flow drop  Publishers never wait. It loses the oldest messages and reports that.\n"
+      "A --queue-group member never lags: publishers wait for it, unless it has --flow drop.\n\n"
+      "Printing to a terminal, the default is --flow drop, and --to-one messages come only if\n"
+      "no other subscriber takes them.\n\n"
+      "\"joined\" on standard error means that the subscription is active. Missed messages are\n"
+      "reported as a gap in an ordered group, and as a count in a best-effort group. With\n"
+      "--json these are events; a gap whose \"last\" is null has no known end.\n\n"
+      "--presence prints lines such as \"3 members (+1: b)\", at most once a second.\n\n"
+      "--last --count 1 prints the current value and exits. If there is none, it reports \"no\n"
+      "message yet\" (the event no_last) and waits for the first message.\n\n"
+      "The exit status is 1 if --timeout expires before --count messages have arrived.");
+}
+
+const Registration join_entry(Section::messages, 10, "join", declare_join,
+                              "Subscribe to groups and print their messages until Ctrl-C");
+
 }  // namespace
-
-int run(Context& context, const JoinCommand& command) { return Joining(context, command).run(); }
-
 }  // namespace canopy::tools

@@ -4,7 +4,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "canopy/commands.hpp"
+#include "canopy/commands/join/join_command.hpp"
 #include "canopy/commands/join/subscriber_output.hpp"
 #include "canopy/output/payload_format.hpp"
 

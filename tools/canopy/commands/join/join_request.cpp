@@ -27,11 +27,11 @@ control::RequestEnvelope join_request(const Context& context, const JoinCommand&
   join.set_pattern(command.pattern);
   join.set_queue_group(command.queue_group);
   join.set_at_most_once(command.at_most_once);
-  join.set_no_positions(command.no_positions);
+  join.set_no_positions(!command.positions);
   join.set_presence(command.presence);
   join.set_last(command.last);
   join.set_until_end(command.until_end);
-  join.set_no_anycast(command.no_anycast);
+  join.set_no_anycast(!command.accept_anycast || command.until);  // anycasts have no position
   join.set_standby(command.standby);
   if (command.flow) join.set_flow(static_cast<std::uint32_t>(*command.flow));
   join.set_batches(true);
@@ -47,8 +47,7 @@ control::RequestEnvelope join_request(const Context& context, const JoinCommand&
   join.set_identity(command.name);
   join.set_work_window(context.client.address().server ? remote_work_window : local_work_window);
   join.set_messages_max(messages_max);
-  join.set_prefetch(
-      static_cast<std::uint32_t>(std::min<std::uint64_t>(command.prefetch, UINT32_MAX)));
+  join.set_prefetch(command.prefetch);
   return request;
 }
 

@@ -1,7 +1,7 @@
 // What `canopy join` asks of its daemon. The checks throw Failure if it would ignore an option.
 #pragma once
 
-#include "canopy/commands.hpp"
+#include "canopy/commands/join/join_command.hpp"
 
 namespace canopy::tools {
 

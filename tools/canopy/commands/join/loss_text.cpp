@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "canopy/output/output.hpp"
+
 namespace canopy::tools {
 namespace {
 
@@ -23,15 +25,12 @@ const char* cause_text(LossCause cause) noexcept {
   return "they could not be delivered";
 }
 
-std::string count_text(std::uint64_t count) {
-  return fmt::format("{} {} lost", count, count == 1 ? "message" : "messages");
-}
-
 }  // namespace
 
 std::string loss_text(const control::Lost& lost) {
   return fmt::format(
-      "{}, because {}", lost.count() == 0 ? "messages may be missing" : count_text(lost.count()),
+      "{}, because {}",
+      lost.count() == 0 ? "messages may be missing" : counted(lost.count(), "message") + " lost",
       cause_text(lost.on_the_way() ? control::cause_of(lost.cause()) : LossCause::slow_subscriber));
 }
 
@@ -39,8 +38,8 @@ std::string loss_text(const control::Gap& gap) {
   if (gap.last() == 0)
     return fmt::format("messages from #{} on may be missing, because {}", gap.first(),
                        cause_text(control::cause_of(gap.cause())));
-  return fmt::format("{} (#{}{}), because {}", count_text(gap.last() - gap.first() + 1),
-                     gap.first(),
+  return fmt::format("{} lost (#{}{}), because {}",
+                     counted(gap.last() - gap.first() + 1, "message"), gap.first(),
                      gap.last() == gap.first() ? "" : fmt::format(" to #{}", gap.last()),
                      cause_text(control::cause_of(gap.cause())));
 }

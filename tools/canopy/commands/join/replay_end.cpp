@@ -28,7 +28,7 @@ Client connect_again(const DaemonAddress& address) {
   try {
     return Client(address);
   } catch (Failure& failure) {
-    failure.set_disconnected(failure.code() != static_cast<unsigned>(errc::denied));
+    failure.set_disconnected(!failure.is(errc::denied));
     if (failure.disconnected()) complain(failure.what());
     throw;
   }
@@ -96,11 +96,6 @@ bool ReplayEnd::needs_until() const {
 void ReplayEnd::find_until(const DaemonAddress& address, const wire::GroupName& group,
                            const Reconnector::Stop& stop) {
   until_ = last_position_before(address, group, command_.token, command_.until->value, stop);
-}
-
-bool ReplayEnd::excludes(const control::Message& message) const {
-  return (log_end_ && message.position() > *log_end_ && !message.last()) ||
-         is_after_until(message.position());
 }
 
 control::Gap ReplayEnd::clipped(control::Gap gap) const {

@@ -1,7 +1,7 @@
 // Where `canopy join --until` or `--until-end` stops reading one group. Not thread-safe.
 #pragma once
 
-#include "canopy/commands.hpp"
+#include "canopy/commands/join/join_command.hpp"
 
 namespace canopy::tools {
 
@@ -34,7 +34,10 @@ class ReplayEnd {
 
   bool is_after_until(std::uint64_t position) const { return until_ && position > *until_; }
   bool reaches_until(std::uint64_t position) const { return until_ && position >= *until_; }
-  bool excludes(const control::Message& message) const;
+  bool excludes(const control::Message& message) const {
+    return (log_end_ && message.position() > *log_end_ && !message.last()) ||
+           is_after_until(message.position());
+  }
   control::Gap clipped(control::Gap gap) const;
   void warn_if_empty(const std::string& label) const;
 

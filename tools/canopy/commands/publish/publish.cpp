@@ -14,16 +14,17 @@
 #include <canopy/error.hpp>
 
 #include "base/error_cause.hpp"
-#include "canopy/commands.hpp"
 #include "canopy/commands/publish/publish_report.hpp"
 #include "canopy/commands/publish/resumed_import.hpp"
 #include "canopy/input/input.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/line_tally.hpp"
 #include "canopy/output/output.hpp"
 #include "common/progress_bar.hpp"
 #include "io/clock.hpp"
 #include "node/client/connection/publish_pipeline.hpp"
 #include "overlay/durable/calls.hpp"
+#include "overlay/wire/key_header.hpp"
 
 namespace canopy::tools {
 
@@ -74,7 +75,7 @@ class Publishing {
         batches_(can_batch()),
         streams_(can_stream()),
         pause_(context.client.io()) {
-    if (!command.id.empty()) context.client.require_log_labels("--id", context.deadline());
+    if (!command.options.id.empty()) context.client.require_log_labels("--id", context.deadline());
     limit_.read_max = payload_bytes_max;  // the daemon refuses a line in its place among the others
   }
 
@@ -86,7 +87,7 @@ class Publishing {
       const std::string remedy =
           stored_any_ ? "; run it again with --id " + id_ + " to store only the missing lines" : "";
       throw Failure(fmt::format("{}: {}{}", failure.what(), tally_.text(all_read()),
-                                command_.id.empty() ? remedy : ""),
+                                command_.options.id.empty() ? remedy : ""),
                     failure.code());
     }
     progress_.clear();
@@ -270,7 +271,8 @@ class Publishing {
       if (is_refusal(*failure)) tally_.refused(number, count);
       return true;
     }
-    if (command_.lines && !command_.id.empty()) resumed_.note(number, count, published, pipeline_);
+    if (command_.lines && !command_.options.id.empty())
+      resumed_.note(number, count, published, pipeline_);
     return false;
   }
 
@@ -378,7 +380,7 @@ class Publishing {
   Failure describe(std::uint64_t number, const control::Failure& failure) const {
     const bool could_discard = static_cast<errc>(failure.error()) == errc::no_such_group &&
                                command_.require == 0 && !command_.to_one &&
-                               !command_.require_storage;
+                               !command_.options.require_storage;
     return Failure(
         fmt::format("{}: {}{}", what(number), failure.text(),
                     could_discard ? " (use --allow-empty to publish without subscribers)" : ""),
@@ -401,13 +403,13 @@ class Publishing {
         batches_ ? &control::Request::mutable_publish_batch : &control::Request::mutable_publish;
     auto out = control::group_request(verb, group_, command_.token, batch.body);
     control::Publish& publish = *(out.header.*verb)();
-    publish.set_ack(static_cast<std::uint32_t>(command_.ack));
+    publish.set_ack(static_cast<std::uint32_t>(command_.ack()));
     publish.set_to_one(command_.to_one);
     publish.set_wait_for_member(command_.wait);
-    if (command_.ack == wire::AckMode::members || command_.to_one)
+    if (command_.ack() == wire::AckMode::members || command_.to_one)
       publish.set_members_time_ms(control::to_ms(daemons_time()));
     if (command_.lines && (!command_.to_one || streams_)) publish.set_chain(chain_);
-    publish.set_key(command_.key);
+    publish.set_key(command_.options.key);
     if (!command_.to_one) publish.set_id(id_);
     if (command_.lines) publish.set_first_number(number);
     if (batches_) publish.set_count(batch.count);
@@ -428,7 +430,7 @@ class Publishing {
     const bool is_in_log = durable::is_log_epoch(published.epoch());
     // A durable group commits a whole window at once, even if its lines were sent singly.
     if (lines == 1 && is_in_log) window_ = std::min(window_ + 1, window_max);
-    if (command_.require_storage && !is_in_log && !answer.has_taken())
+    if (command_.options.require_storage && !is_in_log && !answer.has_taken())
       return fail(number, lines, storage_refusal());
     done_with(number, lines);
     if (answer.has_taken()) return report_.taken(answer.taken());
@@ -445,7 +447,8 @@ class Publishing {
   wire::GroupName group_;
   PublishReport report_;
   // Lines are a series, in which each has its number.
-  const std::string id_ = command_.lines && command_.id.empty() ? random_id() : command_.id;
+  const std::string id_ =
+      command_.lines && command_.options.id.empty() ? random_id() : command_.options.id;
   InputLimit limit_;
   std::optional<LineReader> lines_;
   bool ended_ = false;     // of the input
@@ -475,10 +478,56 @@ class Publishing {
   Client::Deadline progress_until_;  // else it gives up
 };
 
-}  // namespace
-
-int run(Context& context, const PublishCommand& command) {
+int run_publish(Context& context, const PublishCommand& command) {
   return Publishing(context, command).run();
 }
 
+void declare_publish(Command& command) {
+  auto& given = command.runs(run_publish);
+  command.also_called("pub");
+  add_group(command, given.group);
+  const cli::Option text =
+      command.option("text", given.text, "The message, or - for standard input").value_name("TEXT");
+  command.flag("--lines", given.lines, "Send each line of standard input as a message");
+  command.option("--header", given.header_words, "A header for each message; repeatable")
+      .value_name("KEY=VALUE")
+      .repeatable();
+  add_table_options(command, "publish", clients::GroupCall::publish,
+                    [&](clients::CallSource& flags) {
+                      static_cast<clients::PublishChoices&>(given) = clients::read_publish(flags);
+                    });
+  command.check([&given, text] {
+    if (given.lines && given.text.empty()) given.text = "-";
+    if (given.lines && given.text != "-")
+      throw UsageError("publish: --lines reads standard input: give - instead of the text");
+    if (given.text.empty() && !text.given())
+      throw UsageError("publish: no message: give its text, or - for standard input");
+    given.headers = parse_headers("publish", given.header_words);
+    wire::add_key_header(given.headers, given.options.key);
+  });
+  add_token(command, given, &control::AccessRights::publish);
+  command.footer(
+      "--ack members waits until every member confirms the message, for at most 10 s (25 s with\n"
+      "canopyd --profile wan, or just under --timeout). It prints the number of confirmations\n"
+      "and names subtrees that did not answer or were lost in the last minute. The exit status\n"
+      "is 0 if the root has the message, unless fewer than --require members confirmed it.\n\n"
+      "--lines sends batches, and reads its input only as fast as the subscribers take them.\n"
+      "That wait does not count towards --timeout. Lines over the root's rate limit (canopyd\n"
+      "--limit-publish-messages) are retried in order, until none has been accepted for\n"
+      "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
+      "or unread, and exits with status 1. If the daemon restarts within --reconnect (10 s),\n"
+      "unconfirmed lines are sent again, and a durable group stores each of them once.\n\n"
+      "A durable group remembers an --id for 10 minutes. With --lines, the id names the whole\n"
+      "input, so running the command again stores only the lines that are missing.\n\n"
+      "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"
+      "one with a backlog is passed over. The status is 1 if none has room; --wait retries "
+      "until\n"
+      "--timeout (5 s). The message is lost if its receiver's daemon crashes, and may be\n"
+      "delivered twice if the acknowledgement is lost.");
+}
+
+const Registration publish_entry(Section::messages, 20, "publish", declare_publish,
+                                 "Send a message to the members of a group");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -31,10 +31,6 @@ bool is_stored(const control::Published& published) {
 
 std::string place_text(const std::string& log) { return log.empty() ? "" : " in " + log; }
 
-std::string members_text(std::uint64_t members) {
-  return fmt::format("{} {}", members, members == 1 ? "member" : "members");
-}
-
 // Names the subtrees that did not answer. Empty if there are none, or if they are unknown.
 std::string unreachable_text(const control::Published& published) {
   std::string text;
@@ -49,7 +45,7 @@ std::string unreachable_text(const control::Published& published) {
 std::string reach_text(const control::Published& published) {
   const std::uint64_t members = published.members();
   const std::string have =
-      fmt::format("; {} {} it", members_text(members), members == 1 ? "has" : "have");
+      fmt::format("; {} {} it", counted(members, "member"), members == 1 ? "has" : "have");
   if (published.complete()) return have + ", which is all";
   const std::string missing = unreachable_text(published);
   return have + ", maybe not all" + (missing.empty() ? "" : ": no answer from " + missing);
@@ -96,7 +92,7 @@ void PublishReport::discarded(std::uint32_t count) {
   discarded_ += count;
   if (json_) {
     json::object object{
-        {"id", nullptr}, {"ack", ack_name(command_.ack)}, {"root", nullptr}, {"discarded", true}};
+        {"id", nullptr}, {"ack", ack_name(command_.ack())}, {"root", nullptr}, {"discarded", true}};
     put_group(object, group_);
     for (; count > 0; --count) print_json(object);
   } else if (!command_.lines) {
@@ -116,11 +112,11 @@ void PublishReport::finish() const {
 
 std::string PublishReport::summary() const {
   // Without acknowledgements, the root may have dropped some.
-  const char* const done = command_.ack == wire::AckMode::none ? "sent" : "published";
+  const char* const done = command_.ack() == wire::AckMode::none ? "sent" : "published";
   std::string text = fmt::format("{} {} {} to {}", done, published_,
                                  published_ == 1 ? "message" : "messages", name());
-  if (command_.ack != wire::AckMode::members || published_ == 0) return text;
-  text += fmt::format(", each to at least {}", members_text(fewest_));
+  if (command_.ack() != wire::AckMode::members || published_ == 0) return text;
+  text += fmt::format(", each to at least {}", counted(fewest_, "member"));
   return incomplete_ == 0
              ? text + ", which is all"
              : text + fmt::format("; delivery of {} to all members was not confirmed", incomplete_);
@@ -178,7 +174,7 @@ void PublishReport::taken(const control::Taken& taken) const {
 std::string PublishReport::shortfall(const control::Published& published) const {
   const std::uint64_t members = published.members();
   if (members >= command_.require) return {};
-  std::string text = fmt::format("{} {} it, fewer than the {} required", members_text(members),
+  std::string text = fmt::format("{} {} it, fewer than the {} required", counted(members, "member"),
                                  members == 1 ? "has" : "have", command_.require);
   const std::string missing = unreachable_text(published);
   if (!missing.empty()) text += "; no answer from " + missing;
@@ -197,8 +193,8 @@ json::object PublishReport::to_json(const control::Published& published) const {
   if (published.duplicate()) object["duplicate"] = true;
   if (!published.stored_in().empty()) object["stored_in"] = published.stored_in();
   if (published.no_subscribers()) object["no_subscribers"] = true;
-  object["ack"] = ack_name(command_.ack);
-  if (command_.ack == wire::AckMode::members) put_reach(object, published);
+  object["ack"] = ack_name(command_.ack());
+  if (command_.ack() == wire::AckMode::members) put_reach(object, published);
   if (published.has_root())
     object["root"] = tools::to_json(published.root());
   else
@@ -217,10 +213,10 @@ std::string PublishReport::text_of(const control::Published& published) const {
     text +=
         fmt::format(", stored{} at #{}", place_text(published.stored_in()), published.position());
   if (!published.has_root()) return text;
-  const bool acknowledged = command_.ack != wire::AckMode::none;
+  const bool acknowledged = command_.ack() != wire::AckMode::none;
   text += fmt::format(", {} its root {}", acknowledged ? "acknowledged by" : "sent to",
                       published.root().name());
-  return command_.ack == wire::AckMode::members ? text + reach_text(published) : text;
+  return command_.ack() == wire::AckMode::members ? text + reach_text(published) : text;
 }
 
 std::string PublishReport::name() const { return display_name(parse_group(command_.group), ""); }

@@ -3,7 +3,7 @@
 
 #include <boost/json/object.hpp>
 
-#include "canopy/commands.hpp"
+#include "canopy/commands/publish/publish_command.hpp"
 
 namespace canopy::tools {
 

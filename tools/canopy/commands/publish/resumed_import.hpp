@@ -2,7 +2,7 @@
 // it also skips a line that an earlier run stored truncated, or under another subject.
 #pragma once
 
-#include "canopy/commands.hpp"
+#include "canopy/commands/publish/publish_command.hpp"
 #include "node/client/connection/publish_backlog.hpp"
 
 namespace canopy::tools {

@@ -2,10 +2,18 @@
 // One thread.
 #pragma once
 
-#include "canopy/daemon/queue_client.hpp"
+#include "canopy/commands/queue/queue_commands.hpp"
 #include "canopy/process/shell_command.hpp"
 
 namespace canopy::tools {
+
+struct QueueWork : QueueCommand {
+  std::string exec;
+  std::uint64_t count = 0;  // 0: no limit
+  std::uint64_t visibility_seconds = 30;
+  bool decode = false;
+  std::optional<std::chrono::milliseconds> grace;
+};
 
 class QueueJob {
  public:

@@ -4,12 +4,12 @@
 #include <utility>
 
 #include <boost/json/array.hpp>
-#include <boost/json/serialize.hpp>
 #include <fmt/format.h>
 
 #include "canopy/commands/queue/queue_commands.hpp"
 #include "canopy/commands/queue/receive_stream.hpp"
 #include "canopy/output/output.hpp"
+#include "canopy/output/payload_format.hpp"
 
 namespace canopy::tools {
 
@@ -18,9 +18,22 @@ using std::chrono::steady_clock;
 
 namespace {
 
-// Of one request, by AWS's rules.
-constexpr std::uint64_t batch_max = 10;
-constexpr std::chrono::seconds wait_max{20};
+struct QueueReceive : QueueCommand {
+  std::uint64_t messages_max = 1;
+  std::uint64_t wait_seconds = 0;
+  std::optional<std::uint64_t> visibility_seconds;
+  bool remove = false;
+  RawOptions raw;
+};
+
+struct QueuePeek : QueueCommand {
+  std::uint64_t messages_max = 10;
+  RawOptions raw;
+};
+
+struct QueueDelete : QueueCommand {
+  std::vector<std::string> receipt_handles;
+};
 
 constexpr std::chrono::milliseconds distant_from{10};
 // Answers that take this long fill the link by themselves, and would time out behind each other.
@@ -110,7 +123,7 @@ class Receiving {
         reconnector.retry(DaemonService::queues, [&] { remove(messages); });
       received_ += messages.size();
       if (messages.empty() && steady_clock::now() >= until_) break;
-      if (messages.size() == batch_max && should_stream()) stream();
+      if (messages.size() == batch_entries_max && should_stream()) stream();
     }
     return tell_if_none(queues_, received_);
   }
@@ -119,7 +132,7 @@ class Receiving {
   // Rounded up, so that the last wait is not one of no time.
   std::chrono::seconds next_wait() const {
     const auto left = std::chrono::ceil<std::chrono::seconds>(until_ - steady_clock::now());
-    return std::clamp(left, std::chrono::seconds(0), wait_max);
+    return std::clamp(left, std::chrono::seconds(0), receive_wait_max);
   }
 
   // Messages that are received ahead stay hidden if the command ends early, so a queue that answers
@@ -127,7 +140,7 @@ class Receiving {
   bool should_stream() {
     const bool is_distant = queues_.context().client.address().server || quickest_ >= distant_from;
     if (!is_distant || quickest_ >= slow_from ||
-        command_.messages_max - received_ <= 2 * batch_max ||
+        command_.messages_max - received_ <= 2 * batch_entries_max ||
         name_of(queues_.queue()).ends_with(".fifo"))
       return false;
     if (!visibility_)
@@ -138,12 +151,7 @@ class Receiving {
 
   std::chrono::seconds visibility() {
     if (command_.visibility_seconds) return std::chrono::seconds(*command_.visibility_seconds);
-    json::object parameters = queues_.parameters();
-    parameters["AttributeNames"].emplace_array().emplace_back("VisibilityTimeout");
-    const QueueReply reply = queues_.ask("GetQueueAttributes", json::serialize(parameters));
-    if (reply.failure) return {};
-    return std::chrono::seconds(
-        std::stoll(text_of(reply.object().at("Attributes").as_object(), "VisibilityTimeout")));
+    return std::chrono::seconds(queues_.number("VisibilityTimeout").value_or(0));
   }
 
   void stream() {
@@ -157,7 +165,8 @@ class Receiving {
 
   json::object receive_parameters(std::chrono::seconds wait) const {
     json::object parameters = queues_.parameters();
-    parameters["MaxNumberOfMessages"] = std::min(command_.messages_max - received_, batch_max);
+    parameters["MaxNumberOfMessages"] =
+        std::min(command_.messages_max - received_, batch_entries_max);
     parameters["WaitTimeSeconds"] = wait.count();
     if (command_.visibility_seconds) parameters["VisibilityTimeout"] = *command_.visibility_seconds;
     parameters["AttributeNames"] = json::array{"All"};
@@ -182,13 +191,11 @@ class Receiving {
   MessagePrinter printer_;
 };
 
-}  // namespace
-
-int run(QueueClient& queues, const QueueReceive& command) {
+int run_queue_receive(QueueClient& queues, const QueueReceive& command) {
   return Receiving(queues, command).run();
 }
 
-int run(QueueClient& queues, const QueuePeek& command) {
+int run_queue_peek(QueueClient& queues, const QueuePeek& command) {
   json::object parameters = queues.parameters();
   parameters["MaxNumberOfMessages"] = command.messages_max;
   const json::array messages = messages_of(queues.ask("PeekMessage", parameters));
@@ -197,22 +204,57 @@ int run(QueueClient& queues, const QueuePeek& command) {
   return tell_if_none(queues, messages.size());
 }
 
-int run(QueueClient& queues, const QueueDelete& command) {
-  std::uint64_t deleted = 0;
+int run_queue_delete(QueueClient& queues, const QueueDelete& command) {
   for (const std::string& handle : command.receipt_handles) {
     json::object parameters = queues.parameters();
     parameters["ReceiptHandle"] = handle;
     queues.ask("DeleteMessage", parameters);
-    ++deleted;
   }
-  if (queues.context().json) {
-    json::object object;
-    object["deleted"] = deleted;
-    print_json(object);
-  } else {
-    print_line(fmt::format("deleted {} {}", deleted, deleted == 1 ? "message" : "messages"));
-  }
+  const std::size_t deleted = command.receipt_handles.size();
+  queues.context().report({{"deleted", deleted}}, "deleted " + counted(deleted, "message") + '\n');
   return 0;
 }
 
+void declare_queue_receive(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_receive);
+  command.footer(
+      "A message that is not deleted reappears after the visibility timeout. With\n"
+      "--delete a message is deleted once it has been printed.\n"
+      "Each body is printed on one line, with tabs and line breaks as backslash escapes. Use\n"
+      "--json to keep the exact bodies.");
+  add_queue(command, given.queue);
+  add_count(command, "--max", given.messages_max, "Maximum number of messages (default 1)");
+  in_whole_seconds(
+      command.option("--wait", given.wait_seconds, "Seconds to wait for messages (default 0)"));
+  in_whole_seconds(command.option("--visibility", given.visibility_seconds,
+                                  "Visibility timeout in seconds (default: the queue's)"));
+  command.flag("--delete", given.remove, "Delete each message after printing it");
+  add_raw_options(command, given.raw);
+}
+
+const Registration queue_receive_entry("queue", 40, "receive", declare_queue_receive,
+                                       "Receive messages and print them");
+
+void declare_queue_peek(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_peek);
+  add_queue(command, given.queue);
+  add_raw_options(command, given.raw);
+  add_count(command, "--max", given.messages_max, "Maximum number of messages (default 10)");
+}
+
+const Registration queue_peek_entry("queue", 60, "peek", declare_queue_peek,
+                                    "Print messages without receiving them");
+
+void declare_queue_delete(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_delete);
+  add_queue(command, given.queue);
+  command.option("handles", given.receipt_handles, "Receipt handles printed by receive")
+      .required()
+      .value_name("HANDLE");
+}
+
+const Registration queue_delete_entry("queue", 70, "delete", declare_queue_delete,
+                                      "Delete messages that were received");
+
+}  // namespace
 }  // namespace canopy::tools

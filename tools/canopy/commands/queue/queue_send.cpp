@@ -22,8 +22,17 @@ namespace json = boost::json;
 
 namespace {
 
+struct QueueSend : QueueCommand {
+  std::string text;  // "-": from standard input
+  bool lines = false;
+  std::optional<std::string> group;
+  std::optional<std::string> deduplication;
+  std::optional<std::uint64_t> delay_seconds;
+  std::vector<std::string> attribute_words;
+  std::vector<MessageAttribute> attributes;
+};
+
 // Of one request, by AWS's rules.
-constexpr std::size_t batch_entries_max = 10;
 constexpr std::size_t batch_bytes_max = std::size_t{1} << 20;
 
 // Batches under way, so that lines do not wait for each other's answers.
@@ -37,20 +46,15 @@ constexpr std::size_t body_bytes_max = control::queue_call_bytes_max;
 
 // If the queue cannot be asked, sending to it will report why.
 InputLimit body_limit(QueueClient& queues) {
-  json::object parameters = queues.parameters();
-  parameters["AttributeNames"].emplace_array().emplace_back("MaximumMessageSize");
-  const QueueReply reply = queues.ask("GetQueueAttributes", json::serialize(parameters));
-  if (reply.failure) return {body_bytes_max, "the limit of a request"};
-  const std::string size =
-      text_of(reply.object().at("Attributes").as_object(), "MaximumMessageSize");
-  if (std::stoull(size) > body_bytes_max)
-    return {body_bytes_max, "the limit of this command: use an AWS SDK"};
-  return {std::stoull(size), "the queue's MaximumMessageSize", body_bytes_max};
+  const auto size = queues.number("MaximumMessageSize");
+  if (!size) return {body_bytes_max, "the limit of a request"};
+  if (*size > body_bytes_max) return {body_bytes_max, "the limit of this command: use an AWS SDK"};
+  return {*size, "the queue's MaximumMessageSize", body_bytes_max};
 }
 
 json::object attributes_of(const QueueSend& command) {
   json::object attributes;
-  for (const QueueSend::Attribute& attribute : command.attributes) {
+  for (const MessageAttribute& attribute : command.attributes) {
     json::object value;
     value["DataType"] = attribute.type;
     value[attribute.type.starts_with("Binary") ? "BinaryValue" : "StringValue"] = attribute.value;
@@ -71,7 +75,7 @@ json::object common_members(const QueueSend& command) {
 
 std::size_t attribute_bytes(const QueueSend& command) {
   std::size_t bytes = 0;
-  for (const QueueSend::Attribute& attribute : command.attributes)
+  for (const MessageAttribute& attribute : command.attributes)
     bytes += attribute.name.size() + attribute.type.size() + attribute.value.size();
   return bytes;
 }
@@ -347,10 +351,41 @@ class SendingLines {
   std::optional<Failure> failure_;  // the first one
 };
 
-}  // namespace
-
-int run(QueueClient& queues, const QueueSend& command) {
+int run_queue_send(QueueClient& queues, const QueueSend& command) {
   return command.lines ? SendingLines(queues, command).run() : send_one(queues, command);
 }
 
+void declare_queue_send(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_send);
+  add_queue(command, given.queue);
+  const cli::Option text =
+      command.option("text", given.text, "The message, or - for standard input").value_name("TEXT");
+  command.flag("--lines", given.lines, "Send each line of standard input as a message");
+  command.option("--group", given.group, "Message group, which a FIFO queue keeps in order");
+  command.option("--dedup", given.deduplication,
+                 "FIFO deduplication id: repeats within 5 minutes are dropped");
+  in_whole_seconds(
+      command.option("--delay", given.delay_seconds, "Seconds until it can be received"));
+  add_attributes(command, given.attribute_words, "NAME[:TYPE]=VALUE",
+                 "Message attribute of type String, Number or Binary (base64), with an optional "
+                 "type suffix; repeatable");
+  command.check([&given, text] {
+    if (given.lines && given.text.empty()) given.text = "-";
+    if (given.lines && given.text != "-")
+      throw UsageError("queue send: --lines reads standard input: give - instead of the text");
+    if (given.lines && given.deduplication)
+      throw UsageError("queue send: --dedup with --lines would discard all lines but the first");
+    if (given.text.empty())
+      throw UsageError(text.given()
+                           ? "queue send: a message cannot be empty"
+                           : "queue send: no message: give its text, or - for standard input");
+    for (const std::string& word : given.attribute_words)
+      given.attributes.push_back(message_attribute(word));
+  });
+}
+
+const Registration queue_send_entry("queue", 30, "send", declare_queue_send,
+                                    "Send messages to a queue");
+
+}  // namespace
 }  // namespace canopy::tools

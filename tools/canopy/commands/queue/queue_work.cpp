@@ -93,8 +93,7 @@ class QueueWorker {
   // A late call stays open instead of being sent again. The daemon would carry out both, and the
   // first receive would hide a job that nobody runs.
   boost::json::object ask(std::string_view action, const boost::json::object& parameters) {
-    const auto reply = std::make_shared<std::optional<QueueReply>>();
-    queues_.start(action, parameters, [reply](QueueReply answer) { *reply = std::move(answer); });
+    const auto reply = queues_.start(action, parameters);
     const auto patience =
         answer_stop_grace + (has_message_ ? extra_stop_time() : std::chrono::milliseconds());
     const auto is_over = [&] { return reply->has_value() || stop_overdue(patience); };
@@ -263,10 +262,57 @@ class QueueWorker {
   Duration pause_{};  // after the next failure
 };
 
-}  // namespace
-
-int run(QueueClient& queues, const QueueWork& command) {
+int run_queue_work(QueueClient& queues, const QueueWork& command) {
   return QueueWorker(queues, command).run();
 }
 
+std::string read_grace(const std::string& text, QueueWork& work) {
+  constexpr Duration forever = std::chrono::years(10);
+  const auto given = text == "forever" ? forever : parse_time_option(text);
+  if (!given) return "'" + text + "' is not allowed: give a duration such as 10min, or forever";
+  work.grace = std::chrono::ceil<std::chrono::milliseconds>(std::min(*given, forever));
+  return "";
+}
+
+void declare_queue_work(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_work);
+  command.footer(
+      "Runs until it is stopped, one message at a time. COMMAND gets the body on standard\n"
+      "input, and CANOPY_MESSAGE_ID, CANOPY_MESSAGE_GROUP, CANOPY_RECEIVE_COUNT and\n"
+      "CANOPY_ATTRIBUTE_NAME. The message stays hidden while COMMAND runs. If COMMAND fails or\n"
+      "the worker is killed, the message returns within --visibility seconds. After SIGINT,\n"
+      "SIGTERM or SIGHUP, COMMAND has 2 s to finish; otherwise it is killed and the message\n"
+      "returns at once. With --grace, it has that time, then gets SIGTERM, and SIGKILL 5 s "
+      "later.\n"
+      "Consecutive failures pause the worker for up to 10 s. After a crash of a worker or the\n"
+      "daemon, a job can run twice at once. --timeout applies to each call to the daemon.\n"
+      "--json prints the id and exit status of each job, and moves its output to standard "
+      "error.");
+  add_queue(command, given.queue);
+  const auto is_given = [](const std::string& text) {
+    return text.find_first_not_of(" \t\n") == std::string::npos ? "give a command" : "";
+  };
+  command.option("--exec", given.exec, "Shell command to run for each message")
+      .required()
+      .check(is_given)
+      .value_name("COMMAND");
+  add_count(command, "--count", given.count, "Exit after this many successful jobs");
+  command
+      .option("--visibility", given.visibility_seconds,
+              "Seconds until a failed or abandoned job returns (default 30)")
+      .time_in(std::chrono::seconds(1))
+      .range(1, 43'200)
+      .value_name("DURATION");
+  command.flag("--decode", given.decode, "Decode the bodies that a bridge has encoded in base64");
+  command
+      .option_read_by(
+          "--grace", [&](const std::string& text) { return read_grace(text, given); },
+          "How long a running job may continue after a stop signal (default 2s)")
+      .value_name("DURATION|forever");
+}
+
+const Registration queue_work_entry("queue", 50, "work", declare_queue_work,
+                                    "Run a command for each message, and delete it on success");
+
+}  // namespace
 }  // namespace canopy::tools

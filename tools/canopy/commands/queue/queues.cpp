@@ -1,7 +1,7 @@
 // queue ls, create, stats, purge, rm and call.
 #include <algorithm>
 #include <deque>
-#include <iostream>
+#include <map>
 #include <sstream>
 
 #include <boost/json/array.hpp>
@@ -21,6 +21,25 @@ namespace canopy::tools {
 namespace json = boost::json;
 
 namespace {
+
+struct QueueList : QueueCommand {
+  std::string prefix;
+};
+
+struct QueueCreate : QueueCommand {
+  bool fifo = false;
+  std::vector<std::string> attribute_words;
+  std::map<std::string, std::string> attributes;
+};
+
+struct QueueRemove : QueueCommand {
+  bool sure = false;
+};
+
+struct QueueCallAction : QueueCommand {
+  std::string action;
+  std::string parameters = "{}";  // "-": from standard input
+};
 
 constexpr std::uint64_t queues_of_page = 1'000;
 
@@ -211,23 +230,18 @@ bool agreed(QueueClient& queues, bool sure, std::string_view what) {
 }
 
 int tell(QueueClient& queues, const char* done) {
-  if (queues.context().json) {
-    json::object object;
-    object[done] = name_of(queues.queue());
-    print_json(object);
-  } else {
-    print_line(fmt::format("{} {}", done, name_of(queues.queue())));
-  }
+  const std::string name = name_of(queues.queue());
+  queues.context().report({{done, name}}, fmt::format("{} {}\n", done, name));
   return 0;
 }
 
-}  // namespace
+int run_queue_ls(QueueClient& queues, const QueueList& command) {
+  return Listing(queues, command).run();
+}
 
-int run(QueueClient& queues, const QueueList& command) { return Listing(queues, command).run(); }
-
-int run(QueueClient& queues, const QueueCreate& command) {
+int run_queue_create(QueueClient& queues, const QueueCreate& command) {
   constexpr std::string_view fifo_ending = ".fifo";
-  std::string name = command.name;
+  std::string name = command.queue;
   if (command.fifo && !name.ends_with(fifo_ending)) name += fifo_ending;
   json::object attributes;
   if (name.ends_with(fifo_ending)) attributes["FifoQueue"] = "true";
@@ -237,37 +251,24 @@ int run(QueueClient& queues, const QueueCreate& command) {
   parameters["QueueName"] = name;
   parameters["Attributes"] = std::move(attributes);
   const std::string url = text_of(queues.ask("CreateQueue", parameters), "QueueUrl");
-  if (queues.context().json) {
-    json::object object;
-    object["created"] = name;
-    object["url"] = url;
-    print_json(object);
-  } else {
-    print_line(fmt::format("created {}", url));
-  }
+  queues.context().report({{"created", name}, {"url", url}}, fmt::format("created {}\n", url));
   return 0;
 }
 
-int run(QueueClient& queues, const QueueStats&) {
+int run_queue_stats(QueueClient& queues, const QueueCommand&) {
   json::object parameters = queues.parameters();
   parameters["AttributeNames"] = json::array{"All"};
   const json::object attributes = attributes_of(queues.ask("GetQueueAttributes", parameters));
-  if (queues.context().json) {
-    json::object object;
-    object["name"] = name_of(queues.queue());
-    object["attributes"] = attributes;
-    print_json(object);
-    return 0;
-  }
   std::vector<std::vector<std::string>> rows;
   for (const auto& attribute : attributes)
     rows.push_back({attribute.key(), escaped(text_of(attributes, attribute.key()))});
   std::sort(rows.begin(), rows.end());
-  print(table(rows));
+  queues.context().report({{"name", name_of(queues.queue())}, {"attributes", attributes}},
+                          table(rows));
   return 0;
 }
 
-int run(QueueClient& queues, const QueuePurge& command) {
+int run_queue_purge(QueueClient& queues, const QueueRemove& command) {
   const std::string name = name_of(command.queue);
   if (!agreed(queues, command.sure, fmt::format("Delete all messages of {}", name)))
     throw Failure("nothing was deleted");
@@ -275,7 +276,7 @@ int run(QueueClient& queues, const QueuePurge& command) {
   return tell(queues, "purged");
 }
 
-int run(QueueClient& queues, const QueueRemove& command) {
+int run_queue_rm(QueueClient& queues, const QueueRemove& command) {
   const std::string name = name_of(command.queue);
   if (!agreed(queues, command.sure, fmt::format("Delete the queue {} and all its messages", name)))
     throw Failure("nothing was deleted");
@@ -283,14 +284,13 @@ int run(QueueClient& queues, const QueueRemove& command) {
   return tell(queues, "deleted");
 }
 
-int run(QueueClient& queues, const QueueCallAction& command) {
-  // The longest wait of a receive may be among the parameters.
-  constexpr Duration wait_max = std::chrono::seconds(20);
+int run_queue_call(QueueClient& queues, const QueueCallAction& command) {
   const bool piped = command.parameters == "-";
   const std::string text(without_byte_order_mark(
       piped ? read_input({control::queue_call_bytes_max, "the limit of a request"})
             : read_json_argument(command.parameters)));
-  const QueueReply reply = queues.ask(command.action, text, wait_max);
+  // The longest wait of a receive may be among the parameters.
+  const QueueReply reply = queues.ask(command.action, text, receive_wait_max);
   if (reply.failure) {
     json::value parameters;
     try {
@@ -306,34 +306,77 @@ int run(QueueClient& queues, const QueueCallAction& command) {
   return 0;
 }
 
-namespace {
-
-std::string queue_of(const QueueList&) { return {}; }
-std::string queue_of(const QueueCreate& command) { return command.name; }
-std::string queue_of(const QueueCallAction&) { return {}; }
-template <class OnQueue>
-std::string queue_of(const OnQueue& command) {
-  return command.queue;
+void declare_queue_ls(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_ls);
+  command.also_called("list");
+  command.option("prefix", given.prefix, "List only queues with this name prefix")
+      .value_name("PREFIX");
 }
+
+const Registration queue_ls_entry("queue", 10, "ls", declare_queue_ls,
+                                  "List the queues of one region, with their message counts");
+
+void declare_queue_create(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_create);
+  command.option("name", given.queue, "1 to 80 letters, digits, - and _")
+      .required()
+      .value_name("NAME");
+  command.flag("--fifo", given.fifo, "Create a FIFO queue; appends .fifo to the name");
+  add_attributes(command, given.attribute_words, "K=V",
+                 "Queue attribute, such as VisibilityTimeout, DelaySeconds or "
+                 "Policy=file://PATH; repeatable");
+  command.check([&] {
+    for (const std::string& word : given.attribute_words)
+      given.attributes.insert(key_and_value(word));
+  });
+}
+
+const Registration queue_create_entry("queue", 20, "create", declare_queue_create,
+                                      "Create a queue");
+
+void declare_queue_purge(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_purge);
+  add_queue(command, given.queue);
+  add_yes(command, given.sure);
+}
+
+const Registration queue_purge_entry("queue", 80, "purge", declare_queue_purge,
+                                     "Delete all messages of a queue");
+
+void declare_queue_stats(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_stats);
+  add_queue(command, given.queue);
+}
+
+const Registration queue_stats_entry("queue", 90, "stats", declare_queue_stats,
+                                     "Show a queue's attributes and counts");
+
+void declare_queue_rm(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_rm);
+  command.also_called("remove");
+  add_queue(command, given.queue);
+  add_yes(command, given.sure);
+}
+
+const Registration queue_rm_entry("queue", 100, "rm", declare_queue_rm,
+                                  "Delete a queue and its messages");
+
+void declare_queue_call(Command& command) {
+  auto& given = runs_on_queue(command, run_queue_call);
+  command.footer(
+      "Prints the response unchanged. JSON is the request body from the Amazon SQS API\n"
+      "reference. A QueueUrl can be shortened to /queue/NAME.");
+  command.option("action", given.action, "SendMessage, ListQueueTags...")
+      .required()
+      .value_name("ACTION");
+  command
+      .option("json", given.parameters,
+              "Its parameters (default {}), file://PATH, or - for standard input")
+      .value_name("JSON");
+}
+
+const Registration queue_call_entry("queue", 130, "call", declare_queue_call,
+                                    "Call any action of the Amazon SQS API");
 
 }  // namespace
-
-int run(Context& context, const QueueCommand& command) {
-  return std::visit(
-      [&](const auto& what) {
-        QueueClient queues(context, command, queue_of(what));
-        look_at_host(queues);
-        return run(queues, what);
-      },
-      command.what);
-}
-
-std::optional<Failure> failure_in_batch(const QueueClient& queues, const json::object& answer) {
-  const json::value* failed = answer.if_contains("Failed");
-  if (!failed || failed->as_array().empty()) return std::nullopt;
-  const json::object& first = failed->as_array().front().as_object();
-  const std::string code = text_of(first, "Code");
-  return Failure(fmt::format("{}: {} ({})", queues.queue(), text_of(first, "Message"), code), code);
-}
-
 }  // namespace canopy::tools

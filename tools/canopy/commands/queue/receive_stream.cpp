@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "canopy/commands/queue/queue_commands.hpp"
 #include "io/clock.hpp"
 
 namespace canopy::tools {
@@ -13,7 +12,6 @@ namespace {
 
 constexpr std::size_t receives_min = 2;
 constexpr std::size_t receives_max = 512;
-constexpr std::uint64_t messages_per_receive = 10;
 
 }  // namespace
 
@@ -49,18 +47,12 @@ void ReceiveStream::run(std::uint64_t messages_max) {
   queues_.context().reconnector.retry(DaemonService::queues, [&] {
     if (std::exchange(reconnected, true)) {
       for (Deletion& deletion : deletions_)
-        deletion.reply = start("DeleteMessageBatch", deletion.parameters);
+        deletion.reply = queues_.start("DeleteMessageBatch", deletion.parameters);
     } else {
       for (fill_window(); !receives_.empty(); fill_window()) print_oldest();
     }
     confirm_deletions();
   });
-}
-
-ReceiveStream::Reply ReceiveStream::start(std::string_view action, const json::object& parameters) {
-  auto reply = std::make_shared<std::optional<QueueReply>>();
-  queues_.start(action, parameters, [reply](QueueReply answer) { *reply = std::move(answer); });
-  return reply;
 }
 
 const QueueReply& ReceiveStream::await(const Reply& reply) {
@@ -75,11 +67,12 @@ void ReceiveStream::fill_window() {
          (deletions_.front().reply->has_value() || deletions_.size() > 2 * window_.size()))
     confirm_oldest_deletion();
   while (!ending_ && unasked_ != 0 && receives_.size() < window_.size()) {
-    const std::uint64_t count = std::min(unasked_, messages_per_receive);
+    const std::uint64_t count = std::min(unasked_, batch_entries_max);
     unasked_ -= count;
     parameters_["MaxNumberOfMessages"] = count;
-    receives_.push_back(
-        {{net::mono_now(), receives_.size() + 1}, count, start("ReceiveMessage", parameters_)});
+    receives_.push_back({{net::mono_now(), receives_.size() + 1},
+                         count,
+                         queues_.start("ReceiveMessage", parameters_)});
   }
   queues_.context().client.io().poll();  // the requests must leave before printing can block
 }
@@ -102,7 +95,7 @@ void ReceiveStream::print_oldest() {
   }
   if (removes_) {
     json::object parameters = deletion_of(queues_, *messages);
-    Reply deleted = start("DeleteMessageBatch", parameters);
+    Reply deleted = queues_.start("DeleteMessageBatch", parameters);
     deletions_.push_back({std::move(parameters), std::move(deleted)});
   }
   const MonoTime now = net::mono_now();

@@ -43,7 +43,6 @@ class ReceiveStream {
     Reply reply;
   };
 
-  Reply start(std::string_view action, const boost::json::object& parameters);
   const QueueReply& await(const Reply& reply);
   void fill_window();
   void print_oldest();

@@ -7,7 +7,7 @@
 #include <boost/asio/signal_set.hpp>
 #include <fmt/format.h>
 
-#include "canopy/commands.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 #include "canopy/process/shell_command.hpp"
@@ -20,6 +20,16 @@ namespace json = boost::json;
 
 namespace {
 
+struct ReplyCommand : GroupCommand {
+  std::optional<std::string> text;  // the reply to each request
+  std::optional<std::string> exec;  // or a command that makes it
+  std::uint64_t parallel = 1;       // requests at the same time
+  std::uint64_t count = 0;          // replies, then it ends; 0: no end
+  std::vector<std::string> header_words;
+  wire::Headers headers;
+};
+
+constexpr std::uint64_t parallel_max = 1024;
 constexpr std::uint32_t cut_status = 125;  // the command wrote too much
 
 // For the command's environment: whose it is, however it has been started.
@@ -254,8 +264,43 @@ class Replying {
   bool takes_requests_ = false;  // and the daemon can be asked to send no more
 };
 
+int run_reply(Context& context, const ReplyCommand& command) {
+  return Replying(context, command).run();
+}
+
+void declare_reply(Command& command) {
+  auto& given = command.runs(run_reply);
+  command.option("group", given.group, "NAME or NAME@CREATOR").required().value_name("GROUP");
+  command.option("text", given.text, "The reply").value_name("TEXT");
+  command.option("--exec", given.exec, "Shell command that produces the reply")
+      .value_name("COMMAND");
+  add_count(command, "--parallel", given.parallel,
+            "Maximum number of concurrent requests (default 1)");
+  add_count(command, "--count", given.count, "Exit after this many replies");
+  command.option("--header", given.header_words, "A header of each reply; repeatable")
+      .value_name("KEY=VALUE")
+      .repeatable();
+  command.check([&] {
+    if (given.text.has_value() == given.exec.has_value())
+      throw UsageError("reply: give one of TEXT and --exec COMMAND");
+    if (given.parallel > parallel_max)
+      throw UsageError("reply: --parallel must be at most " + std::to_string(parallel_max));
+    given.headers = parse_headers("reply", given.header_words);
+  });
+  add_token(command, given);
+  command.check([&] { parse_group(given.group); });
+  command.footer(
+      "Prints each request and replies with TEXT, or with the output of COMMAND (up to 1 MiB).\n"
+      "/bin/sh runs COMMAND with the request on standard input. A non-zero exit status makes\n"
+      "the reply a failure with that status.\n\n"
+      "If the request expires or is cancelled, COMMAND is killed, along with every process that\n"
+      "inherited its CANOPY_REQUEST environment variable. If COMMAND exits by itself, only the\n"
+      "rest of its process group is killed.\n\n"
+      "Several responders share a group's requests. Each handles up to --parallel at a time.");
+}
+
+const Registration reply_entry(Section::messages, 30, "reply", declare_reply,
+                               "Join a group and reply to requests");
+
 }  // namespace
-
-int run(Context& context, const ReplyCommand& command) { return Replying(context, command).run(); }
-
 }  // namespace canopy::tools

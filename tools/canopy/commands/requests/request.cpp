@@ -9,8 +9,8 @@
 
 #include <canopy/error.hpp>
 
-#include "canopy/commands.hpp"
 #include "canopy/input/input.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 #include "canopy/process/stop_signals.hpp"
@@ -22,6 +22,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
+struct RequestCommand : GroupCommand {
+  std::string text;           // "-": from standard input
+  bool all = false;           // members; else one
+  std::uint64_t replies = 0;  // that are wanted; 0: one, or of all as many as come
+  std::vector<std::string> header_words;
+  wire::Headers headers;
+};
+
+constexpr std::uint64_t replies_max = 1000;  // that the daemon keeps
 // The daemon keeps the deadline; this is how long its answer may take then.
 constexpr Duration grace = 5s;
 
@@ -179,10 +188,49 @@ class Requesting {
   std::uint64_t failed_ = 0;
 };
 
-}  // namespace
-
-int run(Context& context, const RequestCommand& command) {
+int run_request(Context& context, const RequestCommand& command) {
   return Requesting(context, command).run();
 }
 
+void declare_request(Command& command) {
+  auto& given = command.runs(run_request);
+  command.option("group", given.group, "NAME or NAME@CREATOR").required().value_name("GROUP");
+  const cli::Option text =
+      command.option("text", given.text, "The message, or - for standard input").value_name("TEXT");
+  command.flag("--all", given.all, "Ask all members");
+  add_count(command, "--replies", given.replies,
+            "With --all: exit after this many successful replies");
+  command.option("--header", given.header_words, "A header of the message; repeatable")
+      .value_name("KEY=VALUE")
+      .repeatable();
+  command.check([&given, text] {
+    if (!text.given())
+      throw UsageError("request: no message: give its text, or - for standard input");
+    if (given.replies > 1 && !given.all)
+      throw UsageError("request: more than one reply needs --all");
+    if (given.replies > replies_max)
+      throw UsageError("request: --replies must be at most " + std::to_string(replies_max));
+    given.headers = parse_headers("request", given.header_words);
+  });
+  add_token(command, given, &control::AccessRights::publish);
+  command.check([&] { parse_group(given.group); });
+  command.footer(
+      "The request goes to one nearby responder (see canopy reply) that is not busy. If that one\n"
+      "declines or fails, the next is tried. With --all it goes to every member, and the command\n"
+      "exits when all have finished, or after --replies successful replies. The deadline is\n"
+      "--timeout (10 s; 30 s with canopyd --profile wan). Ctrl-C cancels the request.\n\n"
+      "The reply is written unchanged to a file or pipe, and as one escaped line to a terminal.\n"
+      "With --all, each line has the peer's name, a tab and the escaped reply. --json preserves\n"
+      "all bytes. The exit status is 1 if there is no reply or a failed one; with --replies, if\n"
+      "too few succeed.\n\n"
+      "Examples:\n"
+      "  canopy reply upper --exec 'tr a-z A-Z'     in another terminal, on any peer\n"
+      "  canopy request upper 'hello'\n"
+      "  canopy request load '' --all --json");
+}
+
+const Registration request_entry(Section::messages, 40, "request", declare_request,
+                                 "Send a request to one or all responders and print the replies");
+
+}  // namespace
 }  // namespace canopy::tools

@@ -1,7 +1,7 @@
 // The way that a name's messages take, as `canopy tree` shows it.
 #pragma once
 
-#include "canopy/commands.hpp"
+#include "canopy/daemon/context.hpp"
 
 namespace canopy::tools {
 

@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "canopy/commands.hpp"
 #include "canopy/commands/tree/path_view.hpp"
 #include "canopy/commands/tree/relay_plan_view.hpp"
+#include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
 #include "clients/session/route_text.hpp"
@@ -22,6 +22,10 @@ namespace canopy::tools {
 namespace json = boost::json;
 
 namespace {
+
+struct TreeCommand : GroupCommand {
+  bool dot = false;
+};
 
 class TreeView {
  public:
@@ -218,8 +222,7 @@ class TreeView {
 control::Tree ask_for_tree(Context& context, const TreeCommand& command) {
   const auto question = control::group_request(&control::Request::mutable_tree,
                                                parse_group(command.group), command.token);
-  return about(command.group,
-               [&] { return context.client.ask<control::Tree>(question, context.deadline()); });
+  return about(command.group, [&] { return context.ask<control::Tree>(question); });
 }
 
 // Scripts test for a group with the exit status, so this remains a failure.
@@ -279,15 +282,13 @@ std::vector<std::string> what_is_missing(const control::Tree& tree) {
   return lines;
 }
 
-}  // namespace
-
-int run(Context& context, const TreeCommand& command) {
+int run_tree(Context& context, const TreeCommand& command) {
   const std::string cluster = cluster_name(context);
   control::Tree tree;
   try {
     tree = ask_for_tree(context, command);
   } catch (const Failure& failure) {
-    if (failure.code() != static_cast<unsigned>(errc::no_such_group) || command.dot) throw;
+    if (!failure.is(errc::no_such_group) || command.dot) throw;
     const PathView path(context, command.group);
     if (!path.has_matches()) throw;
     return show_path_without_tree(context, command, path, failure);
@@ -321,4 +322,36 @@ int run(Context& context, const TreeCommand& command) {
   return 0;
 }
 
+void declare_tree(Command& command) {
+  auto& given = command.runs(run_tree);
+  add_group(command, given.group);
+  command.check([&] {
+    if (given.dot && command.parent().options<GlobalOptions>().json)
+      throw UsageError("tree: give one of --json and --dot");
+  });
+  add_token(command, given);
+  command.flag("--dot", given.dot, "Print in Graphviz DOT format");
+  command.footer(
+      "Shows each peer's depth, its measured round trips to its parent and from the root,\n"
+      "and whether it only forwards. Needs the same rights as `canopy members`.\n"
+      "\n"
+      "For a name that only patterns or queue groups get, it shows their path instead. The exit\n"
+      "status is then 1, as there is no tree.\n"
+      "\n"
+      "A busy group has a relay plan: its data is cut into stripes, which travel over trees\n"
+      "of their own. These are shown below the multicast tree, with one line for each peer\n"
+      "that sends the stripe. Its arrow points to the peers that get it. A [zone] marks\n"
+      "where it enters another zone. Then follow the copies of the stream that each peer\n"
+      "sends, the zones, and the peers outside the plan, which get everything from their\n"
+      "parent in the multicast tree. A source shown as ? changed or could not be read.\n"
+      "\n"
+      "--json gives `stripes` (0 without a plan), and each peer's `copies` and `sources`: a\n"
+      "peer id or null for each stripe, or an empty list for the root and outside the plan.\n"
+      "--dot gives each stripe a colour, and then draws the multicast tree dotted.");
+}
+
+const Registration tree_entry(Section::groups, 50, "tree", declare_tree,
+                              "Draw a group's multicast tree, with members marked *");
+
+}  // namespace
 }  // namespace canopy::tools
