@@ -94,8 +94,8 @@ int run_top(Context& context, const TopCommand& command) {
     try {
       return call_verb(context, "top", {}, command.token, parameters);
     } catch (const Failure& failure) {
-      // Daemons that lack this verb send no cause, and list the verbs that they have.
-      if (std::string_view(failure.what()).find("must be one of") == std::string_view::npos) throw;
+      // The parameters have been checked, so it is the verb that the daemon refuses.
+      if (!failure.is(errc::unsupported)) throw;
       throw Failure("the daemon is of a release before 0.4.0, which cannot measure traffic",
                     failure);
     }
