@@ -46,6 +46,10 @@ canopy_test_properties(TIMEOUT 1200 FILES system/scale/short_outage_test.py)
 canopy_test_properties(TIMEOUT 7200 COST 500 FILES sim/fuzz_test.py)
 
 if("$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
+  # These keep the whole machine busy.
+  canopy_test_properties(RUN_SERIAL ON FILES
+    system/scale/many_groups_test.py
+    system/scale/many_queues_test.py)
   # The first builds the library from its sources. The second repeats tests that measure shares.
   canopy_test_properties(RUN_SERIAL ON FILES
     system/packaging/install_test.py

@@ -94,10 +94,10 @@ def stop_on(*signals: int) -> None:
         signal.signal(number, stop)
 
 
-def run_command(main: Callable[[], bool], name: str = "", interrupted: int = 0) -> NoReturn:
+def run_command(main: Callable[[], bool], name: str = "") -> NoReturn:
     """Exits with 0 if `main` returns true, and with 1 if it returns false or fails.
 
-    After a signal, the status is `interrupted`, by default 128 plus the signal's number.
+    After a signal, the status is 128 plus the signal's number.
     """
     stop_on(signal.SIGTERM)
     try:
@@ -108,7 +108,7 @@ def run_command(main: Callable[[], bool], name: str = "", interrupted: int = 0) 
         status, problem = NOT_ALLOWED, f"skipped, cannot build the network: {error}"
     except KeyboardInterrupt as error:
         number = error.args[0] if isinstance(error, Stopped) else signal.SIGINT
-        status, problem = interrupted or 128 + number, "interrupted"
+        status, problem = 128 + number, "interrupted"
     say("")
     print(f"{name or Path(sys.argv[0]).name}: {problem}", file=sys.stderr)
     sys.exit(status)

@@ -169,23 +169,6 @@ class Process:
             raise self.failure("has no CPU clock")
         return time.clock_gettime_ns(clock.value)
 
-    def thread_cpu_ns(self) -> dict[tuple[int, str], int]:
-        """Of each running thread, by its id and name."""
-        found = {}
-        for task in Path(f"/proc/{self.process.pid}/task").glob("*"):
-            with contextlib.suppress(OSError, IndexError):  # it has ended
-                name = (task / "comm").read_text().strip()
-                found[int(task.name), name] = int((task / "schedstat").read_text().split()[0])
-        return found
-
-    def context_switches(self) -> int:
-        """How often the running threads have been given a processor."""
-        total = 0
-        for task in Path(f"/proc/{self.process.pid}/task").glob("*"):
-            with contextlib.suppress(OSError, IndexError):  # it has ended
-                total += int((task / "schedstat").read_text().split()[2])
-        return total
-
     def memory_mib(self, field: str = "VmRSS") -> float:
         self.check_running()
         return memory_mib(self.process.pid, field)

@@ -346,7 +346,6 @@ class Peers(TwoNodes):
                 time.sleep(0.01)
 
     def test_ctrl_c_ends_every_blocking_call(self):
-        """scripts/bench-python measures how soon."""
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         script = SOURCE / "tests/embedding/programs/blocking_calls.py"
         with subprocess.Popen([SYSTEM_PYTHON, script, str(silent.getsockname()[1])], text=True,

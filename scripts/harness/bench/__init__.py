@@ -1,1 +1,1 @@
-"""The measurements behind the scripts/bench-* commands."""
+"""The benchmarks of scripts/bench. README.md describes their methods."""

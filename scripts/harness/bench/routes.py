@@ -1,33 +1,32 @@
-"""The workloads of scripts/bench-routes. Every host has a server, and clients use their own."""
+"""The delay of NATS clients across continents, and their rate in pairs.
 
-import itertools
-import signal
+Every host has a daemon (libnats) or a clustered nats-server (nats), and clients use their own.
+"""
+
 import socket
 import statistics
 import threading
 import time
+from argparse import ArgumentParser
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
-from pathlib import Path
+from contextlib import ExitStack, suppress
 
-from harness.bench.links.network import SCRATCH, ByteCounters, on_host, test_bed, unplug
+from harness.bench.benchmark import Benchmark, Case, Figures
+from harness.bench.links.network import on_host
 from harness.bench.links.rows import Row
-from harness.bench.links.systems import (
-    NATS_PORT,
-    SETTLE_S,
-    Deployment,
-    start_daemons,
-    start_nats_servers,
-)
-from harness.bench.rounds import Figures
+from harness.bench.links.systems import (NATS_PORT, SETTLE_S, Deployment, deploy, start_daemons,
+                                         start_nats_servers)
 from harness.clients.nats import Message, RawNats, pub
+from harness.command import positive
 
 SUBJECTS = 30
 INTERVAL_S = 0.05  # between two messages of one subject
-WORLD = Row("world", "", hosts=9, rate=100, zones=3, continents=True)
-LAN = Row("lan", "", hosts=5, rate=0)
+ROWS = {row.name: row for row in [
+    Row("delays", "nine hosts on three continents", hosts=9, rate=100, zones=3, continents=True),
+    Row("pairs", "eight pairs of hosts at 50 Mbit/s, each with its own stream"),
+]}
 
 
 def stop_reading(client: RawNats) -> None:
@@ -56,15 +55,6 @@ class Cluster:
         return client
 
 
-@contextmanager
-def cluster_of(row: Row, system: str, programs: Path) -> Iterator[Cluster]:
-    with test_bed(row, programs) as router, ExitStack() as cleanup:
-        run = Deployment(row, system, programs, SCRATCH, [], router, [], None)
-        for host in range(row.hosts):
-            cleanup.callback(run.kill, host)
-        yield Cluster(run, cleanup)
-
-
 def messages_of(client: RawNats) -> Iterator[Message]:
     with suppress(OSError, ValueError):  # the run has ended
         while event := client.next():
@@ -80,7 +70,6 @@ class Listener(threading.Thread):
     def __init__(self, client: RawNats) -> None:
         super().__init__(daemon=True)
         self.client = client
-        self.sent_at: list[float] = []
         self.delays_ms: dict[str, list[float]] = defaultdict(list)
         self.start()
 
@@ -89,38 +78,29 @@ class Listener(threading.Thread):
             if message.reply:
                 self.client.send(pub(message.reply, message.payload))
             elif message.payload:
-                self.sent_at.append(float(message.payload))
-                self.delays_ms[message.subject].append((time.monotonic() - self.sent_at[-1]) * 1e3)
+                sent_at = float(message.payload)
+                self.delays_ms[message.subject].append((time.monotonic() - sent_at) * 1e3)
 
     def worst_median_ms(self) -> float:
         return round(max(statistics.median(each) for each in self.delays_ms.values()), 1)
 
 
-def listen(cluster: Cluster, host: int, prefix: str = "s") -> Listener:
-    return Listener(cluster.connect(host, *(f"SUB {prefix}.{n} {n}" for n in range(SUBJECTS))))
+def listen(cluster: Cluster, host: int) -> Listener:
+    return Listener(cluster.connect(host, *(f"SUB s.{n} {n}" for n in range(SUBJECTS))))
 
 
-def paced_steps(seconds: float, midway: Callable[[], None] | None) -> Iterator[int]:
-    """Yields when the next subject's message is due."""
-    steps, start = int(seconds / INTERVAL_S) * SUBJECTS, time.monotonic()
-    for step in range(steps):
-        time.sleep(max(0, start + step * INTERVAL_S / SUBJECTS - time.monotonic()))
-        if midway and step == steps // 5:
-            threading.Thread(target=midway, daemon=True).start()
-        yield step
-    time.sleep(1)
-
-
-def publish_for(client: RawNats, seconds: float, midway: Callable[[], None] | None = None) -> int:
-    """Each round also has a request, and a message that nobody wants. Returns the rounds."""
+def publish_for(client: RawNats, seconds: float) -> None:
+    """Each round also has a request, and a message that nobody wants."""
     time.sleep(1)  # a flush does not tell when the other servers of NATS know a subscription
-    for step in paced_steps(seconds, midway):
+    start = time.monotonic()
+    for step in range(int(seconds / INTERVAL_S) * SUBJECTS):
+        time.sleep(max(0, start + step * INTERVAL_S / SUBJECTS - time.monotonic()))
         now = b"%.6f" % time.monotonic()
         client.send(pub(f"s.{step % SUBJECTS}", now))
         if step % SUBJECTS == 0:
             number = step // SUBJECTS % SUBJECTS
             client.send(pub(f"log.{number}"), pub(f"ask.{number}", now, "_INBOX.bench"))
-    return int(seconds / INTERVAL_S)
+    time.sleep(1)
 
 
 def delays(cluster: Cluster, seconds: float) -> Figures:
@@ -132,47 +112,6 @@ def delays(cluster: Cluster, seconds: float) -> Figures:
     asker = listeners["request_ms"] = Listener(cluster.connect(0, "SUB _INBOX.bench 1"))
     publish_for(asker.client, seconds)
     return {name: listener.worst_median_ms() for name, listener in listeners.items()}
-
-
-def under_fault(strike: Callable[[Deployment, float], None]) -> Callable[[Cluster, float], Figures]:
-    def measure(cluster: Cluster, seconds: float) -> Figures:
-        subscribers = [listen(cluster, 0), listen(cluster, 1),
-                       Listener(cluster.connect(2, "SUB s.> 1"))]
-        if cluster.run.row.continents:
-            listen(cluster, cluster.run.row.hosts - 1)
-        listen(cluster, 2, "ask")
-        asker = Listener(cluster.connect(0, "SUB _INBOX.bench 1"))
-        rounds = publish_for(asker.client, seconds, lambda: strike(cluster.run, seconds / 2))
-        return {"expected": len(subscribers) * rounds * SUBJECTS,
-                "lost": sum(rounds * SUBJECTS - len(set(each.sent_at)) for each in subscribers),
-                "reordered": sum(later <= earlier for each in subscribers
-                                 for earlier, later in itertools.pairwise(each.sent_at)),
-                "unanswered": rounds - len(asker.sent_at),
-                "delay_max_ms": round(max(max(times) for each in (*subscribers, asker)
-                                          for times in each.delays_ms.values()), 1)}
-    return measure
-
-
-def cut_off_site(run: Deployment, seconds: float) -> None:
-    assert run.router
-    for host in range(run.row.hosts):
-        if run.row.zone_of(host) == run.row.zones - 1:
-            unplug(host, run.router)
-    time.sleep(seconds)
-    run.router.configure(run.row)
-
-
-def pause(run: Deployment, seconds: float) -> None:
-    run.processes[run.row.hosts - 1].signal(signal.SIGSTOP)
-    time.sleep(seconds)
-    run.processes[run.row.hosts - 1].signal(signal.SIGCONT)
-
-
-def kill_and_restart(run: Deployment, seconds: float) -> None:
-    run.processes[run.row.hosts - 1].kill()
-    time.sleep(seconds)
-    run.processes[run.row.hosts - 1].start()
-    time.sleep(2 * seconds + 1)  # a process ends with the thread that has started it
 
 
 def send_all(client: RawNats, commands: list[bytes]) -> None:
@@ -196,25 +135,23 @@ def pairs(cluster: Cluster, seconds: float) -> Figures:
     writers = [cluster.connect(2 * n) for n in numbers]
     time.sleep(1)
     streams = [[pub(f"pair.{n}", bytes(row.message_bytes))] * count for n in numbers]
-    counters, start = ByteCounters(row), time.monotonic()
+    start = time.monotonic()
     with ThreadPoolExecutor(row.hosts) as pool:
         for n in numbers:
             pool.submit(send_all, writers[n], streams[n])
         got = sum(pool.map(lambda reader: count_messages(reader, count), readers))
-    return pair_figures(row, count, got, time.monotonic() - start, counters)
+    bytes_per_s = count * row.message_bytes / (time.monotonic() - start)
+    return {"share": bytes_per_s / row.link_bytes_per_s(), "lost": count * len(numbers) - got}
 
 
-def pair_figures(row: Row, count: int, got: int, seconds: float, counters: ByteCounters) -> Figures:
-    size, streams = count * row.message_bytes, row.hosts // 2
-    return {"share": round(size / seconds / row.link_bytes_per_s(), 3),
-            "copies": round(sum(counters.sent_by_hosts()) / size / streams, 3),
-            "lost": count * streams - got}
+def measure(case: Case) -> Figures:
+    cluster = Cluster(deploy(case, ROWS[case.row]), case.cleanup)
+    return {"delays": delays, "pairs": pairs}[case.row](cluster, case.options.seconds)
 
 
-WORKLOADS: dict[str, tuple[Row, Callable[[Cluster, float], Figures]]] = {
-    "delays": (WORLD, delays),
-    "cut": (WORLD, under_fault(cut_off_site)),
-    "pause": (LAN, under_fault(pause)),
-    "restart": (LAN, under_fault(kill_and_restart)),
-    "pairs": (Row("pairs", ""), pairs),
-}
+def add_options(parser: ArgumentParser) -> None:
+    parser.add_argument("--seconds", type=positive, default=12, help="time to publish for (12)")
+
+
+BENCHMARK = Benchmark(__doc__, {name: row.title for name, row in ROWS.items()}, measure,
+                      add_options, systems=lambda row: ["libnats", "nats"], uses_test_bed=True)

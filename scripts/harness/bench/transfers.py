@@ -1,18 +1,21 @@
-"""The transfers of scripts/bench-transfers. Each checks its data, and returns its seconds.
+"""Shared work, queues, migration and `canopy --server` over a long link.
 
-Host 0 is the near side. The others have the members of a group, or the distant gateway.
+Host 0 is the near side. The others have the members of a group, or the distant gateway. By default,
+there are two hosts, with links of 50 Mbit/s and a round trip of 100 ms.
 """
 
 import base64
 import random
 import subprocess
 import time
+from argparse import ArgumentParser
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from harness.bench.links.network import SCRATCH
+from harness.bench.benchmark import Benchmark, Case, Figures
+from harness.bench.links.network import SCRATCH, test_bed
+from harness.bench.links.options import add_row_options, changed_row
 from harness.bench.links.rows import Row, group_name, host_name
 from harness.bench.links.systems import endpoint
 from harness.cluster.daemon import ANY_PORT, Daemon
@@ -22,6 +25,7 @@ from harness.process import Process, Words
 from harness.waiting import wait_until
 
 HTTP_PORT = 7480
+TIMEOUT_S = 120
 QUEUE = "jobs"
 NEAR, FAR = 0, 1
 
@@ -29,11 +33,9 @@ NEAR, FAR = 0, 1
 class Site:
     """The daemons and the input of one transfer, which `cleanup` ends."""
 
-    def __init__(self, row: Row, programs: Path, client: Path, timeout_s: float,
-                 cleanup: ExitStack) -> None:
-        self.programs, self.client = programs, client
-        self.timeout_s, self.cleanup = timeout_s, cleanup
-        self.group = group_name(row, "subscriber", 0, 1)
+    def __init__(self, case: Case, row: Row) -> None:
+        self.programs, self.logs, self.cleanup = case.programs, case.logs, case.cleanup
+        self.group = group_name(row, 0, 1)
         size, rng = row.message_bytes, random.Random(1)
         self.lines = [base64.b64encode(rng.randbytes(size))[:size]
                       for _ in range(max(1, int(row.stream_bytes() / size)))]
@@ -53,7 +55,7 @@ class Site:
         daemon = self.cleanup.enter_context(Daemon(
             host_name(host), SCRATCH, self.programs,
             ["--data", data, "--gateway", ANY_PORT, "--allow-anonymous", *flags], endpoint(host),
-            Network.before(host), logs=SCRATCH))
+            Network.before(host), logs=self.logs))
         daemon.wait_for_log("control socket")
         wait_until(lambda: daemon.succeeds("status"), "a daemon to start")
         return daemon
@@ -61,9 +63,9 @@ class Site:
     def canopy(self, host: int | None) -> Words:
         """The command for a host's daemon. None reaches the far one from the near host."""
         if host is None:
-            return [*Network.before(NEAR), self.client, "--server",
+            return [*Network.before(NEAR), self.programs / "canopy", "--server",
                     f"http://{endpoint(FAR, HTTP_PORT)}"]
-        return [self.client, "--control", self.daemons[host].control]
+        return self.daemons[host].client()
 
     def run(self, host: int | None, *words: str | Path) -> float:
         """Runs a command from the input to the file `output`, and returns its seconds."""
@@ -71,9 +73,9 @@ class Site:
             start = time.monotonic()
             try:
                 result = subprocess.run([*self.canopy(host), *words], stdin=source, stdout=output,
-                                        stderr=subprocess.PIPE, text=True, timeout=self.timeout_s)
+                                        stderr=subprocess.PIPE, text=True, timeout=TIMEOUT_S)
             except subprocess.TimeoutExpired as error:
-                raise Failure(f"`{words[0]} {words[1]}` took over {self.timeout_s:g} s") from error
+                raise Failure(f"`{words[0]} {words[1]}` took over {TIMEOUT_S:g} s") from error
         if result.returncode != 0:
             raise Failure(result.stderr.strip())
         return time.monotonic() - start
@@ -83,8 +85,8 @@ class Site:
         if lines != self.lines and (ordered or sorted(lines) != sorted(self.lines)):
             raise Failure(f"the {len(lines)} lines differ from the {len(self.lines)} of the input")
 
-    def fill_queue(self, owner: int, sender: int | None) -> float:
-        self.run(owner, "queue", "create", QUEUE)
+    def fill_queue(self, sender: int) -> float:
+        self.run(FAR, "queue", "create", QUEUE)
         wait_until(lambda: all(each.succeeds("queue", "stats", QUEUE) for each in self.daemons),
                    "every gateway to find the queue")
         return self.run(sender, "queue", "send", QUEUE, "-", "--lines")
@@ -99,7 +101,7 @@ class Site:
         return seconds
 
 
-def join_all(site: Site, members: Sequence[int | None], flags: Words) -> list[Process]:
+def join_all(site: Site, members: Sequence[int], flags: Words) -> list[Process]:
     joins = [site.cleanup.enter_context(Process(
         SCRATCH / f"join-{host}.out", [*site.canopy(host), "join", site.group, *flags],
         SCRATCH / f"join-{host}.log")) for host in members]
@@ -119,49 +121,44 @@ def share_log(site: Site) -> float:
         site.cleanup.enter_context(Process(
             SCRATCH / f"publish-{host}.log", [*site.canopy(host), "publish", site.group, "--lines"],
             stdin=site.cleanup.enter_context(part.open("rb"))))
-    wait_until(lambda: not any(map(Process.is_running, joins)), "the last line", site.timeout_s)
+    wait_until(lambda: not any(map(Process.is_running, joins)), "the last line", TIMEOUT_S)
     seconds = time.monotonic() - start
     for each in joins:
         site.check([each.log], ordered=False)
     return seconds
 
 
-def stream(site: Site, publisher: int | None = NEAR, members: Sequence[int | None] = (FAR,),
-           join: Words = (), publish: Words = ()) -> float:
-    joins = join_all(site, members, join)
+def share_work(site: Site, join: Words = (), publish: Words = ()) -> float:
+    joins = join_all(site, range(FAR, len(site.daemons)), join)
     start = time.monotonic()
-    site.run(publisher, "publish", site.group, "--lines", *publish)
+    site.run(NEAR, "publish", site.group, "--lines", *publish)
     wait_until(lambda: sum(each.log.stat().st_size for each in joins) >= site.input.stat().st_size,
-               "the last line", site.timeout_s, 0.01)
+               "the last line", TIMEOUT_S, 0.01)
     seconds = time.monotonic() - start
     site.check([each.log for each in joins], ordered=len(joins) == 1 and not publish)
     return seconds
 
 
-def share_work(site: Site, join: Words = (), publish: Words = ()) -> float:
-    return stream(site, NEAR, range(FAR, len(site.daemons)), join, publish)
-
-
-def send(site: Site, sender: int | None) -> float:
-    seconds = site.fill_queue(FAR, sender)
+def send(site: Site) -> float:
+    seconds = site.fill_queue(NEAR)
     site.empty_queue(FAR)
     return seconds
 
 
 def receive(site: Site, receiver: int | None) -> float:
-    site.fill_queue(FAR, FAR)
+    site.fill_queue(FAR)
     return site.empty_queue(receiver)
 
 
-def migrate(site: Site, source: int, target: int) -> float:
-    site.fill_queue(source, source)
-    seconds = site.run(NEAR, "queue", "migrate", QUEUE, "--to", f"peer:{host_name(target)}")
-    site.empty_queue(target)
+def migrate(site: Site) -> float:
+    site.fill_queue(FAR)
+    seconds = site.run(NEAR, "queue", "migrate", QUEUE, "--to", f"peer:{host_name(NEAR)}")
+    site.empty_queue(NEAR)
     return seconds
 
 
 def back_up(site: Site) -> float:
-    site.fill_queue(FAR, FAR)
+    site.fill_queue(FAR)
     copy = SCRATCH / "backup"
     seconds = site.run(None, "backup", copy)
     site.bytes = sum(file.stat().st_size for file in copy.rglob("*") if file.is_file())
@@ -171,20 +168,33 @@ def back_up(site: Site) -> float:
     return seconds
 
 
-TRANSFERS: dict[str, Callable[[Site], float]] = {
-    "publish": stream,
-    "publish-members": partial(stream, publish=["--ack", "members"]),
-    "shared-log": share_log,
-    "queue-group": partial(share_work, join=["--queue-group", "workers"]),
-    "to-one": partial(share_work, publish=["--to-one"]),
-    "to-one-wait": partial(share_work, publish=["--to-one", "--wait"]),
-    "forwarded-send": partial(send, sender=NEAR),
-    "forwarded-receive": partial(receive, receiver=NEAR),
-    "migrate-away": partial(migrate, source=NEAR, target=FAR),
-    "migrate-here": partial(migrate, source=FAR, target=NEAR),
-    "server-publish": partial(stream, publisher=None),
-    "server-join": partial(stream, publisher=FAR, members=[None]),
-    "server-send": partial(send, sender=None),
-    "server-receive": partial(receive, receiver=None),
-    "server-backup": back_up,
+# Each transfer checks its data, and returns its seconds.
+ROWS: dict[str, tuple[str, Callable[[Site], float]]] = {
+    "shared-log": ("distant hosts publish to one durable group, and subscribe", share_log),
+    "queue-group": ("a queue group", partial(share_work, join=["--queue-group", "workers"])),
+    "to-one": ("publish --to-one", partial(share_work, publish=["--to-one"])),
+    "to-one-wait": ("the same with --wait", partial(share_work, publish=["--to-one", "--wait"])),
+    "forwarded-send": ("sending to a distant queue through the near gateway", send),
+    "forwarded-receive": ("receiving in the same way", partial(receive, receiver=NEAR)),
+    "migrate-here": ("migrating a distant queue to the near gateway", migrate),
+    "server-receive": ("receiving with --server", partial(receive, receiver=None)),
+    "server-backup": ("a backup with --server", back_up),
 }
+
+
+def measure(case: Case) -> Figures:
+    title, transfer = ROWS[case.row]
+    row = changed_row(Row(case.row, title, hosts=2, round_trip=100), case.options)
+    case.cleanup.enter_context(test_bed(row, case.programs))
+    site = Site(case, row)
+    seconds = transfer(site)
+    return {"share": site.bytes / seconds / row.link_bytes_per_s(), "seconds": seconds,
+            "bytes": site.bytes}
+
+
+def add_options(parser: ArgumentParser) -> None:
+    add_row_options(parser, "message_bytes", "seconds")
+
+
+BENCHMARK = Benchmark(__doc__, {name: title for name, (title, _) in ROWS.items()}, measure,
+                      add_options, uses_test_bed=True)

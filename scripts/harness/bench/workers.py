@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from harness.bench.benchmark import Skipped
 from harness.process import Process, Words
 
 ANSWER_TIMEOUT_S = 60
@@ -35,6 +36,13 @@ class Worker(Process):
         return json.loads(line)
 
 
+def optional_worker(programs: Path, library: str) -> Path:
+    """The build leaves a worker out if its client library is not installed."""
+    if not (path := programs / f"fanout-{library}").exists():
+        raise Skipped(f"{path.name} is not built; see scripts/harness/bench/README.md")
+    return path
+
+
 def ask_all(workers: list[Worker], command: str, timeout_s: float = ANSWER_TIMEOUT_S) -> list[Any]:
     """Has the workers execute a command concurrently and returns their answers."""
     for worker in workers:
@@ -43,7 +51,8 @@ def ask_all(workers: list[Worker], command: str, timeout_s: float = ANSWER_TIMEO
 
 
 def stop_all(processes: list[Process]) -> None:
+    """Waiting for each in turn would let the others start repairs."""
     for each in processes:
         each.process.kill()
     for each in processes:
-        each.process.communicate()
+        each.process.wait()

@@ -1,5 +1,5 @@
 // Publishers stream to a group at full speed over links of limited rate, as in
-// scripts/bench-links, but with the protocol code in virtual time.
+// `scripts/bench links`, but with the protocol code in virtual time.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Whole peers publish to many names at a steady pace, over links of limited rate. It is the paced
-// rows of scripts/bench-links in virtual time.
+// rows of `scripts/bench names` in virtual time.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-"""What NATS clients notice when a daemon pauses or stops. `scripts/bench-routes` compares it."""
+"""What NATS clients notice when a daemon pauses or stops."""
 
 import signal
 import threading

@@ -1,53 +1,31 @@
 #!/usr/bin/env python3
-"""The workloads and figures of the paced rows of scripts/bench-links."""
+"""The workloads and figures of `scripts/bench names`."""
 
 import unittest
-from collections import Counter
 from dataclasses import replace
 
+from bench_runs import bench
 from harness.bench.links.names.ledger import Ledger
+from harness.bench.links.names.measure import ROWS
 from harness.bench.links.names.workload import make_workload
-from harness.bench.links.rows import ROWS
 
 
-def workload(row, seed=1, **changes):
-    return make_workload(replace(ROWS[row], **changes), seed)
+def workload(row):
+    return make_workload(ROWS[row], 1)
 
 
 class WorkloadTest(unittest.TestCase):
     def test_the_fixed_rows_offer_the_load_evenly(self):
         self.assertEqual(workload("feed-200").messages, [(0, name) for name in range(200)] * 30)
-        self.assertEqual(workload("feed-20").subscribers, [list(range(1, 12))] * 20)
+        self.assertEqual(workload("feed-200").subscribers, [list(range(1, 12))] * 200)
         self.assertEqual(workload("each").messages, [(host, host) for host in range(12)] * 500)
         self.assertEqual(list(map(len, workload("subsets-40").subscribers)), [6] * 40)
-
-    def test_mixes_repeat_and_cover_their_ranges(self):
-        mixes = [workload("mix", seed, seconds=1) for seed in range(100)]
-        self.assertEqual(mixes[7], workload("mix", 7, seconds=1))
-        drawn = {key: {mix.parameters[key] for mix in mixes} for key in mixes[0].parameters}
-        self.assertEqual(drawn["publishers"], set(range(1, 13)))
-        self.assertEqual(drawn["rates"], {"equal", "Zipf"})
-        self.assertTrue(1 in drawn["names"] and 300 < max(drawn["names"]) <= 500)
-        self.assertEqual((min(drawn["subscribers_min"]), max(drawn["subscribers_max"])), (4, 11))
-        for mix in mixes:
-            self.assertEqual(len(set(mix.messages)), len({name for _, name in mix.messages}))
-            self.assertFalse(any(host in mix.subscribers[name] for host, name in mix.messages))
-
-    def test_sparse_and_shared_mixes_have_the_rates_that_they_state(self):
-        mixes = [workload("mix", seed, names=2, sparse=True, shared_names=True)
-                 for seed in range(30)]
-        self.assertLess(min(mix.parameters["subscribers_min"] for mix in mixes), 4)
-        for mix in mixes:
-            self.assertEqual(len(set(mix.messages)), 2 * mix.parameters["publishers"])
-            counts = Counter(name for _, name in mix.messages)
-            self.assertAlmostEqual(counts[0] / counts[1],
-                                   2 if mix.parameters["rates"] == "Zipf" else 1, delta=0.2)
 
 
 class LedgerTest(unittest.TestCase):
     """One message a second goes to two names in turn. Host 1 gets each at once."""
 
-    row = replace(ROWS["feed-1"], hosts=3, names=2, rate=0.032, load=0.5, seconds=10)
+    row = replace(ROWS["feed-200"], hosts=3, names=2, rate=0.032, load=0.5, seconds=10)
 
     def check(self, arrivals, expected, sent=10, by_connection=False, cut_off=False,
               delay=lambda number: 0.25, edit=lambda payload: payload):
@@ -82,6 +60,19 @@ class LedgerTest(unittest.TestCase):
     def test_finds_duplicates_and_damage(self):
         self.check([*range(10), 3], {"duplicates": 1})
         self.check([0], {"malformed": 1, "lost": 10}, edit=lambda payload: payload[:-1] + b"!")
+
+
+class RunTest(unittest.TestCase):
+    def test_the_names_of_all_hosts_reach_native_and_nats_clients(self):
+        runs = bench("names --rows each --systems canopy,libnats --hosts 3 --load 0.08 "
+                     "--seconds 0.5 --warm-up 0")
+        self.assertEqual([(run["published"], run["deliveries_expected"]) for run in runs],
+                         [(25, 50)] * 2)
+
+    def test_a_refused_publish_fails_the_row(self):
+        (run,) = bench("names --rows each --systems canopy --hosts 2 --load 0.08 --seconds 0.2 "
+                       "--warm-up 0", "--daemon-flags=--limit-payload 500", status=1)
+        self.assertEqual((run["refused"], run["lost"], run["share"]), (10, 0, 0))
 
 
 if __name__ == "__main__":

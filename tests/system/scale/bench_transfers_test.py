@@ -1,28 +1,16 @@
 #!/usr/bin/env python3
-"""Transfers deliver their data over a link with delay. scripts/bench-transfers compares it."""
+"""Transfers deliver their data over a link with delay. `scripts/bench transfers` compares it."""
 
-import json
-import os
-import subprocess
-import sys
 import unittest
 
-from harness.command import NOT_ALLOWED
+from bench_runs import bench
 from harness.full_run import full_only
-from harness.paths import BIN, SOURCE
 
 
 class TransfersTest(unittest.TestCase):
     def bench(self, rows, flags):
-        result = subprocess.run(
-            [sys.executable, "-B", SOURCE / "scripts/bench-transfers", "--bin", BIN, "--json",
-             "--rows", ",".join(rows), *flags.split()], capture_output=True, text=True)
-        if result.returncode == NOT_ALLOWED:
-            self.skipTest(result.stderr)
-        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
-        runs = list(map(json.loads, result.stdout.splitlines()))
+        runs = bench(f"transfers --rows {','.join(rows)} {flags}")
         self.assertEqual([run["row"] for run in runs], rows)
-        return runs
 
     def test_the_data_arrives_with_many_requests_in_flight(self):
         rows = ["to-one-wait", "forwarded-send", "migrate-here", "server-receive", "server-backup"]
@@ -31,15 +19,15 @@ class TransfersTest(unittest.TestCase):
     @full_only
     def test_shared_work_arrives_once_although_each_message_takes_seconds(self):
         self.bench(["queue-group", "to-one"],
-                   "--members 3 --round-trip 200 --rate 5 --seconds 6 --message-bytes 900000")
+                   "--hosts 4 --round-trip 200 --rate 5 --seconds 6 --message-bytes 900000")
 
-    @unittest.skipUnless(os.environ.get("CANOPY_TEST_FULL") == "1", "takes a minute")
+    @full_only
     def test_large_queue_messages_do_not_time_out_behind_each_other(self):
         self.bench(["forwarded-send"], "--rate 5 --seconds 8 --message-bytes 250000")
         self.bench(["forwarded-receive"], "--rate 7 --seconds 12 --message-bytes 250000")
 
     def test_subscribers_merge_the_overtaking_multicasts_of_concurrent_publishers(self):
-        self.bench(["shared-log"], "--members 4 --rate 20 --seconds 2")
+        self.bench(["shared-log"], "--hosts 5 --rate 20 --seconds 2")
 
 
 if __name__ == "__main__":

@@ -1,18 +1,15 @@
-"""canopy-bench queue and http-echo, scripts/bench-queue, bench-scale and bench-groups: what they
-measure and notice."""
+"""canopy-bench queue, http-echo and log: what they measure and notice."""
 
 import http.server
 import json
 import os
 import pathlib
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
 
-from harness.full_run import full_only
-from harness.paths import BIN, SOURCE
+from harness.paths import BIN
 from support.gateway_server import Server
 
 TIMEOUT_S = 60
@@ -136,110 +133,16 @@ class EchoTest(unittest.TestCase):
         self.assertGreater(report["messages"], 0)
 
 
-class ComparisonTest(unittest.TestCase):
-    """scripts/bench-queue, with the gateway's test server in canopyd's place."""
-
-    STAND_IN = """#!/usr/bin/env python3
-import os, sys
-words = sys.argv[1:]
-port = words[words.index("--gateway") + 1].split(":")[1]
-read, write = os.pipe()
-os.dup2(read, 0)
-os.set_inheritable(write, True)
-os.execv({server!r}, [{server!r}, "--port", port, "--anonymous",
-                      "--credentials", words[words.index("--credentials") + 1]])
-"""
-
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.folder = pathlib.Path(folder.name)
-        programs = self.folder / "bin"
-        programs.mkdir()
-        (programs / "canopy-bench").symlink_to((BIN / "canopy-bench").resolve())
-        stand_in = programs / "canopyd"
-        server = str((BIN / "gateway_test_server").resolve())
-        stand_in.write_text(self.STAND_IN.format(server=server), encoding="utf-8")
-        stand_in.chmod(0o755)
-        self.command = [sys.executable, "-B", SOURCE / "scripts/bench-queue", "--bin", programs,
-                        "--directory", self.folder, "--seconds", "0.2", "--connections", "4"]
-
-    def compare(self, *arguments):
-        return subprocess.run([*self.command, *arguments], capture_output=True, text=True,
-                              timeout=TIMEOUT_S, check=False)
-
-    def test_puts_the_servers_and_the_yardsticks_beside_each_other(self):
-        with Server("--anonymous") as peer:
-            result = self.compare("--only", "signed-single", "--only", "latency", "--json",
-                                  "--peer", f"other={peer.url}")
-        report = json.loads(result.stdout)
-        # Those that they are compared with came along.
-        self.assertEqual(list(report["lines"]), ["single", "latency", "signed-single"])
-        for name, line in report["lines"].items():
-            self.assertEqual(list(line), ["canopy", "other"], name)
-            for server in line.values():
-                self.assertLessEqual(KEYS, server.keys())
-                self.assertTrue(server["right"])
-            self.assertIn("server_cpu_us_per_message", line["canopy"])
-        self.assertGreater(report["echo"]["requests_per_second"], 0)
-        self.assertEqual({name: entry["batch"] for name, entry in report["disk"].items()},
-                         {"single": 4, "signed-single": 4})
-        reached = all(target["reached"] for target in report["targets"])
-        self.assertEqual(result.returncode, 0 if reached else 1)
-        self.assertEqual([path.name for path in self.folder.iterdir()], ["bin"])
-
-    def test_prints_a_table(self):
-        result = self.compare("--only", "kib-tens")
-        lines = result.stdout.splitlines()
-        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
-        self.assertTrue(lines[1].startswith("1 KiB, batches of 10"), result.stdout)
-        self.assertIn("bare HTTP server: ", result.stdout)
-
-    def test_says_what_is_missing(self):
-        for arguments, text in ((["--fauxqs", self.folder], "npm install"),
-                                (["--peer", "nowhere"], "NAME=URL"),
-                                (["--bin", self.folder], "build it")):
-            result = self.compare(*arguments)
-            self.assertEqual(result.returncode, 2)
-            self.assertIn(text, result.stderr)
-
-
-@full_only
-class ScaleTest(unittest.TestCase):
-    """scripts/bench-scale, with little of everything."""
-
-    def measure(self, part, *arguments):
+class LogTest(unittest.TestCase):
+    def test_compares_the_log_with_the_bare_disk_and_leaves_no_files(self):
         with tempfile.TemporaryDirectory() as folder:
-            result = subprocess.run(
-                [sys.executable, "-B", SOURCE / "scripts/bench-scale", "--bin", BIN, "--directory",
-                 folder, "--only", part, "--json", *map(str, arguments)],
-                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+            result = run("log", "--directory", folder, "--seconds", 0.2, "--batch", 4, "--json")
             self.assertEqual(os.listdir(folder), [])
-        rows = json.loads(result.stdout)
-        reached = all(row["reached"] for row in rows)
-        self.assertEqual(result.returncode, 0 if reached else 1, result.stderr)
-        return rows
-
-    def test_backlogs_and_blocked_groups_are_compared(self):
-        for part in ("backlog", "blocked"):
-            rows = self.measure(part, "--messages", 2000, "--seconds", 0.2)
-            self.assertEqual([row["unit"] for row in rows], 2 * ["messages/s", "", "MiB"])
-            self.assertTrue(all(row["value"] > 0 for row in rows), rows)
-
-    def test_queues_are_counted_and_there_after_a_restart(self):
-        rows = self.measure("queues", "--queues", 200)
-        self.assertEqual(rows[0]["what"], "200 empty queues: created")
-
-    def test_polls_get_their_messages(self):
-        rows = self.measure("polls", "--polls", 100)
-        swallowed = next(row for row in rows if "swallowed" in row["what"])
-        self.assertEqual(swallowed["value"], 0)
-
-    def test_says_what_is_too_few(self):
-        result = subprocess.run([SOURCE / "scripts/bench-scale", "--bin", BIN, "--polls", "1"],
-                                capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-        self.assertEqual(result.returncode, 2)
-        self.assertIn("--polls: at least 100", result.stderr)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        report = json.loads(result.stdout)
+        self.assertEqual(report["batch"], 4)
+        self.assertGreater(report["raw_records_per_second"], 0)
+        self.assertGreater(report["log_records_per_second"], 0)
 
 
 if __name__ == "__main__":

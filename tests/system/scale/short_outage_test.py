@@ -1,26 +1,16 @@
 """A short outage only delays messages between real daemons. Times are not checked."""
 
-import json
-import subprocess
-import sys
 import unittest
 
-from harness.bench.ring.outages import DEATHS, OUTAGES
-from harness.command import NOT_ALLOWED
+from bench_runs import bench
+from harness.bench.ring.outages import ROWS
 from harness.full_run import full_only
-from harness.paths import BIN, SOURCE
 
 
 class ShortOutage(unittest.TestCase):
     def assert_only_delays(self, row, daemons, seconds):
-        run = subprocess.run(
-            [sys.executable, "-B", SOURCE / "scripts/bench-ring", "--bin", BIN, "--json",
-             "--systems", "canopy", "--settle", "1", "--rows", row, "--sizes", str(daemons),
-             "--outages", str(seconds)], capture_output=True, text=True, timeout=400, check=False)
-        if run.returncode == NOT_ALLOWED:
-            self.skipTest(run.stderr)
-        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
-        *_, total = json.loads(run.stdout)["parts"].values()
+        (total,) = bench(f"outages --systems canopy,libnats --rows {row} --hosts {daemons} "
+                         f"--seconds {seconds}")
         self.assertGreater(total["deliveries"], 0)
         self.assertEqual(total["promise_failed"], 0)
 
@@ -29,7 +19,7 @@ class ShortOutage(unittest.TestCase):
 
     @full_only
     def test_every_row(self):
-        for row in (*OUTAGES, *DEATHS):
+        for row in ROWS:
             with self.subTest(row=row):
                 self.assert_only_delays(row, 30 if row == "kill-tenth" else 8, 8)
 

@@ -1,4 +1,4 @@
-// A router with delay and loss for the hosts of scripts/bench-links. It needs no sch_netem.
+// A router with delay and loss for the hosts of scripts/bench. It needs no sch_netem.
 //
 //     delay-router HOSTS
 //

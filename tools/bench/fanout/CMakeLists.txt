@@ -1,11 +1,11 @@
-# The workers of scripts/bench-fanout and scripts/bench-links, which build them on demand.
+# The workers of `scripts/bench fanout` and `links`. Build them with the target fanout-workers.
 
 add_library(fanout_harness STATIC line_pipe.cpp message_source.cpp tally.cpp worker.cpp)
 target_include_directories(fanout_harness PUBLIC ${PROJECT_SOURCE_DIR}/tools)
 target_link_libraries(fanout_harness PUBLIC fmt::fmt canopy_options canopy_warnings)
 
 canopy_optimise_fully(canopy_worker.cpp line_pipe.cpp message_source.cpp nats_worker.cpp
-  stream_worker.cpp tally.cpp zenoh_worker.cpp)
+  tally.cpp zenoh_worker.cpp)
 
 function(fanout_worker name)
   add_executable(fanout-${name} ${name}_worker.cpp)
@@ -13,8 +13,7 @@ function(fanout_worker name)
 endfunction()
 
 fanout_worker(canopy canopy::node)
-fanout_worker(stream)
-add_custom_target(fanout-workers DEPENDS fanout-canopy fanout-stream)
+add_custom_target(fanout-workers DEPENDS fanout-canopy)
 
 # fanout_optional_worker(<name> <header> <library>): a worker, if its client library is installed.
 function(fanout_optional_worker name header library)

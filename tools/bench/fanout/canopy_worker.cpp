@@ -24,7 +24,6 @@ using boost::system::error_code;
 constexpr std::size_t in_flight_messages_max = 4000;
 constexpr std::size_t in_flight_bytes_max = 16U << 20;
 constexpr std::size_t setup_in_flight_max = 64;
-constexpr std::size_t parsed_names_max = 1'000'000;
 constexpr std::size_t events_per_receive = 1024;
 
 void check(error_code error, const char* operation) {
@@ -37,16 +36,11 @@ TlsOptions tls_options(const std::vector<std::string>& files) {
 
 NodeOptions node_options(const Settings& settings) {
   if (!settings.endpoints.empty() && settings.endpoints[0].starts_with('/'))
-    return {.name = settings.name, .client = {.control = settings.endpoints[0]}};
-  NodeOptions options{.name = settings.name,
-                      .join = settings.endpoints,
-                      .zone = settings.zone,
-                      .tls = tls_options(settings.tls_files)};
-  if (options.name.empty())
-    options.name =
-        (settings.is_publisher ? "publisher-" : "subscriber-") + std::to_string(settings.index);
-  if (!settings.listen.empty()) options.listen = settings.listen;
-  return options;
+    return {.client = {.control = settings.endpoints[0]}};
+  return {.name = (settings.is_publisher ? "publisher-" : "subscriber-") +
+                  std::to_string(settings.index),
+          .join = settings.endpoints,
+          .tls = tls_options(settings.tls_files)};
 }
 
 JoinOptions join_options(const Settings& settings) {
@@ -76,9 +70,8 @@ class CanopyTransport : public Transport {
   }
 
   void prepare_publisher() override {
-    if (settings_.names <= parsed_names_max)
-      for (std::size_t number = 0; number < std::max<std::size_t>(settings_.names, 1); ++number)
-        groups_.push_back(GroupName::parse(settings_.name_of(number)));
+    for (std::size_t number = 0; number < std::max<std::size_t>(settings_.names, 1); ++number)
+      groups_.push_back(GroupName::parse(settings_.name_of(number)));
     if (settings_.pattern || (settings_.delivery == Delivery::queue_group && !settings_.ordered))
       return;
     const GroupMode mode = settings_.ordered ? GroupMode::ordered : GroupMode::best_effort;
@@ -146,8 +139,7 @@ class CanopyTransport : public Transport {
 
   GroupName group_of(std::uint64_t sequence) const {
     if (groups_.size() == 1) return groups_[0];
-    return groups_.empty() ? GroupName::parse(settings_.name_of(sequence))
-                           : groups_[sequence % groups_.size()];
+    return groups_[sequence % groups_.size()];
   }
 
   // Unless the source is paced, each acknowledgement starts the next publish.
@@ -162,9 +154,6 @@ class CanopyTransport : public Transport {
       if (source.done() && in_flight_ == 0) io_.stop();
     };
     switch (source.is_probe() ? Delivery::all : settings_.delivery) {
-      case Delivery::anycast:
-        return node_.async_anycast(std::move(group), std::move(payload), {.wait_for_member = true},
-                                   done);
       case Delivery::request:
         return node_.async_request(std::move(group), std::move(payload), {}, done);
       case Delivery::all:
@@ -187,13 +176,12 @@ class CanopyTransport : public Transport {
                                  for (const Event& event : events)
                                    if (const auto* message = std::get_if<Message>(&event))
                                      take(*message, tally);
-                                 tally.flush();
                                  receive(subscription, tally);
                                });
   }
 
   const Settings& settings_;
-  std::vector<GroupName> groups_;  // a publisher's; empty if there are too many to keep
+  std::vector<GroupName> groups_;  // a publisher's
   const std::size_t window_;
   boost::asio::io_context io_{1};
   boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{

@@ -8,6 +8,8 @@
 
 namespace canopy::fanout {
 
+namespace {
+
 void write_all(int descriptor, std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t written = write(descriptor, bytes.data(), bytes.size());
@@ -15,6 +17,8 @@ void write_all(int descriptor, std::string_view bytes) {
     bytes.remove_prefix(written);
   }
 }
+
+}  // namespace
 
 bool LineInput::at_end() {
   while (buffer_.find('\n', start_) == std::string::npos) {

@@ -1,4 +1,4 @@
-// Passes messages through an inherited descriptor, one per line. With these, scripts/bench-links
+// Passes messages through an inherited descriptor, one per line. With these, `scripts/bench links`
 // drives a worker as it drives `canopy publish --lines` and `canopy join`. Not thread-safe.
 #pragma once
 
@@ -7,8 +7,6 @@
 #include <string_view>
 
 namespace canopy::fanout {
-
-void write_all(int descriptor, std::string_view bytes);
 
 class LineInput {
  public:

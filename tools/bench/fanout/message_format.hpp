@@ -1,5 +1,4 @@
-// The header of a benchmark message. It is printable text, so that it also passes through
-// `canopy publish --lines` and `canopy join` unchanged.
+// The header of a benchmark message.
 #pragma once
 
 #include <chrono>
@@ -14,25 +13,16 @@ inline constexpr char kind_probe = 'P';  // tests the path before the measuremen
 inline constexpr char kind_data = 'D';
 inline constexpr char kind_last = 'L';  // the final data message of a publisher
 
-inline constexpr std::size_t publisher_offset = 1;
-inline constexpr std::size_t sequence_offset = 17;
-inline constexpr std::size_t time_offset = 33;
-inline constexpr std::size_t header_bytes = 49;
+inline constexpr std::size_t sequence_offset = 1;
+inline constexpr std::size_t time_offset = 9;
+inline constexpr std::size_t header_bytes = 17;
 
-inline constexpr std::uint64_t low_nibbles = 0x0f0f0f0f0f0f0f0f;
-
-// Writes 16 characters from '@' to 'O', each of which holds four bits.
-inline void write_number(char* out, std::uint64_t value) {
-  constexpr std::uint64_t letters = 0x4040404040404040;
-  const std::uint64_t words[] = {(value & low_nibbles) | letters,
-                                 ((value >> 4) & low_nibbles) | letters};
-  std::memcpy(out, words, sizeof words);
-}
+inline void write_number(char* out, std::uint64_t value) { std::memcpy(out, &value, sizeof value); }
 
 inline std::uint64_t read_number(const char* in) {
-  std::uint64_t words[2];
-  std::memcpy(words, in, sizeof words);
-  return (words[0] & low_nibbles) | ((words[1] & low_nibbles) << 4);
+  std::uint64_t value = 0;
+  std::memcpy(&value, in, sizeof value);
+  return value;
 }
 
 // A clock that all processes of the machine share.

@@ -20,7 +20,6 @@ MessageSource::MessageSource(const Settings& settings, std::size_t probes)
   }
   if (message_.size() < header_bytes) throw std::runtime_error("the message size is too small");
   message_[0] = probe_ ? kind_probe : kind_data;
-  write_number(&message_[publisher_offset], settings.index);
   if (probe_ || settings.rate == 0) return;
   const timespec period{0, static_cast<long>(1'000'000'000 / settings.rate)};
   const itimerspec schedule{period, period};

@@ -12,7 +12,6 @@ namespace canopy::fanout {
 // Who gets a message. The numbers are those of Delivery in scripts/harness/bench/fanout/rows.py.
 enum class Delivery : std::uint8_t {
   all,          // every subscriber
-  anycast,      // one subscriber; a queue group in NATS
   request,      // one subscriber, which replies with the same bytes
   queue_group,  // one subscriber of a named queue group
 };
@@ -20,7 +19,6 @@ enum class Delivery : std::uint8_t {
 struct Settings {
   bool is_publisher = false;
   std::size_t index = 0;  // among the workers of the same role
-  std::size_t publishers = 1;
   std::size_t message_bytes = 100;
   std::size_t duration_ms = 0;
   std::size_t rate = 0;  // messages per second; 0 means as fast as possible
@@ -40,11 +38,6 @@ struct Settings {
   // A descriptor from which a publisher reads its messages, or to which a subscriber writes them,
   // instead of generating and checking them. A `rate` then only asks for low latency.
   std::optional<int> lines;
-
-  // Of an embedded node; empty for the default.
-  std::string name;
-  std::string listen;
-  std::string zone;
 
   // The name to which the message with this sequence number goes.
   std::string name_of(std::uint64_t sequence) const {

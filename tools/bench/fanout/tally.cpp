@@ -27,24 +27,22 @@ void Tally::record(std::string_view start, std::size_t size) {
     ++malformed_;
     return;
   }
-  const std::uint64_t publisher = read_number(&start[publisher_offset]);
   const std::uint64_t sequence = read_number(&start[sequence_offset]);
-  if (publisher >= streams_.size() || sequence > sequence_max) {
+  if (sequence > sequence_max) {
     ++malformed_;
     return;
   }
-  Stream& stream = streams_[publisher];
   if (start[0] == kind_probe) {
-    stream.probed = true;
+    stream_.probed = true;
     return;
   }
-  if (!stream.mark_seen(sequence)) {
+  if (!stream_.mark_seen(sequence)) {
     ++duplicates_;
     return;
   }
   bool late = false;
-  if (const std::size_t lanes = stream.highest.size(); lanes != 0) {
-    std::uint64_t& highest = stream.highest[lanes == 1 ? 0 : sequence % lanes];
+  if (const std::size_t lanes = stream_.highest.size(); lanes != 0) {
+    std::uint64_t& highest = stream_.highest[lanes == 1 ? 0 : sequence % lanes];
     late = sequence < highest;
     if (late) ++reordered_;
     highest = std::max(highest, sequence);
@@ -56,20 +54,15 @@ void Tally::record(std::string_view start, std::size_t size) {
 
   // The periodic clock reads give an approximate end time if the last message is lost.
   // Across lanes, the last message may overtake others.
-  const bool last = start[0] == kind_last || (stream.ended && stream.highest.size() != 1);
-  stream.ended |= last;
-  const std::uint64_t count = stream.received.load(std::memory_order_relaxed);
+  const bool last = start[0] == kind_last || (stream_.ended && stream_.highest.size() != 1);
+  stream_.ended |= last;
+  const std::uint64_t count = stream_.received.load(std::memory_order_relaxed);
   if (last || late || count % messages_per_clock_read == 0) end_ns_ = now_ns();
-  stream.received.store(count + 1, std::memory_order_release);
+  stream_.received.store(count + 1, std::memory_order_release);
   if (last) {
     const std::lock_guard lock(mutex_);
     stream_ended_.notify_one();
   }
-}
-
-bool Tally::connected() const {
-  return std::all_of(streams_.begin(), streams_.end(),
-                     [](const Stream& stream) { return stream.probed.load(); });
 }
 
 void Tally::wait_for(std::uint64_t expected) {
@@ -83,10 +76,9 @@ void Tally::wait_for(std::uint64_t expected) {
 }
 
 std::string Tally::sequences() const {
-  const Stream& stream = streams_.at(0);
   std::string digits = "0";
-  for (std::uint64_t bit = std::max(stream.in_order, stream.seen.size()); bit-- > 0;)
-    digits += bit < stream.in_order || stream.seen[bit] ? '1' : '0';
+  for (std::uint64_t bit = std::max(stream_.in_order, stream_.seen.size()); bit-- > 0;)
+    digits += bit < stream_.in_order || stream_.seen[bit] ? '1' : '0';
   return digits;
 }
 
@@ -96,12 +88,6 @@ std::string Tally::to_json() {
                      R"("end_ns":{},"latencies_ns":[{}]}})",
                      received(), duplicates_.load(), reordered_.load(), malformed_.load(),
                      end_ns_.load(), fmt::join(latencies_ns_, ","));
-}
-
-std::uint64_t Tally::received() const {
-  std::uint64_t total = 0;
-  for (const Stream& stream : streams_) total += stream.received;
-  return total;
 }
 
 }  // namespace canopy::fanout

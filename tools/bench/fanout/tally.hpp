@@ -1,8 +1,7 @@
 // Counts and verifies what one subscriber receives, or passes it on as lines.
 //
-// Thread-safe, provided that record() is not called concurrently for the same publisher, or at
-// all if it passes lines on. In a throughput run it takes no lock and rarely reads the clock, so it
-// adds little to a delivery.
+// Thread-safe, provided that record() is not called concurrently. In a throughput run it takes no
+// lock and rarely reads the clock, so it adds little to a delivery.
 #pragma once
 
 #include <atomic>
@@ -24,9 +23,8 @@ class Tally {
   explicit Tally(const Settings& settings)
       : message_bytes_(settings.message_bytes),
         timed_(settings.rate != 0),
-        streams_(settings.publishers),
         output_(settings.lines) {
-    for (Stream& stream : streams_) stream.highest.resize(settings.order_lanes);
+    stream_.highest.resize(settings.order_lanes);
   }
 
   // `start` holds at least the header of a message of `size` bytes.
@@ -43,16 +41,16 @@ class Tally {
     if (output_) output_->flush();
   }
 
-  // Whether a probe has arrived from every publisher.
-  bool connected() const;
+  // Whether a probe has arrived.
+  bool connected() const { return stream_.probed; }
 
   // Blocks until `expected` distinct messages have arrived or none has for four seconds.
   void wait_for(std::uint64_t expected);
 
-  std::uint64_t received() const;
+  std::uint64_t received() const { return stream_.received; }
 
-  // A binary number in which bit N is set if message N of the first publisher has arrived. Call it
-  // only after the last message.
+  // A binary number in which bit N is set if message N has arrived. Call it only after the last
+  // message.
   std::string sequences() const;
 
   std::string to_json();
@@ -73,7 +71,7 @@ class Tally {
 
   const std::size_t message_bytes_;
   const bool timed_;
-  std::vector<Stream> streams_;
+  Stream stream_;
   std::optional<LineOutput> output_;
   std::atomic<std::uint64_t> duplicates_ = 0;
   std::atomic<std::uint64_t> reordered_ = 0;

@@ -25,18 +25,14 @@ Settings parse_settings(int argc, char** argv) {
   }
   const auto number = [&](const std::string& key) {
     if (values[key].empty())
-      throw std::runtime_error(key + "= is missing: run this through scripts/bench-fanout");
+      throw std::runtime_error(key + "= is missing: run this through scripts/bench");
     return std::stoul(values[key].back());
-  };
-  const auto text = [&](const std::string& key) {
-    return values[key].empty() ? std::string() : values[key].back();
   };
   const auto number_or = [&](const std::string& key, std::size_t otherwise) {
     return values[key].empty() ? otherwise : number(key);
   };
   return {.is_publisher = number("is_publisher") != 0,
           .index = number("index"),
-          .publishers = number("publishers"),
           .message_bytes = number("message_bytes"),
           .duration_ms = number("duration_ms"),
           .rate = number("rate"),
@@ -51,10 +47,8 @@ Settings parse_settings(int argc, char** argv) {
           .order_lanes = number_or("order_lanes", 1),
           .names = number_or("names", 0),
           .pattern = number_or("pattern", 0) != 0,
-          .lines = values["lines"].empty() ? std::nullopt : std::optional(std::stoi(text("lines"))),
-          .name = text("name"),
-          .listen = text("listen"),
-          .zone = text("zone")};
+          .lines = values["lines"].empty() ? std::nullopt
+                                           : std::optional(std::stoi(values["lines"].back()))};
 }
 
 std::string execute(const std::string& command, const Settings& settings, Transport& transport,
@@ -69,7 +63,6 @@ std::string execute(const std::string& command, const Settings& settings, Transp
                        now_ns(), source.count() - failed, failed);
   }
   if (command == "connected") return tally.connected() ? "true" : "false";
-  if (command == "lines") return settings.lines ? "true" : "false";
   if (command == "received") return std::to_string(tally.received());
   if (command == "sequences") return '"' + tally.sequences() + '"';
   if (command == "report") return tally.to_json();

@@ -1,5 +1,5 @@
 // A worker that is a zenoh peer. A publisher listens on its endpoint, and a subscriber connects
-// directly to the endpoints of all publishers.
+// directly to the publisher's endpoint.
 #include <stdexcept>
 
 #include <fmt/format.h>

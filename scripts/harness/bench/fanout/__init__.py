@@ -1,1 +1,1 @@
-"""The parts of scripts/bench-fanout."""
+"""The parts of `scripts/bench fanout`."""

@@ -1,23 +1,33 @@
-"""Runs one workload on a deployed system and computes its figures."""
+"""Fan-out, shared work and requests over loopback, beside NATS and zenoh.
+
+Messages have 100 bytes unless the row says otherwise. The systems are:
+
+  best-effort, ordered  Canopy's C++ library, with groups of that mode
+  tls                   best-effort with TLS between the peers
+  libnats               NATS clients of three daemons
+  watched               libnats while `canopy top` runs
+  nats, nats-3          the same clients of one nats-server, or of three clustered ones
+  zenoh                 zenoh's C library in peer mode
+"""
 
 import time
-from collections import Counter
-from typing import Any
+from argparse import ArgumentParser
 
-from harness.bench.fanout.rows import Delivery
+from harness.bench.benchmark import Benchmark, Case, Figures
+from harness.bench.fanout.rows import ROWS, Delivery
 from harness.bench.fanout.systems import Deployment
-from harness.bench.workers import ANSWER_TIMEOUT_S, ask_all
+from harness.bench.workers import ANSWER_TIMEOUT_S, ask_all, stop_all
+from harness.command import positive
 from harness.errors import Failure
 from harness.waiting import wait_until
 
-FIXED_COUNT_TIMEOUT_S = 1200
 SILENCE_S = 4  # after which missing messages count as lost
 WARM_UP_ROUNDS = 6
 WARM_UP_PAUSE_S = 0.25
 
 
 def connect(run: Deployment) -> None:
-    """Returns when every subscriber has received a probe from every publisher."""
+    """Returns when every subscriber has received a probe from the publisher."""
     def probe() -> bool:
         ask_all(run.publishers, "probe")
         return all(ask_all(run.subscribers, "connected"))
@@ -49,42 +59,33 @@ def count_distinct(bitmaps: list[str]) -> int:
     return union.bit_count()
 
 
-def measure(run: Deployment) -> dict[str, Any]:
+def measure(case: Case) -> Figures:
+    run = Deployment(ROWS[case.row], case.system, case.programs, case.folder, case.options.seconds)
+    case.cleanup.callback(stop_all, run.processes)
+    run.start()
     connect(run)
-    cpu_before = Counter({process.name: process.cpu_ns() for process in run.processes})
-    switches_before = sum(process.context_switches() for process in run.processes)
+    cpu_before = sum(process.cpu_ns() for process in run.processes)
     shared = run.row.delivery != Delivery.ALL
-    sent = ask_all(run.publishers, "publish",
-                   FIXED_COUNT_TIMEOUT_S if run.row.messages else run.seconds + ANSWER_TIMEOUT_S)
-    published = sum(result["published"] for result in sent)
+    (sent,) = ask_all(run.publishers, "publish", run.seconds + ANSWER_TIMEOUT_S)
+    published = sent["published"]
     if shared:
         wait_for_shared(run, published)
     else:
         ask_all(run.subscribers, f"wait {published}")
-    cpu_ns = Counter({process.name: process.cpu_ns() for process in run.processes}) - cpu_before
-    switches = sum(process.context_switches() for process in run.processes) - switches_before
-    memory = {process.name: process.memory_mib("VmHWM") for process in run.processes}
+    cpu_ns = sum(process.cpu_ns() for process in run.processes) - cpu_before
     reports = ask_all(run.subscribers, "report")
 
     deliveries = sum(report["received"] for report in reports)
     if not deliveries or not published:
         raise Failure("no message was both published and delivered")
-    ends = reports + sent if run.row.delivery == Delivery.REQUEST else reports
-    seconds = (max(report["end_ns"] for report in ends)
-               - min(result["start_ns"] for result in sent)) / 1e9
+    ends = [*reports, sent] if run.row.delivery == Delivery.REQUEST else reports
+    seconds = (max(report["end_ns"] for report in ends) - sent["start_ns"]) / 1e9
     figures = {
-        "published": published,
-        "seconds": seconds,
         "deliveries_per_s": deliveries / seconds,
-        "cpu_ns_per_delivery": cpu_ns.total() / deliveries,
-        "switches_per_message": switches / published,
-        "cores": cpu_ns.total() / 1e9 / seconds,
-        "cpu_ns_by_process": cpu_ns,
-        "memory_max_mib": max(memory.values()),
-        "memory_total_mib": sum(memory.values()),
-        "memory_mib_by_process": memory,
-        "shares": [result["published"] / published for result in sent],
-        "failed": sum(result["failed"] for result in sent),
+        "cpu_ns_per_delivery": cpu_ns / deliveries,
+        "cores": cpu_ns / 1e9 / seconds,
+        "memory_max_mib": max(process.memory_mib("VmHWM") for process in run.processes),
+        "failed": sent["failed"],
         "lost": sum(max(0, published - report["received"]) for report in reports),
     }
     for fault in ("duplicates", "reordered", "malformed"):
@@ -97,3 +98,12 @@ def measure(run: Deployment) -> dict[str, Any]:
         for percent in (50, 99):
             figures[f"p{percent}_ms"] = latencies[len(latencies) * percent // 100] / 1e6
     return figures
+
+
+def add_options(parser: ArgumentParser) -> None:
+    parser.add_argument("--seconds", type=positive, default=2, help="time to publish for (2)")
+
+
+BENCHMARK = Benchmark(__doc__, {name: row.title for name, row in ROWS.items()}, measure,
+                      add_options, systems=lambda row: ROWS[row].systems,
+                      programs=["canopyd", "canopy", "fanout-canopy"], compared="deliveries_per_s")

@@ -1,1 +1,1 @@
-"""The parts of scripts/bench-files."""
+"""The parts of `scripts/bench files`."""

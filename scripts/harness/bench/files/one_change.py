@@ -8,8 +8,8 @@ from collections.abc import Callable
 from pathlib import Path
 from statistics import median
 
+from harness.bench.benchmark import Figures
 from harness.bench.files.trial import TIMEOUT_S, Trial
-from harness.bench.rounds import Figures
 from harness.process import Process
 from harness.waiting import wait_until
 
@@ -96,19 +96,7 @@ def measure_changes(trial: Trial, replaces: bool) -> Figures:
         run["cpu_of_rsync"] = run["cpu_seconds"] / run["rsync"]
         if replaces:
             run["link_dest"] = rsync_release_seconds(trial, version)
-            run["cpu_of_link_dest"] = run["cpu_seconds"] / run["link_dest"]
         rounds.append(run)
     trial.compare([1])
     figures = {name: median(run[name] for run in rounds[-MEASURED_CHANGES:]) for name in rounds[0]}
-    figures["receiver_max_mib"] = trial.receivers[1].memory_mib("VmHWM")
-    figures["receiver_idle_mib"] = trial.receivers[1].memory_mib()
-    restart_receiver(trial)
-    return figures | {"restart_max_mib": trial.receivers[1].memory_mib("VmHWM")}
-
-
-def plain_change(trial: Trial) -> Figures:
-    return measure_changes(trial, replaces=False)
-
-
-def replacing_change(trial: Trial) -> Figures:
-    return measure_changes(trial, replaces=True)
+    return figures | {"receiver_max_mib": trial.receivers[1].memory_mib("VmHWM")}

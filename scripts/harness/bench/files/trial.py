@@ -1,6 +1,5 @@
-"""One run on the test bed of scripts/bench-links, in which host 0 sends to all others."""
+"""One run on the test bed of `scripts/bench links`, in which host 0 sends to all others."""
 
-import contextlib
 import json
 import os
 import shutil
@@ -8,9 +7,8 @@ import subprocess
 import time
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
-from harness.bench.costs import ThreadTimes
+from harness.bench.benchmark import Figures, Skipped
 from harness.bench.links.network import device_counters, on_host
 from harness.bench.links.systems import SETTLE_S, Deployment, start_daemons
 from harness.bench.workers import Worker, ask_all
@@ -21,7 +19,6 @@ from harness.waiting import wait_until
 
 GROUP = "models"
 TIMEOUT_S = 900
-FILES_PER_FOLDER = 200
 SYSTEM_PYTHON = "/usr/bin/python3"  # which has Debian's python3-libtorrent
 
 
@@ -30,14 +27,6 @@ def write_random(path: Path, size: int) -> None:
     with path.open("wb") as file:
         for start in range(0, size, 1 << 20):
             file.write(os.urandom(min(1 << 20, size - start)))
-
-
-def make_input(path: Path, size: int, files: int = 1) -> Path:
-    for number in range(files):
-        inner = path / f"folder-{number // FILES_PER_FOLDER}" / f"file-{number}.bin"
-        write_random(inner if files > 1 else path, size // files)
-    os.sync()
-    return path
 
 
 def bytes_received_by(host: int) -> int:
@@ -54,14 +43,10 @@ class Trial:
         self.hosts = range(1, run.row.hosts)
         self.receivers: dict[int, Process] = {}
         self.started = 0.0
-        self.memory_mib = 0.0
-        self.times: ThreadTimes | None = None
         self.receive_flags: list[str] = []
 
-    def share(self, seconds: float) -> dict[str, Any]:
-        link = self.run.row.link_bytes_per_s()
-        return {"seconds": seconds, "mb_per_s": self.size / seconds / 1e6,
-                **({"share": self.size / seconds / link} if link else {})}
+    def share(self, seconds: float) -> Figures:
+        return {"seconds": seconds, "share": self.size / seconds / self.run.row.link_bytes_per_s()}
 
     def into(self, host: int) -> Path:
         return self.folder / str(host)
@@ -72,31 +57,24 @@ class Trial:
             if subprocess.run(["diff", "-rq", self.source, copy], capture_output=True).returncode:
                 raise Failure(f"the copy of host {host} differs")
 
-    def run_competitor(self) -> dict[str, Any]:
-        role = self.run.system
-        if role == "tcp" and not self.run.row.rate:
-            role = "tcp-parallel"
+    def run_libtorrent(self) -> Figures:
+        if subprocess.run([SYSTEM_PYTHON, "-c", "import libtorrent"],
+                          capture_output=True).returncode:
+            raise Skipped("python3-libtorrent is not installed")
         workers = []
         for host in (0, *self.hosts):
             self.into(host).mkdir()
-            others = {"libtorrent": range(host), "relay": self.hosts[host:host + 1]}.get(
-                role, self.hosts)
             workers.append(self.run.add(host, Worker(self.run.logs / f"peer-{host}.log", [
-                SYSTEM_PYTHON, "-I", Path(__file__).with_name("peer.py"), role,
+                SYSTEM_PYTHON, "-I", Path(__file__).with_name("peer.py"),
                 Network.address(host), self.into(host) / self.source.name if host else self.source,
-                self.folder / "torrent", *map(Network.address, others)], {}, [])))
+                self.folder / "torrent", *map(Network.address, range(host))], {}, [])))
             if host == 0:
                 workers[0].answer(TIMEOUT_S)
         for worker in workers[1:]:
             worker.answer()
-        times = ThreadTimes(workers)
         started = time.monotonic()
         ask_all(workers, "start", TIMEOUT_S)
         seconds = time.monotonic() - started
-        if role == "relay":
-            times.sample(workers)
-            roles: dict[str, list[Process]] = {"sender": [workers[0]], "member": [*workers[1:-1]]}
-            return self.share(seconds) | times.per_gb(roles, self.size)
         self.compare(self.hosts)
         return self.share(seconds)
 
@@ -119,12 +97,12 @@ class Trial:
         self.receivers[host].kill()
         shutil.rmtree(self.into(host))
 
-    def start_send(self, *flags: str, verb: str = "send") -> Process:
+    def start_send(self, *flags: str) -> Process:
         for receiver in self.receivers.values():
             receiver.log.write_text("joined\n")
         self.started = time.monotonic()
         return self.run.spawn(0, "send", self.run.daemons[0].client(
-            "file", verb, GROUP, *([self.source] if verb == "send" else []), "--json", *flags))
+            "file", "send", GROUP, self.source, "--json", *flags))
 
     def wait_for(self, hosts: Iterable[int], sender: Process | None = None) -> float:
         """Returns the time from the start until these hosts have installed their copies."""
@@ -133,11 +111,6 @@ class Trial:
         def is_done() -> bool:
             if sender and sender.process.poll():
                 raise sender.failure("failed")
-            if sender:
-                with contextlib.suppress(Failure):
-                    self.memory_mib = max(self.memory_mib, sender.memory_mib("VmHWM"))
-            if sender and self.times:
-                self.times.sample([sender])
             while waiting and '"received"' in waiting[-1].output():
                 waiting.pop()
             return not waiting
@@ -145,15 +118,13 @@ class Trial:
         wait_until(is_done, "the copies", TIMEOUT_S, 0.01)
         return time.monotonic() - self.started
 
-    def finish(self, sender: Process) -> dict[str, Any]:
+    def finish(self, sender: Process) -> Figures:
         figures = self.share(self.wait_for(self.hosts, sender))
         if not sender.wait_or_kill(60) or sender.process.returncode:
             raise sender.failure("failed")
         self.compare(self.hosts)
-        peaks = [each.memory_mib("VmHWM") for each in self.run.processes if each.is_running()]
         moved = json.loads(sender.output().splitlines()[-1])["moved_bytes"]
-        return figures | {"sent_copies": moved / self.size,
-                          "memory_max_mib": max(self.memory_mib, *peaks)}
+        return figures | {"sent_copies": moved / self.size}
 
-    def send(self, *flags: str) -> dict[str, Any]:
-        return self.finish(self.start_send(*flags))
+    def send(self) -> Figures:
+        return self.finish(self.start_send())

@@ -1,1 +1,1 @@
-"""The parts of scripts/bench-links."""
+"""The test bed of network namespaces, and the benchmarks `links`, `names` and `chart`."""

@@ -2,7 +2,6 @@
 
 import random
 import re
-import signal
 import time
 from typing import Any
 
@@ -20,12 +19,13 @@ AT_SPEED = 0.75
 
 
 def evicted_by(run: Deployment, host: int) -> list[int]:
-    return [int(number) for number in EVICTION.findall(run.peers[host].output())]
+    return [int(number) for number in EVICTION.findall(run.daemons[host].output())]
 
 
 def count_live_evictions(run: Deployment, statuses: dict[int, Any]) -> int:
     """Logs name only ring neighbours, and counters do not say who was evicted, so both are read."""
-    logged = sum(evicted not in run.dead for host in run.peers for evicted in evicted_by(run, host))
+    logged = sum(evicted not in run.dead for host in run.daemons
+                 for evicted in evicted_by(run, host))
     counted = sum(status["counters"]["ring.evictions"] for status in statuses.values())
     return logged if run.dead else max(logged, counted)
 
@@ -35,11 +35,10 @@ def busiest_relays(sent_bytes: list[int], spared: set[int], count: int) -> list[
     return sorted(candidates, key=lambda host: -sent_bytes[host])[:count]
 
 
-def recovery_s(slowest: Progress, killed_at: float, usual_until: float = 0) -> float | None:
+def recovery_s(slowest: Progress, killed_at: float) -> float | None:
     """The time until a delivery that is followed by two seconds at speed, if there is one."""
-    until = usual_until or killed_at
-    period = min(REFERENCE_S, until)
-    wanted = AT_SPEED * slowest.between(until - period, until) / period
+    period = min(REFERENCE_S, killed_at)
+    wanted = AT_SPEED * slowest.between(killed_at - period, killed_at) / period
     for moment in slowest.times:
         if moment > killed_at and all(slowest.between(start, start + 1) >= max(wanted, 1)
                                       for start in (moment, moment + 1)):
@@ -52,8 +51,8 @@ def longest_pause_s(slowest: Progress, killed_at: float) -> float | None:
     return max((end - start for start, end in zip(moments, moments[1:])), default=None)
 
 
-def silence_root(run: Deployment, victim: int, group: str) -> dict[str, float]:
-    """Silences the group's root in an idle ring, and waits until another peer has its keys."""
+def unplug_root(run: Deployment, victim: int, group: str) -> dict[str, float]:
+    """Unplugs the group's root in an idle ring, and waits until another peer has its keys."""
     name = host_name(victim)
     neighbours = [host for host, status in run.statuses().items()
                   if any(leaf["name"] == name for leaf in status["leaves"])]
@@ -61,10 +60,7 @@ def silence_root(run: Deployment, victim: int, group: str) -> dict[str, float]:
     time.sleep(IDLE_S + random.random())
     run.dead.append(victim)
     start = time.monotonic()
-    if run.row.silence == "stop":
-        run.peers[victim].signal(signal.SIGSTOP)
-    else:
-        unplug(victim, run.router)
+    unplug(victim, run.router)
     # A request would reveal the failure sooner, so only the logs are read until the eviction.
     wait_until(lambda: all(victim in evicted_by(run, host) for host in neighbours),
                f"every neighbour to evict {name}", 60, POLL_S)
@@ -73,5 +69,5 @@ def silence_root(run: Deployment, victim: int, group: str) -> dict[str, float]:
                f"another peer to take over the keys of {name}", 60, POLL_S)
     replaced_s = time.monotonic() - start
     run.kill(victim)
-    del run.peers[victim]  # its own view of the others does not count
+    del run.daemons[victim]  # its own view of the others does not count
     return {"evicted_s": evicted_s, "replaced_s": replaced_s}

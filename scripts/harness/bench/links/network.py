@@ -1,8 +1,8 @@
-"""The test bed of scripts/bench-links: hosts with rate-limited links, on one bridge per zone.
+"""The test bed: hosts with rate-limited links, on one bridge per zone.
 
 If the row has delay or loss, a router replaces the bridges and the links between zones.
 
-It must be used inside chaos_network.enter(). Its names and files are then invisible to other
+It must be used inside network.enter(). Its names and files are then invisible to other
 processes, and the kernel removes everything when the benchmark ends, however it ends.
 """
 
@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from harness.bench.links.router import Router
-from harness.bench.links.rows import WEAK_UPLINK, Row, host_name
+from harness.bench.links.rows import Row, host_name
 from harness.cluster.network import CLONE_NEWNET, Network, run
 from harness.errors import NotAllowed
 from harness.process import LIBC
@@ -69,9 +69,9 @@ def configure_host(row: Row, host: int) -> Iterator[str]:
     yield "link set eth0 addrgenmode none"
     yield f"address add {Network.address(host)}/16 dev eth0 noprefixroute"
     yield "link set eth0 up"
-    yield "route add 10.77.0.0/16 dev eth0" + (row.congestion and f" congctl lock {row.congestion}")
+    yield "route add 10.77.0.0/16 dev eth0"
     if row.is_routed():
-        yield f"link set eth0 mtu {row.mtu} txqueuelen 10000"
+        yield "link set eth0 mtu 1500 txqueuelen 10000"
         return
     # All namespaces share one ARP table, which by default holds only 1,024 learned entries.
     for other in range(row.hosts):
@@ -81,7 +81,7 @@ def configure_host(row: Row, host: int) -> Iterator[str]:
 
 def shape_ports(row: Row) -> Iterator[str]:
     for host in range(row.hosts):
-        yield from shaping(Network.port(host), row.rate_of(host))
+        yield from shaping(Network.port(host), row.rate)
     for one, other in itertools.permutations(range(row.zones), 2):
         yield from shaping(trunk(one, other), row.zone_rate)
 
@@ -100,8 +100,7 @@ def test_bed(row: Row, programs: Path) -> Iterator[Router | None]:
             batch("tc", lines=shape_ports(row))
         for host in range(row.hosts):
             batch("ip", "-n", host_name(host), lines=configure_host(row, host))
-            uplink = row.rate_of(host) * (WEAK_UPLINK if row.is_weak(host) else 1)
-            batch("tc", "-n", host_name(host), lines=shaping("eth0", uplink))
+            batch("tc", "-n", host_name(host), lines=shaping("eth0", row.rate))
         yield router
 
 

@@ -39,8 +39,7 @@ class Router(Process):
         self.process.stdin.flush()
 
     def configure(self, row: Row) -> None:
-        """Applies the delays, loss and downlinks of a row with the same number of hosts."""
-        self.send(f"downlink {host} {row.rate_of(host)}" for host in range(row.hosts))
+        self.send(f"downlink {host} {row.rate}" for host in range(row.hosts))
         self.send(f"path {one} {other} {row.round_trip_ms(one, other) * 500:.0f} {row.loss / 100}"
                   for one, other in itertools.permutations(range(row.hosts), 2))
 

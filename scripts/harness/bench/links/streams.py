@@ -1,8 +1,7 @@
-"""The pipes through which scripts/bench-links feeds a group and reads its subscribers."""
+"""The pipes through which `scripts/bench links` feeds a group and reads its subscribers."""
 
 import fcntl
 import os
-import select
 import time
 from contextlib import ExitStack, suppress
 from typing import BinaryIO
@@ -13,8 +12,6 @@ from harness.errors import Failure
 PIPE_BYTES = 1 << 20
 PROBE = b"probe\n"  # is repeated until it has reached every subscriber
 START = b"start\n"  # follows the last probe
-IDLE_PROBES = 2
-IDLE_TIMEOUT_MS = 20_000
 
 
 def open_pipe(files: ExitStack) -> tuple[BinaryIO, BinaryIO]:
@@ -31,7 +28,6 @@ class Subscriber:
         self.preamble = b""
         self.output = Comparison(lines)
         self.last_delivery = 0.0
-        self.idle_delay_s = float("inf")
 
     def read(self) -> bytes:
         return self.pipe.read(PIPE_BYTES) or b""
@@ -72,22 +68,6 @@ class Stream:
 
     def all_have_seen(self, marker: bytes) -> bool:
         return all(subscriber.has_seen(marker) for subscriber in self.subscribers)
-
-    def measure_idle_delays(self) -> None:
-        for number in range(IDLE_PROBES):
-            marker, start = b"idle %d\n" % number, time.monotonic()
-            self.write_marker(marker)
-            waiting, pipes = {each.pipe.fileno(): each for each in self.subscribers}, select.poll()
-            for descriptor in waiting:
-                pipes.register(descriptor, select.POLLIN)
-            while waiting:
-                if (time.monotonic() - start) * 1000 > IDLE_TIMEOUT_MS:
-                    raise Failure(f"a probe of {self.group} did not reach every subscriber")
-                for descriptor, _ in pipes.poll(IDLE_TIMEOUT_MS):
-                    if waiting[descriptor].has_seen(marker):
-                        pipes.unregister(descriptor)
-                        each = waiting.pop(descriptor)
-                        each.idle_delay_s = min(each.idle_delay_s, time.monotonic() - start)
 
     def feed(self, count: int) -> None:
         """Writes as much of the first `count` lines as the pipe takes."""

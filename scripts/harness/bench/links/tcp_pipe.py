@@ -1,12 +1,8 @@
-"""Bare TCP: `send TO PORT` copies its input to the output of `receive ADDRESS PORT`.
-
-Between them may be any number of `receive ADDRESS PORT TO`, which only pass the bytes on.
-"""
+"""Bare TCP: `send TO PORT` copies its input to the output of `receive ADDRESS PORT`."""
 
 import os
 import socket
 import sys
-from contextlib import ExitStack
 
 
 def copy(source: int, target: int) -> None:
@@ -16,16 +12,14 @@ def copy(source: int, target: int) -> None:
             data = data[os.write(target, data):]
 
 
-def main(role: str, host: str, port: str, onward: str = "") -> None:
-    with ExitStack() as sockets:
-        source, target = sys.stdin.fileno(), sys.stdout.fileno()
-        if to := host if role == "send" else onward:
-            target = sockets.enter_context(socket.create_connection((to, int(port)))).fileno()
-        if role == "receive":
-            server = sockets.enter_context(socket.create_server((host, int(port))))
-            print("listening", file=sys.stderr, flush=True)
-            source = sockets.enter_context(server.accept()[0]).fileno()
-        copy(source, target)
+def main(role: str, host: str, port: str) -> None:
+    if role == "send":
+        with socket.create_connection((host, int(port))) as link:
+            return copy(sys.stdin.fileno(), link.fileno())
+    with socket.create_server((host, int(port))) as server:
+        print("listening", file=sys.stderr, flush=True)
+        with server.accept()[0] as link:
+            copy(link.fileno(), sys.stdout.fileno())
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@ TICK_S = 0.02
 FAST_TICK_S = 0.004  # for links that would fill a pipe within a few ticks
 FAST_BYTES_PER_S = 20e6
 STALL_S = 15
+QUIET_MESSAGES_PER_S = 10
 
 # The input stays ahead of one subscriber by what that one received in the last AHEAD_S, which
 # bounds the backlog of a slow system. For Canopy it is the fastest subscriber, so that Canopy's own
@@ -54,7 +55,7 @@ class Traffic:
         self.slowest = {stream.group: Progress() for stream in busy}
         self.fastest = {stream.group: Progress() for stream in busy}
         self.quiet_sent: list[float] = []
-        self.latencies_s: list[tuple[Subscriber, float]] = []
+        self.latencies_s: list[float] = []
         self.cut_off = False  # by the deadline, while messages were still arriving
         self.busy_pipes, self.quiet_pipes = select.poll(), select.poll()
         self.readers: dict[int, tuple[Stream, Subscriber]] = {}
@@ -130,7 +131,7 @@ class Traffic:
         now = self.now()
         if self.quiet and now >= self.row.seconds:
             self.quiet.finish()
-        elif self.quiet and len(self.quiet_sent) <= now * self.row.quiet_rate:
+        elif self.quiet and len(self.quiet_sent) <= now * QUIET_MESSAGES_PER_S:
             self.quiet_sent.append(time.monotonic())
             self.quiet.feed(len(self.quiet_sent))
         while True:
@@ -139,7 +140,7 @@ class Traffic:
                 before = subscriber.output.position
                 self.read(descriptor)
                 self.latencies_s += [
-                    (subscriber, subscriber.last_delivery - self.quiet_sent[number])
+                    subscriber.last_delivery - self.quiet_sent[number]
                     for number in range(before, subscriber.output.position)
                     if number not in subscriber.output.skipped]
             if self.now() >= until:

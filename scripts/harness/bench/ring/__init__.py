@@ -1,1 +1,1 @@
-"""The parts of scripts/bench-ring."""
+"""The benchmarks `ring` and `outages`."""

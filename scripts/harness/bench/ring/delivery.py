@@ -4,13 +4,13 @@ import filecmp
 import time
 from pathlib import Path
 
+from harness.bench.benchmark import Figures
 from harness.bench.files.trial import write_random
 from harness.bench.links.network import SCRATCH
 from harness.bench.links.rows import host_name
 from harness.bench.links.systems import Deployment
 from harness.bench.ring.clients import Clients
 from harness.bench.ring.testbed import start_commands
-from harness.bench.rounds import Figures
 from harness.clients.nats import pub
 from harness.command import say
 

@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from harness.bench.rounds import Figures
+from harness.bench.benchmark import Figures
 
 LATE_S = 1
 PROBE = "probe"

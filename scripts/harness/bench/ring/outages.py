@@ -1,30 +1,43 @@
-"""The rows in which slow streams cross an outage, a pause, or the death of other daemons."""
+"""Slow streams across an outage, a pause, or the death of other daemons.
+
+In a ring of eight, hosts 0 and 1 publish to 24 names, and hosts 2 to 4 subscribe. The clients are
+`canopy publish` and `join` (canopy), NATS clients of the daemons (libnats), or clients of a
+clustered nats-server on every host (nats). A run fails if Canopy breaks the promise of
+docs/reference/failures.md.
+"""
 
 import random
 import signal
 import time
+from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 
+from harness.bench.benchmark import Benchmark, Case, Figures
 from harness.bench.links.measure import inspect_peers
 from harness.bench.links.network import batch, on_host
 from harness.bench.links.rows import host_name
 from harness.bench.links.systems import Deployment, start_nats_servers
 from harness.bench.ring.clients import LOCAL_URL
 from harness.bench.ring.ledger import Ledger, Source
-from harness.bench.ring.report import Part
 from harness.bench.ring.stream_clients import CommandClients, NatsClients
-from harness.bench.ring.testbed import Settings, form_ring, hosts_for
-from harness.bench.rounds import Figures
+from harness.bench.ring.testbed import (TIMEOUT_S, add_ring_options, check_neighbour_limit,
+                                        form_ring, hosts_for)
 from harness.cluster import network
-from harness.cluster.nats import nats_server
-from harness.command import say
+from harness.command import positive
 from harness.errors import Failure
 
-OUTAGES = ("cut-subscriber", "pause", "cut-publisher", "halves", "switch", "unplug")
+ROWS = {"cut-subscriber": "the switch drops the packets of host 2",
+        "pause": "the server of host 2 is stopped, and then continues",
+        "cut-publisher": "the switch drops the packets of host 0",
+        "halves": "the switch separates the even hosts from the odd ones",
+        "switch": "the switch drops all packets",
+        "unplug": "all links lose their carrier, which also empties the ARP tables",
+        "kill-one": "a server without clients is killed",
+        "kill-tenth": "one subject has subscribers on 100 hosts, and a tenth of them are killed"}
+HOSTS = dict.fromkeys(ROWS, 8) | {"kill-tenth": 100}
 DEATHS = ("kill-one", "kill-tenth")
-SYSTEMS = ("canopy", "libnats", "nats")
 PUBLISHERS = (0, 1)
 SUBSCRIBERS = (2, 3, 4)
 HOSTS_MIN = 6
@@ -34,6 +47,7 @@ LEAD_S = 3  # long enough for a sole publisher to get a loan
 PROMISED_OUTAGE_S = 20
 CATCH_UP_S = 5
 DRAIN_S = 10
+LINGER_S = 1  # for late repeats and reports
 # In these rows an ordered group may have a reported gap: several daemons are cut off, or its root
 # may die.
 ORDERED_GAPS = ("halves", "switch", "unplug", "kill-one")
@@ -87,21 +101,23 @@ def count_dials(host: int) -> int:
 class Trial:
     """One system in one row."""
 
-    def __init__(self, row: str, run: Deployment, settings: Settings, cleanup: ExitStack) -> None:
-        self.row, self.run, self.settings = row, run, settings
+    def __init__(self, case: Case) -> None:
+        run = hosts_for(case, HOSTS[case.row])
+        self.row, self.run, self.seed = case.row, run, case.round
+        self.outage_s = 0 if case.row in DEATHS else case.options.seconds
         self.hosts = range(run.row.hosts)
-        self.ledger = make_ledger(row, len(self.hosts), settings.seed)
-        if row in OUTAGES:
+        self.ledger = make_ledger(self.row, len(self.hosts), self.seed)
+        if self.outage_s:
             for host in self.hosts:  # ARP has to fail and recover too
                 batch("ip", "-n", host_name(host), lines=["neighbour flush dev eth0 nud permanent"])
         if run.system == "nats":
             urls = start_nats_servers(run, self.hosts)
         else:
-            form_ring(run, settings)
+            form_ring(run, case.options.settle)
             urls = [LOCAL_URL] * len(self.hosts)
         self.clients: CommandClients | NatsClients = (
-            CommandClients(run, self.ledger, cleanup) if run.system == "canopy"
-            else NatsClients(urls, self.ledger, cleanup, settings.timeout_s))
+            CommandClients(run, self.ledger, case.cleanup) if run.system == "canopy"
+            else NatsClients(urls, self.ledger, case.cleanup, TIMEOUT_S))
         self.merged_at = 0.0
 
     def stream(self, seconds: float, is_done: Callable[[], bool] = lambda: False,
@@ -129,23 +145,22 @@ class Trial:
                 joined, self.merged_at = count, time.monotonic()
             return time.monotonic() > earliest_end and self.ledger.is_flowing()
 
-        self.stream(self.settings.timeout_s, has_recovered)
+        self.stream(TIMEOUT_S, has_recovered)
         deadline = time.monotonic() + DRAIN_S
         while not self.ledger.is_complete() and time.monotonic() < deadline:
             self.clients.serve_until(time.monotonic() + INTERVAL_S)
-        self.clients.serve_until(time.monotonic() + self.settings.linger_s)
+        self.clients.serve_until(time.monotonic() + LINGER_S)
         self.clients.finish()
 
-    def measure(self) -> Iterator[Part]:
+    def measure(self) -> Figures:
         system, ledger = self.run.system, self.ledger
-        say(f"{self.row}: streaming through {system}")
-        self.stream(self.settings.timeout_s, ledger.all_have_probes, probes=True)
+        self.stream(TIMEOUT_S, ledger.all_have_probes, probes=True)
         if not ledger.all_have_probes():
             raise Failure(f"{system} did not reach every subscriber before the fault")
         self.stream(LEAD_S)
         before = list(map(count_dials, self.hosts))
-        with fault(self.row, self.run, ledger, self.settings.seed):
-            self.stream(self.settings.outage_s)
+        with fault(self.row, self.run, ledger, self.seed):
+            self.stream(self.outage_s)
             dials = [count_dials(host) - before[host] for host in self.hosts]
         returned_at = time.monotonic()
         self.recover()
@@ -154,19 +169,18 @@ class Trial:
             "dials_mean": round(sum(dials) / len(dials), 1), "dials_max": max(dials)}
         if system != "nats":
             by_kind = {kind: ledger.figures([kind], returned_at) for kind in kinds}
-            if system == "canopy":
-                yield from by_kind.items()
+            total |= {f"{kind}.{name}": by_kind[kind][name]
+                      for name in ("lost", "caught_up_s") for kind in kinds}
             total |= {"merged_s": round(max(0, self.merged_at - returned_at), 1),
                       "promise_failed": sum(self.breaks_promise(*each) for each in by_kind.items())}
         faults = "".join(f"{line}\n" for line in ledger.faults(returned_at + CATCH_UP_S))
         (self.run.logs / "faults.txt").write_text(faults)
-        yield system, total | {"faults": faults.splitlines() if total.get("promise_failed") else []}
-        if failures := inspect_peers(self.run)["failures"]:
-            raise Failure(failures[0])
+        failures = faults.splitlines() if total.get("promise_failed") else []
+        return total | {"failures": inspect_peers(self.run)["failures"] + failures}
 
     def breaks_promise(self, kind: str, figures: Figures) -> bool:
         has_reports = self.run.system == "canopy"
-        if self.settings.outage_s > PROMISED_OUTAGE_S or self.settings.older:
+        if self.outage_s > PROMISED_OUTAGE_S:
             return has_reports and figures["unreported"] > 0
         forbidden = ["unreported", "repeated", "reordered", "publishers_exited"]
         if kind != "ordered" or self.row not in ORDERED_GAPS:
@@ -176,10 +190,16 @@ class Trial:
         return any(figures[name] for name in forbidden)
 
 
-def outage_row(row: str, daemons: int, settings: Settings) -> Iterator[Part]:
-    if daemons < HOSTS_MIN:
-        raise Failure(f"the row {row} needs at least {HOSTS_MIN} daemons")
-    for system in ["libnats"] if row == "kill-tenth" else settings.systems:
-        if system != "nats" or nats_server():
-            with hosts_for(system, daemons, settings, f"{row}-") as run, ExitStack() as cleanup:
-                yield from Trial(row, run, settings, cleanup).measure()
+def add_options(parser: ArgumentParser) -> None:
+    add_ring_options(parser, HOSTS_MIN, settle_s=1)
+    parser.add_argument("--seconds", type=positive, default=8, help="length of the outage (8)")
+
+
+def check(options: Namespace) -> None:
+    check_neighbour_limit(options.hosts or max(HOSTS[row] for row in options.rows))
+
+
+BENCHMARK = Benchmark(
+    __doc__, ROWS, lambda case: Trial(case).measure(), add_options,
+    systems=lambda row: ["libnats"] if row == "kill-tenth" else ["canopy", "nats"],
+    faults=("promise_failed",), uses_test_bed=True, check=check)

@@ -1,14 +1,14 @@
 """The row `top`: how soon and how exactly `canopy top` finds the busiest of 100,000 names."""
 
 import time
-from collections.abc import Iterator
+from argparse import Namespace
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
+from harness.bench.benchmark import Figures
+from harness.bench.links.systems import Deployment
 from harness.bench.ring.clients import Clients, local_clients
-from harness.bench.ring.report import Part
-from harness.bench.ring.testbed import Settings, form_ring, hosts_for
-from harness.bench.rounds import Figures
+from harness.bench.ring.testbed import TIMEOUT_S
 from harness.clients.nats import pub
 
 NAMES = 100_000
@@ -46,26 +46,26 @@ def judge(result: Figures, seconds: float) -> Figures:
     shown = {row["group"]: row["messages_per_s"] for row in result["names"]}
     errors = [abs(shown.get(name, 0) / rate - 1) for name, rate in BUSY_RATES.items()]
     return {"seconds": round(seconds, 2), "names_missed": len(set(BUSY_RATES) - set(shown)),
-            "rate_error_max_percent": round(100 * max(errors), 1), "peers": result["peers"],
-            "messages_per_s": round(result["messages_per_s"])}
+            "rate_error_max_percent": round(100 * max(errors), 1)}
 
 
-def top_row(hosts: int, settings: Settings) -> Iterator[Part]:
-    with hosts_for("top", hosts, settings) as run, ThreadPoolExecutor(1) as pool:
-        form_ring(run, settings)
-        with closing(local_clients(range(hosts), settings.timeout_s)) as clients:
-            clients.subscribe(lambda host: ["load.>"] * (host == hosts - 1), settings.timeout_s)
-            load = Load(clients)
+def top_row(run: Deployment, options: Namespace) -> Figures:
+    """Each figure is that of the worst survey."""
+    hosts, surveys = run.row.hosts, []
+    with closing(local_clients(run.daemons, TIMEOUT_S)) as clients, ThreadPoolExecutor(1) as pool:
+        clients.subscribe(lambda host: ["load.>"] * (host == hosts - 1), TIMEOUT_S)
+        load = Load(clients)
 
-            def tick() -> None:
-                load.send_due()
-                clients.serve_until(lambda: False, TICK_S)
+        def tick() -> None:
+            load.send_due()
+            clients.serve_until(lambda: False, TICK_S)
 
-            while load.sent[""] < NAMES:
+        while load.sent[""] < NAMES:
+            tick()
+        for number in range(SURVEYS):
+            start = time.monotonic()
+            survey = pool.submit(run.daemons[number * hosts // SURVEYS].query, "top")
+            while not survey.done():
                 tick()
-            for number in range(SURVEYS):
-                start = time.monotonic()
-                survey = pool.submit(run.daemons[number * hosts // SURVEYS].query, "top")
-                while not survey.done():
-                    tick()
-                yield f"survey {number + 1}", judge(survey.result(), time.monotonic() - start)
+            surveys.append(judge(survey.result(), time.monotonic() - start))
+    return {name: max(each[name] for each in surveys) for name in surveys[0]}

@@ -1,1 +1,1 @@
-"""The modes of scripts/bench-storage."""
+"""The benchmarks of queues, on the embedded store and on PostgreSQL."""

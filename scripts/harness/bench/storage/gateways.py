@@ -1,48 +1,49 @@
-"""The three gateways and the queues on which the modes backlog and steady run."""
+"""Starts the gateways and databases of a run, and puts canopy-bench's load on them."""
 
-import argparse
-import math
-from collections.abc import Callable
+import base64
+import json
+import os
+import subprocess
+from contextlib import closing
 
-from harness.bench.storage.traffic import QueueTraffic, Traffic
+from harness.bench.benchmark import Case
 from harness.clients.sqs import Json
+from harness.cluster.daemon import Daemon
 from harness.cluster.gateway_ring import GatewayRing
 from harness.cluster.postgres import Cluster
-from harness.tables import format_figures, format_table
+from harness.errors import Failure
 
-GATEWAYS = 3
-MB = 1_000_000
-
-
-class Measurement:
-    """Starts the gateways in an empty ring, and creates the queues."""
-
-    def __init__(self, options: argparse.Namespace, cluster: Cluster, ring: GatewayRing) -> None:
-        self.options = options
-        self.cluster = cluster
-        self.ring = ring
-        for _ in range(GATEWAYS):
-            ring.add_gateway([*cluster.storage_arguments(), *options.canopyd])
-        ring.wait_until_balanced()
-        self.messages = math.ceil(options.gigabytes * 1e9 / options.message_size)
-        self.urls = [daemon.queues_url() for daemon in ring.daemons]
-        self.traffic = Traffic(
-            [QueueTraffic(f"{options.mode}-{number}", self.urls[number % GATEWAYS], self.urls,
-                          options.message_size) for number in range(options.queues)],
-            options.connections)
-        for queue in self.traffic.queues:
-            queue.client.create_queue(queue.name)
-
-    def fill(self, share: float, observe: Callable[[], bool]) -> None:
-        for queue in self.traffic.queues:
-            queue.owed = math.ceil(share * self.messages / self.options.queues)
-        self.traffic.run(QueueTraffic.fill, observe)
-
-    def database_mb(self) -> int:
-        return int(self.cluster.sql("select pg_database_size(current_database())")) // MB
+PROGRAMS = ("canopyd", "canopy", "canopy-bench")
+FILL_TIMEOUT_S = 600
+SERVER_SETTINGS = {"shared_buffers": "512MB", "max_wal_size": "2GB", "wal_keep_size": "2GB",
+                   "max_connections": "300"}
 
 
-def format_series(rows: list[Json], report: Json) -> str:
-    table = format_table([[*rows[0], ""], *([*row.values(), ""] for row in rows)])
-    missed = {"missed targets": "; ".join(report["missed"]) or "none"}
-    return f"{table}\n\n{format_figures(report['summary'] | missed)}"
+def gateway_ring(case: Case) -> GatewayRing:
+    """Start the databases first, so that they outlive the gateways."""
+    return case.cleanup.enter_context(closing(GatewayRing(case.programs, case.folder)))
+
+
+def single_server(case: Case) -> Cluster:
+    return case.cleanup.enter_context(Cluster(0, case.options.directory))
+
+
+def replicated_servers(case: Case) -> Cluster:
+    return case.cleanup.enter_context(Cluster(2, case.options.directory, SERVER_SETTINGS))
+
+
+def random_body(size: int) -> str:
+    """LZ4 cannot compress it."""
+    return base64.b64encode(os.urandom(size * 3 // 4 + 3))[:size].decode()
+
+
+def run_load(gateway: Daemon, seconds: float, *arguments: object) -> Json:
+    """Returns the report of `canopy-bench queue`. Raises Failure after any error or loss."""
+    command = [gateway.programs / "canopy-bench", "queue", "--endpoint", gateway.queues_url(),
+               "--seconds", seconds, "--json", *arguments]
+    result = subprocess.run(list(map(str, command)), capture_output=True, text=True,
+                            timeout=seconds + FILL_TIMEOUT_S)
+    report: Json = json.loads(result.stdout or "{}")
+    if not report.get("right") or report["errors"]:
+        raise Failure(f"canopy-bench failed: {result.stderr}{result.stdout}".strip())
+    return report

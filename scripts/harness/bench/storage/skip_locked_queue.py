@@ -8,7 +8,7 @@ of Canopy, this waits for two replicated commits per cycle.
 import math
 import re
 
-from harness.bench.storage.traffic import random_body
+from harness.bench.storage.gateways import random_body
 from harness.cluster import postgres
 from harness.errors import Failure
 

@@ -1,1 +1,1 @@
-"""The paced rows of scripts/bench-links, which divide their traffic into many names."""
+"""The parts of `scripts/bench names`, which divides a fixed load among many names."""

@@ -3,7 +3,6 @@
 import selectors
 import time
 from collections import deque
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 
 from harness.bench.links.names.connection import Connection
@@ -11,8 +10,8 @@ from harness.bench.links.names.ledger import Ledger
 from harness.bench.links.names.native_connection import NativeConnection
 from harness.bench.links.names.nats_connection import PROBE, NatsConnection
 from harness.bench.links.names.workload import PATTERN, subject
-from harness.bench.links.systems import (CREATIONS_AT_ONCE, NATS_PORT, PROBE_INTERVAL_S, SETTLE_S,
-                                         Deployment, start_daemons, start_nats_servers)
+from harness.bench.links.systems import (NATS_PORT, PROBE_INTERVAL_S, SETTLE_S, Deployment,
+                                         start_daemons, start_nats_servers)
 from harness.waiting import wait_until
 
 TICK_S = 0.005
@@ -20,7 +19,7 @@ OUTPUT_BYTES_MAX = 128 << 10
 SUBSCRIBED_S = 0.5  # lets the traffic that the subscriptions cause end
 
 
-def start_servers(run: Deployment, names: int) -> list[str]:
+def start_servers(run: Deployment) -> list[str]:
     """Returns the NATS URL of each host."""
     hosts = range(run.row.hosts)
     if run.system == "nats":
@@ -29,25 +28,16 @@ def start_servers(run: Deployment, names: int) -> list[str]:
         start_daemons(run, hosts)
         urls = [f"nats://127.0.0.1:{NATS_PORT}" for _ in hosts]
     time.sleep(SETTLE_S)
-
-    def create(name: int) -> None:
-        creators = run.row.gateway_hosts() or hosts
-        run.ask(creators[name % len(creators)], "create", subject(name).decode(),
-                "--mode", run.row.mode)
-
-    if run.daemons and run.row.mode != "best-effort":
-        with ThreadPoolExecutor(CREATIONS_AT_ONCE) as pool:
-            list(pool.map(create, range(names)))
     return urls
 
 
 class Clients:
-    """Each host has one connection that subscribes, and separate ones that publish."""
+    """Each host has one connection that subscribes, and one that publishes."""
 
     def __init__(self, run: Deployment, ledger: Ledger, cleanup: ExitStack) -> None:
         self.row, self.ledger, self.workload = run.row, ledger, ledger.workload
         self.selector = cleanup.enter_context(selectors.DefaultSelector())
-        urls = start_servers(run, len(self.workload.subscribers))
+        urls = start_servers(run)
 
         def connect(host: int) -> Connection:
             connection = (NativeConnection(host, run.daemons[host].control, ledger)
@@ -56,10 +46,10 @@ class Clients:
             self.selector.register(connection.socket, selectors.EVENT_READ, connection)
             return connection
 
-        schedules: dict[tuple[int, int], deque[int]] = {}
-        for number, (host, name) in enumerate(self.workload.messages):
-            schedules.setdefault((host, name % self.row.connections), deque()).append(number)
-        self.unsent = {connect(host): numbers for (host, _), numbers in schedules.items()}
+        schedules: dict[int, deque[int]] = {}
+        for number, (host, _) in enumerate(self.workload.messages):
+            schedules.setdefault(host, deque()).append(number)
+        self.unsent = {connect(host): numbers for host, numbers in schedules.items()}
         self.subscribers = list(map(connect, range(self.row.hosts)))
         self.subscribe()
         if run.system == "nats":

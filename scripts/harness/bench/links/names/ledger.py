@@ -1,13 +1,13 @@
 """Checks every delivery of a workload, and computes share, latency, loss and order."""
 
 from array import array
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
+from harness.bench.benchmark import Figures
 from harness.bench.links.lines import NUMBER_BYTES, Lines
 from harness.bench.links.names.workload import Workload, subject
 from harness.bench.links.rows import Row, host_name
-from harness.bench.rounds import Figures
 
 FAULT_LINES_MAX = 10_000
 
@@ -24,14 +24,13 @@ class Ledger:
         self.lines = Lines("names", row.message_bytes)
         masks = [sum(1 << host for host in hosts) for hosts in workload.subscribers]
         self.awaited = [masks[name] for _, name in workload.messages]  # a bit for each host
-        self.streams = [(name % row.connections if ordered_by_connection else name) * row.hosts
-                        + host for host, name in workload.messages]
+        self.streams = [(0 if ordered_by_connection else name) * row.hosts + host
+                        for host, name in workload.messages]
         self.latest: list[dict[int, int]] = [{} for _ in range(row.hosts)]  # by host and stream
         self.sent = bytearray(len(workload.messages))
         self.in_flight: set[int] = set()
         self.completed_at = array("d")  # when each message reached its last subscriber
         self.latencies = array("d")  # of the messages that were due after the warm-up
-        self.latencies_by_second: dict[int, "array[float]"] = defaultdict(lambda: array("f"))
         self.delivered = 0.0  # messages in the measured time; each delivery counts as its part
         self.active_at = 0.0
         self.faults = dict.fromkeys(("lost", "duplicates", "reordered", "malformed", "refused"), 0)
@@ -73,7 +72,6 @@ class Ledger:
         else:
             self.latest[host][self.streams[number]] = number
         due = number / self.workload.per_second
-        self.latencies_by_second[int(now)].append(now - due)
         if due >= self.row.warm_up:
             self.latencies.append(now - due)
 

@@ -20,7 +20,7 @@ REQUEST_KIND = 0x80
 NO_HEADERS = b"\1\0"  # see src/overlay/wire/content.hpp
 ID, JOIN, PUBLISH_BATCH = 1, 9, 26  # Request
 MORE, FAILURE, JOINED, GAP, LOST, BATCH_OUTCOME = 2, 4, 12, 14, 15, 25  # Answer
-NAME, IS_PATTERN, NO_POSITIONS = 1, 80, 107  # Join
+NAME, IS_PATTERN = 1, 80  # Join
 GROUP, ACK, CHAIN, COUNT = 1, 2, 4, 50  # Publish
 TEXT = 2  # Failure
 ACK_ROOT = 1
@@ -71,10 +71,8 @@ class NativeConnection(Connection):
         return request
 
     def subscribe(self, subjects: list[bytes]) -> None:
-        row = self.ledger.row
         for each in subjects:
-            self.request(JOIN,
-                         {NAME: each, IS_PATTERN: row.pattern, NO_POSITIONS: row.no_positions})
+            self.request(JOIN, {NAME: each, IS_PATTERN: self.ledger.row.pattern})
         self.unanswered += len(subjects)
 
     def publish(self, number: int, name: int, payload: bytes) -> None:

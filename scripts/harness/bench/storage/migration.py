@@ -1,12 +1,19 @@
-"""Under load, attaches a database and migrates a large FIFO queue twice. Checks every message."""
+"""The migration of a large FIFO queue under load.
+
+The queue moves from the embedded store to the pool `default`, and then to the pool `second`. Every
+message must arrive once and in order.
+"""
 
 import threading
 import time
+from argparse import ArgumentParser
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.bench.placement.pools import Bench
-from harness.clients.sqs import Json, SqsClient
-from harness.command import say
+from harness.bench.benchmark import Benchmark, Case, Figures
+from harness.bench.storage.gateways import gateway_ring, single_server
+from harness.clients.sqs import SqsClient
+from harness.cluster.daemon import Daemon
+from harness.command import COUNT, say
 from harness.errors import Failure
 
 QUEUE = "large.fifo"
@@ -39,7 +46,7 @@ class Traffic:
         return len(messages)
 
 
-def under_load(bench: Bench, traffic: Traffic, *command: str) -> Json:
+def under_load(gateway: Daemon, traffic: Traffic, step: str, *command: str) -> Figures:
     done = threading.Event()
 
     def longest_call(sending: bool) -> float:
@@ -51,32 +58,36 @@ def under_load(bench: Bench, traffic: Traffic, *command: str) -> Json:
         return longest
 
     say(" ".join(command))
-    start, sent = time.monotonic(), traffic.sent
+    start = time.monotonic()
     with ThreadPoolExecutor() as threads:
         waits = threads.map(longest_call, (True, False))
         try:
-            result = bench.command(*command)
+            gateway.query(*command)
         finally:
             done.set()
-    return {"seconds": round(time.monotonic() - start, 1), "sent_meanwhile": traffic.sent - sent,
-            "frozen_ms": result.get("pause_ms", 0),
-            "longest_call_ms": round(1000 * max(waits))}
+    return {f"{step}.seconds": time.monotonic() - start, f"{step}.longest_call_s": max(waits)}
 
 
-def measure(bench: Bench) -> Json:
-    gateway = bench.ring.add_gateway(["--sqs-batch-entries", str(BULK)])
-    bench.command("queue", "create", QUEUE)
+def measure(case: Case) -> Figures:
+    first, second = single_server(case), single_server(case)
+    gateway = gateway_ring(case).add_gateway(["--sqs-batch-entries", str(BULK)])
+    gateway.query("queue", "create", QUEUE)
     traffic = Traffic(gateway.queues_url())
-    while traffic.sent < bench.options.messages:
-        say(f"sent {traffic.sent}")
+    while traffic.sent < case.options.messages:
+        case.say(f"sent {traffic.sent}")
         traffic.send(BULK)
-    moves = {"attach": under_load(bench, traffic, "storage", "attach", bench.server().url(),
-                                  "--storage-allow-unreplicated")}
-    bench.command("storage", "add", "second", bench.server().url())
+    figures = under_load(gateway, traffic, "attach", "storage", "attach", first.url(),
+                         "--storage-allow-unreplicated")
+    gateway.query("storage", "add", "second", second.url())
     for pool in ("default", "second"):
-        moves[pool] = under_load(bench, traffic, "queue", "migrate", QUEUE, "--to", pool)
+        figures |= under_load(gateway, traffic, pool, "queue", "migrate", QUEUE, "--to", pool)
     while traffic.take(BULK):
-        say(f"received {traffic.received} of {traffic.sent}")
-    quick = all(move["longest_call_ms"] < 1000 for move in moves.values())
-    return {**moves, "sent": traffic.sent, "received_once_in_order": traffic.received,
-            "passed": quick and traffic.received == traffic.sent}
+        case.say(f"received {traffic.received} of {traffic.sent}")
+    return figures | {"sent": traffic.sent, "lost": traffic.sent - traffic.received}
+
+
+def add_options(parser: ArgumentParser) -> None:
+    parser.add_argument("--messages", type=COUNT, default=1_000_000, help="in the queue (1000000)")
+
+
+BENCHMARK = Benchmark(__doc__, {"fifo": "100-byte messages in 100 groups"}, measure, add_options)

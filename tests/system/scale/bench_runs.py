@@ -1,0 +1,26 @@
+"""Runs scripts/bench for a test."""
+
+import json
+import subprocess
+import sys
+import unittest
+
+from harness.command import NOT_ALLOWED
+from harness.paths import BIN, SOURCE
+
+TIMEOUT_S = 500
+
+
+def run_bench(*words, status=0):
+    result = subprocess.run([sys.executable, "-B", SOURCE / "scripts/bench", *words],
+                            capture_output=True, text=True, timeout=TIMEOUT_S)
+    if result.returncode == NOT_ALLOWED:
+        raise unittest.SkipTest(result.stderr)
+    assert result.returncode == status, result
+    return result
+
+
+def bench(command, *more, programs=BIN, status=0):
+    """Returns the result of each row and system. `command` is split at spaces."""
+    output = run_bench(*command.split(), *more, "--bin", programs, "--json", status=status).stdout
+    return list(map(json.loads, output.splitlines()))
