@@ -62,6 +62,28 @@ class Calls(TwoNodes):
         self.first.create("g")
         self.assertEqual(asyncio.run(main()), [MISSING, None])
 
+    def test_a_task_learns_of_its_own_failures_through_its_own_functions(self):
+        async def fail(run, published, flushed):
+            await run(lambda: self.second.publish("nobody"))
+            published.set()
+            await flushed.wait()
+            with self.assertRaisesRegex(canopy.Error, "1 publish has failed"):
+                await run(lambda: self.second.flush())
+
+        async def main(run):
+            failing = asyncio.create_task(fail(run, published := asyncio.Event(),
+                                               flushed := asyncio.Event()))
+            await published.wait()
+            await run(lambda: self.second.publish("g"))
+            await run(lambda: self.second.flush())
+            flushed.set()
+            await failing
+
+        self.first.create("g")
+        pool = self.enterContext(ThreadPoolExecutor(1))
+        asyncio.run(main(asyncio.to_thread))
+        asyncio.run(main(lambda call: asyncio.get_running_loop().run_in_executor(pool, call)))
+
     def test_allow_empty_does_not_waive_storage(self):
         self.assertRaises(canopy.Error, self.second.publish_confirmed, "nobody", allow_empty=True,
                           require_storage=True)

@@ -17,6 +17,7 @@ from ._call import Call, no_result, text_call
 from ._callers import Caller, calling_task, with_delegating_caller
 from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check, lib, log,
                        milliseconds, quick)
+from ._pool_calls import publishing_task
 from ._publishers import Publishers
 from ._waiting import slices
 from .errors import Code, Error, InvalidArgument, Lost
@@ -111,7 +112,7 @@ class Node:
         if not self._handle.is_closed:
             with _closing(self._handle):
                 confirm_before_close(self._handle, calling_task())
-                publisher = self._publishers.of(calling_task())
+                publisher = self._publishers.of(publishing_task())
                 self._close(publisher, timeout).run()
 
     def status(self) -> dict[str, Any]:
@@ -136,7 +137,7 @@ class Node:
         `flush` and `close` report failures. A group that does not exist is one, unless
         `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage` and `token`.
         """
-        self._publish(_caller or calling_task(), group, data, headers, timeout, options)
+        self._publish(_caller or publishing_task(), group, data, headers, timeout, options)
 
     def publish_confirmed(self, group: str, data: Data = b"", headers: Headers | None = None, *,
                           timeout: float | None = None,
@@ -153,7 +154,8 @@ class Node:
         A client waits only for those publishes, and a peer for all.
         """
         self._publishers.forget_ended()
-        attempt = functools.partial(self._try_flush, _caller or calling_task(), ctypes.c_uint64())
+        caller = _caller or publishing_task()
+        attempt = functools.partial(self._try_flush, caller, ctypes.c_uint64())
         if not attempt(0, False) and not any(attempt(ms, False) for ms in slices(timeout)):
             attempt(0, True)
 

@@ -1,0 +1,97 @@
+"""Finds the asyncio task that awaits the function which a pool's thread is running.
+
+Python has no public way to do that, so this follows the callbacks from the pool's future to the
+task. If they are not as expected, the function counts as its thread.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import sys
+import threading
+import time
+import weakref
+from collections.abc import Iterator
+from types import FrameType
+from typing import Any
+
+from ._callers import Caller, calling_task
+
+# The function can start before its task has begun to await it.
+SUBMISSION_WAIT_S = 1
+SUBMISSION_POLL_S = 0.0002
+SUBMITTING_FUNCTIONS = ("to_thread", "run_in_executor", "wrap_future")
+
+
+class _PoolCall(threading.local):
+    may_exist = True
+    future: weakref.ref[Any] | None = None
+    task: weakref.ref[asyncio.Task[Any]] | None = None
+
+
+_current = _PoolCall()
+
+
+def publishing_task() -> Caller:
+    """The running task, or the one that awaits this thread's function."""
+    if (task := calling_task()) or not _current.may_exist:
+        return task
+    future = _current.future() if _current.future else None
+    if not future or future.done():
+        if not (future := _pool_future()):
+            return None
+        task = _awaiting_task(future)
+        _current.future, _current.task = weakref.ref(future), weakref.ref(task) if task else None
+    task = _current.task() if _current.task else None
+    return task if task and not task.done() else None
+
+
+def _stack(frame: FrameType | None) -> Iterator[FrameType]:
+    while frame:
+        yield frame
+        frame = frame.f_back
+
+
+def _pool_future() -> Any:
+    _current.may_exist = False
+    for frame in _stack(sys._getframe(1)):
+        if frame.f_globals.get("__name__") == "concurrent.futures.thread":
+            _current.may_exist = True
+            if future := getattr(frame.f_locals.get("self"), "future", None):
+                return future
+    return None
+
+
+def _awaiting_task(pool_future: Any) -> Caller:
+    end = time.monotonic() + SUBMISSION_WAIT_S
+    while not _loop_future(pool_future) and _is_any_submitting() and time.monotonic() < end:
+        time.sleep(SUBMISSION_POLL_S)
+    if not (future := _loop_future(pool_future)):
+        return None
+    while not _waiter(future) and asyncio.current_task(future.get_loop()):
+        if time.monotonic() >= end:
+            break
+        time.sleep(SUBMISSION_POLL_S)
+    return _waiter(future)
+
+
+def _is_any_submitting() -> bool:
+    return any(frame.f_code.co_name in SUBMITTING_FUNCTIONS
+               and frame.f_globals.get("__package__") == "asyncio"
+               for thread, top in sys._current_frames().items() if thread != threading.get_ident()
+               for frame in _stack(top))
+
+
+def _loop_future(pool_future: Any) -> Any:
+    for callback in getattr(pool_future, "_done_callbacks", ()):
+        if getattr(callback, "__module__", None) == "asyncio.futures":
+            return inspect.getclosurevars(callback).nonlocals.get("destination")
+    return None
+
+
+def _waiter(future: Any) -> Caller:
+    for callback, _ in getattr(future, "_callbacks", None) or ():
+        if isinstance(task := getattr(callback, "__self__", None), asyncio.Task):
+            return task
+    return None
