@@ -184,6 +184,11 @@ int canopy_confirm(canopy_subscription* subscription, uint64_t job);
 /* Does both in one step, so that no new job takes the place of those that are finished. */
 int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint64_t* jobs,
                                    size_t count);
+/* A client confirms a job only when the results have been acknowledged: the messages that the
+ * finishing thread has published since its previous job. If one fails, and that thread's flush has
+ * not reported it, the subscription ends with CANOPY_UNCONFIRMED, and its jobs go to other members.
+ * Call this before finishing a job to add the messages of a handle of canopy_publisher_open(). */
+int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher);
 /* Requests without a reply then go to another member. */
 void canopy_events_free(canopy_events* events);
 /* A descriptor for poll() or an event loop. It is readable while canopy_receive() has something to

@@ -52,6 +52,8 @@ FailureCount NodeState::close(const Deadline& deadline, Publisher& closer) {
   std::vector<std::shared_ptr<Part>> parts;
   for (const auto& part : std::exchange(parts_, {}))
     if (auto alive = part.lock()) parts.push_back(std::move(alive));
+  if (const auto results = failures_.take_results(closer))
+    for (const auto& part : parts) part->add_results(*results);
   for (const auto& part : parts) part->interrupt();
   const std::size_t unacknowledged = window.flush(deadline, nullptr);
   FailureCount failed = failures_.close(closer);

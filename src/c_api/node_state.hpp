@@ -21,6 +21,8 @@ namespace canopy::c_api {
 class Part {
  public:
   virtual ~Part() = default;
+  // Ending it may finish a job, which has these results.
+  virtual void add_results(JobResults& /*results*/) {}
   // Starts to end it, and wakes those who wait for it.
   virtual void interrupt() = 0;
   // Returns when it no longer uses the node.

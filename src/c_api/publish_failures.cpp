@@ -23,8 +23,21 @@ CallError FailureCount::error() const {
                             count == 1 ? "publish has" : "publishes have", text)};
 }
 
-void PublishFailures::add(const std::shared_ptr<Publisher>& publisher, const CallError& error) {
+std::shared_ptr<JobResults> PublishFailures::open_results(Publisher& publisher) {
   const std::lock_guard lock(mutex_);
+  if (!publisher.results) publisher.results = std::make_shared<JobResults>();
+  return publisher.results;
+}
+
+std::shared_ptr<JobResults> PublishFailures::take_results(Publisher& publisher) {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(publisher.results, nullptr);
+}
+
+void PublishFailures::add(const std::shared_ptr<Publisher>& publisher, const CallError& error,
+                          JobResults* results) {
+  const std::lock_guard lock(mutex_);
+  if (results != nullptr && !results->failure) results->failure = error;
   if (publisher->unreported.count == 0) failed_.push_back(publisher);
   const FailureCount failure{1, error.code, error.what()};
   for (FailureCount* each : {&publisher->own, &publisher->unreported, &publisher->unlogged})
@@ -36,6 +49,7 @@ FailureCount PublishFailures::collect(Publisher& flusher) {
   const std::lock_guard lock(mutex_);
   const bool covers_all = !flusher.has_published.exchange(false);
   FailureCount found = std::exchange(flusher.own, {});
+  if (flusher.results) flusher.results->failure.reset();
   std::erase_if(failed_, [&](const std::shared_ptr<Publisher>& publisher) {
     if (publisher.get() != &flusher) {
       if (!covers_all && publisher->state == Publisher::State::flushes) return false;

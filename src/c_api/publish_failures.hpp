@@ -5,8 +5,10 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include <boost/asio/io_context.hpp>
@@ -27,6 +29,20 @@ struct FailureCount {
   Deadline::Clock::time_point time = Deadline::Clock::now();
 };
 
+// The messages that a client's publisher has sent since it last finished a job. Each of them owns
+// this until it has its outcome, so the destructor tells the observers how all have ended.
+struct JobResults {
+  JobResults() = default;
+  JobResults(const JobResults&) = delete;
+  JobResults& operator=(const JobResults&) = delete;
+  ~JobResults() {
+    for (const auto& observer : observers) observer(failure);
+  }
+
+  std::optional<CallError> failure;  // unless their publisher's flush has reported it
+  std::vector<std::function<void(const std::optional<CallError>&)>> observers;
+};
+
 // A thread that uses a node, or a handle of canopy_publisher_open().
 struct Publisher {
   enum class State : std::uint8_t {
@@ -41,6 +57,7 @@ struct Publisher {
   FailureCount own;         // since its last flush
   FailureCount unreported;  // by any flush
   FailureCount unlogged;    // and unreported
+  std::shared_ptr<JobResults> results;
 };
 
 // Ends the publisher when it is destroyed, although its messages may still be in flight.
@@ -60,7 +77,14 @@ class PublishFailures {
  public:
   explicit PublishFailures(boost::asio::io_context& context) : timer_(context) {}
 
-  void add(const std::shared_ptr<Publisher>& publisher, const CallError& error);
+  // Those to which the publisher's next message belongs.
+  std::shared_ptr<JobResults> open_results(Publisher& publisher);
+  // Null if it has published nothing since the last call.
+  std::shared_ptr<JobResults> take_results(Publisher& publisher);
+
+  // `results` may be null.
+  void add(const std::shared_ptr<Publisher>& publisher, const CallError& error,
+           JobResults* results);
   FailureCount collect(Publisher& flusher);
   // Collects everyone's failures, and stops logging.
   FailureCount close(Publisher& closer);

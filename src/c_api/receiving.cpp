@@ -12,7 +12,10 @@
 namespace canopy::c_api {
 namespace {
 
-struct Inbox final : Part {
+// After this time, a subscription that is ending returns the jobs whose results are in flight.
+constexpr std::chrono::seconds results_wait_max{2};
+
+struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
   Inbox() = default;
   Inbox(const Inbox&) = delete;
   Inbox& operator=(const Inbox&) = delete;
@@ -20,15 +23,59 @@ struct Inbox final : Part {
     if (held) held->leave();
   }
 
-  void interrupt() override {
+  void add_results(JobResults& results) override {
+    if (feed == nullptr || has_ended || !feed->has_running_job()) return;
+    results.observers.emplace_back([weak = weak_from_this(), hold = feed->hold_confirmations()](
+                                       const std::optional<CallError>& error) {
+      if (const auto self = weak.lock()) self->on_results(hold, error);
+    });
+  }
+
+  // Call it without the lock, before this publisher finishes a job.
+  void take_results_of(const canopy_node& publisher) {
+    if (feed == nullptr || has_ended || !feed->has_running_job()) return;
+    if (const auto results = publisher.node->failures().take_results(*publisher.publisher()))
+      add_results(*results);
+  }
+
+  void on_results(std::uint64_t hold, const std::optional<CallError>& error) {
     const std::lock_guard lock(mutex);
+    if (!error) {
+      feed->release_confirmations(hold);
+    } else if (!has_ended) {
+      failure = std::string(
+                    "the subscription has ended and returned its jobs, because a result "
+                    "could not be published: ") +
+                error->what();
+      leave({});
+    }
+    results_changed.notify_all();
+  }
+
+  void interrupt() override { finish_and_leave({}); }
+
+  void finish_and_leave(std::span<const std::uint64_t> finished) {
+    std::unique_lock lock(mutex);
+    results_changed.wait_for(lock, results_wait_max, [this] {
+      return has_ended || feed == nullptr || feed->may_confirm();
+    });
+    leave(finished);
+  }
+
+  // These three need the lock.
+  void leave(std::span<const std::uint64_t> finished) {
     has_ended = true;
-    if (held) held->leave();
+    if (held) held->leave(finished);
     subscription.leave();
     ready->set();
   }
 
+  void require_results() const {
+    if (!failure.empty()) throw CallError(CANOPY_UNCONFIRMED, failure);
+  }
+
   HeldJobs& held_jobs() {
+    require_results();
     if (!held) throw CallError(CANOPY_INVALID, "subscribe with the option confirm");
     if (has_ended) throw CallError(CANOPY_NOT_JOINED, "the subscription has ended");
     return *held;
@@ -51,6 +98,9 @@ struct Inbox final : Part {
   std::atomic<bool> has_ended = false;
   std::mutex mutex;  // keeps `held` in step with the queue
   std::optional<HeldJobs> held;
+  client::FeedQueue* feed = nullptr;  // the subscription's queue, on a client
+  std::condition_variable results_changed;
+  std::string failure;  // of a result
 };
 
 JoinOptions join_options_from(Options options, bool is_client) {
@@ -88,8 +138,9 @@ int canopy_start_subscribe(canopy_node* node, const char* group, const char* con
       inbox->group = name;
       inbox->options = chosen;
       inbox->subscription = std::move(joined);
-      if (confirms)
-        inbox->held.emplace(canopy::detail::SubscriptionReader::of(inbox->subscription));
+      auto& queue = canopy::detail::SubscriptionReader::of(inbox->subscription);
+      inbox->feed = dynamic_cast<canopy::client::FeedQueue*>(&queue);
+      if (confirms) inbox->held.emplace(queue);
       inbox->poll(0);
       state->with_node([&](canopy::Node&) { state->attach(inbox); });
       result = new canopy_subscription{state, inbox};
@@ -110,7 +161,9 @@ int canopy_receive(canopy_subscription* subscription, size_t max_events, int tim
     if (max_events == 0) throw CallError(CANOPY_INVALID, "max_events must be at least 1");
     for (const Deadline deadline(timeout_ms);;) {
       state->require_open();
+      if (!inbox->held) inbox->take_results_of({state});
       std::unique_lock lock(inbox->mutex);
+      inbox->require_results();
       if (inbox->held) inbox->held->require_room();
       auto polled = inbox->poll(max_events);
       if (!polled.events.empty()) {
@@ -137,6 +190,7 @@ int canopy_confirm(canopy_subscription* subscription, uint64_t job) {
   return guarded([&] {
     const auto& [state, inbox] = *required(subscription, "subscription");
     state->require_open();
+    inbox->take_results_of({state});
     const std::lock_guard lock(inbox->mutex);
     inbox->held_jobs().confirm(job);
   });
@@ -149,9 +203,18 @@ int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint
     const auto& [state, inbox] = *required(subscription, "subscription");
     state->require_open();
     std::unique_lock lock(inbox->mutex);
-    inbox->held_jobs().leave({count == 0 ? jobs : required(jobs, "jobs"), count});
+    inbox->held_jobs();
     lock.unlock();
-    inbox->interrupt();
+    if (count != 0) inbox->take_results_of({state});
+    inbox->finish_and_leave({count == 0 ? jobs : required(jobs, "jobs"), count});
+  });
+}
+
+int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    required(subscription, "subscription")->node->require_open();
+    subscription->inbox->take_results_of(*required(publisher, "publisher"));
   });
 }
 
@@ -187,10 +250,12 @@ int canopy_unsubscribe(canopy_subscription* subscription) {
   using namespace canopy::c_api;
   return guarded([&] {
     required(subscription, "subscription")->node->require_open();
+    if (!subscription->inbox->held) subscription->inbox->take_results_of({subscription->node});
     subscription->inbox->interrupt();
   });
 }
 
 void canopy_subscription_free(canopy_subscription* subscription) {
+  if (subscription != nullptr && subscription->node->is_open()) canopy_unsubscribe(subscription);
   canopy::c_api::free_handle(subscription);
 }

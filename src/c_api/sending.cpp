@@ -78,11 +78,13 @@ int publish(const canopy_node& handle, const char* name, std::string_view payloa
     return fail(CANOPY_QUEUE_FULL,
                 "too many messages are unacknowledged: a subscriber or a link is slow");
   publisher->has_published.store(true, std::memory_order_relaxed);
+  auto results = state.is_client ? state.failures().open_results(*publisher) : nullptr;
   auto done = [&state, ticket = *ticket, publisher = std::move(publisher), verdict,
-               name = std::string(name)](boost::system::error_code error,
-                                         const PublishResult& result) {
+               results = std::move(results), name = std::string(name)](
+                  boost::system::error_code error, const PublishResult& result) mutable {
     error = verdict(error, result);
-    if (error) state.failures().add(publisher, CallError(error, name));
+    if (error) state.failures().add(publisher, CallError(error, name), results.get());
+    results.reset();
     state.window.leave(ticket);
   };
   try {

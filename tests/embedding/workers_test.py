@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import ctypes
 import threading
 import time
 import unittest
@@ -206,6 +207,63 @@ for _ in range(3):
         missing = set(range(400)) - set(numbers(results, 1))
         while missing:
             missing.discard(int(other.receive(WAIT).data))
+
+    def test_a_job_returns_if_its_result_fails(self):
+        def work(jobs):
+            jobs.receive(WAIT)
+            self.second.publish("nobody")
+
+        def ask_for_more(jobs):
+            work(jobs)
+            self.assert_fails(canopy.Code.UNCONFIRMED, "nobody", jobs.receive, WAIT)
+
+        async def work_async(jobs, then=lambda: None):
+            job = await jobs.receive_async()
+            self.second.publish("nobody", job.data)
+            then()
+
+        for run in (work, ask_for_more,
+                    lambda jobs: asyncio.run(asyncio.to_thread(ask_for_more, jobs)),
+                    lambda jobs: asyncio.run(work_async(jobs)),
+                    lambda jobs: asyncio.run(work_async(jobs, jobs.close))):
+            with self.join(self.second) as jobs:
+                self.send(1)
+                run(jobs)
+            self.assertRaises(canopy.Error, self.second.flush)
+            with self.join(self.first) as other:
+                self.assert_gets_only(other, [0])
+
+    def test_no_job_returns_for_a_failure_that_is_handled_or_of_another_thread(self):
+        node = self.second
+        with ThreadPoolExecutor(1) as pool, self.join(node, prefetch=1) as jobs:
+            self.send(2)
+            jobs.receive(WAIT)
+            node.publish("nobody")
+            self.assertRaises(canopy.Error, node.flush)
+            self.assertRaises(canopy.Error, node.publish_confirmed, "nobody")
+            pool.submit(node.publish, "nobody").result()
+            jobs.receive(WAIT)
+            node.publish("nobody", allow_empty=True)
+        self.assertRaises(canopy.Error, node.flush)
+        self.assert_gets_only(self.join(self.first), [])
+
+    def test_a_job_of_a_c_program_returns_if_its_result_fails(self):
+        node, lib = self.second._handle.pointer, canopy._library.lib
+        for finish in "receive", "free":
+            jobs, events = ctypes.c_void_p(), ctypes.c_void_p()
+            options = (ctypes.c_char_p * 2)(b"queue-group=w")
+            self.assertFalse(lib.canopy_subscribe(node, b"jobs", options, -1, ctypes.byref(jobs)))
+            self.send(1)
+            self.assertFalse(lib.canopy_receive(jobs, 1, WAIT * 1000, ctypes.byref(events)))
+            lib.canopy_events_free(events)
+            self.second.publish("nobody")
+            if finish == "receive":
+                self.assertEqual(lib.canopy_receive(jobs, 1, WAIT * 1000, ctypes.byref(events)),
+                                 canopy.Code.UNCONFIRMED)
+            lib.canopy_subscription_free(jobs)
+            self.assertRaises(canopy.Error, self.second.flush)
+            with self.join(self.first) as other:
+                self.assert_gets_only(other, [0])
 
     def test_finished_jobs_do_not_stall_a_worker_that_publishes_further_jobs(self):
         jobs = self.join(self.second, prefetch=1)

@@ -13,6 +13,7 @@ using Work = WorkAccount::State;
 constexpr std::chrono::seconds first_join_time_max{60};
 constexpr std::chrono::seconds offline_join_time_max{10};
 constexpr std::chrono::milliseconds progress_interval{50};
+constexpr std::chrono::milliseconds hold_interval{1};
 // Each Join brings another window, so a queue with this much is read before the next.
 constexpr std::size_t rejoin_bytes_max = std::size_t{32} << 20;
 // Daemons up to 0.4.0 have no windows, so the connection is not read while a queue is overfull.
@@ -258,6 +259,12 @@ void Feed::confirm_after_publishes() {
 }
 
 void Feed::send_confirmation(const control::WorkDone& work, std::uint64_t earlier) {
+  // The results have their outcomes, but another thread has yet to judge them.
+  if (state_ == State::joined && work_.state == Work::open && !queue_->may_confirm(confirmed_)) {
+    uplink_.timers().after(hold_interval,
+                           std::bind_front(weakly(&Feed::send_confirmation), work, earlier));
+    return;
+  }
   confirming_ = false;
   if (state_ != State::joined) return;
   if (work_.state == Work::open && earlier == work_.earlier) {
@@ -336,9 +343,10 @@ void Feed::leave(bool by_exception) {
   pass_on(context_.publisher, options_, only_here, UINT64_MAX);
   if (work_.state == Work::open) {
     control::Progress progress = work_.hand_back(work_.started, false);
-    const bool returns_started = by_exception || !unfinished_.empty();
+    const bool is_held = !queue_->may_confirm();
+    const bool returns_started = by_exception || is_held || !unfinished_.empty();
     // A program that is failing may never send the results of its finished jobs.
-    if (returns_started && !context_.publisher.is_settled())
+    if (is_held || (returns_started && !context_.publisher.is_settled()))
       progress.mutable_work(0)->clear_count();
     else if (returns_started)
       confirm_finished(*progress.mutable_work(0));

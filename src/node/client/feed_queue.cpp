@@ -45,6 +45,26 @@ FeedQueue::NumberedJobs FeedQueue::take_abandoned() {
   return std::exchange(abandoned_, {});
 }
 
+bool FeedQueue::has_running_job() {
+  const std::lock_guard guard(*this);
+  return progress_.jobs_done != progress_.jobs_started;
+}
+
+std::uint64_t FeedQueue::hold_confirmations() {
+  const std::lock_guard guard(*this);
+  return *holds_.insert(progress_.jobs_done);
+}
+
+void FeedQueue::release_confirmations(std::uint64_t hold) {
+  const std::lock_guard guard(*this);
+  holds_.erase(holds_.find(hold));
+}
+
+bool FeedQueue::may_confirm(std::uint64_t jobs_done) {
+  const std::lock_guard guard(*this);
+  return holds_.empty() || *holds_.begin() >= jobs_done;
+}
+
 void FeedQueue::charge(const Message& run, std::uint32_t count, std::size_t bytes) {
   const std::lock_guard guard(*this);
   if (is_exclusive(run)) return free_bytes(bytes);

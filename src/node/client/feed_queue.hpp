@@ -47,6 +47,13 @@ class FeedQueue final : public node::SharedQueue {
   void abandon(NumberedJobs jobs);
   NumberedJobs take_abandoned();
 
+  bool has_running_job();
+  // Jobs that are finished from now on stay with the daemon until this hold is released.
+  std::uint64_t hold_confirmations();
+  void release_confirmations(std::uint64_t hold);
+  // Whether no hold concerns the first `jobs_done` jobs that were finished.
+  bool may_confirm(std::uint64_t jobs_done = UINT64_MAX);
+
   // Removes the jobs that the subscriber has not taken. Later ones are accepted.
   std::vector<Delivery> take_jobs();
   void drop_ended_requests();
@@ -75,6 +82,7 @@ class FeedQueue final : public node::SharedQueue {
   std::atomic<bool> confirms_singly_ = false;
   // Guarded by lock().
   NumberedJobs abandoned_;
+  std::multiset<std::uint64_t> holds_;  // jobs_done at the start of each
   Fifo<Charge> charges_;
   Progress progress_;
   Told told_ = Told::nothing;

@@ -8,6 +8,7 @@ from typing import Any
 
 from ._callers import Caller
 from ._library import Handle, quick
+from ._workers import end_worker
 
 
 class Publishers:
@@ -31,13 +32,22 @@ class Publishers:
             task.add_done_callback(functools.partial(self._forget, weakref.ref(self)))
         return handle
 
+    def add_results(self, subscription: Handle, task: Caller) -> None:
+        """Call it before a task finishes a job. The library finds the results of a thread."""
+        if task and (handle := self._handles.get(task)):
+            quick.canopy_add_results(subscription.pointer, handle.pointer)
+
     def forget_ended(self) -> None:
         """A task that awaits another resumes before the callback above has run."""
         for reference in self._handles.keyrefs():
             if (task := reference()) and task.done():
-                self._handles.pop(task, None)
+                self._drop(task)
+
+    def _drop(self, task: Caller) -> None:
+        end_worker(task)  # which needs the handle
+        self._handles.pop(task, None)
 
     @staticmethod
     def _forget(reference: weakref.ref[Publishers], task: Caller) -> None:
         if publishers := reference():
-            publishers._handles.pop(task, None)
+            publishers._drop(task)

@@ -7,10 +7,12 @@ import sys
 import threading
 import weakref
 from collections import deque
+from collections.abc import Callable
 from typing import Any
 
 from ._callers import Caller
-from ._library import Handle, quick
+from ._library import Handle, lib, quick
+from ._pool_calls import publishing_task
 from ._waiting import Readable
 from .message import Message
 
@@ -42,7 +44,8 @@ class Worker:
                 jobs.pass_on(self)
             elif self in jobs.looping:
                 jobs.put_back(self)
-            else:
+            elif self in jobs.running:
+                jobs.add_results(self.task())
                 jobs.confirm(self)
 
 
@@ -77,15 +80,22 @@ def worker_of(task: Caller) -> Worker:
         watch: _ThreadWatch = _thread.watch
         return watch.worker
     if task not in _tasks:
-        worker = _tasks[task] = Worker(task)
-        task.add_done_callback(lambda _: worker.end(worker.has_failed()))
+        _tasks[task] = Worker(task)
+        task.add_done_callback(end_worker)
     return _tasks[task]
+
+
+def end_worker(task: Caller) -> None:
+    if worker := _tasks.pop(task, None):
+        worker.end(worker.has_failed())
 
 
 class RunningJobs:
     """The library hands back whatever is still unconfirmed when the subscription ends."""
 
-    def __init__(self, subscription: Handle, readable: Readable, is_client: bool) -> None:
+    def __init__(self, subscription: Handle, readable: Readable, is_client: bool,
+                 add_results: Callable[[Caller], None]) -> None:
+        self.add_results = add_results
         self.running: dict[Worker, list[Message]] = {}
         self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks
         # They got their job from a client's loop. An exception may have ended that loop, and been
@@ -107,6 +117,8 @@ class RunningJobs:
 
     def finish(self, worker: Worker) -> None:
         """The worker asks for its next job."""
+        if worker in self.running or self._anybody in self.running:
+            self.add_results(worker.task() or publishing_task())
         self.confirm(worker)
         self.confirm(self._anybody)
 
@@ -139,6 +151,7 @@ class RunningJobs:
             # Released programs, which are peers, expect any ordinary end to finish all jobs.
             is_done = not sys.exc_info()[0] and (worker in closers or not self.is_client)
             if (is_done or (task and task.done())) and not worker.has_failed():
+                self.add_results(task or publishing_task())
                 done += [job._job for job in self.running.pop(worker, ())]
-        quick.canopy_confirm_and_unsubscribe(self._subscription.pointer,
-                                             (ctypes.c_uint64 * len(done))(*done), len(done))
+        lib.canopy_confirm_and_unsubscribe(self._subscription.pointer,
+                                           (ctypes.c_uint64 * len(done))(*done), len(done))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import functools
 import itertools
 import os
 import select
@@ -14,7 +15,9 @@ from typing import Any
 
 from ._call import Call, no_result
 from ._callers import Caller, calling_task, with_caller, with_delegating_caller
-from ._library import Handle, c_options, c_text, check, milliseconds, quick
+from ._library import Handle, c_options, c_text, check, lib, milliseconds, quick
+from ._pool_calls import publishing_task
+from ._publishers import Publishers
 from ._waiting import Readable, Turn, slices
 from ._workers import RunningJobs, worker_of
 from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout, error_for
@@ -61,7 +64,7 @@ class Subscription:
     A loss raises `Lost`, unless it has `on_loss`. Iteration can continue afterwards.
     """
 
-    def __init__(self, node: Handle, group: str, options: Mapping[str, Any],
+    def __init__(self, node: Handle, publishers: Publishers, group: str, options: Mapping[str, Any],
                  on_loss: Callable[[Lost], object] | None, timeout: float | None) -> None:
         """Use `Node.subscribe`."""
         if on_loss is not None and not callable(on_loss):
@@ -80,7 +83,8 @@ class Subscription:
         self._turn = Turn()
         self._readable = Readable()
         self._handle = Handle(quick.canopy_subscription_free)
-        self._jobs = RunningJobs(self._handle, self._readable, node.is_client)
+        self._jobs = RunningJobs(self._handle, self._readable, node.is_client,
+                                 functools.partial(publishers.add_results, self._handle))
         self._confirms_itself = not options.get("confirm")
         self._is_consumer = bool(options.get("consumer"))
         self._has_had_job = False
@@ -172,6 +176,7 @@ class Subscription:
         """Finishes a job, from any thread or task. With `confirm=True`, nothing else does."""
         if self._is_consumer and not message._job:
             raise InvalidArgument("a consumer stores its position with commit()", Code.INVALID)
+        self._jobs.add_results(publishing_task())
         check(quick.canopy_confirm(self._handle.pointer, message._job))
         message._job = 0
 
@@ -192,7 +197,7 @@ class Subscription:
     def close(self) -> None:
         """Leaves the group. Unfinished jobs go to other members."""
         self._confirm_before_close(calling_task())
-        quick.canopy_unsubscribe(self._handle.pointer)
+        lib.canopy_unsubscribe(self._handle.pointer)
         self._jobs.running.clear()
         self._jobs.returned.clear()
         self._taken.clear()
