@@ -66,6 +66,7 @@ bool update(Offer& known, const Offer& heard) {
   if (known.tree_tags().empty()) known.set_tree_tags(heard.tree_tags());
   known.set_whole(known.whole() || heard.whole());
   known.set_partial(known.partial() || heard.partial());
+  known.set_lacks_base(known.lacks_base() || heard.lacks_base());
   known.set_succeeded(known.succeeded() || heard.succeeded());
   known.set_displaced(known.displaced() || heard.displaced());
   if (heard.stage() > known.stage()) {

@@ -346,6 +346,10 @@ void Download::on_report_failed(const Problem& problem) {
 }
 
 void Download::install(bool leaves_gap, const Env::Task& installed) {
+  if (leaves_gap && offer_.lacks_base())
+    receipt_.set_shortfall(
+        "it lacks the earlier files, which no running host had: send the whole directory, and "
+        "withdraw the name first if it has become smaller");
   if (!leaves_gap && receipt_.shortfall().empty()) receipt_.clear_whole_orders();
   phase_ = Phase::installing;
   stream_.reset();

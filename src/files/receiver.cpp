@@ -364,7 +364,7 @@ void Receiver::on_installed(const Download& installed) {
   damaged_.erase(transfer_id(installed.offer()));
   catalog_.merge(installed.offer());
   trees_.add(installed.manifest(), installed.receipt());
-  if (!installed.receipt().whole_orders().empty() &&
+  if (!installed.receipt().whole_orders().empty() && installed.gap().empty() &&
       is_partial(all_versions(catalog_), installed.offer()))
     warn("'" + installed.offer().label() +
          "' was sent without the earlier files, which this host lacks: send the whole directory");

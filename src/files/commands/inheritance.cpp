@@ -29,12 +29,25 @@ TreeQuery::Orders trees_to_inherit(const std::vector<Offer>& versions, const Off
   return wanted;
 }
 
+// Whether a name's previous version lacks its base, and this offer is too small to be the whole
+// directory. The size is all that is still known of that base.
+bool adds_to_lost_tree(const std::vector<Offer>& versions, const Offer& offer) {
+  return std::ranges::any_of(tags_of(offer), [&](const std::string& tag) {
+    const Offer* base = version_at(versions, tag, offer.order());
+    if (base == nullptr || !base->lacks_base() || is_withdrawn(*base, tag)) return false;
+    while (base != nullptr && base->lacks_base())
+      base = version_at(versions, tag, base->order() - 1);
+    return base == nullptr || offer.files() < base->files() || offer.bytes() < base->bytes() / 2;
+  });
+}
+
 }  // namespace
 
 Inheritance::Inheritance(Env& env, const Catalog& catalog, const Offer& offer,
                          std::shared_ptr<const Manifest> sent)
     : env_(env),
       sent_(std::move(sent)),
+      adds_to_lost_tree_(adds_to_lost_tree(all_versions(catalog), offer)),
       previous_(env, all_versions(catalog),
                 trees_to_inherit(all_versions(catalog), offer, sent_->listing(), false),
                 previous_tree_patience),
@@ -51,12 +64,13 @@ Inheritance::Result Inheritance::result(const std::shared_ptr<Source>& source,
                                         std::vector<std::string> excluded,
                                         bool has_old_receivers) const {
   Result found{.is_whole = true};
+  found.lacks_base = previous_.problem() || (adds_to_lost_tree_ && previous_.unknown_files() != 0);
   const Problem problem = attempt([&] {
     if (previous_.problem()) throw FileError("no running receiver has the previous version");
     Trees trees = previous_.trees();
     if (trees.empty()) return;
     trees.add(sent_, 0, {joint_tag(sent_->offer())});
-    if (previous_.unknown_files() > trees.files())
+    if (found.lacks_base || previous_.unknown_files() > trees.files())
       found.warning =
           "new hosts may lack earlier files, because no running receiver keeps the version that "
           "had them: send the whole directory";
@@ -74,10 +88,12 @@ Inheritance::Result Inheritance::result(const std::shared_ptr<Source>& source,
   if (!problem && leaves_withdrawn_files())
     return {false, found.content,
             "new hosts get only the files of this transfer, because the previous version was "
-            "withdrawn: to add to an earlier one, activate that first"};
+            "withdrawn: to add to an earlier one, activate that first",
+            found.lacks_base};
   if (!problem) return found;
   return {.warning = "hosts that lack earlier transfers get only the files of this one, because " +
-                     problem.text};
+                     problem.text,
+          .lacks_base = found.lacks_base};
 }
 
 }  // namespace canopy::files

@@ -11,6 +11,7 @@ class Inheritance {
     bool is_whole = false;
     std::optional<Content> content = {};  // to send instead
     std::string warning = {};
+    bool lacks_base = false;  // as in Offer
   };
 
   // `offer` has its order, and `sent` its listing.
@@ -28,6 +29,7 @@ class Inheritance {
 
   Env& env_;
   const std::shared_ptr<const Manifest> sent_;
+  const bool adds_to_lost_tree_;
   TreeQuery previous_;
   TreeQuery withdrawn_;  // only to warn if hosts still have them
 };

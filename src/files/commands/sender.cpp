@@ -64,6 +64,11 @@ void Sender::on_prepared(const Problem& problem) {
     offer_ = preparation_->offer();
     manifest_ = preparation_->manifest();
     if (given_up_) offer_.set_reissues(transfer_id(*given_up_));
+    if (given_up_ && given_up_->lacks_base()) {
+      offer_.set_whole(false);
+      offer_.set_partial(true);
+      offer_.set_lacks_base(true);
+    }
     schedule_.emplace(*manifest_, content_.source != nullptr);
     creates_groups_ ? create_companions() : open_companions();
   }
@@ -302,13 +307,14 @@ bool Sender::inherit() {
     reissue(std::move(content));
     return false;
   }
-  if (offer_.whole() || !knows_history_) return true;
+  if (offer_.whole() || given_up_ || !knows_history_) return true;
   if (!inheritance_) inheritance_.emplace(env_, catalog_, offer_, manifest_);
   if (!inheritance_->advance()) return false;
   Inheritance::Result found =
       inheritance_->result(content_.source, options_.exclude, schedule_->has_old_receivers());
   inheritance_.reset();
   if (!found.warning.empty()) warnings_.push_back(found.warning);
+  offer_.set_lacks_base(found.lacks_base);
   if (found.content) {
     reissue(std::move(*found.content));
     return false;

@@ -75,13 +75,30 @@ class Hotfixes(HistoryCase):
         self.deploy(self.release)
         first.kill()
         self.receiver(self.last, "c")
-        self.assertIn("no running receiver has", self.deploy({"app/conf": "fixed"})["warnings"][0])
+        self.assertIn("no running receiver has", self.deploy({"app/conf": "fixed"})["warnings"][-1])
         self.assertIn("without the previous tree", self.status()["warnings"][0])
         self.see(self.receiver(self.second, "b", *KEEPER), "received app (1 file")
         self.assertIn("lacks the earlier files", str(self.verify(status=1)))
         self.deploy({"app/conf": "fixed"}, "--require", "2")
         self.assert_has("c", self.fixed)
         self.verify()
+
+    def test_no_host_is_current_with_only_the_hotfixes_of_a_lost_release(self):
+        first = self.receiver(self.second, "b")
+        self.deploy(self.release)
+        first.kill()
+        self.receiver(self.last, "c")
+        hotfixes = {}
+        for name in "xyz":
+            hotfixes[f"app/{name}"] = "fixed"
+            self.deploy({f"app/{name}": "fixed"})
+            self.verify(status=1)
+            self.assertIn("lacks the earlier files", self.catch_up(name, status=1))
+            self.assert_has(name, hotfixes)
+        self.deploy(self.release)
+        self.verify()
+        self.catch_up("x")
+        self.assert_has("x", self.release | hotfixes)
 
     def test_a_hotfix_and_its_rollback_touch_nothing_else(self):
         self.receiver(self.second, "b", *KEEPER)
