@@ -72,9 +72,9 @@ void Auditor::start_job() {
   const std::optional<std::uint64_t> first = next_block_;
   next_block_ = first ? *first + blocks_per_audit_job : 0;
   jobs_.run(
-      [first, item = items_.back(), destination = destination_, links_too = reads_contents_] {
+      [first, item = items_.back(), destination = destination_, is_thorough = reads_contents_] {
         const Listing& listing = item.manifest->listing();
-        if (!first) return destination->check_entries(listing, item.skipped, links_too);
+        if (!first) return destination->check_entries(listing, item.skipped, is_thorough);
         const BlockReader read = destination->reader(*item.manifest, true);
         const std::uint64_t end = std::min(listing.blocks, *first + blocks_per_audit_job);
         std::string data;

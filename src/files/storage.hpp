@@ -129,8 +129,8 @@ class Destination {
 
   virtual bool has(const std::string& name) = 0;
   // Parallel. Throws unless all checked entries are installed, with their sizes. The error is a
-  // MissingEntry if any is missing.
-  virtual void check_entries(const Listing& listing, const Names& skipped, bool links_too) = 0;
+  // MissingEntry if any is missing. A thorough check also compares link targets and file modes.
+  virtual void check_entries(const Listing& listing, const Names& skipped, bool is_thorough) = 0;
   // Parallel. The reader throws unless it finds the block intact. It reads a kept copy if there is
   // one, unless `installed_only`.
   virtual BlockReader reader(const Manifest& manifest, bool installed_only) = 0;

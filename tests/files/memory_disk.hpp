@@ -117,7 +117,7 @@ struct MemoryDestination final : Destination {
   }
   bool has(const std::string& name) override { return installed.contains(name); }
   void check_entries(const Listing& listing, const Names& /*skipped*/,
-                     bool /*links_too*/) override {
+                     bool /*is_thorough*/) override {
     if (!installed.contains(listing.path(0))) throw FileError("missing");
   }
   BlockReader reader(const Manifest& manifest, bool /*installed_only*/) override {

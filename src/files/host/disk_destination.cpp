@@ -10,6 +10,7 @@
 #include "files/host/disk.hpp"
 #include "files/host/disk_staging.hpp"
 #include "files/host/old_tree_sweep.hpp"
+#include "files/host/staged_tree.hpp"
 #include "files/host/survey.hpp"
 
 namespace canopy::files {
@@ -121,8 +122,10 @@ class DiskDestination final : public Destination {
     return exists;
   }
 
-  void check_entries(const Listing& listing, const Names& skipped, bool links_too) override {
+  void check_entries(const Listing& listing, const Names& skipped, bool is_thorough) override {
     EntryTree tree(workspace()->open_root(), listing);
+    // Only of files, because a directory of another user keeps its own mode.
+    const bool checks_modes = is_thorough && workspace()->sets_modes;
     std::string changed;
     for (std::size_t i = 0; i < listing.entries.size(); ++i) {
       const Entry& entry = listing.entries[i];
@@ -134,13 +137,18 @@ class DiskDestination final : public Destination {
       if (!status) throw MissingEntry(fmt::format("'{}' is missing", listing.path(i)));
       if (!has_kind(*status, entry) ||
           (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size)) ||
-          (entry.is_link() && links_too &&
+          (entry.is_link() && is_thorough &&
            tree.parent(i).link_target(entry.name) != listing.target(i))) {
-        if (changed.empty()) changed = listing.path(i);
+        if (changed.empty())
+          changed = fmt::format("'{}' differs from what was sent", listing.path(i));
         i = entry.end - 1;
+      } else if (checks_modes && changed.empty() && entry.is_file() &&
+                 (status->st_mode & 07777) != installed_mode(entry)) {
+        changed = fmt::format("'{}' has the mode {:o} instead of {:o}", listing.path(i),
+                              status->st_mode & 07777, installed_mode(entry));
       }
     }
-    if (!changed.empty()) throw FileError(fmt::format("'{}' differs from what was sent", changed));
+    if (!changed.empty()) throw FileError(changed);
   }
 
   BlockReader reader(const Manifest& manifest, bool installed_only) override {

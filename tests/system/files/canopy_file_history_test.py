@@ -325,6 +325,16 @@ class SeveralNames(HistoryCase):
 
 
 class Recovery(HistoryCase):
+    def test_a_changed_mode_fails_the_verification_until_the_next_send(self):
+        self.receiver(self.second, "b")
+        self.receiver(self.last, "c", "--no-perms")
+        self.deploy({"app/run": "1"}, "--require", "2")
+        for into in "bc":
+            (self.work / into / "app/run").chmod(0o777)
+        self.assertIn("'app/run' has the mode 777", str(self.verify(status=1)))
+        self.deploy({"app/run": "1"}, "--require", "2")
+        self.verify()
+
     def test_a_failed_rollback_keeps_its_target(self):
         self.receiver(self.second, "b", *KEEPER, "--exec", f"test ! -e {self.work}/trouble")
         for version in "good", "bad":
