@@ -10,13 +10,14 @@ constexpr Duration restriction_interval = std::chrono::seconds(15);
 
 }  // namespace
 
-CatalogWatch::CatalogWatch(Env& env, Handlers handlers, bool restricted)
+CatalogWatch::CatalogWatch(Env& env, Handlers handlers, bool restricted, bool needs_majority)
     : env_(env), handlers_(std::move(handlers)), restricted_(restricted) {
   const auto on_message = [this](const Buffer& payload, const Respond&) {
     admit(payload);
     return false;
   };
-  named_.emplace(env_, Interest{env_.here.group, on_message, 0, true}, handlers_.on_state);
+  named_.emplace(env_, Interest{env_.here.group, on_message, 0, true, needs_majority},
+                 handlers_.on_state);
 }
 
 void CatalogWatch::tick() {

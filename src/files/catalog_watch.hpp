@@ -20,7 +20,7 @@ class CatalogWatch {
     std::function<void(bool restricted)> remember = nullptr;
   };
 
-  CatalogWatch(Env& env, Handlers handlers, bool restricted = false);
+  CatalogWatch(Env& env, Handlers handlers, bool restricted = false, bool needs_majority = false);
 
   void tick();
   void leave() { named_.reset(); }

@@ -79,6 +79,8 @@ struct Interest {
   // Starts with the last message, or an empty one if there is none. A loss of messages then counts
   // as a failure of the membership, so that joining again brings the last one.
   bool last = false;
+  // The last message comes only once the peer has a majority of its neighbours.
+  bool needs_majority = false;
 };
 
 class Env {

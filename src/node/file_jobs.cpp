@@ -18,6 +18,7 @@
 #include "io/operation.hpp"
 #include "io/signal_guard.hpp"
 #include "node/publish_intake.hpp"
+#include "overlay/peer/catalogs/catalog_rules.hpp"
 
 namespace canopy::files {
 namespace {
@@ -82,13 +83,14 @@ class NodeEnv final : public LoopEnv {
 
   Task join(const Interest& interest, Done on_state) override {
     const auto member = std::make_shared<Member>(Member{interest, std::move(on_state)});
-    const JoinOptions options{.queue_bytes_max = std::size_t{8} << 20,
-                              .accept_anycast = false,
-                              .requests = interest.requests,
-                              .token = token_,
-                              .last = interest.last,
-                              .flow = FlowPolicy::automatic,
-                              .name = "files"};
+    const JoinOptions options{
+        .queue_bytes_max = std::size_t{8} << 20,
+        .accept_anycast = false,
+        .requests = interest.requests,
+        .token = token_,
+        .last = interest.last,
+        .flow = FlowPolicy::automatic,
+        .name = interest.needs_majority ? peer::until_current_subscriber : "files"};
     node_.async_join({interest.group, here.creator}, options,
                      on_loop([this, member](const Problem& problem, Subscription joined) {
                        if (member->left) return;

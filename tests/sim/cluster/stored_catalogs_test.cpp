@@ -78,14 +78,14 @@ class StoredCatalogs : public ClusterFixture {
   }
 
   // What a new file job has heard after 10 s.
-  Texts read_at(NodeIndex node) {
+  Texts read_at(NodeIndex node, const char* name = "files") {
     heard.clear();
     const auto joined = [this](auto error, Subscription given) {
       ASSERT_FALSE(error);
       subscription = std::move(given);
       listen();
     };
-    cluster->peer(node).messaging().join({"g", {}}, {.last = true, .name = "files"},
+    cluster->peer(node).messaging().join({"g", {}}, {.last = true, .name = name},
                                          promise_to<Subscription>(joined));
     cluster->run_for(10s);
     return heard;
@@ -138,6 +138,21 @@ TEST_F(StoredCatalogs, AStalePeerWaitsForAMajorityAndLaterPassesOnTheNewerCopy) 
   missing = 1;
   cluster->run_for(40s);
   EXPECT_EQ(heard, (Texts{catalog(1), catalog(2)}));
+}
+
+TEST_F(StoredCatalogs, APeerThatIsCutOffWithholdsItsCopyFromAJobThatNeedsTheLatest) {
+  start_with_disks(3);
+  publish(1, catalog(1));
+  cluster->cut({0}, 60s);
+  cluster->run_for(20s);
+  missing = 2;
+  publish(1, catalog(2));
+  EXPECT_EQ(read_at(0), Texts{catalog(1)});
+  EXPECT_EQ(read_at(0, peer::until_current_subscriber), Texts{});
+  cluster->run_for(90s);
+  ASSERT_FALSE(heard.empty());
+  EXPECT_EQ(heard.back(), catalog(2));
+  EXPECT_EQ(std::ranges::count(heard, catalog(1)), 0);
 }
 
 TEST_F(StoredCatalogs, NeitherAnOlderCatalogNorAnotherMessageDisplacesIt) {

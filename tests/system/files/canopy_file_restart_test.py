@@ -75,6 +75,19 @@ class Restarts(FileCase):
     def test_nobody_has_created_the_group(self):
         self.check_restart(signal.SIGKILL, asks_early=True)
 
+    def test_a_daemon_that_has_lost_its_majority_calls_no_directory_current(self):
+        self.receiver(self.first, "holder")
+        self.release("1")
+        self.stop(signal.SIGKILL, self.second, self.last)
+        self.assert_exits(self.receiver(self.first, "any", "--count", "1"))
+        new = self.receiver(self.first, "new", "--until-current")
+        warning = "--until-current is waiting for a majority"
+        until(lambda: warning in self.first.output() or not new.is_running(), "the warning")
+        has_waited = new.is_running()
+        self.launch(self.second, self.last)
+        self.assertTrue(has_waited, new.output())
+        self.assert_exits(new)
+
     def test_a_damaged_list_is_replaced_by_that_of_another_daemon(self):
         holder = self.receiver(self.second, "holder")
         latest = self.release("1")

@@ -80,20 +80,24 @@ void CatalogReplicas::received(const wire::GroupName& name, const wire::Multicas
 }
 
 void CatalogReplicas::find(const wire::GroupName& name, const std::string& token,
-                           const std::optional<wire::Multicast>& live, const Found& done) {
+                           const std::optional<wire::Multicast>& live, bool needs_majority,
+                           const Found& done) {
   const Id id = scribe::group_id(name, Id::bits);
   const bool is_live = live && is_catalog(live->body.view());
   // The tree's copy has been checked against the access list, but not one from a route or a log.
   const auto in_tree = overlay_.scribe().kept_last(id);
   const bool is_checked =
       is_live && in_tree && in_tree->id == live->id && overlay_.scribe().access_version(id) != 0;
+  const bool trusts_tree = is_live && !needs_majority;
   look_up(name, [=, this](const wire::GroupState* group) {
-    if (group == nullptr) return done(live, is_live ? Certainty::complete : Certainty::doubtful);
+    if (group == nullptr)
+      return done(live, trusts_tree ? Certainty::complete : Certainty::doubtful);
     if (is_live) keep(*group, *live, is_checked);
     const auto finish = [=, this, state = *group](Certainty certainty) {
-      certainty = is_live ? Certainty::complete : std::max(certainty, own_certainty());
+      certainty = trusts_tree ? Certainty::complete : std::max(certainty, own_certainty());
       if (certainty == Certainty::doubtful && returned_at_ && !std::exchange(has_warned_, true))
         env_.warn("file commands are waiting for peers that may have a newer list of transfers");
+      if (needs_majority) certainty = require_majority(certainty);
       const CatalogStore::Entry* best = store_.validate(state);
       if (best == nullptr || (live && live->body.view() == best->copy.message().batch()))
         return done(live, certainty);
@@ -267,13 +271,24 @@ void CatalogReplicas::answer(const PeerDescriptor& from, const durable::Call& ca
   writes ? store_.when_written(group.group, skip) : skip();
 }
 
+bool CatalogReplicas::has_majority() const {
+  return !count_missing_ || count_missing_() <= overlay_.pastry().lasting_leaves().size();
+}
+
+Certainty CatalogReplicas::require_majority(Certainty certainty) {
+  const bool is_minority = !has_majority();
+  if (!std::exchange(has_warned_of_minority_, is_minority) && is_minority)
+    env_.warn(
+        "--until-current is waiting for a majority of the peers: if they will not return, use "
+        "`canopy ring --forget`");
+  return is_minority ? Certainty::doubtful : certainty;
+}
+
 Certainty CatalogReplicas::own_certainty() {
   const std::size_t missing = count_missing_ ? count_missing_() : 0;
-  if (returned_at_ && missing != 0) {
-    const bool has_majority = missing <= overlay_.pastry().lasting_leaves().size();
-    if (env_.now() < *returned_at_ + (has_majority ? wait_for_all : wait_for_majority))
-      return Certainty::doubtful;
-  }
+  if (returned_at_ && missing != 0 &&
+      env_.now() < *returned_at_ + (has_majority() ? wait_for_all : wait_for_majority))
+    return Certainty::doubtful;
   returned_at_.reset();
   return missing == 0 ? Certainty::complete : Certainty::partial;
 }

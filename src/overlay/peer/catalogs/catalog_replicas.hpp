@@ -40,7 +40,7 @@ class CatalogReplicas {
   void received(const wire::GroupName& name, const wire::Multicast& message);
   // Gives a member the best catalog, or else `live`, which is the tree's last message.
   void find(const wire::GroupName& name, const std::string& token,
-            const std::optional<wire::Multicast>& live, const Found& done);
+            const std::optional<wire::Multicast>& live, bool needs_majority, const Found& done);
   void serve(const PeerDescriptor& from, durable::Call&& call, const durable::OnAnswer& done);
 
  private:
@@ -64,6 +64,8 @@ class CatalogReplicas {
   void answer(const PeerDescriptor& from, const durable::Call& call, const wire::GroupState& group,
               const durable::OnAnswer& done);
   wire::Peers keepers(const Id& group) const;
+  bool has_majority() const;
+  Certainty require_majority(Certainty certainty);
   Certainty own_certainty();
   void schedule_review();
   void review(const Id& id);
@@ -76,6 +78,7 @@ class CatalogReplicas {
   std::function<std::size_t()> count_missing_;
   std::optional<MonoTime> returned_at_;  // while this peer waits for its neighbours
   bool has_warned_ = false;
+  bool has_warned_of_minority_ = false;
   bool is_review_scheduled_ = false;
   std::size_t open_calls_ = 0;
   std::size_t open_lookups_ = 0;

@@ -15,9 +15,12 @@ inline bool is_catalog(std::string_view content) noexcept {
   return content.starts_with(catalog_content_prefix);
 }
 
+// A job with this name gets a catalog only from a peer that has a majority of its neighbours.
+inline constexpr const char* until_current_subscriber = "files until current";
+
 // The file jobs of every release give their subscriptions one of these names.
 inline bool is_file_subscriber(std::string_view name) noexcept {
-  return name == "canopy file" || name == "files";
+  return name == "canopy file" || name == "files" || name == until_current_subscriber;
 }
 
 bool is_well_formed(const CatalogCopy& copy);

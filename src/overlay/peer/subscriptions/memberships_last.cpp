@@ -147,7 +147,8 @@ void Memberships::find_catalog(CatalogSearch search) {
     }
     host_.after(search.pause, [this, search] { find_catalog(search); });
   };
-  catalogs_.find(asking_group->name, asker->subscription().options().token, search.live, take);
+  catalogs_.find(asking_group->name, asker->subscription().options().token, search.live,
+                 asker->subscription().name() == peer::until_current_subscriber, take);
 }
 
 void Memberships::give_last(const Id& id, Group& group, Follower& follower,
