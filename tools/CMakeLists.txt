@@ -7,7 +7,7 @@ set(hot
   commands/join/join_delivery commands/join/join_printer commands/join/subscriber_output
   commands/join/work_ledger commands/publish/publish commands/publish/publish_report
   daemon/client input/input output/line_tally output/output output/payload_format output/values
-  process/stop_signals)
+  commands/publish/resumed_import process/stop_signals)
 list(TRANSFORM hot REPLACE "(.+)" "${PROJECT_SOURCE_DIR}/tools/canopy/\\1.cpp")
 get_target_property(cold canopy SOURCES)
 list(REMOVE_ITEM cold ${hot})

@@ -77,10 +77,21 @@ class Embedded(Peers, ClusterCase):
         for name in "g", "g.a":
             for text in "one\nsix", "one\nsix", "one\nten\nthr":
                 self.assertEqual(run(name, name, text), "0 ")
-            self.assertRegex(run(name, name, "one\nsix\nthree\nfour\n"),
-                             "^1 .*line 3 was skipped.* 3 of its 5 bytes")
+            for _ in range(2):
+                self.assertRegex(run(name, name, "one\nsix\nthree\nfour\n"),
+                                 "^1 .*line 3 was skipped.* 3 of its 5 bytes")
+            self.assertRegex(run(name, name, "one\nsi"), "^1 .*line 2 is truncated")
             self.assertRegex(run("g.b", name, "one\n"), "^1 .*another subject")
         self.assertEqual(self.plain.query("history", "g")["last"], 8)
+        # This is more than the command compares at a time.
+        whole = "".join(f"{number:0999}\n" for number in range(20_000))
+        for _ in range(2):
+            self.assertEqual(run("g", "long", whole[:19_000_500]), "0 ")
+        for _ in range(2):
+            self.assertRegex(run("g", "long", whole), "^1 .*line 19001 was skipped")
+        self.plain.cli("create", "closed", "--mode", "durable", "--allow-join", "peer:nobody")
+        self.assertEqual(run("closed", "i", "one\n"), "0 ")
+        self.assertRegex(run("closed", "i", "one\n"), "^0 .*warning: cannot compare")
 
     def kill_while_publishing(self, name, *settings):
         count, kills = (600_000, 10) if FULL else (120_000, 4)

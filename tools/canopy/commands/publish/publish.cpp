@@ -91,7 +91,7 @@ class Publishing {
                     failure.code());
     }
     progress_.clear();
-    resumed_.verify(context_, group_, command_);
+    if (!resumed_.problem().empty()) throw Failure(resumed_.problem());
     report_.finish();
     return 0;
   }
@@ -193,7 +193,9 @@ class Publishing {
                burst_bytes_max;
   }
 
-  bool has_room() const { return !pipeline_.has_waiting() && window_open(open_.count()); }
+  bool has_room() const {
+    return !pipeline_.has_waiting() && !resumed_.is_full() && window_open(open_.count());
+  }
 
   // Answers are waited for as long as --timeout says since the last one, lines
   // for ever.
@@ -202,6 +204,11 @@ class Publishing {
       return idle() && (failure_ || outage_ || (ended_ && !pipeline_.has_waiting()));
     };
     while (!done()) {
+      if (idle() && resumed_.is_full()) {
+        resumed_.compare(context_, group_, command_);
+        go_on();
+        continue;
+      }
       const std::uint64_t before = answers_;
       const bool waiting = !idle();
       const auto progress = [&] { return done() || answers_ != before || waiting != !idle(); };
@@ -213,6 +220,7 @@ class Publishing {
       }
     }
     if (outage_ && !failure_) throw Failure(*outage_);
+    if (!failure_) resumed_.compare(context_, group_, command_);
   }
 
   void publish(std::string_view payload) {

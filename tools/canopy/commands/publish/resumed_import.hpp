@@ -2,6 +2,8 @@
 // it also skips a line that an earlier run stored truncated, or under another subject.
 #pragma once
 
+#include <map>
+
 #include "canopy/commands/publish/publish_command.hpp"
 #include "node/client/connection/publish_backlog.hpp"
 
@@ -12,21 +14,30 @@ class ResumedImport {
   // The lines must still be in flight.
   void note(std::uint64_t number, std::uint32_t count, const control::Published& outcome,
             const client::PublishBacklog& backlog);
-  // Reads the first and last skipped line from the log, and throws Failure if either shows such a
-  // case. A line that cannot be read passes.
-  void verify(Context& context, const wire::GroupName& group, const PublishCommand& command) const;
+  // Whether the noted lines must be compared before more are published.
+  bool is_full() const noexcept;
+  // Compares the noted lines with those that the log still has. Throws
+  // Failure if the log cannot be read, but only warns if the right to do so is missing.
+  void compare(Context& context, const wire::GroupName& group, const PublishCommand& command);
+  // The first such case that a comparison has found, or nothing.
+  const std::string& problem() const noexcept { return problem_; }
 
  private:
   struct Line {
     std::uint64_t number = 0;
-    std::uint64_t position = 0;
     Buffer content = {};
   };
 
-  Line first_;
-  Line last_;
-  std::uint64_t first_new_ = UINT64_MAX;  // later repeats are this run's own
-  std::string log_;                       // empty if it is the group itself
+  void on_stored(const std::string& subject, const control::AnswerEnvelope& stored);
+
+  std::map<std::uint64_t, Line> skipped_;   // by position
+  std::map<std::uint64_t, Line> compared_;  // apart, because publishing goes on meanwhile
+  std::size_t bytes_ = 0;                   // noted since the last comparison
+  std::uint64_t first_new_ = UINT64_MAX;    // later repeats are this run's own
+  std::string log_;
+  std::optional<control::Failure> read_failure_;
+  bool may_read_ = true;
+  std::string problem_;
 };
 
 }  // namespace canopy::tools
