@@ -259,6 +259,11 @@ bool Scribe::backdate_join(const Id& id, MonoTime since) {
   return group && parts_->operation()->recoveries->receiver().backdate(*group, id, since);
 }
 
+void Scribe::mark_start(const Id& id) {
+  if (Group* group = parts_->table.find(id))
+    parts_->operation()->recoveries->receiver().survey_start(*group, id);
+}
+
 bool Scribe::is_resending() const {
   return parts_->publisher.is_resending() ||
          (parts_->recoveries.exists() && parts_->recoveries->source().is_needed());

@@ -167,6 +167,8 @@ class Scribe final : public pastry::Application {
   // Just after a join: also brings the messages since that time, or reports their loss. Returns
   // false if it cannot.
   bool backdate_join(const Id& group, MonoTime since);
+  // Just after a join that resumes: keeps a later recovery from bringing earlier messages again.
+  void mark_start(const Id& group);
   // Whether members are fetching messages that this node has published.
   bool is_resending() const;
   // The memory for such messages, and the age up to which all are kept.

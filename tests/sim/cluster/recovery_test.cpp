@@ -203,6 +203,29 @@ TEST_F(Recovering, BringsMessagesAroundTheJoinAtMostOnceWhenTheRootIsKilled) {
   EXPECT_EQ(std::ranges::count(numbers(member), 2U), 1);
 }
 
+TEST_F(Recovering, RepeatsNothingThatASubscriberHadJustBeforeItResumed) {
+  for (const NodeIndex resumes_at : {2, 4}) {
+    for (const Duration pause : {10ms, 50ms}) {
+      const NodeIndex root = start_with_root(5);
+      join(3, "news");
+      VirtualSubscriber& member = join(2, "news", {.resumes = true});
+      cluster->run_for(1s);
+      cluster->send(1, {"news"});
+      cluster->run_for(pause);
+      member.leave();
+      cluster->run_for(2ms);
+      member.resume(resumes_at);
+      cluster->run_for(40ms);
+      limit_links(5'000);
+      cluster->kill_and_reset(root);
+      cluster->run_for(10s);
+      cluster->send(1, {"news"});
+      cluster->run_for(5s);
+      expect_all_in_order(member);
+    }
+  }
+}
+
 TEST_F(Recovering, BringsNothingThatTheRootHasRefused) {
   start_with_root(5);
   ASSERT_FALSE(cluster->create(0, "news", {}));

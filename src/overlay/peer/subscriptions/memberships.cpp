@@ -336,6 +336,7 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
   std::optional<std::uint64_t> missed = sent_since(after.sequence, scribe_.stream(id));
   if (interest_.resume_member(id, {group.name.name, group.name.creator})) missed.reset();
   follower.has_resumed = missed.has_value();
+  scribe_.mark_start(id);
   // No window holds more messages, so a position beyond that was never issued.
   const std::uint64_t lead_max = scribe_.config().window_max / wire::flow_bytes(0, 1);
   if (const std::uint64_t latest = scribe_.stream(id).latest;

@@ -113,6 +113,7 @@ class Inbox {
   MonoTime loose_at = MonoTime::min();   // when a loss last could not be traced to its stream
   MonoTime calm_at = MonoTime::min();    // when a message last came while none seemed to be missing
   MonoTime warned_at = MonoTime::min();  // of a loss of unknown size
+  std::uint64_t start_survey = 0;  // the number of the survey that has asked where streams start
 
  private:
   void advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now, Output& output);

@@ -110,6 +110,25 @@ bool Receiver::backdate(Group& group, const Id& id, MonoTime since) {
   return true;
 }
 
+// During a failure, ages can be long in transit, and messages then seem younger than the join.
+void Receiver::survey_start(Group& group, const Id& id) {
+  if (!applies_to(group) || incidents_.contains(id)) return;
+  inbox_of(group).start_survey = ++surveys_;
+  context_.send(context_.core.self, {.group = id, .body = encode(Survey{surveys_})});
+}
+
+void Receiver::on_start(Group& group, const Id& id, const Publishers& publishers) {
+  if (is_loose(*group.inbox)) return;
+  Delivery held(*this, group, id);
+  for (const Mark& mark : publishers.marks) {
+    if (time_of(mark.age_ms, context_.now()) >= group.joined_at ||
+        group.inbox->find(mark.stream) != nullptr)
+      continue;
+    if (Inbox::Stream* stream = group.inbox->enter(mark.stream, context_.now(), held))
+      stream->start = stream->index = mark.index;
+  }
+}
+
 // --- Messages ---
 
 bool Receiver::is_loose(const Inbox& inbox) const {
@@ -363,6 +382,8 @@ void Receiver::start_survey(const Id& id, MonoTime time) {
 
 void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& reply) {
   if (!applies_to(group)) return;
+  if (reply.number != 0 && group.inbox && reply.number == group.inbox->start_survey)
+    return on_start(group, id, reply.publishers);
   const MonoTime now = context_.now();
   const auto& [marks, gap_age_ms, is_final] = reply.publishers;
   if (gap_age_ms)

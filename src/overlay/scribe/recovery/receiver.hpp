@@ -15,6 +15,8 @@ class Receiver {
   // For a member that has only just joined, and is owed earlier messages. Returns whether they will
   // be fetched or reported.
   bool backdate(Group& group, const Id& id, MonoTime since);
+  // Asks the root how far each stream had got before the join.
+  void survey_start(Group& group, const Id& id);
   // Takes a message for the member that the tree or a loan has brought for the first time.
   void offer(Group& group, wire::Multicast&& message);
   void offer(Group& group, const wire::Multicast& message) {
@@ -86,6 +88,7 @@ class Receiver {
   void set_catching_up(Group& group, const Id& id, bool catching_up);
 
   void review_by(const Id& id, MonoTime time);
+  void on_start(Group& group, const Id& id, const Publishers& publishers);
   void start_survey(const Id& id, MonoTime time);
   void ask(const Id& id, Inbox::Stream& stream);
   void review_holes(Group& group, const Id& id);
