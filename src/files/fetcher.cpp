@@ -5,32 +5,6 @@
 #include "files/parcels.hpp"
 
 namespace canopy::files {
-namespace {
-
-constexpr std::size_t probes_max = 3 * fetches_per_seeder;
-constexpr Duration probing_time = std::chrono::seconds(4);
-constexpr Duration late_answer = std::chrono::seconds(1);
-constexpr Duration overload_pause = std::chrono::seconds(10);
-
-}  // namespace
-
-// Requests go to the nearest seeder that has room, even if it hangs. Empty fetches fill such a
-// seeder's places, so that the real ones pass it by. A working seeder answers them at once.
-// A late answer shows an overloaded ring instead, which more requests would make worse.
-void Fetcher::occupy_hung_seeders() {
-  Fetch empty;
-  empty.set_first_page(UINT64_MAX);
-  const MonoTime sent_at = env_.now();
-  const auto done = [this, sent_at](const Problem& problem, const std::vector<Buffer>&) {
-    --probes_;
-    const MonoTime now = env_.now();
-    if (problem.code == errc::timed_out) probe_until_ = now + probing_time;
-    if (!problem && now > sent_at + late_answer) probe_from_ = now + overload_pause;
-  };
-  for (; sent_at >= probe_from_ && sent_at < probe_until_ && probes_ < probes_max; ++probes_)
-    env_.request(repair_group(env_.here, offer_), encrypt(env_, offer_.secret(), empty), false,
-                 lifetime_.guard(done));
-}
 
 void Fetcher::request_pages() {
   if (env_.now() < paused_until_ || std::exchange(awaits_pages_, true)) return;
@@ -64,11 +38,11 @@ void Fetcher::request_blocks() {
 }
 
 void Fetcher::send(const Fetch& fetch) {
-  occupy_hung_seeders();
+  hung_.occupy(offer_);
   const TransferWindow::Mark mark{env_.now(), ++in_flight_};
   const auto done = [this, fetch, mark](const Problem& problem,
                                         const std::vector<Buffer>& replies) {
-    if (problem.code == errc::timed_out) probe_until_ = env_.now() + probing_time;
+    if (problem.code == errc::timed_out) hung_.suspect();
     if (replies.empty()) return on_reply(fetch, mark, nullptr);
     take_(replies[0], std::bind_front(&Fetcher::on_reply, this, fetch, mark));
   };

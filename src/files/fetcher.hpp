@@ -5,6 +5,7 @@
 #include "base/backoff.hpp"
 #include "base/transfer_window.hpp"
 #include "files/assembly.hpp"
+#include "files/hung_seeders.hpp"
 #include "files/pacer.hpp"
 
 namespace canopy::files {
@@ -34,7 +35,6 @@ class Fetcher {
  private:
   void send(const Fetch& fetch);
   void on_reply(const Fetch& fetch, const TransferWindow::Mark& mark, const Parcel* parcel);
-  void occupy_hung_seeders();
 
   Env& env_;
   const Offer& offer_;
@@ -49,9 +49,7 @@ class Fetcher {
   TransferWindow window_{2, 32};
   store::Backoff backoff_{std::chrono::milliseconds(50), std::chrono::seconds(3)};
   MonoTime paused_until_{};
-  MonoTime probe_from_{};
-  MonoTime probe_until_{};
-  std::size_t probes_ = 0;
+  HungSeeders hung_{env_};
   MonoTime failing_since_ = never;
   Lifetime lifetime_;
 };

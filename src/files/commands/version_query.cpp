@@ -33,15 +33,6 @@ void VersionQuery::tick() {
   if (env_.now() >= ask_at_) ask();
 }
 
-// As in Fetcher: requests pass a seeder by only when its places are full.
-void VersionQuery::occupy_hung_seeders(const Offer& held) {
-  Fetch empty;
-  empty.set_first_page(UINT64_MAX);
-  for (std::uint32_t i = 0; i < 3 * fetches_per_seeder; ++i)
-    env_.request(repair_group(env_.here, held), encrypt(env_, held.secret(), empty), false,
-                 [](const Problem&, const std::vector<Buffer>&) {});
-}
-
 void VersionQuery::ask() {
   if (requests_ == version_requests_max) return on_piece(std::nullopt);
   ask_at_ = env_.now() + ++requests_ * version_repeat;
@@ -50,7 +41,8 @@ void VersionQuery::ask() {
   fetch.set_offset(bytes_.size());
   const Offer& held = held_[failures_ % held_.size()];
   const std::string secret = version_secret(held);
-  if (requests_ > 1) occupy_hung_seeders(held);
+  if (requests_ > 1) hung_.suspect();
+  hung_.occupy(held);
   env_.request(repair_group(env_.here, held), encrypt(env_, secret, fetch), false,
                lifetime_.guard([this, secret, step = step_](const Problem& problem,
                                                             const std::vector<Buffer>& replies) {

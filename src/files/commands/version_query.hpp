@@ -3,6 +3,7 @@
 #pragma once
 
 #include "files/catalog.hpp"
+#include "files/hung_seeders.hpp"
 #include "files/manifest.hpp"
 
 namespace canopy::files {
@@ -19,7 +20,6 @@ class VersionQuery {
 
  private:
   void ask();
-  void occupy_hung_seeders(const Offer& held);
   void on_piece(const std::optional<Piece>& piece);
 
   Env& env_;
@@ -34,6 +34,7 @@ class VersionQuery {
   int requests_ = 0;        // of this step
   std::optional<Problem> result_;
   std::shared_ptr<const Manifest> manifest_;
+  HungSeeders hung_{env_};
   Lifetime lifetime_;
 };
 
