@@ -259,6 +259,14 @@ class Files(TwoNodes):
         self.assert_fails(canopy.Code.TIMED_OUT, "0 receivers", self.first.send_files, "g", app,
                           timeout=0.5)
 
+    def test_a_replacement_names_what_a_host_loses(self):
+        for path in "app/version", "into/app/own":
+            (self.folder / path).parent.mkdir(parents=True)
+            (self.folder / path).write_text("1")
+        with self.second.receive_files("g", self.folder / "into", allow_replace=True):
+            host, = self.first.send_files("g", self.folder / "app", replace=True)["receivers"]
+        self.assertEqual((host["lost"], host["lost_count"]), (["app/own"], 1))
+
     def test_asyncio(self):
         async def main():
             async with canopy.AsyncNode(**self.joining) as node:

@@ -1,12 +1,13 @@
 /* Uses all of the C library, rightly and wrongly. c_library_test.py compiles it against the first
  * header and the present one, and runs it with and without AddressSanitizer. */
 #define _POSIX_C_SOURCE 200809L
+#include <sys/wait.h>
+
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <canopy/canopy.h>
@@ -208,6 +209,19 @@ static void count_line(void* lines, int level, const char* text) {
     TRUE(write(*(int*)lines, "", 1) == 1);
 }
 
+static void check_lost_files(canopy_node* node) {
+  canopy_job *receiver = NULL, *sender = NULL;
+  char* text = NULL;
+  TRUE(!system("rm -rf host && mkdir -p app host/app && touch app/version host/app/own"));
+  OK(canopy_receive_files(node, "releases", "host", OPTIONS("allow-replace"), &receiver));
+  OK(canopy_send_files(node, "releases", OPTIONS("app"), OPTIONS("replace"), &sender));
+  OK(canopy_job_wait(sender, WAIT, &text));
+  TRUE(strstr(text, "\"lost_count\":1,\"lost\":[\"app/own\"]"));
+  canopy_free(text);
+  canopy_job_free(sender);
+  canopy_job_free(receiver);
+}
+
 int main(void) {
   canopy_node* node;
   canopy_subscription* outliving;
@@ -222,6 +236,7 @@ int main(void) {
   OK(canopy_set_logger(NULL, NULL, CANOPY_LOG_ERROR));
   check_bad_arguments(node);
   check_messages(node);
+  check_lost_files(node);
   OK(canopy_gateway_open(node, OPTIONS("gateway=127.0.0.1:0", "allow-anonymous", "queue=q"),
                          &text));
   TRUE(!strncmp(text, "http://127.0.0.1:", 17));
