@@ -29,15 +29,17 @@ TreeQuery::Orders trees_to_inherit(const std::vector<Offer>& versions, const Off
   return wanted;
 }
 
-// Whether a name's previous version lacks its base, and this offer is too small to be the whole
-// directory. The size is all that is still known of that base.
-bool adds_to_lost_tree(const std::vector<Offer>& versions, const Offer& offer) {
+// Whether this offer is too small to be the whole directory, compared with a name's latest version
+// that had its base. If no host has that version, its size is all that is still known of it.
+bool seems_partial(const std::vector<Offer>& versions, const Offer& offer, bool only_lost_trees) {
   return std::ranges::any_of(tags_of(offer), [&](const std::string& tag) {
     const Offer* base = version_at(versions, tag, offer.order());
-    if (base == nullptr || !base->lacks_base() || is_withdrawn(*base, tag)) return false;
+    if (base == nullptr || (only_lost_trees && !base->lacks_base()) || is_withdrawn(*base, tag))
+      return false;
     while (base != nullptr && base->lacks_base())
       base = version_at(versions, tag, base->order() - 1);
-    return base == nullptr || offer.files() < base->files() || offer.bytes() < base->bytes() / 2;
+    return base == nullptr || offer.files() * 2 < base->files() ||
+           (offer.files() < base->files() && offer.bytes() < base->bytes() / 2);
   });
 }
 
@@ -47,7 +49,8 @@ Inheritance::Inheritance(Env& env, const Catalog& catalog, const Offer& offer,
                          std::shared_ptr<const Manifest> sent)
     : env_(env),
       sent_(std::move(sent)),
-      adds_to_lost_tree_(adds_to_lost_tree(all_versions(catalog), offer)),
+      adds_to_lost_tree_(seems_partial(all_versions(catalog), offer, true)),
+      seems_partial_(seems_partial(all_versions(catalog), offer, false)),
       previous_(env, all_versions(catalog),
                 trees_to_inherit(all_versions(catalog), offer, sent_->listing(), false),
                 previous_tree_patience),
@@ -64,7 +67,8 @@ Inheritance::Result Inheritance::result(const std::shared_ptr<Source>& source,
                                         std::vector<std::string> excluded,
                                         bool has_old_receivers) const {
   Result found{.is_whole = true};
-  found.lacks_base = previous_.problem() || (adds_to_lost_tree_ && previous_.unknown_files() != 0);
+  found.lacks_base =
+      previous_.problem() ? seems_partial_ : adds_to_lost_tree_ && previous_.unknown_files() != 0;
   const Problem problem = attempt([&] {
     if (previous_.problem()) throw FileError("no running receiver has the previous version");
     Trees trees = previous_.trees();

@@ -30,6 +30,7 @@ class Inheritance {
   Env& env_;
   const std::shared_ptr<const Manifest> sent_;
   const bool adds_to_lost_tree_;
+  const bool seems_partial_;
   TreeQuery previous_;
   TreeQuery withdrawn_;  // only to warn if hosts still have them
 };

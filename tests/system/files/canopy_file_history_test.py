@@ -83,6 +83,16 @@ class Hotfixes(HistoryCase):
         self.assert_has("c", self.fixed)
         self.verify()
 
+    def test_a_whole_release_with_other_paths_needs_no_host_of_the_previous_one(self):
+        first = self.receiver(self.second, "b")
+        self.deploy(self.release)
+        first.kill()
+        self.receiver(self.last, "c")
+        renamed = {"app/code2": "2" * 190_000, "app/conf": "2"}
+        self.deploy(renamed)
+        self.catch_up("new")
+        self.assert_has("new", renamed)
+
     def test_no_host_is_current_with_only_the_hotfixes_of_a_lost_release(self):
         first = self.receiver(self.second, "b")
         self.deploy(self.release)
