@@ -86,7 +86,7 @@ struct SendFilesOptions {
   TransferHandler on_progress = {};  // about 20 times a second
   // Makes each directory exactly what is sent, in one step. Receivers need `allow_replace`.
   bool replace = false;
-  // Up to 256 patterns of paths that are neither sent nor deleted, as docs/files.md describes.
+  // Up to 256 patterns of paths that are neither sent nor deleted; see docs/reference/files.md.
   std::vector<std::string> exclude = {};
   bool copy_links = false;  // sends what symbolic links point to
   // Sends links that are absolute or lead outside. Receivers need `allow_unsafe_links`.
@@ -121,6 +121,9 @@ struct ReceiveFilesOptions {
   // Asks the running command to end, because an activation has replaced its transfer. The next one
   // starts when it has called its CommandDone.
   TransferHandler cancel_command = {};
+  // Starts only while the peer reaches most of its neighbours, so that a host which is cut off
+  // does not take an old transfer for the latest.
+  bool require_majority = false;
 };
 
 struct ActivateFilesOptions {

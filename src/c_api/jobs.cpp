@@ -131,6 +131,7 @@ ReceiveFilesOptions receive_options_from(const char* into, Options& options) {
   ReceiveFilesOptions chosen{required(into, "into")};
   options.read("count", chosen.count);
   chosen.until_current = options.flag("until-current");
+  chosen.require_majority = options.flag("require-majority");
   chosen.bytes_max = options.size("max-size").value_or(0);
   chosen.allow_replace = options.flag("allow-replace");
   chosen.allow_unsafe_links = options.flag("allow-unsafe-links");

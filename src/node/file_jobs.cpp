@@ -90,7 +90,7 @@ class NodeEnv final : public LoopEnv {
         .token = token_,
         .last = interest.last,
         .flow = FlowPolicy::automatic,
-        .name = interest.needs_majority ? peer::until_current_subscriber : "files"};
+        .name = interest.needs_majority ? peer::majority_subscriber : "files"};
     node_.async_join({interest.group, here.creator}, options,
                      on_loop([this, member](const Problem& problem, Subscription joined) {
                        if (member->left) return;

@@ -89,6 +89,7 @@ class ReceiveFilesOptions(GroupOptions, total=False):
     max_size: Number
     keep: Number
     until_current: Flag
+    require_majority: Flag
     allow_replace: Flag
     allow_unsafe_links: Flag
     no_repair: Flag

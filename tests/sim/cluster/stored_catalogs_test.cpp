@@ -148,7 +148,7 @@ TEST_F(StoredCatalogs, APeerThatIsCutOffWithholdsItsCopyFromAJobThatNeedsTheLate
   missing = 2;
   publish(1, catalog(2));
   EXPECT_EQ(read_at(0), Texts{catalog(1)});
-  EXPECT_EQ(read_at(0, peer::until_current_subscriber), Texts{});
+  EXPECT_EQ(read_at(0, peer::majority_subscriber), Texts{});
   cluster->run_for(90s);
   ASSERT_FALSE(heard.empty());
   EXPECT_EQ(heard.back(), catalog(2));

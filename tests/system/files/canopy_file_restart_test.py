@@ -75,13 +75,13 @@ class Restarts(FileCase):
     def test_nobody_has_created_the_group(self):
         self.check_restart(signal.SIGKILL, asks_early=True)
 
-    def test_a_daemon_that_has_lost_its_majority_calls_no_directory_current(self):
+    def test_only_a_receiver_that_requires_a_majority_waits_for_one(self):
         self.receiver(self.first, "holder")
         self.release("1")
         self.stop(signal.SIGKILL, self.second, self.last)
-        self.assert_exits(self.receiver(self.first, "any", "--count", "1"))
-        new = self.receiver(self.first, "new", "--until-current")
-        warning = "--until-current is waiting for a majority"
+        self.assert_exits(self.receiver(self.first, "any", "--until-current"))
+        new = self.receiver(self.first, "new", "--until-current", "--require-majority")
+        warning = "a file receiver is waiting for a majority"
         until(lambda: warning in self.first.output() or not new.is_running(), "the warning")
         has_waited = new.is_running()
         self.launch(self.second, self.last)

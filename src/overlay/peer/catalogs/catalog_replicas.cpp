@@ -279,7 +279,7 @@ Certainty CatalogReplicas::require_majority(Certainty certainty) {
   const bool is_minority = !has_majority();
   if (!std::exchange(has_warned_of_minority_, is_minority) && is_minority)
     env_.warn(
-        "--until-current is waiting for a majority of the peers: if they will not return, use "
+        "a file receiver is waiting for a majority of the peers: if they will not return, use "
         "`canopy ring --forget`");
   return is_minority ? Certainty::doubtful : certainty;
 }

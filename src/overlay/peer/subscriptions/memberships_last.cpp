@@ -148,7 +148,7 @@ void Memberships::find_catalog(CatalogSearch search) {
     host_.after(search.pause, [this, search] { find_catalog(search); });
   };
   catalogs_.find(asking_group->name, asker->subscription().options().token, search.live,
-                 asker->subscription().name() == peer::until_current_subscriber, take);
+                 asker->subscription().name() == peer::majority_subscriber, take);
 }
 
 void Memberships::give_last(const Id& id, Group& group, Follower& follower,

@@ -98,7 +98,7 @@ files::Env::Task DaemonEnv::join(const files::Interest& interest, Done on_state)
   options.set_requests(interest.requests);
   options.set_last(interest.last);
   options.set_flow(static_cast<std::uint32_t>(FlowPolicy::automatic));
-  options.set_subscriber(interest.needs_majority ? peer::until_current_subscriber : "canopy file");
+  options.set_subscriber(interest.needs_majority ? peer::majority_subscriber : "canopy file");
   const auto on_answer = [=, this](const control::AnswerEnvelope& answer, bool) {
     const control::Answer& event = answer.header;
     if (event.has_joined()) on_state({});

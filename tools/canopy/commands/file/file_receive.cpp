@@ -158,6 +158,8 @@ void declare_file_receive(Command& command) {
   add_count(command, "--count", given.options.count, "Exit after this many transfers");
   command.flag("--until-current", given.options.until_current,
                "Exit once the directory has the latest transfers");
+  command.flag("--require-majority", given.options.require_majority,
+               "Wait to start while the daemon is cut off from most of its neighbours");
   command.flag("--allow-replace", given.options.allow_replace,
                "Accept `send --replace`, which deletes files");
   command.flag("--allow-unsafe-links", given.options.allow_unsafe_links,
