@@ -145,7 +145,8 @@ struct NodeOptions {
   std::optional<bool> transient = {};
 
   // Whether this node sends straight to the members of a best-effort group while no other node
-  // publishes to it (docs/groups.md). Its crash is then reported to them as a possible loss.
+  // publishes to it (docs/reference/delivery.md). Its crash is then reported to them as a possible
+  // loss.
   bool sole_publisher_routes = true;
 
   // Whether the node takes the settings that all peers should share (docs/monitoring.md) from its

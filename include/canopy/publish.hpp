@@ -52,7 +52,7 @@ struct PublishOptions {
   // durable group has stored. Live subscribers may still get it. Ack::none counts as Ack::root.
   bool require_storage = false;
   // Not 0: on routes, this node's messages with the same number keep their order across names
-  // (docs/groups.md). A full subscriber then also holds up the later ones for its peer.
+  // (docs/reference/delivery.md). A full subscriber then also holds up the later ones for its peer.
   std::uint64_t sender = 0;
   // Queue members within a round trip of 8 ms are preferred, as those in this node's zone are.
   bool expects_reply = false;

@@ -1,4 +1,4 @@
-// Whether a group's messages take routes (docs/groups.md), or why they do not.
+// Whether a group's messages take routes (docs/reference/delivery.md), or why they do not.
 #pragma once
 
 #include <cstdint>

@@ -385,7 +385,7 @@ paths:
       description: Any valid token may connect. Each command needs its own right.
       security: *streamSecurity
       responses:
-        "101": {description: The connection follows the protocol in docs/http-api.md.}
+        "101": {description: The connection follows the protocol in docs/reference/clients.md.}
         default: *error
   /v1/control:
     get:
