@@ -13,12 +13,6 @@ constexpr std::chrono::seconds quick_attempt_time{2};
 constexpr std::chrono::seconds attempt_time_max{10};
 constexpr std::chrono::seconds round_pause_max{1};
 constexpr std::chrono::seconds leaving_time_max{10};
-// Silence is counted in steps, so the time for which this process was stopped does not count.
-constexpr std::chrono::seconds silence_step{2};
-// The limit doubles while connections keep falling silent, because a daemon of 0.4.0 sends nothing
-// while a long message reaches it over a slow link.
-constexpr std::chrono::seconds silence_limit_min{8};
-constexpr std::chrono::seconds silence_limit_max{128};
 
 }  // namespace
 
@@ -29,9 +23,7 @@ Uplink::Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, 
       events_(events),
       timers_(io),
       connection_(io, {}, [this] { observe(); }),
-      pauses_(reconnect_interval, round_pause_max),
-      silence_limits_(2 * silence_limit_min, silence_limit_max),
-      silence_max_(silence_limit_min) {}
+      pauses_(reconnect_interval, round_pause_max) {}
 
 void Uplink::stop() {
   state_ = State::idle;
@@ -89,8 +81,6 @@ void Uplink::on_status(const control::Status& status) {
   failed_rounds_ = 0;
   pauses_.reset();
   timers_.cancel(timer_);
-  // A local socket closes when its daemon ends.
-  if (connection_.address().server) watch_silence();
   events_.on_online();
 }
 
@@ -133,7 +123,6 @@ void Uplink::report(control::Progress progress) {
 }
 
 void Uplink::observe() {
-  silence_ = {};
   if (state_ == State::idle) return;
   if (connection_.hung_up())
     return state_ == State::connecting ? attempt_failed(connection_.hangup())
@@ -141,21 +130,6 @@ void Uplink::observe() {
   if (is_leaving() && connection_.is_idle())
     return lose(fmt::format("the daemon at {} is shutting down", connection_.address().name));
   events_.after_answer();
-}
-
-void Uplink::watch_silence() {
-  after(silence_step, [this] {
-    if (connection_.take_activity()) silence_ = {};
-    silence_ += silence_step;
-    if (silence_ > silence_max_) {
-      silence_max_ = silence_limits_.after_failure(net::mono_now());
-      return lose(
-          fmt::format("the daemon at {} has stopped answering", connection_.address().name));
-    }
-    if (silence_ == 2 * silence_step)
-      connection_.send(control::request(&control::Request::mutable_version));
-    watch_silence();
-  });
 }
 
 void Uplink::lose(const std::string& reason) {

@@ -63,7 +63,6 @@ class Uplink {
   void on_status(const control::Status& status);
   void attempt_failed(const Failure& problem);
   void observe();
-  void watch_silence();
   void lose(const std::string& reason);
   void move_on(Duration pause);
   void after(Duration time, std::function<void()> call);
@@ -81,9 +80,6 @@ class Uplink {
   std::uint64_t failed_rounds_ = 0;
   std::string logged_;  // the latest problem of this outage
   store::Backoff pauses_;
-  store::Backoff silence_limits_;
-  Duration silence_max_;
-  Duration silence_{};
 };
 
 }  // namespace canopy::client

@@ -42,13 +42,6 @@ TEST_F(ClientTest, a_replay_keeps_its_end_at_another_daemon) {
   EXPECT_FALSE(next<Detached>(reader).reason);
 }
 
-TEST_F(ClientTest, leaves_a_silent_daemon) {
-  add_daemon();
-  Node& node = remote();
-  cluster[1].process().signal(SIGSTOP);
-  EXPECT_EQ(START(NodeStatus, node.async_status).get().self.name, "d0");
-}
-
 TEST_F(ClientTest, publishes_wait_for_the_daemon_to_return) {
   Node& node = local();
   Subscription all = join(node, "g");

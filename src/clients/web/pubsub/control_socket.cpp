@@ -102,10 +102,6 @@ class ControlSocket final : public net::Protocol,
 
   void on_input() override {
     heard_ = net::mono_now();
-    if (heard_ >= next_pong_ && handlers_ && connection_->unsent() == 0) {
-      next_pong_ = heard_ + input_pong_interval;
-      connection_->write(frame_header(Opcode::pong, 0));
-    }
     connection_->extend_write_deadline();
     reader_->wake();
   }
@@ -141,7 +137,6 @@ class ControlSocket final : public net::Protocol,
   bool refused_ = false;
   MonoTime heard_ = net::mono_now();
   MonoTime next_ping_ = heard_ + heartbeat_interval;
-  MonoTime next_pong_ = heard_ + input_pong_interval;
 };
 
 }  // namespace

@@ -66,8 +66,6 @@ class Connection {
     reading ? channel_->resume_reading() : channel_->pause_reading();
   }
 
-  // Whether a remote daemon has sent anything since the last call, such as a part of a message.
-  bool take_activity() { return tunnel_ && tunnel_->take_activity(); }
   bool hung_up() const noexcept { return hung_up_; }
   // Whether the daemon has given a reason for that, or has sent something malformed.
   bool was_refused() const noexcept { return refusal_.has_value(); }

@@ -33,8 +33,10 @@ namespace asio = boost::asio;
 namespace websocket = boost::beast::websocket;
 using boost::system::error_code;
 
-constexpr auto tunnel_ping_interval = std::chrono::seconds(15);
-constexpr int silent_intervals_max = 3;
+// A reconnection can lose and repeat messages, so the limit on silence outlasts the 20 s outage of
+// docs/reference/failures.md, and TCP's backoff after it.
+constexpr auto tunnel_ping_interval = std::chrono::seconds(5);
+constexpr int silent_intervals_max = 9;
 constexpr std::size_t tunnel_chunk_bytes = std::size_t{64} << 10;
 
 // TCP with or without TLS. It erases the types of buffers and handlers, which keeps the templates
@@ -154,15 +156,10 @@ class Tunnel::Relay {
     return problem_;
   }
 
-  bool take_activity() { return active_.exchange(false); }
-
  private:
   ServerStream& stream() { return socket_.next_layer(); }
 
-  void note_activity() {
-    silent_intervals_ = 0;
-    active_ = true;
-  }
+  void note_activity() { silent_intervals_ = 0; }
 
   void prepare_tls() {
     context_.emplace(verifying_context(server_.ca_file));
@@ -300,7 +297,6 @@ class Tunnel::Relay {
   bool receiving_ = false;
   bool pinging_ = false;
   int silent_intervals_ = 0;
-  std::atomic<bool> active_ = false;
   Opened opened_;
   mutable std::mutex mutex_;
   std::string problem_;
@@ -315,7 +311,5 @@ Tunnel::Tunnel(const ServerAddress& server, int descriptor, Opened opened)
 Tunnel::~Tunnel() = default;
 
 std::string Tunnel::problem() const { return relay_->problem(); }
-
-bool Tunnel::take_activity() { return relay_->take_activity(); }
 
 }  // namespace canopy::client

@@ -26,8 +26,6 @@ class Tunnel {
 
   // Why the connection broke. Empty while it is open, and if the daemon closed it.
   std::string problem() const;
-  // Whether any bytes have arrived since the last call.
-  bool take_activity();
 
  private:
   class Relay;
