@@ -8,30 +8,26 @@ All workers share one token, with the right publish:orders.
 
 from __future__ import annotations
 
+import functools
+import logging
 import os
-import threading
 from collections.abc import Callable
 from typing import Any
 
 import canopy_p2p as canopy
 
-_node: canopy.Node | None = None
-_opening = threading.Lock()
 
-
+@functools.cache
 def node() -> canopy.Node:
     """Connects at the first request, when the server has already forked this worker."""
-    global _node
-    with _opening:
-        if _node is None:
-            _node = canopy.Node(server=os.environ["CANOPY_SERVER"].split(","), timeout=10)
-        return _node
+    return canopy.Node(server=os.environ["CANOPY_SERVER"].split(","), timeout=10)
 
 
 def place_order(order: bytes) -> str:
     try:
         node().publish_confirmed("orders", order, timeout=10)
     except canopy.Error:
+        logging.exception("cannot publish an order")
         return "503 Service Unavailable"
     return "204 No Content"
 

@@ -107,7 +107,8 @@ void PublishReport::finish() const {
                   ? ""
                   : fmt::format("; discarded {} while it had no subscribers", discarded_)));
   if (without_subscribers_ != 0)
-    complain(fmt::format("{}: nobody got {} of the messages", name(), without_subscribers_));
+    complain(fmt::format("{}: no subscriber was connected for {} of the messages", name(),
+                         without_subscribers_));
 }
 
 std::string PublishReport::summary() const {

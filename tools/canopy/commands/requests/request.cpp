@@ -219,7 +219,7 @@ void declare_request(Command& command) {
       "declines or fails, the next is tried. With --all it goes to every member, and the command\n"
       "exits when all have finished, or after --replies successful replies. The deadline is\n"
       "--timeout (10 s; 30 s with canopyd --profile wan). Ctrl-C cancels the request.\n\n"
-      "The reply is written unchanged to a file or pipe, and as one escaped line to a terminal.\n"
+      "The reply is written unchanged to a file or pipe. On a terminal, it is escaped.\n"
       "With --all, each line has the peer's name, a tab and the escaped reply. --json preserves\n"
       "all bytes. The exit status is 1 if there is no reply or a failed one; with --replies, if\n"
       "too few succeed.\n\n"
