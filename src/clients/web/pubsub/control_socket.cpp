@@ -16,8 +16,6 @@ namespace {
 constexpr std::size_t control_message_bytes_max = std::size_t{1} << 20;
 // The client pings as often as the daemon does, also while it takes no messages.
 constexpr auto control_silence_max = 3 * heartbeat_interval;
-// A client that is sending a long message over a slow link hears this often that it is being read.
-constexpr std::chrono::seconds input_pong_interval{2};
 
 class ControlSocket final : public net::Protocol,
                             public node::ControlChannel,
