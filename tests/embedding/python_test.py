@@ -18,7 +18,7 @@ from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCas
 from harness.clients.sqs import SqsClient
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN, SOURCE
-from python_case import WAIT, AsClients, TwoNodes, canopy
+from python_case import WAIT, AsClients, PythonCase, TwoNodes, canopy
 
 
 class Messages(TwoNodes):
@@ -236,6 +236,20 @@ class Messages(TwoNodes):
             return sum(await readers, [])
 
         self.assertEqual(sorted(asyncio.run(main())), list(range(30_000)))
+
+
+class RestrictedFiles(PythonCase):
+    def test_clients_need_neither_implicit_groups_nor_the_right_to_read_lists(self):
+        daemon = self.start_daemon("a", "--group-creators", "peer:a")
+        admin = self.client(daemon)
+        admin.create("g")
+        (self.folder / "data").write_text("1")
+        with admin.receive_files("g", self.folder / "into"):
+            admin.send_files("g", self.folder / "data", require=1, timeout=WAIT)
+        with self.client(daemon, rights="publish,work").receive_files("g", self.folder / "other"):
+            admin.send_files("g", self.folder / "data", require=1, timeout=WAIT)
+        for folder in "into", "other":
+            self.assertEqual((self.folder / folder / "data").read_text(), "1")
 
 
 class Files(TwoNodes):

@@ -38,6 +38,13 @@ class Disaster(unittest.TestCase):
         self.assertEqual(figures["nodes_after"], 93)
         self.assertLessEqual(figures["keys_served_after_seconds"], 10)
 
+    def test_the_table_agrees_with_the_json(self):
+        arguments = ("neighbors", "--nodes", "30", "--groups", "2", *PROFILE)
+        figures, table = self.measure(*arguments), disaster(*arguments).stdout
+        self.assertIn(f"30 before, {figures['nodes_after']} after", table)
+        self.assertRegex(table, f"one deliverer +from {figures['keys_served_after_seconds']:.1f} s")
+        self.assertIn(f"reached {figures['last_reached']} of {figures['last_members']} ", table)
+
     def test_a_zone_dies(self):
         figures = self.measure("zone", "--nodes", "200", "--groups", "10", "--profile", "wan")
         self.assertLess(figures["nodes_after"], 200)

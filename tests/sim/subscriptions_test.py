@@ -36,6 +36,13 @@ class Subscriptions(unittest.TestCase):
                              plain["idle_messages_per_second"] + 2)
         self.assertLessEqual(large["links_per_peer"], plain["links_per_peer"] + 10)
 
+    def test_the_text_agrees_with_the_json(self):
+        row, = self.measure("agents", sizes=[8])
+        text = subprocess.check_output(
+            [SIM, "subscriptions", "--workload", "agents", "--peers", "8"], text=True, timeout=550)
+        self.assertIn(f"8 peers, {row['subscriptions']} subscriptions", text)
+        self.assertIn(f"in {row['rounds']} rounds, of which 0 missed", text)
+
     def test_one_pattern_takes_two_rounds_and_at_most_four_if_a_group_matches(self):
         for workload, per_peer in ("pattern", 4), ("matched", 8):
             for row in self.measure(workload):

@@ -159,5 +159,14 @@ TEST_F(ClientTest, the_only_worker_keeps_its_jobs_through_a_restart_and_passes_t
   EXPECT_EQ(sorted({read(second, 6)}), numbers(4, 10));
 }
 
+TEST_F(ClientTest, a_wait_ends_when_the_client_stops) {
+  Node& node = local();
+  const auto waited = START(bool, node.async_wait);
+  join(node, "g");
+  EXPECT_FALSE(waited.is_ready());
+  START(bool, node.async_stop).get();
+  EXPECT_FALSE(waited.error());
+}
+
 }  // namespace
 }  // namespace canopy::client_test

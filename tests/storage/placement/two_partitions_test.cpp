@@ -153,6 +153,24 @@ TEST_F(TwoPartitions, AFrozenQueueThawsWhenItsDriverIsSilent) {
 }
 
 // Each crash discards the store, so the whole log is replayed.
+TEST_F(TwoPartitions, ACommitThatTheLogRefusesLeavesTheQueueUsable) {
+  a.create(name);
+  a.send(name, "before");
+  ASSERT_TRUE(perform(a, op::BeginCopy{++session}));
+  const auto read = [&] { return op::result<op::Copy>(perform(a, op::ReadCopy{session})).value(); };
+  op::Copy copy = read();
+  while (!copy.caught_up) copy = read();
+  ASSERT_TRUE(perform(a, op::Freeze{session}));
+  while (!copy.handover) copy = read();
+  a.begin(op::call(named(name), op::Commit{session, {{"other", 1}, copy.handover->generation}}),
+          Caller::local_root(owner.account));
+  ASSERT_EQ(a.pending.size(), 1U);
+  a.fail_pending();
+  a.send(name, "after");
+  ASSERT_TRUE(migrate(a, b));
+  EXPECT_EQ(drain(b), (Texts{"before", "after"}));
+}
+
 TEST_F(TwoPartitions, ACrashOfEitherSideAtAnyStepLeavesOneHome) {
   const TestStore nothing;
   name = "q.fifo";

@@ -54,6 +54,78 @@ TEST_P(DeadLetters, ArriveAlthoughEveryReceiveIsFollowedByAStop) {
   EXPECT_EQ(loop.bodies(dead), Texts{"m"});
 }
 
+// Lets ten seconds pass, during which the log refuses the first batch with a command of this kind.
+template <class Body>
+void refuse_first(Loop& loop) {
+  const auto is_wanted = [](const auto& entry) {
+    return std::holds_alternative<Body>(entry.first.body);
+  };
+  bool has_refused = false;
+  for (int step = 0; step < 100; ++step) {
+    if (!has_refused && std::ranges::any_of(loop.pending, is_wanted)) {
+      loop.fail_pending();
+      has_refused = true;
+    }
+    loop.apply_pending();
+    loop.time += 100;
+    loop.machine->tick(loop.now(), loop);
+  }
+  EXPECT_TRUE(has_refused);
+}
+
+TEST_P(DeadLetters, AreMovedOnceWhicheverStepOfTheTaskTheLogRefuses) {
+  for (const auto refuse : {refuse_first<command::MoveOut>, refuse_first<command::Deliver>,
+                            refuse_first<command::EndTask>}) {
+    for (const char* body : {"1", "2"}) loop.send(dead, body, group());
+    loop.begin(StartMessageMoveTask{arn_of(named(dead)), arn_of(named(source)), {}});
+    refuse(loop);
+    const ListMessageMoveTasks list{arn_of(named(dead)), 1};
+    EXPECT_EQ(loop.ask<ListMessageMoveTasksResult>(list).tasks.at(0).status, "COMPLETED");
+    EXPECT_EQ(loop.counts(dead), (Texts{"0", "0", "0"}));
+    Texts moved;
+    for (const Message& message : loop.receive(source)) {
+      moved.emplace_back(message.body.view());
+      loop.remove(source, message.receipt_handle);
+    }
+    EXPECT_EQ(moved, (Texts{"1", "2"}));
+  }
+}
+
+TEST_P(DeadLetters, ExpireAlthoughTheLogRefusesTheFirstSweep) {
+  loop.ask<Done>(SetQueueAttributes{named(dead), {{"MessageRetentionPeriod", "60"}}});
+  loop.send(dead, "old", group());
+  loop.time += 600'000;
+  refuse_first<command::Housekeeping>(loop);
+  EXPECT_EQ(loop.machine->take_discards()[named(dead)].expired, 1U);
+}
+
+TEST_P(DeadLetters, OfMoreGroupsThanOneReceiveMovesAllArrive) {
+  for (int i = 0; i < 120; ++i) loop.send(source, "m", std::to_string(i / 2));
+  for (int round = 0; round < 3; ++round) {
+    for (int i = 0; i < 12; ++i) loop.receive(source, 10, 60);
+    loop.advance(60'000);
+  }
+  EXPECT_EQ(loop.counts(source), (Texts{"0", "0", "0"}));
+  EXPECT_EQ(loop.counts(dead), (Texts{"120", "0", "0"}));
+}
+
+TEST(FifoDeadLetters, ReceivesAreCountedAcrossUnloadings) {
+  Limits limits;
+  limits.queues_loaded_max = 2;
+  Loop loop(limits);
+  loop.create("dead.fifo");
+  loop.create("q.fifo", {{"RedrivePolicy", redrive_to("dead.fifo", 2)}});
+  loop.send("q.fifo", "m", "g");
+  for (int round = 0; round < 2; ++round) {
+    EXPECT_EQ(loop.bodies("q.fifo", 1, 60), Texts{"m"});
+    for (int i = 0; i < 5; ++i) loop.create(std::to_string(5 * round + i));
+    EXPECT_TRUE(loop.receive("q.fifo").empty());
+    loop.advance(60'000);
+  }
+  EXPECT_TRUE(loop.receive("q.fifo").empty());
+  EXPECT_EQ(loop.bodies("dead.fifo"), Texts{"m"});
+}
+
 TEST_P(DeadLetters, AreMovedFromBehindManyExpiredOnes) {
   loop.ask<Done>(SetQueueAttributes{named(dead), {{"MessageRetentionPeriod", "60"}}});
   for (int i = 0; i < 1'000; ++i) loop.send(dead, "old", group());

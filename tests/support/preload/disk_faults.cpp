@@ -4,11 +4,13 @@
 //   KILL_AT_RENAME=N  the same before its Nth renameat2()
 //   DIRECTORY_SYNC=1  fsync() of a directory fails with EINVAL
 //   CLOSE_FAILS=NAME  close() of a partial file of that name fails with EIO
+//   SWAP_FAILS=NAME   the first exchange with an entry of that name fails with EIO
 //   TRACE=FILE        appends "sync PATH" and "rename NAME" lines
 #include <array>
 #include <atomic>
 #include <cerrno>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <fstream>
 #include <string>
@@ -69,6 +71,11 @@ int close(int fd) {
 int renameat2(int from, const char* name, int to, const char* new_name, unsigned flags) noexcept {
   static std::atomic<long> left = std::strtol(setting("KILL_AT_RENAME").c_str(), nullptr, 10);
   if (--left == 0) ::kill(::getpid(), SIGKILL);
+  static std::atomic<bool> has_failed = false;
+  if (flags == RENAME_EXCHANGE && setting("SWAP_FAILS") == new_name && !has_failed.exchange(true)) {
+    errno = EIO;
+    return -1;
+  }
   trace(std::string("rename ") + new_name);
   return change(SYS_renameat2, from, name, to, new_name, flags);
 }

@@ -169,6 +169,21 @@ class Turnover(ClusterCase):
         known = json.loads((self.ring[0].data / "peers.json").read_text())["peers"]
         self.assertEqual([peer["name"] for peer in known], ["p1"])
 
+    def test_a_daemon_removes_the_files_of_groups_that_have_moved_to_another(self):
+        def stored(peer):
+            return {path.name for path in peer.data.rglob("*.group")}
+
+        a, b = self.peers("ab")
+        flags = ("--scribe-root-replicas", "1", "--scribe-child-refresh", "100ms")
+        a.launch(*a.data_flag, *flags)
+        self.wait_for_ring(a)
+        for name in GROUPS[:10]:
+            a.cli("create", name)
+        files = stored(a)
+        b.launch(*b.data_flag, *flags, *joins([a]))
+        self.wait(lambda: stored(a) < files)
+        self.wait(lambda: stored(a) | stored(b) == files)
+
     def test_a_ready_daemon_has_its_copies(self):
         self.add_daemon()
         self.create(GROUPS + DELETED)

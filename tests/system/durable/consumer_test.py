@@ -80,6 +80,18 @@ class Stopping(ConsumerCase):
         self.assertEqual(positions, list(range(1, 301)))
         self.assertEqual([event["event"] for event in events[-2:]], ["gap", "detached"])
 
+    def test_a_position_that_cannot_be_stored_is_a_failure(self):
+        publish(self.store, ["1"])
+        gate = self.folder / "gate"
+        os.mkfifo(gate)
+        join = self.join(*CONSUMER, "--exec", f"cat {self.append}; cat {gate}")
+        self.wait(self.processed)
+        self.store.kill()
+        join.terminate()
+        gate.write_text("")
+        self.assertIn("position was not stored", join.communicate(timeout=DEADLINE_S)[1])
+        self.assertEqual(join.returncode, 1)
+
     def test_a_stopped_pipeline_commits_only_what_its_reader_took(self):
         publish(self.store, numbers(1, 1000))
         join = shlex.join(self.store.client("join", "g", *CONSUMER))

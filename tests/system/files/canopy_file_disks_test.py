@@ -125,6 +125,20 @@ class FileSystems(FileCase):
         self.assertIn("cannot close 'data'", self.complaint)
         self.assert_nothing_in("b")
 
+    def test_a_failed_swap_undoes_the_swaps_before_it(self):
+        self.receiver(self.second, "b", "--allow-replace", before=self.with_faults("SWAP_FAILS=z"))
+        self.send(*(self.make(f"{name}/file").parent for name in ("app", "z")))
+        self.write("b/app/uploads/own", "kept")
+        before = {name: snapshot(self.work / "b" / name) for name in ("app", "z")}
+        trees = [self.make(f"{name}/file").parent for name in ("app", "new", "z")]
+        self.send(*trees, "--replace", "--exclude", "uploads", status=1)
+        self.assertIn("cannot replace 'z'", self.complaint)
+        self.assertTrue({path.name: snapshot(path) for path in self.work.glob("b/[!.]*")} == before)
+        self.send(*trees, "--replace", "--exclude", "uploads")
+        self.write("app/uploads/own", "kept")
+        for tree in trees:
+            self.assert_copied(tree, "b")
+
     def test_names_that_differ_in_case_are_an_error_where_they_collide(self):
         (self.work / "b").mkdir()
         receiver = self.receiver(self.second, "b", "--no-perms", before=self.isolated(

@@ -266,6 +266,12 @@ class Versions(FileCase):
         self.verify()
         self.assertEqual(snapshot(self.work / "b/app/uploads"), uploads)
 
+    def test_a_refused_activation_or_withdrawal_names_the_group(self):
+        self.canopy(self.first, "create", self.group, "--allow-join", "peer:peer-1")
+        for verb in ("activate", "withdraw"):
+            self.canopy(self.second, "file", verb, self.group, "app", status=1)
+            self.assertIn(f"{self.group}: access denied", self.complaint)
+
     def test_withdrawing_stops_a_running_sender(self):
         self.receiver(self.second, "b")
         sender = self.start_send(self.make("data", 100 * BLOCK), "--bwlimit", "64")

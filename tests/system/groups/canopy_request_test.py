@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import pathlib
+import resource
 import select
 import signal
 import subprocess
@@ -234,6 +235,21 @@ class RequestTest(CanopyCase):
             self.assertEqual(said.count("yes"), 2)
             self.request("x", "--all", "--timeout", str(DEADLINE_S), status=1)
             self.assertIn("peer-1 has failed with status 7\n", self.complaint)
+
+    def test_a_missing_reply_is_reported_beside_the_others(self):
+        with self.running(self.first, "reply", "yes"), \
+             self.running(self.second, "reply", "--exec", "sleep 1000"):
+            self.assertEqual(self.request("x", "--all", "--timeout", "3"), "peer-1\tyes\n")
+            self.assertIn("not every member has replied in time", self.complaint)
+
+    @unittest.skipIf(os.environ.get("CANOPY_SANITIZE"), "a sanitizer needs descriptors of its own")
+    def test_a_replier_that_cannot_start_its_command_declines(self):
+        with self.running(self.first, "reply", "--exec", "echo unable") as unable:
+            resource.prlimit(unable.process.pid, resource.RLIMIT_NOFILE, (3, 3))
+            with self.running(self.second, "reply", "able"):
+                self.assertEqual(self.request("x", "--all"), "peer-2\table\n")
+                self.assertEqual(self.request("x"), "able")
+            self.assertIn(b"cannot run /bin/sh", unable.process.stderr.readline())
 
     def test_who_may_not_join_cannot_reply(self):
         self.canopy(self.first, "create", self.group, "--allow-join", "peer:peer-1")

@@ -57,6 +57,20 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
             f"{peer.url.replace('http', 'ws')}/v1/ws?access_token={TOKENS[token]}", ssl=peer.tls,
             max_size=None, max_queue=1, ping_interval=None)))
 
+    async def test_a_stopping_daemon_recalls_work_and_passes_on_what_is_unconfirmed(self):
+        leaving = self.start("leaving", "--join", self.a.address)
+        first, second = await self.connect(leaving), await self.connect(self.a)
+        await first.ok("subscribe", group="recalled", queue_group="w", confirm=True, prefetch=2)
+        for job in ("done", "open"):
+            self.a.publish("recalled", job)
+            self.assertEqual((await first.next())["payload"], job)
+        await second.ok("subscribe", group="recalled", queue_group="w")
+        leaving.process.terminate()
+        self.assertEqual(await first.next(), {"event": "recall", "subscription": "recalled"})
+        await first.send("confirm", subscription="recalled", count=1)
+        await first.send("unsubscribe", subscription="recalled")
+        self.assertEqual((await second.next())["payload"], "open")
+
     async def test_many_subscriptions_and_unsubscribe(self):
         reader, writer = await self.connect(self.b), await self.connect(self.a)
         for i in range(20):

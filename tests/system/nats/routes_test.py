@@ -32,6 +32,14 @@ class Routes(NatsCase):
             for reader in readers:
                 self.assertEqual([int(reader.next().payload) for _ in numbers], list(numbers))
 
+    def test_a_burst_to_many_ordered_groups_arrives_without_a_flush(self):
+        groups = [f"burst{number}" for number in range(70)]
+        for group in groups:
+            self.canopy(0, "create", group, "--mode", "ordered")
+        reader = self.client(1, *(f"SUB {group} {group}" for group in groups))
+        self.client(0, *map(pub, groups)).send(*map(pub, groups * 3))
+        self.assertCountEqual([reader.next().subject for _ in groups * 4], groups * 4)
+
     def test_overlapping_subscriptions_get_a_message_before_the_next(self):
         reader = self.client(1, "SUB both.x 1", "SUB both.> 2")
         self.client(0, *(pub("both.x", b"%d" % n) for n in range(50)))
@@ -90,6 +98,22 @@ class Routes(NatsCase):
             self.assertEqual([reader.next().payload for _ in range(2)], [b"old", b"new"])
             reader.flush(*farewell)
             self.assertEqual(self.canopy(2, "join", subject, "--last", "--count", "1"), "new\n")
+
+
+class LateRoute(NatsCase):
+    def test_the_last_message_is_right_after_a_routes_daemon_has_hung(self):
+        self.start_ring(ANONYMOUS)
+        reader = self.client(1, "SUB state 1", "SUB other 2")
+        self.client(0, pub("state", b"old"))
+        self.assertEqual(reader.next().payload, b"old")
+        self.background(2, "join", "state")
+        self.canopy(0, "publish", "state", "new")
+        self.assertEqual(reader.next().payload, b"new")
+        suspend(self.daemons[1].process)
+        self.client(0, pub("other", b"overdue"))
+        self.daemons[1].signal(signal.SIGCONT)
+        self.assertEqual(reader.next().payload, b"overdue")
+        self.assertEqual(self.canopy(0, "join", "state", "--last", "--count", "1"), "new\n")
 
 
 class HungDaemon(NatsCase):

@@ -90,5 +90,23 @@ class SilentDaemon(NatsCase):
             self.assertEqual([each for each in spy.flush() if isinstance(each, Message)], [])
 
 
+class LargeRing(NatsCase):
+    """With subscribers on more than 32 daemons, only a request's receivers learn of its inbox."""
+
+    def test_a_reply_reaches_a_new_inbox_while_a_daemon_is_silent(self):
+        self.start_ring(ANONYMOUS, *PATIENT, names=[f"d{number}" for number in range(35)])
+        clients = [self.client(number) for number in range(35)]
+        for number, client in enumerate(clients):
+            client.send(f"SUB svc.{number}.* 1")
+        for client in clients:
+            client.flush()
+        asker, responder = clients[:2]
+        suspend(self.daemons[-1].process)
+        asker.send("SUB _INBOX.a.* 2", pub("svc.1.x", b"ping", "_INBOX.a.1"))
+        self.assertEqual(responder.next(), Message("svc.1.x", "1", b"ping", "_INBOX.a.1"))
+        responder.send(pub("_INBOX.a.1", b"pong"))
+        self.assertEqual(asker.next(), Message("_INBOX.a.1", "2", b"pong"))
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.clients.sqs import ACCOUNT
 from harness.full_run import FULL
 from support.cluster_case import PostgresCase, arn_of, redrive_to
+from support.hanging_up import check_hanging_up
 
 
 class Pools(PostgresCase):
@@ -185,6 +186,24 @@ class Shards(PostgresCase):
         b.call("DeleteQueue", "q")
         self.assertEqual(a.error_of("SendMessage", "q", MessageBody="x"), "QueueDoesNotExist")
         self.assertEqual(sum(row["queues"] for row in a.query("storage", "ls")["partitions"]), 1)
+
+    def test_peeking_and_changing_visibility_reach_every_shard(self):
+        a = self.start("a")
+        a.create("q", NumberOfShards="3")
+        for body in "abc":
+            a.send("q", body)
+        self.assertCountEqual(a.cli("queue", "peek", "q").split(), "abc")
+        self.assertEqual(len(a.cli("queue", "peek", "q", "--max", 2).split()), 2)
+        held = [a.receive("q", VisibilityTimeout=900)[0] for _ in range(3)]
+        for message in held:
+            a.call("ChangeMessageVisibility", "q", ReceiptHandle=message["ReceiptHandle"],
+                   VisibilityTimeout=0)
+        self.assertCountEqual(a.take_all("q"), "abc")
+
+    def test_hanging_up_during_an_answer_undoes_the_receive_in_its_shard(self):
+        a = self.start("a")
+        a.create("q.fifo", NumberOfShards="3")
+        check_hanging_up(self, a, "q.fifo")
 
     def test_a_listing_counts_messages_in_any_shard(self):
         a = self.start("a")

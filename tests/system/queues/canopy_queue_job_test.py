@@ -161,6 +161,12 @@ class Holding(JobCase):
         self.assertEqual(worker.output(), "started\n")
         self.assertEqual(self.stored(), (0, 0))
 
+    def test_a_refused_extension_is_reported(self):
+        worker = self.busy_worker("echo started; exec sleep 60", "--visibility", 3)
+        self.output("queue", "purge", self.name, "--yes")
+        worker.wait_for_log("may run again: .*raise --visibility")
+        worker.terminate()
+
     def test_a_job_beyond_the_limit_is_reported(self):
         worker = self.busy_worker("echo started; exec sleep 60", "--visibility", 8)
         worker.wait_for_log("may run again: a job can stay hidden for at most 8 s")

@@ -86,6 +86,17 @@ class Signatures(GatewayCase):
             self.assert_mismatch(self.submit(self.sign("GET", url, service=wrong)),
                                  f"correct service: '{right}'")
 
+    def test_a_refusal_says_what_has_changed_since_the_signing(self):
+        stripped = self.sign("GET", "/?Action=ListQueues", headers={"X-Trace": "1"})
+        del stripped.headers["X-Trace"]
+        altered = self.sign("POST", "/", "Action=ListQueues", {
+            "Content-Type": "application/x-www-form-urlencoded", "X-Amz-Content-SHA256": "0" * 64})
+        for request, reason in ((stripped, "x-trace.* did not arrive"),
+                                (altered, "not the hash of the body")):
+            answer = self.submit(request)
+            self.assertEqual(answer.status, 403)
+            self.assertRegex(answer.text, f"SignatureDoesNotMatch.*{reason}")
+
     def test_date_can_replace_x_amz_date(self):
         request = self.sign("GET", "/?Action=ListQueues", headers={"Date": "set by botocore"})
         self.assertNotIn("X-Amz-Date", request.headers)

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from harness.full_run import FULL
 from support.cluster_case import ClusterCase, arn_of, redrive_to
+from support.hanging_up import check_hanging_up
 
 
 class QueueScope(ClusterCase):
@@ -33,6 +34,33 @@ class QueueScope(ClusterCase):
             for name in map(str, range(10)):
                 list(threads.map(lambda gateway: gateway.create(name), (a, b)))
                 self.assertEqual(a.where(name)["owner"], b.where(name)["owner"])
+
+    def test_hanging_up_during_an_answer_undoes_a_local_receive(self):
+        a = self.start("a", arguments=[])
+        for queue in ("q", "q.fifo"):
+            a.create(queue)
+            check_hanging_up(self, a, queue)
+
+    def test_hanging_up_during_an_answer_undoes_a_shared_receive(self):
+        a, b = self.start("a"), self.start("b")
+        a.create("own")
+        check_hanging_up(self, a, "own")
+        a.create("forwarded.fifo")
+        check_hanging_up(self, b, "forwarded.fifo")
+
+    def test_a_move_task_prevents_migration_until_any_gateway_cancels_it(self):
+        a, b = self.start("a", "--queue", "dead"), self.start("b")
+        a.create("jobs", RedrivePolicy=redrive_to("dead"))
+        a.cli("queue", "send", "dead", "--lines", input="x\n" * 200)
+        task = b.call("StartMessageMoveTask", SourceArn=arn_of("dead"),
+                      DestinationArn=arn_of("jobs"), MaxNumberOfMessagesPerSecond=1)
+        migrate = ("queue", "migrate", "dead", "--to", "peer:b")
+        self.assertIn("move task is reading", a.cli(*migrate, status=1))
+        b.call("CancelMessageMoveTask", TaskHandle=task["TaskHandle"])
+        self.wait(lambda: b.call("ListMessageMoveTasks", SourceArn=arn_of("dead"))[
+            "Results"][0]["Status"] == "CANCELLED")
+        a.cli(*migrate)
+        self.wait(lambda: b.depth("dead") + b.depth("jobs") == 200)
 
     def test_a_list_of_several_pages_has_every_count_in_line(self):
         names = [f"q{number:04}" for number in range(1001)] + ["the-last-and-longest"]

@@ -1,6 +1,7 @@
 """canopy-bench queue, http-echo and log: what they measure and notice."""
 
 import http.server
+import itertools
 import json
 import os
 import pathlib
@@ -45,6 +46,24 @@ class ForgetfulHandler(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+class ClosingHandler(ForgetfulHandler):
+    """Answers in chunks, and closes each connection. Every other send gets no answer."""
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        action = self.headers["X-Amz-Target"].split(".")[1]
+        self.close_connection = True
+        if action == "SendMessage" and next(self.server.sends) % 2:
+            return
+        body = json.dumps(self.ANSWERS.get(action, {})).encode()
+        self.send_response(200)
+        self.send_header("Transfer-Encoding", "chunked")
+        self.send_header("Connection", "close")
+        self.end_headers()
+        for chunk in (body[:1], body[1:], b""):
+            self.wfile.write(b"%x\r\n%s\r\n" % (len(chunk), chunk))
 
 
 class QueueTest(unittest.TestCase):
@@ -110,6 +129,16 @@ class QueueTest(unittest.TestCase):
         self.assertFalse(report["right"])
         self.assertEqual(report["messages_left_reported"], 0)
         self.assertGreater(report["messages_left"], 0)
+
+    def test_the_text_report_counts_unanswered_requests_as_errors(self):
+        with http.server.ThreadingHTTPServer(("127.0.0.1", 0), ClosingHandler) as server:
+            server.sends = itertools.count()
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            result = run("queue", "--endpoint", f"http://127.0.0.1:{server.server_address[1]}",
+                         "--connections", 2, "--warm-up", 0, "--seconds", 1, "--rate", 40)
+            server.shutdown()
+        self.assertEqual(result.returncode, 1, result)
+        self.assertRegex(result.stdout, r"\nall +[1-9].*\nerror connection closed: [1-9]")
 
     def test_mistakes_are_told(self):
         for arguments, text in ((["--endpoint", "localhost"], "http://HOST:PORT"),

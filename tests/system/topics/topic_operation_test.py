@@ -83,6 +83,14 @@ class Operation(TopicCase):
         self.assert_refused_at_start("Topic does not exist", "--subscription", "none sqs q")
         self.assert_refused_at_start("a protocol, an endpoint", "--subscription", "t q")
 
+    def test_a_check_accepts_a_subscription_whose_ends_may_be_stored(self):
+        self.start(data=True)
+        self.assertEqual(self.daemon.stop(), 0)
+        check = Gateway(self.folder, "--subscription", "t sqs q", "--check-config")
+        self.addCleanup(check.close)
+        self.assertEqual(check.run(), 0, check.errors())
+        self.assertNotIn("subscription to", check.errors())
+
     def test_statistics_and_health(self):
         self.start()
         self.subscribe(RawMessageDelivery="true")
@@ -121,6 +129,11 @@ class Groups(TopicCase):
             self.assertEqual([(one["Body"], one["MessageAttributes"]["k"]) for one in messages],
                              [(f"from the {place}", attribute("v"))
                               for place in ("topic", "group")])
+
+    def test_a_delivery_to_an_unused_group_is_not_retried(self):
+        self.start("--subscription", "t canopy unused")
+        self.publish()
+        self.wait_for_count("delivered", 1)
 
     def test_a_durable_group_knows_each_delivery_by_an_id(self):
         self.start(data=True)

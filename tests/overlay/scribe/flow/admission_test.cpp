@@ -28,6 +28,20 @@ TEST(Admission, PublishersShareByBytesAndKeepTheirOrder) {
   EXPECT_EQ(taken[1], 10U);
 }
 
+TEST(Admission, ReleasesEverythingOfOnePublisherInOrder) {
+  const Config config;
+  Admission admission(config);
+  for (const std::uint64_t sequence : {2U, 1U})
+    for (const std::uint32_t publisher : {1U, 2U})
+      admission.hold(held_publish(publisher, sequence, 10), {});
+  for (const std::uint32_t publisher : {2U, 1U}) {
+    const auto released = admission.take_all({}, PeerRef(publisher), {});
+    ASSERT_EQ(released.size(), 2U);
+    EXPECT_EQ(released[0].origin, PeerRef(publisher));
+    EXPECT_LT(released[0].id.sequence, released[1].id.sequence);
+  }
+}
+
 TEST(Admission, ReportsOverflowAndReleasesOlderPublishersInTime) {
   Config config;
   config.held_bytes_max = 25'000;

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "overlay/scribe/order_items.hpp"
+#include "support/batches.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -51,6 +52,23 @@ TEST(OrderHistory, KnowsWhatMembersDoNotGet) {
   EXPECT_EQ(history.withheld({2, 2}), Withheld::had);
   EXPECT_EQ(history.withheld({2, 3}), Withheld::overtaken);
   EXPECT_EQ(history.withheld({2, 9}), Withheld::no);
+}
+
+TEST(OrderHistory, WithholdsOnlyOnePartOfASplitBatch) {
+  HistoryRoom room(plenty);
+  OrderHistory history(room, plenty);
+  history.begin({2, 0});
+  auto batch = std::get<wire::Multicast>(multicast(2, 5));
+  batch.count = 5;
+  batch.body = numbered_batch(1, 5).body;
+  history.append(batch, history_begun);
+  history.split({2, 5}, 2);
+  history.withhold({2, 2}, Withheld::had);
+  EXPECT_EQ(position_of(*history.next_after({2, 0})), (wire::Position{2, 2}));
+  EXPECT_EQ(std::get<wire::Multicast>(*history.next_after({2, 2})).body.view(),
+            numbered_batch(3, 3).body.view());
+  EXPECT_EQ(history.withheld({2, 2}), Withheld::had);
+  EXPECT_EQ(history.withheld({2, 5}), Withheld::no);
 }
 
 TEST(OrderHistory, DropsTheOldestBeyondItsBytes) {
