@@ -8,7 +8,9 @@ namespace canopy {
 PeerRef PeerTable::intern(PeerDescriptor descriptor) {
   const auto [first, last] = index_by_identity_.equal_range(descriptor.id);
   for (auto it = first; it != last; ++it) {
-    if (slots_[it->second].descriptor == descriptor) return PeerRef(it->second);
+    if (slots_[it->second].descriptor != descriptor) continue;
+    slots_[it->second].recent = true;
+    return PeerRef(it->second);
   }
   std::uint32_t index = 0;
   if (free_.empty()) {
@@ -24,7 +26,7 @@ PeerRef PeerTable::intern(PeerDescriptor descriptor) {
   for (auto it = first; it != last; ++it) shares_id_[it->second] = true;
   index_by_identity_.emplace(descriptor.id, index);
   ids_[index] = descriptor.id;
-  slots_[index] = {std::move(descriptor), true};
+  slots_[index] = {std::move(descriptor), true, true};
   return PeerRef(index);
 }
 
@@ -44,6 +46,17 @@ PeerRef PeerTable::find(const Id& id) const {
     }
   }
   return latest;
+}
+
+std::size_t PeerTable::sweep_idle(std::span<const PeerRef> in_use) {
+  std::vector<PeerRef> kept(in_use.begin(), in_use.end());
+  for (std::uint32_t index = 0; index < slots_.size(); ++index)
+    if (std::exchange(slots_[index].recent, false)) kept.emplace_back(index);
+  sweep(kept);
+  std::size_t named = 0;
+  for (const PeerRef ref : in_use)
+    if (ref && !std::exchange(slots_[ref.index()].recent, true)) ++named;
+  return named;
 }
 
 void PeerTable::sweep(std::span<const PeerRef> in_use) {

@@ -89,13 +89,18 @@ class PeerTable {
 
   // Forgets every descriptor that `in_use` (any order, duplicates welcome)
   // does not name; freed handles are used again. A daemon calls it when size()
-  // has doubled since the last time, so that hearsay cannot grow the table.
+  // has grown since the last time, so that hearsay cannot grow the table.
   void sweep(std::span<const PeerRef> in_use);
+
+  // Also keeps the peers that were in use at the previous call, or were interned since. That
+  // protects handles in pending tasks, which nobody can list. Returns how many `in_use` names.
+  std::size_t sweep_idle(std::span<const PeerRef> in_use);
 
  private:
   struct Slot {
     PeerDescriptor descriptor;
     bool used = false;
+    bool recent = false;  // see sweep_idle()
   };
   std::deque<Slot> slots_;
   std::vector<Id> ids_;          // by handle

@@ -295,10 +295,10 @@ void Overlay::tick() {
   sweep_peers();
 }
 
-// Peers that nobody names any more are forgotten when the table has doubled. Only from the top of
+// Peers that nobody names any more are forgotten when the table has grown. Only from the top of
 // the loop: nobody below holds a handle then.
 void Overlay::sweep_peers() {
-  if (peers_.size() < 2 * peers_after_sweep_) return;
+  if (peers_.size() < next_sweep_size_) return;
   std::vector<PeerRef> in_use{self_};
   peer_.collect_peers(in_use);
   links_.collect_refs(in_use);
@@ -306,8 +306,8 @@ void Overlay::sweep_peers() {
   bootstrap_.collect_peers(in_use);
   name_guard_.collect_peers(in_use);
   neighbors_.collect_peers(in_use);
-  peers_.sweep(in_use);
-  peers_after_sweep_ = std::max<std::size_t>(peers_.size(), 512);
+  const std::size_t named = peers_.sweep_idle(in_use);
+  next_sweep_size_ = peers_.size() + std::max<std::size_t>(named, 512);
 }
 
 // --- net::LinkEvents ---

@@ -239,7 +239,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   boost::system::error_code ended_by_;  // once stopped; none: by stop()
   TimerQueue::Entry stop_timer_ = TimerQueue::none;
   bool flushing_ = false;  // said goodbye; the links write what is left
-  std::size_t peers_after_sweep_ = 512;
+  std::size_t next_sweep_size_ = 512;
 };
 
 }  // namespace canopy::node

@@ -105,6 +105,22 @@ TEST(PeerTable, ASweepKeepsTheOtherIncarnationsOfAnId) {
   EXPECT_EQ(table.size(), 1U);
 }
 
+TEST(PeerTable, AHandleOutlivesTheSweepAfterItsLastUse) {
+  PeerTable table;
+  const PeerRef listed = table.intern(peer("listed"));
+  const PeerRef heard = table.intern(peer("heard"));
+  table.intern(peer("idle"));
+  EXPECT_EQ(table.sweep_idle(std::vector{listed, PeerRef(), listed}), 1U);
+  EXPECT_EQ(table.size(), 3U);
+  table.intern(peer("heard"));
+  EXPECT_EQ(table.sweep_idle({}), 0U);
+  EXPECT_EQ(table.size(), 2U);
+  EXPECT_EQ(table[listed], peer("listed"));
+  EXPECT_EQ(table[heard], peer("heard"));
+  table.sweep_idle({});
+  EXPECT_EQ(table.size(), 0U);
+}
+
 TEST(PeerTableDeathTest, AForgottenPeerIsNotLookedUp) {
   PeerTable table;
   const PeerRef ref = table.intern(peer("one"));

@@ -550,6 +550,10 @@ void Distributor::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [number, pending] : batches_) {
     for (const channel::PendingBatch::Item& item : pending.items)
       if (item.bypassed_root) in_use.push_back(item.bypassed_root);
+    for (const scribe::PublishOutcome& outcome : pending.outcomes)
+      if (outcome.root) in_use.push_back(outcome.root);
+    const auto& unreachable = pending.missed.unreachable;
+    in_use.insert(in_use.end(), unreachable.begin(), unreachable.end());
   }
 }
 

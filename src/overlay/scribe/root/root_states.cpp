@@ -254,6 +254,9 @@ void RootStates::collect_peers(std::vector<PeerRef>& in_use) const {
     if (record.root) in_use.push_back(record.root);
     if (record.predecessor) in_use.push_back(record.predecessor);
     if (record.replaced_root) in_use.push_back(record.replaced_root);
+    for (const wire::LoanRef& loan :
+         {record.state.loan, record.revoked, record.taken.loan, record.given.loan})
+      if (loan) in_use.push_back(loan.holder);
     if (record.given_by) in_use.push_back(record.given_by);
     if (record.given_to) in_use.push_back(record.given_to);
     if (record.successor) in_use.push_back(record.successor);
