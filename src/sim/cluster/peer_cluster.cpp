@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "overlay/delivery/counter_lookup.hpp"
 #include "overlay/wire/named_batch.hpp"
 #include "sim/cluster/memory_logs.hpp"
 #include "sim/cluster/peer_process.hpp"
@@ -22,17 +23,9 @@ std::string numbered_payload(std::size_t number, std::size_t bytes) {
 // A peer is named after its node.
 NodeIndex node_named(const PeerInfo& peer) { return static_cast<NodeIndex>(std::stoul(peer.name)); }
 
-std::uint64_t interest_counter_of(PeerProcess& process, std::string_view name) {
-  std::optional<std::uint64_t> found;
-  process.peer().interest().add_counters([&](std::uint64_t value, const CounterInfo& info) {
-    if (info.name == name) found = value;
-  });
-  return found.value();
-}
-
 std::uint64_t work_lost_by(PeerProcess& process) {
-  return interest_counter_of(process, "work.discarded") +
-         interest_counter_of(process, "work.unassigned");
+  return counter_of(process.peer().interest(), "work.discarded") +
+         counter_of(process.peer().interest(), "work.unassigned");
 }
 
 }  // namespace
@@ -223,7 +216,7 @@ bool PeerCluster::uses_interest_table(NodeIndex node) const {
 }
 
 std::uint64_t PeerCluster::interest_counter(NodeIndex node, std::string_view name) const {
-  return interest_counter_of(*processes_[node], name);
+  return counter_of(processes_[node]->peer().interest(), name);
 }
 
 Id PeerCluster::id_of(const std::string& name) {

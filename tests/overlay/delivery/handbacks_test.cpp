@@ -1,6 +1,7 @@
 // Work that is handed back, and the keys of members with identities, on a ring in virtual time.
 #include <gtest/gtest.h>
 
+#include "overlay/delivery/counter_lookup.hpp"
 #include "overlay/delivery/table_peer.hpp"
 #include "overlay/interest/member_rank.hpp"
 
@@ -67,7 +68,7 @@ class SharedWork : public testing::Test {
 
   std::uint64_t discarded() const {
     std::uint64_t sum = 0;
-    for (const TablePeer& each : peers) sum += each.peer.counters().discarded;
+    for (const TablePeer& each : peers) sum += counter_of(each.peer, "work.discarded");
     return sum;
   }
 
@@ -142,7 +143,7 @@ TEST_F(SharedWork, ANeighbourCountsWhatADepartingPeerHasLost) {
   hand_back(0, 100);
   depart(0);
   net.run_for(1s);
-  EXPECT_EQ(discarded() - peers[0].peer.counters().discarded, 100U);
+  EXPECT_EQ(discarded() - counter_of(peers[0].peer, "work.discarded"), 100U);
 }
 
 TEST_F(SharedWork, TheLastWorkerLearnsOfAllAnycastsThatNobodyTakes) {
@@ -164,7 +165,9 @@ TEST_F(SharedWork, NoticesBetweenDaemonsAreNoWork) {
   net.run_for(10s);
   net.wake_up(peers[1].box.ref);
   net.run_for(10s);
-  EXPECT_EQ(peers[0].peer.counters().unassigned + peers[1].peer.counters().missed, 0U);
+  EXPECT_EQ(counter_of(peers[0].peer, "work.unassigned") +
+                counter_of(peers[1].peer, "pattern.missed_reports"),
+            0U);
 }
 
 TEST_F(SharedWork, ADepartureEndsInTimeIfNoNeighbourAnswers) {
@@ -184,7 +187,7 @@ TEST_F(SharedWork, AQueueGroupThatMissesASuccessfulPublishIsCounted) {
         [ack](const auto& result) { EXPECT_EQ(result.error.failed(), ack == wire::AckMode::root); },
         {});
   net.run_for(20s);
-  EXPECT_EQ(peers[0].peer.counters().unassigned, 1U);
+  EXPECT_EQ(counter_of(peers[0].peer, "work.unassigned"), 1U);
 }
 
 TEST_F(SharedWork, AMemberThatReturnsAtOnceGetsItsKeys) {

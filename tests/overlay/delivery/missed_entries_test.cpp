@@ -1,6 +1,7 @@
 // A publisher that gets a subscriber's entry late, on a ring in virtual time.
 #include <gtest/gtest.h>
 
+#include "overlay/delivery/counter_lookup.hpp"
 #include "overlay/delivery/table_peer.hpp"
 
 namespace canopy::delivery {
@@ -74,7 +75,7 @@ TEST_P(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
                         [](const auto&) {}, {});
   net.run_for(20s);
   EXPECT_EQ(reader().missed, filters);
-  EXPECT_EQ(reader().peer.counters().missed, std::uint64_t{filters});
+  EXPECT_EQ(counter_of(reader().peer, "pattern.missed_reports"), std::uint64_t{filters});
 }
 
 TEST_P(LateEntry, IsNoLossIfThePublisherUsedOtherNames) {

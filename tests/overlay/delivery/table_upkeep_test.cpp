@@ -1,6 +1,7 @@
 // Tables that differ without any report of a loss, and peers that ignore shared rounds.
 #include <gtest/gtest.h>
 
+#include "overlay/delivery/counter_lookup.hpp"
 #include "overlay/delivery/table_peer.hpp"
 
 namespace canopy::delivery {
@@ -34,7 +35,7 @@ class TableUpkeep : public testing::Test {
 
   std::uint64_t rounds() const {
     std::uint64_t sum = 0;
-    for (const TablePeer& peer : peers) sum += peer.peer.counters().rounds;
+    for (const TablePeer& peer : peers) sum += counter_of(peer.peer, "pattern.rounds");
     return sum;
   }
 
