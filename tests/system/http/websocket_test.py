@@ -70,6 +70,8 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         await first.send("confirm", subscription="recalled", count=1)
         await first.send("unsubscribe", subscription="recalled")
         self.assertEqual((await second.next())["payload"], "open")
+        async for _ in first.socket:  # unread frames would delay the closing
+            pass
 
     async def test_many_subscriptions_and_unsubscribe(self):
         reader, writer = await self.connect(self.b), await self.connect(self.a)

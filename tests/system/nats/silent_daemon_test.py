@@ -4,6 +4,7 @@ import signal
 import unittest
 
 from harness.clients.nats import Message, pub
+from harness.full_run import FULL
 from harness.process import suspend
 from nats_case import ANONYMOUS, NatsCase
 
@@ -90,6 +91,7 @@ class SilentDaemon(NatsCase):
             self.assertEqual([each for each in spy.flush() if isinstance(each, Message)], [])
 
 
+@unittest.skipUnless(FULL, "starts 35 daemons")
 class LargeRing(NatsCase):
     """With subscribers on more than 32 daemons, only a request's receivers learn of its inbox."""
 
