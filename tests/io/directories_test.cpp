@@ -13,7 +13,7 @@ namespace fs = std::filesystem;
 
 TEST(Directories, are_made_private_unless_they_are_shared) {
   const ScratchDirectory scratch;
-  const std::string root = scratch.path();
+  const std::string& root = scratch.path();
   const std::string path = root + "/parent/data/";
   EXPECT_EQ(sync_directory(path).value(), ENOENT);
   EXPECT_FALSE(make_private_directory(path));
