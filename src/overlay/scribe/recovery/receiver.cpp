@@ -112,13 +112,14 @@ bool Receiver::backdate(Group& group, const Id& id, MonoTime since) {
 
 // During a failure, ages can be long in transit, and messages then seem younger than the join.
 void Receiver::survey_start(Group& group, const Id& id) {
-  if (!applies_to(group) || incidents_.contains(id)) return;
+  // The root does not know how far a borrower has got.
+  if (!applies_to(group) || incidents_.contains(id) || group.loan) return;
   inbox_of(group).start_survey = ++surveys_;
   context_.send(context_.core.self, {.group = id, .body = encode(Survey{surveys_})});
 }
 
 void Receiver::on_start(Group& group, const Id& id, const Publishers& publishers) {
-  if (is_loose(*group.inbox)) return;
+  if (is_loose(*group.inbox) || group.loan || !publishers.is_final) return;
   Delivery held(*this, group, id);
   for (const Mark& mark : publishers.marks) {
     if (time_of(mark.age_ms, context_.now()) >= group.joined_at ||
