@@ -41,7 +41,8 @@ class FifthReleaseTest(unittest.TestCase):
     def run_python(self, tree, *arguments):
         with temporary_folder() as folder:
             return run("env", "-C", folder, f"CANOPY_LIBRARY={LIBRARY}",
-                       f"PYTHONPATH={tree}/src/python", sys.executable, "-B", *arguments)
+                       f"PYTHONPATH={tree}/src/python:{SOURCE}/scripts",
+                       sys.executable, "-B", *arguments)
 
     def run_c(self, source):
         run("cc", "-std=c99", "-pthread", "-I", self.released / "include", "-xc", "-", "-xnone",

@@ -130,8 +130,8 @@ class AsyncNode:
                         timeout: float | None = 30,
                         **options: Unpack[SubscribeOptions]) -> Subscription:
         """See `Node.subscribe`. Use the subscription's methods that end in `_async`."""
-        subscription = Subscription(self.node._handle, self.node._publishers, group, options,
-                                    on_loss, timeout)
+        subscription = Subscription(self.node._handle, group, options,
+                                    on_loss, timeout, self.node._publishers)
         await subscription._join.run_async()
         return subscription
 

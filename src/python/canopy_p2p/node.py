@@ -166,8 +166,8 @@ class Node:
         The options are those of `canopy join`, such as `pattern`, `queue_group`, `last`, `from_`
         and `consumer`. With `requests=N`, it takes up to N requests at a time.
         """
-        subscription = Subscription(self._handle, self._publishers, group, options, on_loss,
-                                    timeout)
+        subscription = Subscription(self._handle, group, options, on_loss, timeout,
+                                    self._publishers)
         subscription._join.run()
         return subscription
 

@@ -64,8 +64,9 @@ class Subscription:
     A loss raises `Lost`, unless it has `on_loss`. Iteration can continue afterwards.
     """
 
-    def __init__(self, node: Handle, publishers: Publishers, group: str, options: Mapping[str, Any],
-                 on_loss: Callable[[Lost], object] | None, timeout: float | None) -> None:
+    def __init__(self, node: Handle, group: str, options: Mapping[str, Any],
+                 on_loss: Callable[[Lost], object] | None, timeout: float | None,
+                 publishers: Publishers | None = None) -> None:
         """Use `Node.subscribe`."""
         if on_loss is not None and not callable(on_loss):
             raise TypeError("on_loss must be a function")
@@ -83,8 +84,9 @@ class Subscription:
         self._turn = Turn()
         self._readable = Readable()
         self._handle = Handle(quick.canopy_subscription_free)
+        add_results = (publishers or Publishers(node)).add_results
         self._jobs = RunningJobs(self._handle, self._readable, node.is_client,
-                                 functools.partial(publishers.add_results, self._handle))
+                                 functools.partial(add_results, self._handle))
         self._confirms_itself = not options.get("confirm")
         self._is_consumer = bool(options.get("consumer"))
         self._has_had_job = False
