@@ -4,7 +4,7 @@ import signal
 import sys
 import unittest
 
-from compat_support import RELEASES
+from compat_support import FIFTH_RELEASE
 from harness.full_run import FULL
 from released_build import released_programs
 from support.cluster_case import ClusterCase, joins
@@ -12,7 +12,7 @@ from support.cluster_case import ClusterCase, joins
 
 class ReplacedHosts(ClusterCase):
     def test_groups_and_deletions_reach_the_new_hosts(self):
-        programs = released_programs(RELEASES[-1])
+        programs = released_programs(FIFTH_RELEASE)
         if not programs:
             self.skipTest("the release is not in the git history")
         ring = []
