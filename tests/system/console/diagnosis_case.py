@@ -79,15 +79,20 @@ class DiagnosisCase(WebCase):
             return (kinds(seen[1]) == set(expected) and re.search(text, lines)
                     and (peer.call("/readyz")[0] == 200) == ready)
 
-        until(has_settled, lambda: f"{problems(seen[1])}\n{peer.log_tail()}")
+        def steady_reports():
+            """A finding may come or go while they are read, so the doctor is asked again."""
+            reports = has_settled() and (peer.ok("/v1/health", token="read"), peer.query("status"),
+                                         peer.metrics())
+            return reports and has_settled() and reports
+
+        health, status, metrics = until(steady_reports,
+                                        lambda: f"{problems(seen[1])}\n{peer.log_tail()}")
         self.assertEqual(seen[0], int(any(kind.endswith("error") for kind in expected)))
-        health = peer.ok("/v1/health", token="read")
-        for report in (health, peer.query("status")):
+        for report in (health, status):
             self.assertEqual((kinds(report["findings"]), report["ready"]), (set(expected), ready))
         order = [("error", "warning", "ok").index(one["severity"]) for one in health["findings"]]
         self.assertEqual(order, sorted(order))
         self.assertTrue(all(one["remedy"] for one in problems(health["findings"])))
-        metrics = peer.metrics()
         self.assertEqual(metrics["canopy_ready"], ready)
         self.assertEqual(
             {name for name, value in metrics.items()
