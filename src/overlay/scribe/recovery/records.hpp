@@ -2,6 +2,7 @@
 // appended. Times travel as ages, so an event seems later to the receiver than it was.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <variant>
 
