@@ -132,6 +132,9 @@ endif()
 # Tests in these folders depend on real clocks. scripts/test gives them priority over the others.
 set(CANOPY_REALTIME_FOLDERS io http store links aws node storage gateway clients nats web tools
   system compat embedding client)
+# Each of them has a private network, except for these, which download packages.
+set(CANOPY_ONLINE_TESTS debian_build_test debian_service_test package_upgrade_test procedures_test
+  release_test wheel_test)
 
 # canopy_tests(<folder> [FOLDERS <glob>...] [DEPENDS <layer>...] [LIBS <target>...]
 #              [PROGRAMS <target>...])
@@ -144,8 +147,10 @@ function(canopy_tests folder)
     return()
   endif()
   set(label ${folder})
+  set(launcher "")
   if(folder IN_LIST CANOPY_REALTIME_FOLDERS)
     set(label realtime-${folder})
+    set(launcher ${PROJECT_SOURCE_DIR}/tests/support/private_network.sh)
   else()
     # These tests have a low priority, and may get almost no time until the real-time tests end.
     set(CANOPY_CASE_TIMEOUT 1800)
@@ -176,6 +181,8 @@ function(canopy_tests folder)
       add_dependencies(${folder}_test ${programs})
     endif()
     canopy_register_test_files(${folder} FILES ${sources} TARGETS ${folder}_test)
+    # CMake has TEST_LAUNCHER only from 3.29.
+    set_property(TARGET ${folder}_test APPEND PROPERTY CROSSCOMPILING_EMULATOR ${launcher})
     gtest_discover_tests(${folder}_test
       TEST_PREFIX "${folder}."
       DISCOVERY_MODE PRE_TEST
@@ -192,7 +199,11 @@ function(canopy_tests folder)
     string(REPLACE / . prefix ${prefix})
     canopy_register_test_files(${prefix} FILES ${script}
       TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}} ${CANOPY_SCRIPT_TARGETS_${prefix}})
-    add_test(NAME ${prefix}.${stem} COMMAND Python3::Interpreter -B ${script})
+    set(command ${Python3_EXECUTABLE} -B ${script})
+    if(NOT stem IN_LIST CANOPY_ONLINE_TESTS)
+      list(PREPEND command ${launcher})
+    endif()
+    add_test(NAME ${prefix}.${stem} COMMAND ${command})
     set(environment
       PYTHONPATH=${PROJECT_SOURCE_DIR}/scripts:${PROJECT_SOURCE_DIR}/tests
       CANOPY_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}
