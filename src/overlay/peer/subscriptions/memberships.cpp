@@ -335,6 +335,8 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
   }
   std::optional<std::uint64_t> missed = sent_since(after.sequence, scribe_.stream(id));
   if (interest_.resume_member(id, {group.name.name, group.name.creator})) missed.reset();
+  // What this peer still lacks will arrive or get a report of its own, so it must not be counted.
+  const bool is_catching_up = scribe_.has_unreported_loss(id);
   follower.has_resumed = missed.has_value();
   scribe_.mark_start(id);
   // No window holds more messages, so a position beyond that was never issued.
@@ -348,15 +350,15 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
     // A subscriber that leaves before it has read the report must get it again.
     const StreamPosition reached = follower.subscription().position();
     follower.subscription().set_position(after);
-    follower.subscription().push(Lost{missed.value_or(0), true, LossCause::not_subscribed},
-                                 reached);
+    follower.subscription().push(
+        Lost{is_catching_up ? 0 : missed.value_or(0), true, LossCause::not_subscribed}, reached);
     // Everything that the last two roots have sent since was certainly missed.
     const wire::StreamState stream = scribe_.stream(id);
     const std::uint64_t certain =
         missed ? 0
                : sent_since(after.sequence | scribe::accounted_bit, stream)
                      .value_or(scribe::count_of(stream.latest) + scribe::count_of(stream.previous));
-    if (certain != 0 && !follower.takes_route)
+    if (certain != 0 && !is_catching_up && !follower.takes_route)
       follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
     if (wants_last) begin_last(id, follower);
   }
