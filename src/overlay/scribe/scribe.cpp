@@ -260,8 +260,12 @@ bool Scribe::backdate_join(const Id& id, MonoTime since) {
 }
 
 void Scribe::mark_start(const Id& id) {
-  if (Group* group = parts_->table.find(id))
-    parts_->operation()->recoveries->receiver().survey_start(*group, id);
+  Group* group = parts_->table.find(id);
+  if (!group) return;
+  parts_->recoveries->receiver().note_resume(*group);
+  if (parts_->enrolled(id))
+    return parts_->operation()->loans->enrolments().survey_start(*group, id);
+  parts_->operation()->recoveries->receiver().survey_start(*group, id);
 }
 
 bool Scribe::is_resending() const {

@@ -226,6 +226,80 @@ TEST_F(Recovering, RepeatsNothingThatASubscriberHadJustBeforeItResumed) {
   }
 }
 
+TEST_F(Recovering, RepeatsNothingThatASubscriberHadBeforeItResumedDuringALoan) {
+  // After two messages the loan exists, but has not been used.
+  for (const auto& [resumes_at, span] :
+       {std::pair(1U, 1000ms), {2U, 1000ms}, {4U, 1000ms}, {2U, 100ms}, {4U, 100ms}}) {
+    SCOPED_TRACE(testing::Message() << resumes_at << " after " << span.count());
+    const NodeIndex root = start_with_root(5);
+    join(3, "news");
+    VirtualSubscriber& member = join(2, "news", {.resumes = true});
+    cluster->run_for(3s);
+    publish_for(span, 1, "news");
+    cluster->send(1, {"news"});
+    cluster->run_for(10ms);
+    ASSERT_EQ(scribe_of(1).counters().loans_taken, 1U);
+    ASSERT_EQ(scribe_of(1).counters().loan_messages == 0, span == 100ms);
+    member.leave();
+    cluster->run_for(2ms);
+    member.resume(resumes_at);
+    cluster->run_for(10s);
+    limit_links(5'000);
+    cluster->kill_and_reset(root);
+    cluster->run_for(1s);
+    cluster->send(1, {"news"});
+    cluster->run_for(15s);
+    expect_all_in_order(member);
+    TearDown();
+  }
+}
+
+TEST_F(Recovering, RepeatsNothingAfterAResumeIfTheRootHadNotAcknowledgedIt) {
+  for (const bool stream_goes_on : {false, true}) {
+    start(5);
+    const NodeIndex successor = cluster->root_of(PeerCluster::id_of("news"));
+    const NodeIndex root = add_root(PeerCluster::id_of("news"));
+    ASSERT_NE(successor, 1U);
+    VirtualSubscriber& member = join(root, "news", {.resumes = true});
+    cluster->send(1, {"news"});
+    cluster->run_for(5s);
+    cluster->simulation().network().sever(root, 1, never);
+    cluster->send(1, {"news"});
+    cluster->run_for(10ms);
+    member.leave();
+    member.resume(successor);
+    cluster->run_for(40ms);
+    if (stream_goes_on) cluster->send(1, {"news"});
+    cluster->run_for(10ms);
+    expect_all_in_order(member);
+    ASSERT_FALSE(sent()[1].acknowledged());
+    cluster->kill_and_reset(root);
+    publish_for(10s, 1, "news");
+    expect_all_in_order(member);
+    TearDown();
+  }
+}
+
+TEST_F(Recovering, AResumeCountsNoMessageThatItsPeerIsStillFetching) {
+  start_with_root(5);
+  join(4, "news");
+  VirtualSubscriber& member = join(2, "news", {.resumes = true});
+  cluster->run_for(1s);
+  member.leave();
+  cluster->cut({4}, 200ms);
+  cluster->send(1, {"news", "news"});
+  cluster->run_for(210ms);
+  cluster->send(3, {"news"});
+  cluster->run_for(10ms);
+  ASSERT_TRUE(scribe_of(4).has_unreported_loss(PeerCluster::id_of("news")));
+  member.resume(4);
+  cluster->run_for(10s);
+  EXPECT_EQ(numbers(member), (std::vector<std::size_t>{0, 1}));
+  ASSERT_EQ(member.record().losses.size(), 1U);
+  EXPECT_EQ(member.record().losses[0].cause, LossCause::not_subscribed);
+  EXPECT_EQ(member.record().losses[0].count, 0U);
+}
+
 TEST_F(Recovering, BringsNothingThatTheRootHasRefused) {
   start_with_root(5);
   ASSERT_FALSE(cluster->create(0, "news", {}));

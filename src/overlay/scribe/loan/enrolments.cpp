@@ -103,6 +103,16 @@ bool Enrolments::is_in_step(const Group& group) {
           same_reign(enrolment->number, LossReports::state(group).latest));
 }
 
+void Enrolments::survey_start(Group& group, const Id& id) {
+  const Enrolment* enrolment = find(group.loan);
+  if (!enrolment || !enrolment->welcomed) return;
+  if (enrolment->lacks_last) {
+    post_.send(group.loan.holder, call_of(id, group.loan, step::want_last));
+  } else if (enrolment->next == 0) {
+    losses_.recovery()->receiver().survey_start(group, id);
+  }
+}
+
 void Enrolments::room_changed(const Group& group) {
   if (Enrolment* enrolment = find(group.loan)) confirm(group, *enrolment);
 }
@@ -127,6 +137,10 @@ void Enrolments::on_last(const wire::LoanCall& call) {
   const wire::Multicast last = last_message_of(call, table_.peers());
   if (last.body.empty()) table_.last.heard_of(call.group, stamp_of(last));
   if (!last.body.empty()) table_.passed_on_loan(last);
+  if (Group* group = table_.find(call.group); group && call.number == enrolment->number) {
+    losses_.recovery()->receiver().on_loan_start(
+        *group, {.group = call.group, .id = last.id, .chain = call.chain});
+  }
   finish_fetches();
 }
 

@@ -26,6 +26,8 @@ class Enrolments {
   bool admits_join(const Group& group, const Id& id);
   // Whether the group's LossMeter follows the borrower's numbers.
   bool is_in_step(const Group& group);
+  // As Receiver::survey_start(), but asks the borrower if the root cannot know.
+  void survey_start(Group& group, const Id& id);
   void room_changed(const Group& group);
   // Calls `then` once this node or its tree has the last message; with false if that takes too
   // long.

@@ -49,6 +49,7 @@ class Inbox {
     bool started = false;  // otherwise it is not known yet which messages precede the join
     bool loose = false;    // its next batch is accepted whatever lies before it
     std::uint64_t start = 0;
+    std::uint64_t numbered_before_join = 0;  // at least up to this index
     std::uint64_t lost_up_to = 0;
     std::uint64_t first_fetched_id = UINT64_MAX;
     std::uint64_t last_fetched_id = 0;
@@ -114,6 +115,7 @@ class Inbox {
   MonoTime calm_at = MonoTime::min();    // when a message last came while none seemed to be missing
   MonoTime warned_at = MonoTime::min();  // of a loss of unknown size
   std::uint64_t start_survey = 0;  // the number of the survey that has asked where streams start
+  std::uint64_t resumed_at = 0;    // the root's latest number when a subscriber first resumed
 
  private:
   void advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now, Output& output);

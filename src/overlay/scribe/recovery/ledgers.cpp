@@ -157,7 +157,8 @@ Publishers Ledgers::publishers(const Id& id) const {
   Publishers list;
   for (const Entry& entry : ledger->entries)
     if (entry.at + lifetime() > now)
-      list.marks.push_back({entry.stream, entry.index, age_of(entry.at, now)});
+      list.marks.push_back(
+          {entry.stream, entry.index, age_of(entry.at, now), entry.numbered == entry.index});
   if (ledger->gap_at != MonoTime::min()) list.gap_age_ms = age_of(ledger->gap_at, now);
   list.is_final = !find_by(ledger->witnesses, Witness::State::awaited, &Witness::state);
   return list;

@@ -19,6 +19,16 @@ bool has_open_numbers(const Group& group) {
   return group.losses && !group.losses->is_settled();
 }
 
+// Whether a failed root had numbered the message before the join, so that a subscriber that has
+// resumed has had it or been told. A receipt counts this member, so it must get a tracked message.
+bool repeats_after_resume(const Group& group, const Inbox::Stream& stream,
+                          const wire::Multicast& message) {
+  const std::uint64_t resumed_at = group.inbox->resumed_at;
+  return resumed_at != 0 && message.chain.index <= stream.numbered_before_join &&
+         message.tracking.within_ms == 0 && !same_reign(message.sequence, resumed_at) &&
+         group.losses && !same_reign(group.losses->state().previous, resumed_at);
+}
+
 }  // namespace
 
 // Gives the member what its Inbox releases. The messages take the group's present position, because
@@ -110,24 +120,41 @@ bool Receiver::backdate(Group& group, const Id& id, MonoTime since) {
   return true;
 }
 
+void Receiver::note_resume(Group& group) {
+  if (applies_to(group) && group.losses && inbox_of(group).resumed_at == 0)
+    group.inbox->resumed_at = group.losses->state().latest;
+}
+
 // During a failure, ages can be long in transit, and messages then seem younger than the join.
 void Receiver::survey_start(Group& group, const Id& id) {
-  // The root does not know how far a borrower has got.
-  if (!applies_to(group) || incidents_.contains(id) || group.loan) return;
+  if (!applies_to(group) || incidents_.contains(id)) return;
   inbox_of(group).start_survey = ++surveys_;
   context_.send(context_.core.self, {.group = id, .body = encode(Survey{surveys_})});
 }
 
 void Receiver::on_start(Group& group, const Id& id, const Publishers& publishers) {
-  if (is_loose(*group.inbox) || group.loan || !publishers.is_final) return;
-  Delivery held(*this, group, id);
+  if (!publishers.is_final) return;
   for (const Mark& mark : publishers.marks) {
-    if (time_of(mark.age_ms, context_.now()) >= group.joined_at ||
-        group.inbox->find(mark.stream) != nullptr)
-      continue;
-    if (Inbox::Stream* stream = group.inbox->enter(mark.stream, context_.now(), held))
-      stream->start = stream->index = mark.index;
+    if ((mark.is_numbered || !group.loan) && time_of(mark.age_ms, context_.now()) < group.joined_at)
+      start_stream(group, id, mark);
   }
+}
+
+void Receiver::on_loan_start(Group& group, const wire::Multicast& last) {
+  if (!applies_to(group) || !group.inbox || group.inbox->resumed_at == 0 || !last.chain ||
+      group.in_doubt || has_open_numbers(group))
+    return;
+  start_stream(group, last.group,
+               {.stream = stream_of(last), .index = last.chain.index, .is_numbered = true});
+}
+
+void Receiver::start_stream(Group& group, const Id& id, const Mark& mark) {
+  if (is_loose(*group.inbox) || group.inbox->find(mark.stream) != nullptr) return;
+  Delivery held(*this, group, id);
+  Inbox::Stream* stream = group.inbox->enter(mark.stream, context_.now(), held);
+  if (stream == nullptr) return;
+  stream->start = stream->index = mark.index;
+  if (mark.is_numbered) stream->numbered_before_join = mark.index;
 }
 
 // --- Messages ---
@@ -193,8 +220,10 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
     stream = inbox.enter(stream_of(message), now, earlier);
     if (stream == nullptr) return offer_unchained(group, std::move(message));
     stream->loose = is_loose(inbox);
-    if (!stream->loose && may_start(group, message))
+    if (!stream->loose && may_start(group, message)) {
       Inbox::start_after(*stream, predecessor_of(message));
+      stream->numbered_before_join = stream->start;
+    }
   }
   Delivery later(*this, group, id);
   switch (Inbox::judge(*stream, message)) {
@@ -212,7 +241,9 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
           now < stream->hole->progress_at + context_.heartbeat() / fetch_delay_share)
         set_catching_up(group, id, true);
       return review_by(id, now + context_.heartbeat() / fetch_delay_share);
-    case Inbox::Verdict::late: return deliver(std::move(message));
+    case Inbox::Verdict::late:
+      if (repeats_after_resume(group, *stream, message)) return drop(inbox, message);
+      return deliver(std::move(message));
     case Inbox::Verdict::repeat:
     case Inbox::Verdict::lost: return drop(inbox, message);
   }

@@ -15,8 +15,12 @@ class Receiver {
   // For a member that has only just joined, and is owed earlier messages. Returns whether they will
   // be fetched or reported.
   bool backdate(Group& group, const Id& id, MonoTime since);
+  // A subscriber resumes, which may have had the messages from before the join.
+  void note_resume(Group& group);
   // Asks the root how far each stream had got before the join.
   void survey_start(Group& group, const Id& id);
+  // The borrower's latest message, if it has sent none since it welcomed this member.
+  void on_loan_start(Group& group, const wire::Multicast& last);
   // Takes a message for the member that the tree or a loan has brought for the first time.
   void offer(Group& group, wire::Multicast&& message);
   void offer(Group& group, const wire::Multicast& message) {
@@ -89,6 +93,7 @@ class Receiver {
 
   void review_by(const Id& id, MonoTime time);
   void on_start(Group& group, const Id& id, const Publishers& publishers);
+  void start_stream(Group& group, const Id& id, const Mark& mark);
   void start_survey(const Id& id, MonoTime time);
   void ask(const Id& id, Inbox::Stream& stream);
   void review_holes(Group& group, const Id& id);

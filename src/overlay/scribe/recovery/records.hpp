@@ -31,6 +31,7 @@ struct Mark {
   StreamId stream = {};
   std::uint64_t index = 0;
   std::uint32_t age_ms = 0;
+  bool is_numbered = false;  // otherwise the latest messages may still wait at their publisher
 };
 
 struct KeptBatch {
