@@ -159,16 +159,19 @@ class LocalConnect : public std::enable_shared_from_this<LocalConnect> {
   }
 
  private:
+  // A local socket connects at once, or fails with EAGAIN while the listener's backlog is full.
+  // Asio's async_connect() would report that failure as a success.
   void connect() {
-    error_code ignored;  // connecting meets the same error
-    open_socket(socket_, Local(), ignored);
-    socket_.async_connect(Local::endpoint(path_), [self = shared_from_this()](error_code error) {
-      // The daemon's queue of callers is full: it works them off.
-      if (error == asio::error::try_again)
-        self->connect_later();
-      else
-        self->done(error, text_of(error));
-    });
+    const Local::endpoint daemon(path_);
+    error_code error;
+    open_socket(socket_, Local(), error);
+    if (!error) socket_.native_non_blocking(true, error);
+    if (!error && ::connect(socket_.native_handle(), daemon.data(),
+                            static_cast<socklen_t>(daemon.size())) != 0)
+      error.assign(errno, boost::system::system_category());
+    if (error == asio::error::try_again) return connect_later();
+    asio::post(socket_.get_executor(),
+               [self = shared_from_this(), error] { self->done(error, text_of(error)); });
   }
 
   void connect_later() {
@@ -176,7 +179,7 @@ class LocalConnect : public std::enable_shared_from_this<LocalConnect> {
     socket_.close(ignored);
     retry_.expires_after(std::chrono::milliseconds(20));
     retry_.async_wait([self = shared_from_this()](error_code error) {
-      if (!error) self->connect();
+      if (!error && self->connected_) self->connect();
     });
   }
 

@@ -143,6 +143,24 @@ TEST_F(LocalSocketTest, SaysWhatToDoWhenNoDaemonIsThere) {
   EXPECT_NE(text.find("start canopyd"), std::string::npos) << text;
 }
 
+TEST_F(LocalSocketTest, WaitsWhileTheListenersBacklogIsFull) {
+  asio::local::stream_protocol::acceptor busy(io, asio::local::stream_protocol::endpoint(path));
+  busy.listen(0);
+  const Channel first = connect();
+  std::optional<boost::system::error_code> patient;
+  std::optional<boost::system::error_code> impatient;
+  connect_local(io, path, std::chrono::hours(1),
+                [&](auto error, auto, const auto&) { patient = error; });
+  connect_local(io, path, std::chrono::milliseconds(50),
+                [&](auto error, auto, const auto&) { impatient = error; });
+  ASSERT_TRUE(run_until(io, [&] { return impatient.has_value(); }));
+  EXPECT_EQ(*impatient, asio::error::timed_out);
+  EXPECT_FALSE(patient.has_value());
+  busy.accept();
+  ASSERT_TRUE(run_until(io, [&] { return patient.has_value(); }));
+  EXPECT_FALSE(*patient);
+}
+
 TEST_F(LocalSocketTest, AClientThatDoesNotReadStopsTheServersProducing) {
   const auto listener = listen({.channel = {.queue_bytes_max = 100'000}});
   const Channel client = connect();
