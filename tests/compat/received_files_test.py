@@ -1,5 +1,6 @@
 """A current file receiver continues in the directory of a released one."""
 
+import shutil
 import tarfile
 import unittest
 
@@ -65,6 +66,23 @@ class FifthReleaseTest(FourthReleaseTest):
             self.assertNotIn("place is taken", process.output())
         for name, text in ("late.log", "late"), ("upload", "own"), ("app.log", "local"):
             self.assertEqual((into / "tree" / name).read_text(), text)
+
+    def test_a_replacement_that_was_interrupted_before_its_swap_ends_without_a_sender(self):
+        folder = self.into.with_name("kept")
+        with tarfile.open(archive_of(self.release, "kept-versions")) as archive:
+            archive.extractall(folder)
+        into = folder / "received"
+        expected = snapshot(into / "tree")
+        # Undo the last swap, so that only the retired folder has the new tree.
+        staged = max(into.glob(".canopy-files/*/retired/*/tree"))
+        staged.rename(folder / "old")
+        (into / "tree").rename(staged)
+        (folder / "old").rename(into / "tree")
+        (receipt,) = into.glob(".canopy-files/*/*.receipt")
+        receipt.rename(receipt.with_suffix(".draft"))
+        shutil.rmtree(receipt.with_name("kept"))
+        self.client.run("file", "receive", GROUP, "--into", into, "--count", "1", *KEEPING)
+        self.assertEqual(snapshot(into / "tree"), expected)
 
     def test_each_kept_version_can_be_activated_and_served(self):
         folder = self.into.with_name("kept")

@@ -65,6 +65,13 @@ class Clients(PythonCase):
                     else:
                         self.assert_fails(Code.DENIED, "token", action, node)
 
+    def test_subscribing_without_a_daemon_times_out(self):
+        daemon = self.start_daemon("a")
+        node = self.enterContext(canopy.Node(control=daemon.control))
+        daemon.kill()
+        self.assertRaises(canopy.Error, node.request, "g", timeout=0.2)
+        self.assert_fails(Code.TIMED_OUT, "waiting for a daemon", node.subscribe, "g")
+
     def test_a_wrong_address_token_or_certificate_is_named(self):
         daemon = self.start_daemon("a", *self.https_flags("right"))
         self.https_flags("wrong")

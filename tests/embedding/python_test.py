@@ -19,6 +19,7 @@ from harness.clients.sqs import SqsClient
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN, SOURCE
 from python_case import WAIT, AsClients, PythonCase, TwoNodes, canopy
+from support.waiting import until
 
 
 class Messages(TwoNodes):
@@ -352,6 +353,20 @@ class Peers(TwoNodes):
     def test_a_name_in_use_is_refused(self):
         self.assert_fails(canopy.Code.NAME_CONFLICT, "name", canopy.Node, name=self.second.name,
                           join=self.first.address)
+
+    def test_a_sole_publisher_of_many_groups_keeps_the_order_of_each(self):
+        groups = {name: self.first.subscribe(name) for name in map(str, range(40))}
+
+        def burst():
+            for data in b"1", b"2":
+                for name in groups:
+                    self.second.publish(name, data)
+            self.second.flush(WAIT)
+            for messages in groups.values():
+                self.assertEqual([messages.receive(WAIT).data for _ in "12"], [b"1", b"2"])
+            return self.second.status()["counters"]["route.messages_numbered"] > 400
+
+        until(burst, "messages that bypass their roots")
 
     def test_it_works_beside_libraries_with_their_own_boost_and_openssl(self):
         others = "import ssl, subprocess, libtorrent\n"

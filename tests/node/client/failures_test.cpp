@@ -62,6 +62,21 @@ TEST_F(ClientTest, publishes_wait_for_the_daemon_to_return) {
   EXPECT_EQ(read(all, 10), numbers(0, 10));
 }
 
+// Alternating names travel in one batch.
+TEST_F(ClientTest, a_denied_name_does_not_affect_the_others_in_its_batch) {
+  Subscription all = join(local(), "a.*", {.pattern = true});
+  Node& node = open({.servers = urls, .token = publish_token});
+  std::list<Result<PublishResult>> denied;
+  std::list<Result<PublishResult>> allowed;
+  for (const std::string& text : numbers(0, 100)) {
+    denied.push_back(publish(node, "a.secret", "denied"));
+    allowed.push_back(publish(node, "a.b", text));
+  }
+  for (const auto& result : denied) EXPECT_EQ(result.error(), errc::denied);
+  for (const auto& result : allowed) EXPECT_FALSE(result.error());
+  EXPECT_EQ(read(all, 100), numbers(0, 100));
+}
+
 TEST_F(ClientTest, stopping_flushes_or_says_that_it_could_not) {
   Subscription all = join(local(), "g");
   Node& online = remote();

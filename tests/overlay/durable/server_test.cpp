@@ -2,9 +2,11 @@
 #include "overlay/durable/server.hpp"
 
 #include <deque>
+#include <map>
 
 #include <gtest/gtest.h>
 
+#include "overlay/durable/inventory.hpp"
 #include "overlay/durable/rivals.hpp"
 #include "overlay/scribe/mini_net.hpp"
 #include "overlay/wire/state_codec.hpp"
@@ -71,6 +73,41 @@ class LogMaintenance : public testing::Test, public wire::TaskEnv {
   Host host{box.scribe(), *this, box.ref, [] { return false; }};
   Server server{host, [this](const Call&, const Finder::Found& found) { found(other_log); }};
 };
+
+TEST_F(LogMaintenance, AListingEndsWhenItIsFullOrLateAndTheNextOneContinues) {
+  std::map<Id, std::string> names;
+  while (names.size() < listed_groups_max + 200) {
+    const std::string name = std::to_string(names.size());
+    names.emplace(Id::hash_of(name), name);
+  }
+  std::size_t page_size = 0;
+  const auto shelf = std::make_shared<LogShelf>();
+  shelf->read = [&](const std::optional<Id>& after, const auto& done) {
+    LogPage page;
+    auto at = after ? names.upper_bound(*after) : names.begin();
+    for (; at != names.end() && page.logs.size() < page_size; ++at)
+      page.logs.push_back({{.group = at->first, .name = {at->second, "ann"}}, {}, {}});
+    if (at != names.end()) page.next = page.logs.back().definition.group;
+    tasks.emplace_back([=]() mutable { done(std::move(page)); });
+  };
+  Inventory inventory(host);
+  inventory.add_shelf(shelf);
+  // Each page takes 10 ms, so an answer has time for 200.
+  for (const auto& [size, answers] : {std::pair{64U, 2}, {2U, 3}}) {
+    page_size = size;
+    auto missing = names;
+    Call call;
+    for (int left = answers; left > 0; --left) {
+      Listing listing;
+      inventory.list({}, call, [&](Answer&& answer) { listing = answer.listing(); });
+      run(300);
+      for (const auto& log : listing.logs()) EXPECT_EQ(missing.erase(Id::hash_of(log.name())), 1U);
+      ASSERT_EQ(listing.end().empty(), left == 1);
+      call.mutable_list()->set_after(listing.end());
+    }
+    EXPECT_TRUE(missing.empty());
+  }
+}
 
 TEST_F(LogMaintenance, ALogIsSetAsideOnlyForAnOlderOneThatExists) {
   EXPECT_EQ(reconcile(definition(3, 20), definition(1, 10)), Kinds{});

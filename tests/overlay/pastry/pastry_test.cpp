@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <canopy/error.hpp>
+
 #include "overlay/pastry/test_network.hpp"
 
 namespace canopy::pastry::test {
@@ -543,6 +545,32 @@ TEST(Pastry, WalkGoesAroundASilentPeer) {
   ring[0]->pastry->walk_ring(std::chrono::seconds(20), [&](auto result) { found = *result; });
   ASSERT_TRUE(network.run_until([&] { return found.has_value(); }, std::chrono::seconds(21)));
   EXPECT_GE(found->size(), 58U);
+}
+
+TEST(Pastry, WalkSkipsAPeerThatRefusesAndEndsWhenItsNodeDeparts) {
+  TestNetwork network{Config{}, 3};
+  network.grow(30);
+  network.run_for(3s);
+  auto& walker = *network.ring()[0]->pastry;
+  wire::Peers asked;
+  std::uint32_t nonce = 0;
+  network.censor = [&](PeerRef from, PeerRef to, const wire::Message& message) {
+    const auto* request = std::get_if<wire::StateRequest>(&message);
+    if (!request || from != walker.self()) return false;
+    asked.push_back(to);
+    nonce = request->nonce;
+    return true;
+  };
+  boost::system::error_code error;
+  walker.walk_ring(20s, [&](const auto& result) { error = result.error(); });
+  ASSERT_TRUE(network.run_until([&] { return !asked.empty(); }, 1s));
+  walker.receive(asked[0], wire::JoinDeferred{nonce + 1, 0});
+  ASSERT_EQ(asked.size(), 1U);
+  walker.receive(asked[0], wire::JoinDeferred{nonce, 0});
+  ASSERT_EQ(asked.size(), 2U);
+  EXPECT_NE(asked[1], asked[0]);
+  walker.depart();
+  EXPECT_EQ(error, errc::shutting_down);
 }
 
 // A node that knows one peer of row 0 at 20 ms, and hears of another for the

@@ -25,6 +25,11 @@ class LargeCalls : public testing::TestWithParam<std::string>, gateway::Service 
     for (int i = 0; i < count; ++i) queues.send(GetParam(), std::string(bytes, 'x'), "g");
   }
 
+  Outcome forward(const std::shared_ptr<Request>& request) {
+    return loop_.await<Outcome>(
+        [this, request](const Reply& done) { dispatcher.send(partition_, request, done); });
+  }
+
   // Returns the receive count of each message, and nothing after an error.
   queue::Texts receive(std::int64_t visibility_s = 600) {
     queue::ReceiveMessage action = queue::Loop::receiving(GetParam(), 100, visibility_s);
@@ -32,8 +37,7 @@ class LargeCalls : public testing::TestWithParam<std::string>, gateway::Service 
     const auto request =
         std::make_shared<Request>(Request{queue::owner, action, nullptr, true, {}, time.now()});
     request->has_private_attempt = is_fifo();
-    const auto outcome = loop_.await<Outcome>(
-        [this, request](const Reply& done) { dispatcher.send(partition_, request, done); });
+    const Outcome outcome = forward(request);
     queue::Texts counts;
     if (outcome)
       for (const auto& message : std::get<queue::ReceiveMessageResult>(*outcome).messages)
@@ -100,6 +104,18 @@ TEST_P(LargeCalls, AReceiveEndsAtTheSizeLimitAndHidesNothingElse) {
   EXPECT_EQ(receive(), queue::Texts(10, "1"));
   EXPECT_EQ(queues.counts(GetParam()), (queue::Texts{"2", "10", "0"}));
   EXPECT_EQ(dispatcher.unanswered(), 0U);
+}
+
+TEST_P(LargeCalls, ACallBeyondTheChannelsLimitFailsAndLeavesTheChannelUsable) {
+  queue::SendEntry entry;
+  entry.body = queue::text(std::string(placement::Channel::message_bytes_max, 'x'));
+  const queue::SendMessage action{queue::named(GetParam()), entry};
+  const Outcome outcome = forward(
+      std::make_shared<Request>(Request{queue::owner, action, nullptr, true, {}, time.now()}));
+  ASSERT_FALSE(outcome);
+  EXPECT_PRED2(queue::contains, outcome.error().message, "too large to pass between gateways");
+  fill(1, 10);
+  EXPECT_EQ(receive(), queue::Texts{"1"});
 }
 
 TEST_P(LargeCalls, ALostAnswerIsRepeatedAndNotCounted) {

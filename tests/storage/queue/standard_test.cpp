@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "storage/queue/format/keys.hpp"
 #include "storage/queue/loop.hpp"
 
 namespace canopy::queue {
@@ -450,6 +451,22 @@ TEST(StandardQueue, WhatTheLogRefusedDidNotHappen) {
   loop.begin(SendMessage{named("q"), {{}, text("lost"), {}, {}, {}, {}, {}}});
   loop.fail_pending();
   EXPECT_EQ(loop.bodies("q"), (Texts{"m"}));
+}
+
+TEST(StandardQueue, ATruncatedRecordIsAnErrorAndNotAnEmptyQueue) {
+  for (const keys::Table table : {keys::definition, keys::counters}) {
+    Loop loop;
+    loop.create("q");
+    loop.send("q", "x");
+    loop.store->entries.lower_bound(keys::of(table))->second.resize(1);
+    try {
+      loop.restart();
+      ADD_FAILURE() << "received " << loop.receive("q").size();
+    } catch (const boost::system::system_error& error) {
+      EXPECT_EQ(error.code(), boost::system::errc::illegal_byte_sequence);
+      EXPECT_PRED2(contains, error.what(), "of a queue");
+    }
+  }
 }
 
 }  // namespace

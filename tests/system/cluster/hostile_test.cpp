@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.hpp"
+#include "overlay/wire/codec.hpp"
 #include "overlay/wire/hello.hpp"
 #include "support/cluster/cluster.hpp"
 #include "support/cluster/figures.hpp"
@@ -164,6 +165,25 @@ TEST_F(HostileTest, AHelloOfAnotherClusterIsRefusedWithTheReason) {
     }
   });
   EXPECT_GT(cluster_[0].counter("link.rejects_sent"), 0U);
+}
+
+// Usually a handshake tells it first, as in IdentityTest.
+TEST_F(HostileTest, ADaemonStopsWhenAPeerNamesItsSuccessor) {
+  PeerDescriptor successor = hello().peer;
+  successor.name = "peer-0";
+  successor.id = Id::hash_of(successor.name);
+  successor.incarnation = INT64_MAX;
+  PeerTable peers;
+  const wire::LeafProbe probe{.reply = true, .active = true, .leaves = {peers.intern(successor)}};
+  RawSocket socket(cluster_[0].port());
+  socket.send(bytes_of(hello()));
+  ASSERT_EQ(socket.receive(8, seconds(30)).size(), 8U);
+  socket.send(wire::encode(probe, peers, wire::default_max_frame).value().head);
+  EXPECT_EQ(cluster_[0].process().wait(seconds(30)), 1);
+  EXPECT_NE(cluster_[0].process().err().find(
+                "it runs at 127.0.0.1:1 and was started later with the name peer-0"),
+            std::string::npos)
+      << cluster_.logs();
 }
 
 TEST_F(HostileTest, APeerThatClosesInTheMiddleOfAFrame) {

@@ -196,6 +196,15 @@ class LinkTest(TlsCase):
         self.wait_for_ring(a, b)
         self.assertIn("due for an update", a.problems()["certificate", "warning"])
 
+    def test_an_encrypted_key_is_refused_without_a_prompt(self):
+        (a,) = self.peers("a")
+        arguments = self.certify("a")
+        self.openssl("pkey -in a.key -aes128 -passout pass:secret -out encrypted.key")
+        (self.pki / "encrypted.key").replace(self.pki / "a.key")
+        result = run(*a.command_with(*arguments), input="secret\n", start_new_session=True)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("the key is encrypted", result.stderr)
+
     def test_incomplete_options_do_not_start_a_plain_daemon(self):
         (a,) = self.peers("a")
         complete = self.certify("a")

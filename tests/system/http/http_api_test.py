@@ -176,6 +176,17 @@ class HttpApi(WebCase):
         self.assertEqual(events.response.read(), b"")
         self.assertEqual(peer.process.wait(DEADLINE_S), 0)
 
+    def test_connections_beyond_the_limit_on_open_files_are_refused_and_logged(self):
+        peer = self.start("few-files", before=["prlimit", "--nofile=200"])
+        events = self.events(peer, "g")
+        for _ in range(100):
+            last = self.enterContext(socket.create_connection((peer.host, peer.port), DEADLINE_S))
+        self.assertEqual(last.recv(1), b"")
+        self.assertTrue(peer.says("refused an HTTP connection"))
+        self.assertGreater(peer.counter("http.connections_refused"), 0)
+        peer.cli("publish", "g", "still served")
+        self.assertEqual(events.next()["payload"], "still served")
+
     def test_the_examples(self):
         for program, suffix, name in (("bash", "sh", "curl"), (sys.executable, "py", "Python"),
                                       ("node", "mjs", "Node")):

@@ -49,6 +49,14 @@ class Pools(PostgresCase):
         self.assertEqual(b.error_of("ReceiveMessage", "deleted"), "QueueDoesNotExist")
         b.create("deleted")
 
+        # A creation that overlaps with the removal can leave such an entry.
+        self.sql("insert into canopy.entry select account, region, 'stale', 'second', 0, 0"
+                 " from canopy.entry where name = 'new'")
+        a.create("stale")
+        self.assertEqual(self.sql("select pool from canopy.entry where name = 'stale'"), "default")
+        a.send("stale", "x")
+        self.assertEqual(b.take_all("stale"), ["x"])
+
     def test_gateways_agree_on_the_format_of_the_oldest(self):
         a = self.start("a")
         self.assertEqual(a.query("storage", "ls")["format"], 2)

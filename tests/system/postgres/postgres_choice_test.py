@@ -255,6 +255,23 @@ class OneServer(ServersCase):
         self.assertEqual(a.errors().count("PostgreSQL warns: keepalives after 5 s"), 1)
         self.assertNotIn("unavailable", a.errors())
 
+    def test_a_record_that_does_not_fit_is_refused_and_later_ones_are_stored(self):
+        a = self.start("a", "--queue", "q")
+        a.send("q", "before")
+        self.sql("""
+            create function refuse() returns trigger language plpgsql as $$ begin
+              raise disk_full;
+            end $$;
+            create trigger refuse before insert on canopy.log for each row
+              when (length(new.data) > 50000) execute function refuse()""")
+        self.assertEqual(a.error_of("SendMessage", "q", MessageBody=os.urandom(100_000).hex()),
+                         "ServiceUnavailable")
+        self.assertTrue(a.says("the log cannot be written: No space"))
+        self.wait(lambda: a.error_of("SendMessage", "q", MessageBody="after") is None)
+        a.restart()
+        self.wait(a.is_ready)
+        self.assertEqual(a.take_all("q"), ["before", "after"])
+
     def test_an_idle_gateway_gives_back_its_spare_connections(self):
         self.start("a", "--storage-partitions", 16, arguments=self.arguments[:-2])
         self.wait(lambda: self.sql(

@@ -20,9 +20,9 @@ KEY_ID = "AKIDEXAMPLE"
 SECRET = "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY"
 
 
-def run(*arguments):
-    return subprocess.run([BIN / "canopy-bench", *map(str, arguments)], capture_output=True,
-                          text=True, timeout=TIMEOUT_S, check=False)
+def run(*arguments, before=()):
+    return subprocess.run([*before, BIN / "canopy-bench", *map(str, arguments)],
+                          capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
 
 class ForgetfulHandler(http.server.BaseHTTPRequestHandler):
@@ -97,6 +97,38 @@ class QueueTest(unittest.TestCase):
                 report = self.load(server.url, *arguments)
                 self.assert_is_a_good_run(report)
                 self.assertLessEqual(report["messages"], report["receive"]["messages"])
+
+    def test_a_signal_ends_the_run_with_a_report(self):
+        sending = threading.Event()
+
+        class Handler(ForgetfulHandler):
+            def do_POST(self):
+                super().do_POST()
+                if self.headers["X-Amz-Target"].endswith(".SendMessage"):
+                    sending.set()
+
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        bench = self.enterContext(subprocess.Popen(
+            [BIN / "canopy-bench", "queue", f"--endpoint=http://127.0.0.1:{server.server_port}",
+             "--connections=1", "--warm-up=0", "--seconds=600", "--json"], stdout=subprocess.PIPE))
+        self.addCleanup(bench.kill)
+        self.assertTrue(sending.wait(TIMEOUT_S))
+        bench.terminate()
+        self.assert_is_a_good_run(json.loads(bench.communicate(timeout=TIMEOUT_S)[0]))
+        self.assertEqual(bench.returncode, 1)  # it has still checked for lost messages
+
+    def test_a_lack_of_descriptors_is_named(self):
+        with Server("--anonymous") as server:
+            errors = ""
+            # Each thread opens an epoll instance and a socket, so either can be one too many.
+            for files in 20, 21:
+                result = run("queue", "--endpoint", server.url, "--threads", 32,
+                             "--connections", 32, before=["prlimit", f"--nofile={files}"])
+                self.assertEqual(result.returncode, 1)
+                errors += result.stderr
+        self.assertIn("epoll: Too many open files", errors)
 
     def test_a_rate_is_kept_and_requests_held_back_count(self):
         with Server("--anonymous") as server:

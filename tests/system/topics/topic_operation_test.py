@@ -1,5 +1,6 @@
 """`canopy topic`, declared topics, statistics, and topics that are connected to groups."""
 import json
+import resource
 import unittest
 
 from harness.clients.sqs import ACCOUNT
@@ -12,6 +13,21 @@ from support.waiting import eventually
 class Operation(TopicCase):
     def topic(self, *arguments):
         return json.loads(self.canopy("topic", *arguments, "--json"))
+
+    def test_a_failing_store_refuses_publishes_until_it_recovers(self):
+        self.start(data=True)
+        self.subscribe(RawMessageDelivery="true")
+        pid = self.daemon.process.pid
+        limits = resource.prlimit(pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, (1, limits[1]))
+        self.assertRaises(AssertionError, self.canopy, "queue", "create", "new")
+        self.assertTrue(eventually(lambda: not self.daemon.is_ready()))
+        with self.assertRaisesRegex(self.sns.exceptions.ClientError, "ServiceUnavailable"):
+            self.publish("refused")
+        resource.prlimit(pid, resource.RLIMIT_FSIZE, limits)
+        self.assertTrue(eventually(self.daemon.is_ready))
+        self.publish("stored")
+        self.assertEqual(self.bodies(), ["stored"])
 
     def test_the_command_line(self):
         self.start()
