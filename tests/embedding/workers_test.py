@@ -121,7 +121,6 @@ class Workers(TwoNodes):
                     job.decline()
                 jobs.confirm(job)
                 self.assertRaises(canopy.InvalidArgument, jobs.retry, job)
-        self.first.flush(WAIT)
 
     def test_waiting_jobs_survive_a_restart_of_the_only_worker(self):
         for key in None, "k":

@@ -109,6 +109,24 @@ TEST_F(RequestTest, AReplyComesBackWithItsHeadersAndStatus) {
   EXPECT_EQ(error_of(b.async_reply(message, Payload("again"), {}, use_future)), errc::not_awaited);
 }
 
+TEST_F(RequestTest, ANodeThatStopsSendsItsRepliesFirst) {
+  constexpr std::size_t count = 32;
+  Node& a = start("a");
+  Node& b = start("b");
+  Subscription replier = join(b, count);
+  std::vector<std::future<RequestResult>> results(count);
+  for (auto& result : results) result = ask(a, "question", {.within = 60s});
+  std::vector<Message> requests(count);
+  for (Message& request : requests) request = next_message(replier);
+  const Payload answer(std::string(200'000, 'x'));
+  std::vector<std::future<void>> replies(count);
+  for (std::size_t i = 0; i < count; ++i)
+    replies[i] = b.async_reply(requests[i], answer, {}, use_future);
+  wait(b.async_stop(use_future));
+  for (auto& reply : replies) EXPECT_EQ(error_of(std::move(reply)), error_code());
+  for (auto& result : results) EXPECT_EQ(error_of(std::move(result)), error_code());
+}
+
 TEST_F(RequestTest, AMessageThatNobodyAskedByHasNoReply) {
   Node& a = start("a");
   EXPECT_EQ(error_of(a.async_reply(Message{}, Payload("x"), {}, use_future)), errc::not_awaited);

@@ -136,9 +136,8 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   Outbox& outbox = entry->outbox;
   const auto has_room = [&] { return !batch.full() && batch.bytes() < link.budget(); };
   Fragmenter& large = link.use.large_frame;
-  if (shutting_down_) large = {};
   while (has_room()) {
-    const auto message = shutting_down_ ? outbox.pop_control() : next_message(link, outbox);
+    const auto message = next_message(link, outbox);
     if (!message) break;
     gather_message(link, *message, batch);
   }
@@ -147,7 +146,7 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   if (!batch.empty()) link.use.last_used = mono_now();
   if (!batch.empty() && link.round_trip() >= wire::distant_round_trip)
     distant_used_at_ = link.use.last_used;
-  if (shutting_down_ && has_room()) link.leave();
+  if (shutting_down_ && has_room() && outbox.empty() && link.use.split_batch.empty()) link.leave();
 }
 
 bool Links::has_distant_traffic() const {
@@ -448,10 +447,6 @@ void Links::begin_shutdown() {
     cancel_dial(*entry);
     entry->timer.reset();
     entry->challenge.reset();
-    if (entry->link)
-      entry->outbox.drop_bulk(counters_.dropped_unreachable);
-    else
-      entry->outbox.drop_all(counters_.dropped_unreachable);
   }
   const auto links = links_;
   for (const auto& [number, link] : links) {
@@ -474,7 +469,10 @@ void Links::begin_shutdown() {
 void Links::end_shutdown() {
   shutdown_timer_.cancel();
   for (const auto& [number, link] : std::exchange(links_, {})) link->abandon();
-  book_.for_each([](PeerEntry& entry) { entry.link.reset(); });
+  book_.for_each([this](PeerEntry& entry) {
+    entry.link.reset();
+    entry.outbox.drop_all(counters_.dropped_unreachable);
+  });
   counters_.links = 0;
   if (const auto done = std::exchange(shutdown_done_, nullptr)) done();
 }

@@ -91,7 +91,7 @@ class Links final : private LinkHost {
   // Every PeerRef in use here, for PeerTable::sweep(). Duplicates are possible.
   void collect_refs(std::vector<PeerRef>& refs) const;
 
-  // Stops listening and dialling, writes the control messages that wait for
+  // Stops listening and dialling, writes all the messages that wait for
   // linked peers and closes, within drain_time_max; then calls `done`. Nothing
   // is received any more, and what is sent is dropped.
   void shutdown(std::function<void()> done);

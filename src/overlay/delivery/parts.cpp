@@ -32,7 +32,7 @@ interest::SendFrame Parts::sender() {
     if (to == host_.self()) return static_cast<void>(to_self_.emplace_back(frame, std::move(body)));
     // A request carries its return address: the entry of the inbox goes ahead of it.
     if (frame.has_delivery()) changes_.send_ahead(to);
-    // Closing the links discards bulk traffic, so what a departing peer leaves behind goes first.
+    // What a departing peer leaves behind must arrive before its goodbye, which overtakes bulk.
     constexpr std::size_t frame_cost = 256;
     const bool is_farewell =
         farewell_bytes_left_ != 0 && (frame.has_last_of_route() || frame.has_missed());

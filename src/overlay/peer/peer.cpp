@@ -31,7 +31,8 @@ void Peer::depart(const std::function<void()>& leaving) {
   });
 }
 
-// A new root's messages would overtake those that are still on their way from this peer.
+// A new root's messages would overtake those that are still on their way from this peer, and its
+// goodbye would overtake its replies, so that their requests would run again.
 void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
   if (host_.now() < deadline &&

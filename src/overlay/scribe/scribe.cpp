@@ -269,7 +269,7 @@ void Scribe::mark_start(const Id& id) {
 }
 
 bool Scribe::is_resending() const {
-  return parts_->publisher.is_resending() ||
+  return parts_->publisher.is_resending() || parts_->replier.has_unacknowledged_replies() ||
          (parts_->recoveries.exists() && parts_->recoveries->source().is_needed());
 }
 

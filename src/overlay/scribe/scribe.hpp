@@ -169,7 +169,7 @@ class Scribe final : public pastry::Application {
   bool backdate_join(const Id& group, MonoTime since);
   // Just after a join that resumes: keeps a later recovery from bringing earlier messages again.
   void mark_start(const Id& group);
-  // Whether members are fetching messages that this node has published.
+  // Whether members are fetching messages that this node has published, or askers lack replies.
   bool is_resending() const;
   // The memory for such messages, and the age up to which all are kept.
   struct Retained {

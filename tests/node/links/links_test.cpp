@@ -474,6 +474,26 @@ TEST(Links, ShutdownWritesTheControlMessagesThatWaitAndCloses) {
   EXPECT_THROW(RawClient(io, a.endpoint), boost::system::system_error);
 }
 
+// Receipts and replies are bulk messages.
+TEST(Links, ShutdownWritesTheBulkMessagesThatWait) {
+  for (const std::size_t count : {1U, 2000U}) {
+    asio::io_context io;
+    LinkOptions options;
+    options.drain_time_max = deadline;
+    TestPeer a(io, {.name = "a", .options = options});
+    TestPeer b(io, {.name = "b"});
+    a.links->send(a.ref_of(b), probe(0));
+    ASSERT_TRUE(run_until(io, [&] { return b.inbox.size() == 1; }));
+    const Buffer body = Buffer::copy_of(std::string(4000, 'x'));
+    for (std::size_t i = 1; i <= count; ++i) a.links->send(a.ref_of(b), multicast(i, body));
+    bool done = false;
+    a.links->shutdown([&] { done = true; });
+    ASSERT_TRUE(run_until(io, [&] { return done && b.disconnections.size() == 1; }));
+    EXPECT_EQ(b.inbox.size(), 1 + count);
+    EXPECT_EQ(b.disconnections[0].second, Disconnect::closed);
+  }
+}
+
 TEST(Links, ReportEveryPeerRefThatTheyUse) {
   asio::io_context io;
   TestPeer a(io, {.name = "a"});

@@ -105,6 +105,15 @@ bool Replier::reply(const wire::MessageId& id, std::uint32_t status, Buffer body
   return true;
 }
 
+bool Replier::has_unacknowledged_replies() const {
+  const auto is_answer = [](const auto& reply) {
+    return reply.second.message.kind != wire::ReplyKind::declined;
+  };
+  return state_ && std::ranges::any_of(state_->open, [&](const auto& request) {
+           return std::ranges::any_of(request.second.unacked, is_answer);
+         });
+}
+
 void Replier::decline(const wire::MessageId& id, bool leaving) {
   Open* open = find(id);
   if (!open || open->outstanding == 0) return;

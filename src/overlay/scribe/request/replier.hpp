@@ -40,6 +40,8 @@ class Replier {
 
   // How many more requests may be open.
   std::uint32_t room() const;
+  // Refusals do not count.
+  bool has_unacknowledged_replies() const;
   // Whether replies of this total size would be accepted.
   bool has_room_for(std::size_t bytes) const { return !state_ || state_->room.has_room_for(bytes); }
   // This node's member has taken it.
