@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import itertools
 import os
 import socket
 import threading
@@ -16,6 +17,36 @@ MISSING = canopy.Code.NO_SUCH_GROUP
 
 def threads():
     return set(os.listdir("/proc/self/task"))
+
+
+async def as_coroutine(function):
+    function()
+
+
+async def in_group(function):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(as_coroutine(function))
+
+
+def in_pool(function):
+    return asyncio.get_running_loop().run_in_executor(None, function)
+
+
+WRAPPERS = {
+    "direct": as_coroutine,
+    "task": lambda function: asyncio.create_task(as_coroutine(function)),
+    "gather": lambda function: asyncio.gather(as_coroutine(function)),
+    "shield": lambda function: asyncio.shield(as_coroutine(function)),
+    "wait_for thread": lambda function: asyncio.wait_for(asyncio.to_thread(function), WAIT),
+    "nested pool": lambda function: asyncio.wait_for(asyncio.gather(in_pool(function)), WAIT),
+}
+
+
+async def outcome(call):
+    try:
+        await call
+    except canopy.Error as error:
+        return error.code
 
 
 class Calls(TwoNodes):
@@ -83,6 +114,78 @@ class Calls(TwoNodes):
         pool = self.enterContext(ThreadPoolExecutor(1))
         asyncio.run(main(asyncio.to_thread))
         asyncio.run(main(lambda call: asyncio.get_running_loop().run_in_executor(pool, call)))
+
+    def publish_and_flush(self):
+        self.second.publish("g")
+        self.second.flush()
+
+    def test_wrappers_neither_hide_a_failure_nor_pass_it_to_other_tasks(self):
+        async def fail(publish_in, flush_in, published, flushed):
+            await publish_in(lambda: self.second.publish("nobody"))
+            published.set()
+            await flushed.wait()
+            return [await outcome(run(self.publish_and_flush))
+                    for run in (flush_in, flush_in, as_coroutine)]
+
+        async def bystander(flush_in, published, flushed):
+            await published.wait()
+            own = await outcome(flush_in(self.publish_and_flush))
+            of_all = await outcome(as_coroutine(self.second.flush))
+            flushed.set()
+            return [own, of_all]
+
+        async def main(publish_in, flush_in):
+            events = asyncio.Event(), asyncio.Event()
+            return await asyncio.gather(fail(publish_in, flush_in, *events),
+                                        bystander(flush_in, *events))
+
+        self.first.create("g")
+        wrappers = {**WRAPPERS, "group": in_group}
+        for names in itertools.product(wrappers, WRAPPERS):
+            with self.subTest(names):
+                self.assertEqual(asyncio.run(main(*map(wrappers.get, names))),
+                                 [[MISSING, None, None], [None, MISSING]])
+
+    def test_a_started_task_reports_a_failure_and_does_not_hide_it(self):
+        async def send(node, results):
+            await node.publish("g")
+            results.put_nowait(await outcome(node.flush()))
+
+        async def main(node):
+            for is_awaited in True, False:
+                await node.publish("nobody")
+                task = asyncio.create_task(send(node, results := asyncio.Queue()))
+                if is_awaited:
+                    await asyncio.wait([task])
+                self.assertEqual([await results.get(), await outcome(node.flush()),
+                                  await outcome(node.flush())], [MISSING, MISSING, None])
+
+        self.first.create("g")
+        self.run_async(main)
+
+    def test_every_task_learns_of_a_failure_that_has_no_owner(self):
+        async def send(node, group):
+            await node.publish(group)
+
+        async def unawaited(node):
+            task = asyncio.create_task(send(node, "nobody"))
+            while not task.done():
+                await asyncio.sleep(0)
+
+        async def too_many(node):
+            await asyncio.gather(*(send(node, "g") for _ in range(2100)))
+            await asyncio.gather(send(node, "nobody"))
+
+        async def main(node):
+            for publish in unawaited, too_many:
+                await publish(node)
+                with ThreadPoolExecutor(1) as other:
+                    flushed = other.submit(lambda: node.node.flush())
+                self.assert_fails(MISSING, "1 publish", flushed.result)
+                self.assertEqual([await outcome(node.flush()) for _ in range(2)], [MISSING, None])
+
+        self.first.create("g")
+        self.run_async(main)
 
     def test_allow_empty_does_not_waive_storage(self):
         self.assertRaises(canopy.Error, self.second.publish_confirmed, "nobody", allow_empty=True,

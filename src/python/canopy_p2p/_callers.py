@@ -5,16 +5,29 @@ from __future__ import annotations
 import asyncio
 import functools
 import types
+import weakref
 from collections.abc import Callable
+from contextvars import ContextVar
 from typing import Any, Optional, TypeVar, cast
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 Caller = Optional["asyncio.Task[Any]"]
 
+STARTING_TASKS_MAX = 64
+_starters: ContextVar[tuple[weakref.ref[Any], ...]] = ContextVar("canopy_p2p_tasks", default=())
+
 
 def calling_task() -> Caller:
     loop = asyncio._get_running_loop()
-    return asyncio.current_task(loop) if loop else None
+    task = asyncio.current_task(loop) if loop else None
+    if task and not ((known := _starters.get()) and known[-1]() is task):
+        _starters.set(tuple(map(weakref.ref, [*starting_tasks()[-STARTING_TASKS_MAX:], task])))
+    return task
+
+
+def starting_tasks() -> list[Any]:
+    """The running tasks that had used this package when they started the current one."""
+    return [task for reference in _starters.get() if (task := reference()) and not task.done()]
 
 
 class _CallerMethod(functools.partial[Any]):
@@ -42,7 +55,7 @@ class _BlockingMethod:
         if instance is None:
             return self._method
         bound = types.MethodType(self._method, instance)
-        if not asyncio._get_running_loop() or not (task := asyncio.current_task()):
+        if not asyncio._get_running_loop() or not (task := calling_task()):
             return bound
         instance._expect(task)
         return functools.partial(self._call, bound, task)

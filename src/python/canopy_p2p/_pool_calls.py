@@ -13,10 +13,13 @@ import threading
 import time
 import weakref
 from collections.abc import Iterator
+from concurrent.futures import Future
 from types import FrameType
-from typing import Any
+from typing import Any, Union
 
 from ._callers import Caller, calling_task
+
+Publisher = Union[Caller, "Future[Any]"]
 
 # The function can start before its task has begun to await it.
 SUBMISSION_WAIT_S = 1
@@ -27,14 +30,16 @@ SUBMITTING_FUNCTIONS = ("to_thread", "run_in_executor", "wrap_future")
 class _PoolCall(threading.local):
     may_exist = True
     future: weakref.ref[Any] | None = None
-    task: weakref.ref[asyncio.Task[Any]] | None = None
+    task: weakref.ref[Any] | None = None
 
 
 _current = _PoolCall()
 
 
-def publishing_task() -> Caller:
-    """The running task, or the one that awaits this thread's function."""
+def publishing_task() -> Publisher:
+    """The running task, or the one that awaits this thread's function. A function that is awaited
+    indirectly, as in `gather`, counts as a task of its own."""
+    task: Publisher
     if (task := calling_task()) or not _current.may_exist:
         return task
     future = _current.future() if _current.future else None
@@ -63,7 +68,7 @@ def _pool_future() -> Any:
     return None
 
 
-def _awaiting_task(pool_future: Any) -> Caller:
+def _awaiting_task(pool_future: Any) -> Publisher:
     end = time.monotonic() + SUBMISSION_WAIT_S
     while not _loop_future(pool_future) and _is_any_submitting() and time.monotonic() < end:
         time.sleep(SUBMISSION_POLL_S)
@@ -73,7 +78,8 @@ def _awaiting_task(pool_future: Any) -> Caller:
         if time.monotonic() >= end:
             break
         time.sleep(SUBMISSION_POLL_S)
-    return _waiter(future)
+    publisher: Publisher = _waiter(future) or pool_future
+    return publisher
 
 
 def _is_any_submitting() -> bool:

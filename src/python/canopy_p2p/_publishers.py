@@ -1,53 +1,200 @@
-"""Tells the library which task is publishing, so that a flush reports that task's failures."""
+"""Tracks which task is responsible for which publishes, and which failures it has yet to learn of.
+
+When a task ends, its unflushed publishes pass to the task that awaits it. If there is none, every
+flush covers them, and every running task learns of their failure.
+"""
 
 from __future__ import annotations
 
+import asyncio
 import functools
+import threading
 import weakref
+from dataclasses import dataclass
 from typing import Any
 
-from ._callers import Caller
+from ._awaiters import awaiters
 from ._library import Handle, quick
+from ._pool_calls import Publisher
 from ._workers import end_worker
+from .errors import Error, error_for
+
+# Beyond this, a task's inherited accounts have no owner, and the library merges ownerless ones.
+ACCOUNTS_MAX = 1024
+# For each task. Further failures are only missing from the count that it is told.
+FAILURES_MAX = 1024
+
+
+@dataclass(eq=False)
+class Failure:
+    """The failed publishes that one call of the library has returned."""
+
+    code: int
+    count: int
+    first: str
+    is_for_all: bool = False
+
+
+def error_of(failures: list[Failure]) -> Error:
+    count = sum(failure.count for failure in set(failures))
+    subject = "1 publish has" if count == 1 else f"{count} publishes have"
+    error = error_for(failures[0].code, f"{subject} failed; the first: {failures[0].first}")
+    vars(error)["_failures"] = failures
+    return error
+
+
+class Account:
+    """The publishes of one task. The library tells them apart by the handle."""
+
+    def __init__(self, handle: Handle, task: Any, failure_before: Failure | None) -> None:
+        self.handle = handle
+        self.owner: weakref.ref[Any] | None = weakref.ref(task)
+        self.published = self.flushed = 0
+        self.failure: Failure | None = None  # the latest
+        self.failure_before = failure_before  # the node's latest when the account was opened
+        self.inherited: list[Account] = []
+        self.heirs: list[weakref.ref[Any]] = []  # an ended task no longer knows who awaited it
+
+    def is_unflushed(self) -> bool:
+        return self.flushed < self.published
+
+
+class ThreadState(threading.local):
+    is_unflushed = False  # it has published outside tasks
 
 
 class Publishers:
-    """Keeps a handle of the node for each task that has published or flushed, until it ends."""
+    """Outside tasks, the node's own handle is used, with which the library tells threads apart."""
 
     def __init__(self, node: Handle) -> None:
-        self._node = node
-        self._handles: weakref.WeakKeyDictionary[Any, Handle] = weakref.WeakKeyDictionary()
+        self.node = node
+        self.lock = threading.RLock()
+        self.thread = ThreadState()
+        self.ownerless: list[Account] = []
+        self.merged = self.merged_and_flushed = 0  # counts of accounts
+        self.unreported: list[Failure] = []
+        # The value is true once a task that this one awaits has been told.
+        self.owed: weakref.WeakKeyDictionary[Any, dict[Failure, bool]] = weakref.WeakKeyDictionary()
+        self._accounts: weakref.WeakKeyDictionary[Any, Account] = weakref.WeakKeyDictionary()
+        self._pool_calls: set[Any] = set()
+        self._loops: weakref.WeakKeyDictionary[Any, None] = weakref.WeakKeyDictionary()
+        self._latest_failure: Failure | None = None
 
-    def of(self, task: Caller) -> Handle:
-        """Outside tasks it is the node's own handle, with which the library tells threads apart."""
-        if task is None:
-            return self._node
-        if handle := self._handles.get(task):
-            return handle
+    def of(self, task: Publisher) -> Handle:
+        return self.node if task is None else self.account(task).handle
+
+    def account(self, task: Any) -> Account:
+        if account := self._accounts.get(task):
+            return account
         handle = Handle(quick.canopy_node_free)
-        if quick.canopy_publisher_open(self._node.pointer, handle.place):
-            return self._node  # it is closed, as the next call will say
-        if not task.done():
-            self._handles[task] = handle
-            task.add_done_callback(functools.partial(self._forget, weakref.ref(self)))
-        return handle
-
-    def add_results(self, subscription: Handle, task: Caller) -> None:
-        """Call it before a task finishes a job. The library finds the results of a thread."""
-        if task and (handle := self._handles.get(task)):
-            quick.canopy_add_results(subscription.pointer, handle.pointer)
-
-    def forget_ended(self) -> None:
-        """A task that awaits another resumes before the callback above has run."""
-        for reference in self._handles.keyrefs():
-            if (task := reference()) and task.done():
-                self._drop(task)
-
-    def _drop(self, task: Caller) -> None:
-        end_worker(task)  # which needs the handle
-        self._handles.pop(task, None)
+        if quick.canopy_publisher_open(self.node.pointer, handle.place):
+            handle = self.node  # it is closed, as the next call will say
+        account = Account(handle, task, self._latest_failure)
+        if task.done():
+            return account
+        account = self._accounts.setdefault(task, account)
+        if not asyncio.isfuture(task):
+            self._pool_calls.add(task)
+        for each in filter(asyncio.isfuture, [task, *self.find_heirs(task, account)]):
+            self._loops[each.get_loop()] = None
+        task.add_done_callback(functools.partial(self._forget, weakref.ref(self)))
+        return account
 
     @staticmethod
-    def _forget(reference: weakref.ref[Publishers], task: Caller) -> None:
+    def find_heirs(task: Any, account: Account) -> list[Any]:
+        heirs = awaiters(task)
+        account.heirs = [weakref.ref(heir) for heir in heirs]
+        return heirs
+
+    def note_publish(self, task: Any, account: Account) -> None:
+        account.published += 1
+        if task.done():
+            with self.lock:
+                self._pass_on(account, None)
+
+    def unflushed(self, task: Any) -> list[Account]:
+        if not (own := self._accounts.get(task)):
+            return []
+        own.inherited = list(filter(Account.is_unflushed, own.inherited))
+        return own.inherited + ([own] if own.is_unflushed() else [])
+
+    def record(self, failure: Failure, account: Account | None) -> None:
+        """Without an account, it is a thread's."""
+        self._latest_failure = failure
+        if len(self.unreported) < FAILURES_MAX:
+            self.unreported.append(failure)
+        if account:
+            account.failure = failure
+            self._owe(failure, account.owner() if account.owner else None)
+        if self.merged_and_flushed < self.merged:
+            self._owe(failure, None)
+
+    def check_closed(self, task: Publisher) -> None:
+        """Raises the failures that the library no longer has, as after a cancelled flush."""
+        owed = self.owed.pop(task, {}) if task else {}
+        failures = [each for each, is_told in owed.items() if not (is_told or each.is_for_all)]
+        failures += self.unreported
+        self.unreported.clear()
+        if failures:
+            raise error_of(failures)
+
+    def add_results(self, subscription: Handle, task: Publisher) -> None:
+        """Call it before a task finishes a job. The library finds the results of a thread."""
+        if task and (account := self._accounts.get(task)):
+            quick.canopy_add_results(subscription.pointer, account.handle.pointer)
+
+    def forget_ended(self, only_in_pools: bool = False) -> None:
+        """A task that awaits another resumes before the callback above has run."""
+        tasks = [] if only_in_pools else [reference() for reference in self._accounts.keyrefs()]
+        for task in [*self._pool_calls, *tasks]:
+            if task and task.done():
+                self._drop(task)
+
+    def _owe(self, failure: Failure, task: Any) -> None:
+        if failure.is_for_all:
+            return
+        failure.is_for_all = task is None
+        loops = [each for reference in self._loops.keyrefs() if (each := reference())]
+        for each in [task] if task else [one for loop in loops for one in asyncio.all_tasks(loop)]:
+            owed = self.owed.setdefault(each, {})
+            owed[failure] = False
+            if len(owed) > FAILURES_MAX:
+                del owed[next(iter(owed))]
+
+    def _pass_on(self, account: Account, heir: Any) -> None:
+        if heir and len(inherited := self.account(heir).inherited) < ACCOUNTS_MAX:
+            account.owner = weakref.ref(heir)
+            return inherited.append(account)
+        account.owner = None
+        if len(self.ownerless) < ACCOUNTS_MAX:
+            return self.ownerless.append(account)
+        self.merged += 1
+        # A flush of the whole node may have taken this account's failure.
+        if self._latest_failure and self._latest_failure is not account.failure_before:
+            self._owe(self._latest_failure, None)
+
+    def _drop(self, task: Any) -> None:
+        end_worker(task)  # which needs the handle
+        with self.lock:
+            left = self.unflushed(task)
+            self._pool_calls.discard(task)
+            if not (own := self._accounts.pop(task, None)):
+                return
+            own.inherited = []
+            heirs = [each for reference in own.heirs if (each := reference())]
+            heir = next((each for each in heirs if not each.done()), None)
+            for account in left:
+                self._pass_on(account, heir)
+            for failure, is_told in self.owed.pop(task, {}).items():
+                if not is_told:
+                    self._owe(failure, heir)
+            # The heir learns of these from the exception.
+            for failure in getattr(getattr(task, "_exception", None), "_failures", ()):
+                if heir:
+                    self.account(heir)  # so that the same happens when it ends
+                    self.owed.get(heir, {}).pop(failure, None)
+
+    @staticmethod
+    def _forget(reference: weakref.ref[Publishers], task: Any) -> None:
         if publishers := reference():
             publishers._drop(task)

@@ -12,7 +12,7 @@ from typing import Any
 
 from ._callers import Caller
 from ._library import Handle, lib, quick
-from ._pool_calls import publishing_task
+from ._pool_calls import Publisher, publishing_task
 from ._waiting import Readable
 from .message import Message
 
@@ -85,6 +85,10 @@ def worker_of(task: Caller) -> Worker:
     return _tasks[task]
 
 
+def has_jobs(task: Caller) -> bool:
+    return bool((worker := _tasks.get(task)) and worker.sources)
+
+
 def end_worker(task: Caller) -> None:
     if worker := _tasks.pop(task, None):
         worker.end(worker.has_failed())
@@ -94,7 +98,7 @@ class RunningJobs:
     """The library hands back whatever is still unconfirmed when the subscription ends."""
 
     def __init__(self, subscription: Handle, readable: Readable, is_client: bool,
-                 add_results: Callable[[Caller], None]) -> None:
+                 add_results: Callable[[Publisher], None]) -> None:
         self.add_results = add_results
         self.running: dict[Worker, list[Message]] = {}
         self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import ctypes
 import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ._callers import Caller, calling_task, with_caller
+from ._flush import Flush
 from ._library import Data, Headers, c_text, lib
 from ._waiting import Turn
 from .errors import Code, Error, Lost
@@ -79,6 +79,7 @@ class AsyncNode:
             confirm_before_close(self.node._handle, caller)
             publisher = self.node._publishers.of(caller)
             await self.node._close(publisher, timeout).run_async()
+            self.node._publishers.check_closed(caller)
 
     async def status(self) -> dict[str, Any]:
         """See `Node.status`."""
@@ -121,9 +122,10 @@ class AsyncNode:
     async def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
         """See `Node.flush`. After a cancellation, the next flush reports the failures."""
         end = None if timeout is None else time.monotonic() + timeout
-        caller, mark = _caller or calling_task(), ctypes.c_uint64()
         await asyncio.sleep(0)  # tasks that have just ended hand over their failures
-        while not self.node._try_flush(caller, mark, 0, end is not None and time.monotonic() > end):
+        self.node._publishers.forget_ended(only_in_pools=True)
+        flush = Flush(self.node._publishers, _caller or calling_task())
+        while not flush.attempt(0, end is not None and time.monotonic() > end):
             await asyncio.sleep(RETRY_S)
 
     async def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,

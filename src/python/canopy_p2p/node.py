@@ -15,10 +15,11 @@ from typing import TYPE_CHECKING, Any
 
 from ._call import Call, no_result, text_call
 from ._callers import Caller, calling_task, with_delegating_caller
+from ._flush import Flush
 from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check, lib, log,
                        milliseconds, quick)
-from ._pool_calls import publishing_task
-from ._publishers import Publishers
+from ._pool_calls import Publisher, publishing_task
+from ._publishers import Failure, Publishers, error_of
 from ._waiting import slices
 from .errors import Code, Error, InvalidArgument, Lost
 from .job import Job, OnProgress, Transfer
@@ -37,7 +38,8 @@ HASTY_CLOSE_S = 2
 FLUSH_FAILED_STATUS = 120
 
 _c_name = functools.lru_cache(1024)(c_text)
-_open_nodes: weakref.WeakSet[Handle] = weakref.WeakSet()
+# With the failures that abandoned flushes have taken from the library.
+_open_nodes: weakref.WeakKeyDictionary[Handle, list[Failure]] = weakref.WeakKeyDictionary()
 
 
 @contextlib.contextmanager
@@ -65,15 +67,18 @@ def _fail_at_exit() -> None:
 
 @atexit.register
 def _close_all() -> None:
-    for handle in list(_open_nodes):
+    for handle, unreported in list(_open_nodes.items()):
         # sys.exit() may have interrupted a job, but released programs expect a peer to finish it.
         if not handle.is_client and not hasattr(sys, "last_value"):
             confirm_before_close(handle, None)
         with _closing(handle, "at exit"):
             code = lib.canopy_close(handle.pointer, milliseconds(Node.CLOSE_TIMEOUT_S))
-            if code and handle.is_client and not (handle.is_closed or handle.is_inherited):
+            was_open = not (handle.is_closed or handle.is_inherited)
+            if (code or unreported) and handle.is_client and was_open:
                 _fail_at_exit()
             check(code)
+            if unreported:
+                raise error_of(unreported)
 
 
 class Node:
@@ -114,6 +119,7 @@ class Node:
                 confirm_before_close(self._handle, calling_task())
                 publisher = self._publishers.of(publishing_task())
                 self._close(publisher, timeout).run()
+                self._publishers.check_closed(publishing_task())
 
     def status(self) -> dict[str, Any]:
         """The name, addresses, neighbours and counters of the peer, or of a client's daemon."""
@@ -149,15 +155,15 @@ class Node:
     def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
         """Waits until earlier messages are acknowledged, and raises the first failure.
 
-        It reports the publishes of this thread or task, of those that have ended, and of threads
-        that have never flushed. If it has published nothing since its last flush, it reports all.
+        It reports the publishes of this thread or task, of the tasks that started or await it, of
+        the ended tasks that these awaited or that nobody did, and of threads that have ended or
+        have never flushed. If it has published nothing since its last flush, it reports all.
         A client waits only for those publishes, and a peer for all.
         """
         self._publishers.forget_ended()
-        caller = _caller or publishing_task()
-        attempt = functools.partial(self._try_flush, caller, ctypes.c_uint64())
-        if not attempt(0, False) and not any(attempt(ms, False) for ms in slices(timeout)):
-            attempt(0, True)
+        flush = Flush(self._publishers, _caller or publishing_task())
+        if not flush.attempt(0) and not any(map(flush.attempt, slices(timeout))):
+            flush.attempt(0, is_last=True)
 
     def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
                   timeout: float | None = 30, **options: Unpack[SubscribeOptions]) -> Subscription:
@@ -231,7 +237,7 @@ class Node:
 
     def _open(self, timeout: float | None, options: Mapping[str, Any]) -> Call[Node]:
         def opened() -> Node:
-            _open_nodes.add(self._handle)
+            _open_nodes[self._handle] = self._publishers.unreported
             own = self._inspect(b"self").run()
             self.name, self.address = own["name"], next(iter(own["addresses"]), "")
             return self
@@ -254,21 +260,24 @@ class Node:
         return Call(no_result, quick.canopy_start_create, self._handle.pointer, c_text(group),
                     c_options(options), milliseconds(timeout))
 
-    def _publish(self, caller: Caller, group: str, data: Data, headers: Headers | None,
+    def _publish(self, caller: Publisher, group: str, data: Data, headers: Headers | None,
                  timeout: float | None, options: Mapping[str, Any]) -> None:
         if type(data) is not bytes:
             data = c_data(data)
         name = _c_name(group)
         given = c_options(options, headers) if options or headers else None
-        publisher = self._handle if caller is None else self._publishers.of(caller)
-        code = quick.canopy_publish(publisher.pointer, name, data, len(data), given, 0)
-        if not code:
-            return
-        for wait_ms in slices(timeout):
-            if code != Code.QUEUE_FULL:
-                break
-            code = lib.canopy_publish(publisher.pointer, name, data, len(data), given, wait_ms)
-        check(code)
+        account = None if caller is None else self._publishers.account(caller)
+        publisher = account.handle if account else self._handle
+        if code := quick.canopy_publish(publisher.pointer, name, data, len(data), given, 0):
+            for wait_ms in slices(timeout):
+                if code != Code.QUEUE_FULL:
+                    break
+                code = lib.canopy_publish(publisher.pointer, name, data, len(data), given, wait_ms)
+            check(code)
+        if account:
+            self._publishers.note_publish(caller, account)
+        else:
+            self._publishers.thread.is_unflushed = True
 
     def _publish_confirmed(self, group: str, data: Data, headers: Headers | None,
                            timeout: float | None, options: Mapping[str, Any]) -> Call[Receipt]:
@@ -276,16 +285,6 @@ class Node:
         return text_call(lambda text: Receipt._make(map(json.loads(text).get, Receipt._fields)),
                          quick.canopy_start_publish_confirmed, self._handle.pointer, c_text(group),
                          payload, len(payload), c_options(options, headers), milliseconds(timeout))
-
-    def _try_flush(self, caller: Caller, mark: ctypes.c_uint64, wait_ms: int,
-                   is_last: bool) -> bool:
-        publisher, failures = self._publishers.of(caller), ctypes.c_uint64()
-        flush = (lib if wait_ms else quick).canopy_flush
-        code = flush(publisher.pointer, ctypes.byref(mark), wait_ms, ctypes.byref(failures))
-        del publisher  # a traceback must not keep it beyond its task
-        if code != Code.TIMED_OUT or failures.value or is_last:
-            check(code)
-        return not code
 
     def _inspect(self, what: bytes) -> Call[dict[str, Any]]:
         return text_call(json.loads, quick.canopy_start_inspect, self._handle.pointer, what, 30_000)
