@@ -2,6 +2,7 @@
 
 #include <array>
 #include <atomic>
+#include <csignal>
 #include <sys/stat.h>
 
 #include <fcntl.h>
@@ -19,9 +20,15 @@ namespace {
 std::array<std::atomic<std::uint64_t>, std::size_t{1} << 20> private_files;
 std::atomic<int> private_files_end = 0;
 
+// A new file can get both the descriptor and the inode of a deleted one, so the library's open
+// files also carry this signal number. It has no effect without O_ASYNC.
+constexpr int private_mark = SIGURG;
+
 std::uint64_t identity_of(int fd) noexcept {
   struct stat status {};
-  return ::fstat(fd, &status) == 0 ? (mix64(status.st_dev) ^ status.st_ino << 1) | 1 : 0;
+  if (::fstat(fd, &status) != 0) return 0;
+  const std::uint64_t marked = ::fcntl(fd, F_GETSIG) == private_mark ? 2 : 0;
+  return (mix64(status.st_dev) ^ status.st_ino) << 2 | marked | 1;
 }
 
 // The numbers stay in use, because an inherited object may still close them.
@@ -46,6 +53,7 @@ void enter_child() noexcept {
 
 int keep_from_children(int fd) noexcept {
   if (fd < 0 || std::cmp_greater_equal(fd, private_files.size())) return fd;
+  ::fcntl(fd, F_SETSIG, private_mark);
   private_files.at(fd) = identity_of(fd);
   for (int end = private_files_end;
        end <= fd && !private_files_end.compare_exchange_weak(end, fd + 1);) {

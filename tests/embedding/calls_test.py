@@ -299,6 +299,19 @@ class Calls(TwoNodes):
             with self.assertRaisesRegex(TimeoutError, address if timeout else "^$"):
                 asyncio.run(asyncio.wait_for(node.open(), patience))
 
+    def test_a_child_keeps_a_file_that_has_the_numbers_of_a_closed_lock(self):
+        self.run_python("""import canopy_p2p as canopy, os, sys
+with canopy.Node(data=sys.argv[1]):
+    paths = {fd: os.path.realpath(f"/proc/self/fd/{fd}") for fd in range(100)}
+locks = {fd: path for fd, path in paths.items() if path.endswith("lock")}
+assert locks, paths
+for fd, path in locks.items():
+    os.dup2(os.open(path, os.O_RDONLY), fd)
+if not os.fork():
+    os._exit(any(os.readlink(f"/proc/self/fd/{fd}") != path for fd, path in locks.items()))
+assert os.wait()[1] == 0, "the child lost the file"
+""", self.folder / "closed")
+
     def test_a_global_object_closes_its_node_at_exit(self):
         self.assertEqual(self.run_python(f"""import canopy_p2p as canopy
 class Service:
