@@ -12,7 +12,6 @@ constexpr int root_bits = 8;
 constexpr int handover_bits = 12;
 constexpr int order_bits = epoch_count_shift - handover_bits - root_bits;
 constexpr std::uint64_t count_max = (std::uint64_t{1} << (64 - epoch_count_shift)) - 1;
-constexpr std::uint64_t handovers_max = (std::uint64_t{1} << handover_bits) - 1;
 
 std::uint64_t short_mark_of(const Id& root, std::uint64_t incarnation) noexcept {
   return boot_mark(root, incarnation) & ((1 << root_bits) - 1);
@@ -36,7 +35,7 @@ std::uint64_t epoch_above(std::uint64_t highest, const Id& root,
 std::optional<std::uint64_t> epoch_after(std::uint64_t closed, const Id& root,
                                          std::uint64_t incarnation) noexcept {
   const std::uint64_t handovers = closed >> root_bits;
-  if ((handovers & handovers_max) == handovers_max) return std::nullopt;
+  if (handovers == UINT64_MAX >> root_bits) return std::nullopt;
   return (handovers + 1) << root_bits | short_mark_of(root, incarnation);
 }
 

@@ -62,8 +62,8 @@ inline bool is_beyond(const wire::Position& position, const wire::Position& reco
 // The first epoch of a new order, above `highest`.
 std::uint64_t epoch_above(std::uint64_t highest, const Id& root,
                           std::uint64_t incarnation) noexcept;
-// The next of the same order, handed over to this root; none if it has been handed
-// over 4,095 times.
+// The next of the same order, handed over to this root; none if the numbers are used up.
+// Every 4,096th handover carries into the order's mark, so same_order() does not hold across it.
 std::optional<std::uint64_t> epoch_after(std::uint64_t closed, const Id& root,
                                          std::uint64_t incarnation) noexcept;
 

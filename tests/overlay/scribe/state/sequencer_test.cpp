@@ -51,16 +51,15 @@ TEST(EpochAfter, DiffersByRoot) {
   EXPECT_NE(epoch_after(closed, Id::hash_of("a"), 1), epoch_after(closed, Id::hash_of("b"), 1));
 }
 
-TEST(EpochAfter, EndsWithTheLastHandoverThatItCanCount) {
+TEST(EpochAfter, LeavesNoRoomForAnotherOrderAfterAnyNumberOfHandovers) {
   std::uint64_t epoch = epoch_above(0, Id::hash_of("a"), 1);
-  int handovers = 0;
-  while (const auto next = epoch_after(epoch, Id::hash_of("b"), 1)) {
-    ASSERT_GT(*next, epoch);
-    epoch = *next;
-    ++handovers;
+  for (int handover = 0; handover < 10'000; ++handover) {
+    const std::uint64_t next = epoch_after(epoch, Id::hash_of("b"), 1).value_or(0);
+    ASSERT_EQ(next >> 8, (epoch >> 8) + 1);
+    epoch = next;
   }
-  EXPECT_EQ(handovers, 4095);
   EXPECT_GT(epoch_above(epoch, Id::hash_of("b"), 1), epoch);
+  EXPECT_FALSE(epoch_after(std::numeric_limits<std::uint64_t>::max(), Id::hash_of("b"), 1));
 }
 
 TEST(RootSequencer, CountsFromOne) {
