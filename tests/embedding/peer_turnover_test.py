@@ -4,7 +4,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness.full_run import FULL
-from python_case import STORAGE, WAIT, PythonCase, canopy
+from python_case import WAIT, PythonCase, canopy
 
 # A daemon first lists the peers that it needs at 512, and forgets the others at its next sweep.
 VISITORS = 3000 if FULL else 540
@@ -12,11 +12,10 @@ VISITORS = 3000 if FULL else 540
 
 class Turnover(PythonCase):
     def test_every_visitors_message_arrives_while_the_table_of_peers_is_swept(self):
-        first = self.start_daemon("a", *STORAGE)
+        first = self.start_daemon("a")
         second = self.start_daemon("b", "--join", first.peer_address())
         reader, seed = self.client(second), first.peer_address()
-        # Other modes can have reported gaps when this many roots come and go.
-        reader.create("g", mode="durable")
+        reader.create("g", mode="ordered")
         subscription = reader.subscribe("g")
 
         def visit(number):

@@ -82,7 +82,8 @@ struct RootRecord {
   MonoTime rival_told_until{};  // own: so long, reports of a lost rival are repeats
   PeerRef given_by;             // the predecessor, also after it has gone or the group has moved
   ReignEnd taken;               // where that peer had ended
-  PeerRef successor;            // own: to whom it is being handed over
+  std::vector<ReignEnd> taken_before;  // the latest few, because copies may still be on their way
+  PeerRef successor;                   // own: to whom it is being handed over
   ReignEnd given;    // what the latest successor has been sent; empty while that is still queued
   PeerRef given_to;  // not own: the successor that has confirmed it
   MonoTime given_until{};  // so long, searches of others are told about that

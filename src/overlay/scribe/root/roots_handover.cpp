@@ -5,6 +5,8 @@
 // this successor, which passes the group on if a still closer peer has arrived meanwhile.
 #include <algorithm>
 #include <chrono>
+#include <utility>
+#include <vector>
 
 #include "base/assert.hpp"
 #include "base/rare.hpp"
@@ -12,6 +14,7 @@
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/root/roots.hpp"
+#include "overlay/scribe/state/sequencer.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 
 namespace canopy::scribe {
@@ -22,6 +25,20 @@ namespace {
 // is not to be given back what it has just handed over.
 Duration predecessor_grace(const Config& config) {
   return config.departure_timeout + 2 * config.heartbeat_interval;
+}
+
+// Whether `state` continues the order that this node is still handing over.
+bool has_come_back(const RootRecord& record, const wire::GroupState& state) {
+  return record.own && record.successor && is_beyond(state.closed, record.given.closed);
+}
+
+void note_taken(RootRecord& record, const ReignEnd& end) {
+  constexpr std::size_t taken_before_max = 8;
+  const ReignEnd before = std::exchange(record.taken, end);
+  if (!before || before.loan) return;  // a lent group can come again with the same number
+  std::vector<ReignEnd>& ends = record.taken_before;
+  if (ends.size() == taken_before_max) ends.erase(ends.begin());
+  ends.push_back(before);
 }
 
 }  // namespace
@@ -218,21 +235,25 @@ void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
 
 bool Roots::was_taken(PeerRef from, const wire::GroupState& state) const {
   const RootRecord* record = registry_.find(state.group);
-  return record && record->given_by == from && record->taken &&
-         record->taken == ReignEnd::of(state);
+  const ReignEnd end = ReignEnd::of(state);
+  if (!record || !end) return false;
+  return (record->given_by == from && record->taken == end) ||
+         std::ranges::count(record->taken_before, end) != 0;
 }
 
 bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   if (!keep(state)) return false;
   RootRecord& record = *registry_.find(state.group);
   if (record.state.deleted()) return true;
-  Group* group = table_.find(state.group);
   if (was_taken(from, state)) {  // the confirmation is late or lost
     rare<"roots: a group is handed over twice">();
     return true;
   }
+  // By way of a third peer, the group can overtake the successor's confirmation.
+  if (has_come_back(record, state)) handed_over_to(record.successor, state.group);
+  Group* group = table_.find(state.group);
   record.predecessor = record.given_by = from;
-  record.taken = ReignEnd::of(state);
+  note_taken(record, ReignEnd::of(state));
   if (record.taken.is_withdrawn()) watch_resender(from, state.group);
   search_.handover_received();
   record.offered = true;

@@ -6,9 +6,12 @@ namespace canopy::scribe {
 
 void StateTransfers::Queue::stop_waiting(const Id& group) {
   const auto entry = waiting.find(group);
-  if (entry == waiting.end()) return;
-  ahead.erase(entry->second);
-  waiting.erase(entry);
+  if (entry != waiting.end()) {
+    ahead.erase(entry->second);
+    waiting.erase(entry);
+  }
+  if (!ahead.empty() && std::ranges::count(under_way, group) != 0)
+    std::erase_if(ahead, [&](const auto& copy) { return copy.second == group; });
 }
 
 void StateTransfers::enqueue(PeerRef peer, Purpose purpose, const Id& group, MonoTime now) {
@@ -64,8 +67,8 @@ std::vector<StateTransfers::Batch> StateTransfers::take_due(MonoTime now, Durati
       while (!queue.waiting.empty() && queue.under_way.size() < batch_max) {
         const Id next =
             queue.preferred.empty() ? queue.waiting.begin()->first : queue.preferred.pop();
-        if (queue.waiting.contains(next)) queue.under_way.push_back(next);
-        queue.stop_waiting(next);
+        // The confirmation of a copy that went ahead still counts: the peer may refuse this batch.
+        if (queue.waiting.erase(next) != 0) queue.under_way.push_back(next);
       }
       queue.nonce = ++last_nonce_;
       queue.attempts = 0;
@@ -109,6 +112,8 @@ std::optional<StateTransfers::Batch> StateTransfers::confirmed(PeerRef peer, std
       return batch;
     }
     if (queue.nonce != nonce || queue.under_way.empty()) continue;
+    std::erase_if(queue.ahead,
+                  [&](const auto& copy) { return !queue.waiting.contains(copy.second); });
     Batch batch{peer, purpose, nonce, std::move(queue.under_way)};
     queue.under_way.clear();
     std::erase(given_up_, peer);

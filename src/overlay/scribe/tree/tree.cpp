@@ -443,6 +443,8 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
       break;
     case AckVerdict::surplus:
       rare<"trees: a second parent">();
+      // The successor answers an old JOIN, and must keep this node as its child.
+      if (group->standing() == Standing::handing_over) break;
       // The former parent goes on sending until this node has another.
       if (group->in_tree() || from != group->untold_parent()) send_leave(from, id, ack.nonce);
       break;

@@ -38,6 +38,18 @@ TEST(StateTransfers, AConfirmedCopyOutOfTurnLeavesTheQueue) {
   EXPECT_EQ(transfers.take_due(start).at(0).groups.size(), 2u);
 }
 
+TEST(StateTransfers, ACopyOutOfTurnCanBeConfirmedAfterItsTurnHasCome) {
+  StateTransfers transfers(1s);
+  for (const int n : {1, 2}) transfers.enqueue(ann, Purpose::handover, numbered_group(n), start);
+  const auto first = transfers.copy_ahead(ann, Purpose::handover, numbered_group(1));
+  const auto second = transfers.copy_ahead(ann, Purpose::handover, numbered_group(2));
+  ASSERT_TRUE(first && second);
+  EXPECT_EQ(transfers.take_due(start).at(0).groups.size(), 2u);
+  EXPECT_EQ(transfers.confirmed(ann, first->nonce, start).value().groups, first->groups);
+  transfers.cancel(ann, Purpose::handover, numbered_group(2));
+  EXPECT_FALSE(transfers.confirmed(ann, second->nonce, start));
+}
+
 TEST(StateTransfers, SendAgainUntilConfirmed) {
   StateTransfers transfers(1s);
   transfers.enqueue(ann, Purpose::handover, numbered_group(1), start);
