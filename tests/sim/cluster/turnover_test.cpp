@@ -1,94 +1,165 @@
-// Several transient peers at a time join, publish one message to each group and leave, so that the
-// groups' roots change every few milliseconds. Nothing fails.
+// Created groups, access lists and deletions outlive the peers that first held them.
 #include "sim/cluster/cluster_fixture.hpp"
-#include "support/full_run.hpp"
+#include "sim/cluster/group_model.hpp"
 
 namespace canopy::sim {
 namespace {
 
-class Turnover : public ClusterFixture, public testing::WithParamInterface<int> {
+class Turnover : public ClusterFixture {
  protected:
-  void visit() {
-    if (cluster->size() == 2 + visitors) return;
-    const NodeIndex node = cluster->add_peer({.place = {1, 1}, .transient = true});
-    if (GetParam() % 4 != 1) starve(node);
-    for (NodeIndex other = 0; other < node && GetParam() % 4 != 2; ++other) {
-      delay_link(node, other);
-      delay_link(other, node);
+  // The model judges the joins, which are meant to fail.
+  void TearDown() override { EXPECT_EQ(model->compare(daemons.back()), Findings{}); }
+
+  void start_with(std::size_t peers, std::size_t groups) {
+    config.disks = true;
+    cluster.emplace(config);
+    model.emplace(*cluster, groups);
+    while (daemons.size() < peers) add_daemon();
+    for_each_group([&](std::size_t group) { model->define(daemons.front(), group); });
+    ASSERT_EQ(model->acknowledged_changes(), groups);
+  }
+
+  void for_each_group(const std::function<void(std::size_t)>& call) {
+    for (std::size_t group = 0; group < model->size(); ++group) {
+      call(group);
+      if (group % 500 == 499) model->await_calls();
     }
-    when([=, this] { return cluster->serves(node); }, [=, this] { publish_and_leave(node); });
+    model->await_calls();
   }
 
-  void publish_and_leave(NodeIndex node) {
-    const auto first = std::ssize(sent());
-    cluster->send(node, names);
-    const auto is_done = [=, this] {
-      const auto own = sent().begin() + first;
-      return cluster->serves(node) &&
-             std::all_of(own, own + std::ssize(names), std::mem_fn(&SentRecord::acknowledged));
-    };
-    when(is_done, [=, this] { cluster->stop(node); });
-    when([=, this] { return cluster->simulation().stopped(node); },
-         [this] {
-           ++departed;
-           visit();
-         });
+  void delete_some_and_change_the_rest() {
+    const std::uint64_t before = model->acknowledged_changes();
+    for_each_group([&](std::size_t group) {
+      group % 3 == 0 ? model->remove(daemons.front(), group)
+                     : model->define(daemons.front(), group);
+    });
+    ASSERT_EQ(model->acknowledged_changes(), before + model->size());
   }
 
-  // As on a busy machine, the process often waits for a processor.
-  void starve(NodeIndex node) {
-    Simulation& simulation = cluster->simulation();
-    const bool runs = simulation.state(node) == NodeState::running;
-    if (simulation.stopped(node) || (runs && departed == visitors)) return;
-    runs ? simulation.hang(node) : simulation.resume(node);
-    cluster->after(any_wait(), [=, this] { starve(node); });
+  void add_daemon() {
+    daemons.push_back(cluster->add_peer({.place = {0, 1.0 * cluster->size()}}));
+    run_until([&] { return cluster->is_ready(daemons.back()); });
   }
 
-  // A process reads its sockets in any order. Each link keeps its own order.
-  void delay_link(NodeIndex from, NodeIndex to) {
-    Simulation& simulation = cluster->simulation();
-    if (simulation.stopped(from) || simulation.stopped(to)) return;
-    const Duration wait = 4 * any_wait();
-    if (random.chance(0.2)) simulation.network().clog(from, to, cluster->now() + wait);
-    cluster->after(wait, [=, this] { delay_link(from, to); });
+  NodeIndex take_oldest() {
+    const NodeIndex oldest = daemons.front();
+    daemons.erase(daemons.begin());
+    return oldest;
   }
 
-  Duration any_wait() {
-    const Duration wait_max = std::array{1ms, 5ms, 20ms}[GetParam() % 3];
-    return Duration(random.below(static_cast<std::uint64_t>(wait_max.count())));
+  std::vector<NodeIndex> add_crowd(std::size_t size) {
+    std::vector<NodeIndex> crowd;
+    while (crowd.size() < size) crowd.push_back(add({.transient = true}));
+    return crowd;
   }
 
-  void when(const std::function<bool()>& holds, const std::function<void()>& task) {
-    if (holds()) return task();
-    cluster->after(500us, [=, this] { when(holds, task); });
+  void try_to_join_all(NodeIndex node) {
+    for (std::size_t group = 0; group < model->size(); ++group) model->join(node, group);
   }
 
-  static constexpr NodeIndex visitors = 40;
-  const std::vector<std::string> names{"a", "b", "c"};
-  NodeIndex departed = 0;
-  Random random{static_cast<std::uint64_t>(GetParam())};
+  std::uint64_t sum_of(std::uint64_t scribe::Counters::*counter) {
+    std::uint64_t sum = 0;
+    for (NodeIndex node = 0; node < cluster->size(); ++node)
+      if (cluster->serves(node))
+        sum += cluster->simulation().peer(node).scribe().counters().*counter;
+    return sum;
+  }
+
+  std::vector<NodeIndex> daemons;
+  std::optional<GroupModel> model;
 };
-INSTANTIATE_TEST_SUITE_P(Seeds, Turnover, testing::Range(1, full_run() ? 301 : 13));
 
-TEST_P(Turnover, AnOrderedGroupHasNoGap) {
-  config.seed = static_cast<std::uint64_t>(GetParam());
-  start(2);
-  for (const std::string& name : names) {
-    ASSERT_FALSE(cluster->create(0, name, {GroupMode::ordered}));
-    join(1, name);
+TEST_F(Turnover, IdleGroupsOutliveEveryOriginalPeer) {
+  start_with(3, 60);
+  delete_some_and_change_the_rest();
+  for (int round = 0; round < 8; ++round) {
+    cluster->kill(take_oldest());
+    add_daemon();
+    EXPECT_EQ(model->missing_copies(), 0U) << round;
   }
-  cluster->run_for(1s);
-  starve(0);
-  starve(1);
-  for (int lane = 0; lane < 4; ++lane) visit();
-  run_until([&] { return departed == visitors; }, 120s);
+}
+
+TEST_F(Turnover, TheOnlyOtherPeerMayDieAsSoonAsANewcomerIsReady) {
+  start_with(1, 3000);
+  delete_some_and_change_the_rest();
+  add_daemon();
+  cluster->kill(take_oldest());
   cluster->run_for(5s);
-  EXPECT_TRUE(all_acknowledged());
-  for (const SubscriberRecord& subscriber : cluster->history().subscribers) {
-    SCOPED_TRACE(subscriber.name);
-    EXPECT_TRUE(subscriber.losses.empty());
-    EXPECT_EQ(subscriber.received.size(), visitors);
-  }
+}
+
+TEST_F(Turnover, PeersThatStopTogetherPassEverythingOn) {
+  for (start_with(30, 200); daemons.size() > 2;) cluster->stop(take_oldest());
+  cluster->run_for(15s);
+  EXPECT_EQ(model->missing_copies(), 0U);
+}
+
+TEST_F(Turnover, ACrowdThatFillsTheLeafSetsTakesNothingWithIt) {
+  start_with(3, 90);
+  const std::vector<NodeIndex> crowd = add_crowd(80);
+  delete_some_and_change_the_rest();
+  EXPECT_EQ(model->missing_copies(), 0U);
+  for (const NodeIndex node : crowd) cluster->kill(node);
+  try_to_join_all(daemons.back());
+  cluster->run_for(20s);
+}
+
+TEST_F(Turnover, ACrowdThatStartsAtOnceKnowsTheDaemonsBeforeItServes) {
+  start_with(2, 10);
+  Random places(1);
+  while (cluster->size() < 150)
+    cluster->add_peer({.place = {10 * places.unit(), 10 * places.unit()}, .transient = true});
+  std::set<NodeIndex> unaware;
+  run_until([&] {
+    bool all_serve = true;
+    for (NodeIndex node = 2; node < cluster->size(); ++node) {
+      all_serve &= cluster->serves(node);
+      if (cluster->serves(node) &&
+          cluster->simulation().peer(node).pastry().lasting_leaves().size() != 2)
+        unaware.insert(node);
+    }
+    return all_serve;
+  });
+  EXPECT_EQ(unaware, std::set<NodeIndex>());
+}
+
+TEST_F(Turnover, ACrowdThatStopsCleanlyBringsNoDeletedGroupBack) {
+  start_with(3, 90);
+  const std::vector<NodeIndex> crowd = add_crowd(16);
+  delete_some_and_change_the_rest();
+  for (const NodeIndex node : crowd) cluster->stop(node);
+  cluster->run_for(10s);
+}
+
+TEST_F(Turnover, ANewRootWaitsForTheOnlyPeerThatKnowsOfADeletion) {
+  start_with(1, 40);
+  for_each_group([&](std::size_t group) { model->remove(daemons.front(), group); });
+  const std::vector<NodeIndex> crowd = add_crowd(30);
+  cluster->run_for(20s);
+  cluster->pause(daemons.front(), 1200ms);
+  try_to_join_all(crowd.back());
+  cluster->run_for(10s);
+}
+
+TEST_F(Turnover, KeepersHoldAGroupWithoutARootAndThenSendNothing) {
+  start_with(3, 60);
+  const std::vector<NodeIndex> crowd = add_crowd(30);
+  delete_some_and_change_the_rest();
+  for (const NodeIndex node : std::span(crowd).first(22)) cluster->kill(node);
+  cluster->run_for(3min);
+  const std::uint64_t updates = sum_of(&scribe::Counters::replica_updates_sent);
+  cluster->run_for(15min);
+  EXPECT_EQ(sum_of(&scribe::Counters::replica_updates_sent), updates);
+  EXPECT_EQ(model->missing_copies(), 0U);
+}
+
+TEST_F(Turnover, TenThousandGroupsRegainTheirCopiesSoonAfterAKill) {
+  start_with(7, 10'000);
+  cluster->kill(take_oldest());
+  const auto lacking = [&] { return sum_of(&scribe::Counters::groups_under_replicated); };
+  run_until([&] { return lacking() != 0; });
+  cluster->run_for(3s);
+  EXPECT_EQ(lacking(), 0U);
+  EXPECT_EQ(model->missing_copies(), 0U);
 }
 
 }  // namespace
