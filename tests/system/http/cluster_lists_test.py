@@ -22,8 +22,12 @@ def remotely(peer, *words):
 
 
 def listed(peer, prefix="", **options):
-    return {row["group"]: row
-            for row in peer.ok(f"/v1/groups?all=true&prefix={prefix}", **options)["groups"]}
+    """A gateway that needs long to scan its logs ends a page early, even an empty one."""
+    path = f"/v1/groups?all=true&prefix={prefix}"
+    pages = [peer.ok(path, **options)]
+    while after := pages[-1].get("next"):
+        pages.append(peer.ok(f"{path}&after={after}", **options))
+    return {row["group"]: row for page in pages for row in page["groups"]}
 
 
 def fill(peer, group, count, *more):
