@@ -1,6 +1,6 @@
 """Random deployments go to receivers that are killed at random, and are compared with rsync.
 
-After each step, the running hosts must become current, and must then equal lib/file_model.py.
+After each step, the running hosts must become current, and must then equal file_model.py.
 CANOPY_SEED chooses another seed. With an odd one, only the sender may publish to the group.
 """
 

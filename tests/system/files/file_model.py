@@ -159,5 +159,7 @@ class Mirror:
         for name, (mode, content) in sorted(lost):
             if name not in taken:
                 path = self.folder / name
+                # The directory never counted as lost if an older one of its name had returned.
+                path.parent.mkdir(exist_ok=True)
                 path.mkdir(exist_ok=True) if stat.S_ISDIR(mode) else path.write_bytes(content)
                 path.chmod(stat.S_IMODE(mode))
