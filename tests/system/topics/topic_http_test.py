@@ -246,7 +246,8 @@ class Http(TopicCase):
         assert_reached(endpoint())
         distrusted = endpoint()
         self.make_certificate("second")
-        self.daemon.signal(signal.SIGHUP)
+        poster = getattr(self.daemon, "owner", self.daemon)  # on PostgreSQL, a second gateway
+        poster.signal(signal.SIGHUP)
         self.assert_logged("reloaded the certificates in")
         assert_reached(endpoint())
         self.request_subscription(distrusted.url + "/a")
@@ -254,7 +255,7 @@ class Http(TopicCase):
         self.assertFalse(distrusted.posts)
         later = endpoint()
         pathlib.Path(self.certificate).write_text("broken")
-        self.daemon.signal(signal.SIGHUP)
+        poster.signal(signal.SIGHUP)
         self.assert_logged("cannot read PEM certificates")
         assert_reached(later)
 
