@@ -13,6 +13,8 @@ from support.daemon_case import add_daemon
 from support.flow_case import FULL, FlowCase
 from support.waiting import DEADLINE_S, until
 
+KEPT_MESSAGES_MIB = 64  # the default of --limit-kept-messages, which these bursts fill
+
 
 class BurstTest(FlowCase):
     def transfer(self, count, width, *options):
@@ -28,7 +30,7 @@ class BurstTest(FlowCase):
         if FULL:
             peak = max(daemon.memory_mib("VmHWM") for daemon in self.ring.daemons)
             print(f"{count} lines of {width} B {' '.join(options)}: {took:.1f} s, {peak:.0f} MiB")
-            self.assertLess(peak, 128)
+            self.assertLess(peak, 96 + KEPT_MESSAGES_MIB)
         return said
 
     def test_every_line_arrives_at_each_ack_level(self):
