@@ -1,11 +1,28 @@
 #include "node/inspector.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include <canopy/error.hpp>
 
 namespace canopy::node {
+namespace {
+
+constexpr int trace_attempts = 3;
+
+// A peer that is repairing many trees answers late, or drops the answer from a full queue.
+void trace_with_retries(pastry::Pastry& ring, const Id& key, Duration time_max,
+                        std::function<void(const boost::system::result<wire::Peers>&)> done,
+                        int attempt = 1) {
+  ring.trace(key, time_max + ring.round_trips().for_operation(),
+             [=, &ring, done = std::move(done)](const boost::system::result<wire::Peers>& hops) {
+               if (hops.error() != errc::timed_out || attempt == trace_attempts) return done(hops);
+               trace_with_retries(ring, key, time_max, done, attempt + 1);
+             });
+}
+
+}  // namespace
 
 Inspector::Inspector(const OperationContext& node, const Memberships& memberships, wire::Env& env,
                      const Limits& limits)
@@ -29,8 +46,8 @@ void Inspector::ring(std::shared_ptr<Operation<Ring>> done) {
 
 void Inspector::route(const Key& key, std::shared_ptr<Operation<Route>> done) {
   if (node_.refuse(done, nullptr)) return;
-  node_.peer.pastry().trace(
-      to_id(key), limits_.trace_time_max + node_.peer.pastry().round_trips().for_operation(),
+  trace_with_retries(
+      node_.peer.pastry(), to_id(key), limits_.trace_time_max,
       [this, key, done = std::move(done)](const boost::system::result<wire::Peers>& hops) {
         if (!hops) return done->fail(hops.error());
         done->complete({}, Route{key, node_.infos(*hops)});
@@ -47,14 +64,12 @@ void Inspector::tree(const GroupName& group, const std::string& secret,
   auto walk = std::make_shared<TreeWalk>(node_.peer.scribe(), env_, name, token_key(secret),
                                          limits_.walk_peers_max, done);
   tree_walks_.push_back(walk);
-  node_.peer.pastry().trace(
-      scribe::group_id(name, Id::bits),
-      limits_.trace_time_max + node_.peer.pastry().round_trips().for_operation(),
-      [this, walk, name, done](const boost::system::result<wire::Peers>& hops) {
-        if (!hops) return done->fail(hops.error());
-        walk->start(hops->empty() ? node_.peer.pastry().self() : hops->back(),
-                    {memberships_.interest_index(), env_.peers(), name, env_.now()});
-      });
+  trace_with_retries(node_.peer.pastry(), scribe::group_id(name, Id::bits), limits_.trace_time_max,
+                     [this, walk, name, done](const boost::system::result<wire::Peers>& hops) {
+                       if (!hops) return done->fail(hops.error());
+                       walk->start(hops->empty() ? node_.peer.pastry().self() : hops->back(),
+                                   {memberships_.interest_index(), env_.peers(), name, env_.now()});
+                     });
   node_.after_input();
 }
 

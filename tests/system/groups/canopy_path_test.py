@@ -1,11 +1,14 @@
 """`canopy tree` says which way a name's messages take, also if the name has no tree."""
 
 import json
+import signal
 import subprocess
 import unittest
 
+from harness.process import suspend
 from support.canopy_case import CanopyCase
-from support.waiting import DEADLINE_S
+from support.daemon_case import add_daemon
+from support.waiting import DEADLINE_S, until
 
 
 class Path(CanopyCase):
@@ -51,6 +54,29 @@ routes: none, because nobody has joined the name itself
     def test_a_name_that_nobody_wants_has_no_path(self):
         shown = self.tree("nothing")
         self.assertEqual((shown.returncode, shown.stdout), (1, ""))
+
+
+class BusyRoot(CanopyCase):
+    @classmethod
+    def start_daemons(cls):
+        patient = ["--profile", "wan", "--pastry-probe-retries", "10"]
+        first = add_daemon(cls.ring, patient)
+        cls.ring.add(2, [*patient, "--join", first.address])
+        until(cls.ring.is_complete, "a complete ring")
+
+    def test_route_and_tree_outlast_their_first_attempt(self):
+        group = next(name for name in map("g{}".format, range(100))
+                     if self.ask(self.first, "route", "--group", name)["hops"])
+        self.enterContext(self.join(self.last, group))
+        suspend(self.last.process)
+        self.addCleanup(self.last.signal, signal.SIGCONT)
+        route, tree = (self.enterContext(subprocess.Popen(
+            self.first.client("--json", *words, group), stdout=subprocess.PIPE))
+            for words in (["route", "--group"], ["tree"]))
+        self.assertRaises(subprocess.TimeoutExpired, route.wait, 4)
+        self.last.signal(signal.SIGCONT)
+        self.assertEqual(json.load(route.stdout)["root"]["name"], self.last.name)
+        self.assertEqual(json.load(tree.stdout)["nodes"][0]["name"], self.last.name)
 
 
 if __name__ == "__main__":

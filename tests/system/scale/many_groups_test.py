@@ -47,7 +47,7 @@ class ManyGroups(unittest.TestCase):
     def assert_the_others_carry_on(self):
         end = time.monotonic() + WATCH_S
         while time.monotonic() < end:
-            route = self.bystander.query("route", "--name", self.subscriber.name, "--timeout", 60)
+            route = self.bystander.query("route", "--name", self.subscriber.name)
             self.assertEqual(route["root"]["name"], self.subscriber.name)
             time.sleep(0.2)
         wait_until(lambda: all(group["attached"] for group in
