@@ -168,6 +168,10 @@ class Fuzz(unittest.TestCase):
         result = fuzz("--hard", "--plans", "--seeds", "973033")
         self.assertEqual(result.returncode, 0, result.stderr)
 
+    def test_a_root_that_may_be_replaced_does_not_spin_on_an_overdue_fetch(self):
+        result = fuzz("--hard", "--seeds", "363")
+        self.assertEqual(result.returncode, 0, result.stderr)
+
     def test_an_unreachable_child_causes_no_storm_of_announcements(self):
         result = fuzz("--hard", "--seeds", "368", "--json")
         self.assertLess(json.loads(result.stdout)["events"], 2_000_000)

@@ -493,6 +493,7 @@ void Ordering::refill(Group& group, const Id& id) {
   }
   if (group.root_role() && root_.may_be_replaced(id)) {
     order.refill_at = core_.now() + core_.config.heartbeat_interval / ask_delay_share;
+    order.fetch_at = std::max(order.fetch_at, order.refill_at);  // or it would stay due
     return;
   }
   std::erase_if(order.refills.all(), [&](Refill& owed) {
