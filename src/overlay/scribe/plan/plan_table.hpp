@@ -50,7 +50,6 @@ struct PlanStream {
     MonoTime asked_at{};
     std::uint64_t asked_from = 0;
     std::pair<std::uint64_t, std::uint64_t> stored;  // a range without a missing chunk
-    bool probing = false;                            // Pastry checks whether the source is alive
     bool fetching = false;  // the Scribe parent stands in until the source delivers again
   };
   struct Sink {

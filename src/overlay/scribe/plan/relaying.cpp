@@ -48,7 +48,6 @@ void Relaying::take_place(PlanStream& stream, const wire::PlanPlace& place) {
     if (!former.empty() && former[stripe] == place.sources[stripe]) {
       ask_for_earlier(stream, stripe);
     } else {
-      stream.supplies[stripe].probing = false;
       ask(stream, stripe);
     }
   }
@@ -185,23 +184,25 @@ wire::Peers Relaying::review(PlanStream& stream) {
   for (const PeerRef source : stream.place.sources)
     stream.distance = std::max(stream.distance, core_.pastry.link_status(source).round_trip);
   stream.distance = if_distant(stream.distance);
+  const Duration patience = table_.times().patience + 2 * stream.distance + table_.turn_time / 4;
+  std::erase_if(probed_at_, [&](const auto& probe) {
+    return core_.clock.is_stale(now) || !core_.pastry.suspected(probe.first);
+  });
   for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
     PlanStream::Supply& supply = stream.supplies[stripe];
     const std::uint64_t wanted = first_wanted(stream, stripe);
     const bool advanced = std::exchange(supply.wanted, wanted) != wanted && !supply.fetching;
     if (wanted > stream.highest || advanced || supply.since == never || core_.clock.is_stale(now)) {
       supply.since = wanted > stream.highest ? never : now;
-      supply.probing = false;
       continue;
     }
-    if (stream.place.version == 0 || now < std::max(supply.since, supply.asked_at) +
-                                               table_.times().patience + 2 * stream.distance +
-                                               table_.turn_time / 4)
+    if (stream.place.version == 0 || now < std::max(supply.since, supply.asked_at) + patience)
       continue;
     const PeerRef source = stream.place.sources[stripe];
-    if (supply.probing && core_.pastry.suspected(source) && !core_.pastry.link_is_alive(source))
+    const MonoTime probed_at = probed_at_.try_emplace(source, now).first->second;
+    if (now >= probed_at + patience && !core_.pastry.link_is_alive(source) &&
+        std::ranges::count(failed, source) == 0)
       failed.push_back(source);
-    supply.probing = true;
     ++core_.counters.chunk_requests_repeated;
     core_.pastry.suspect(source);
     ask(stream, stripe);
@@ -247,6 +248,7 @@ void Relaying::measure_uplink() {
 
 void Relaying::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [peer, sample] : samples_) in_use.push_back(peer);
+  for (const auto& [peer, time] : probed_at_) in_use.push_back(peer);
 }
 
 }  // namespace canopy::scribe

@@ -155,6 +155,27 @@ TEST_P(PlansTest, ARelayThatCrashesHangsOrLeavesIsReplacedWithoutLoss) {
   EXPECT_EQ(total(&Counters::chunks_fetched), 0U);
 }
 
+TEST_P(PlansTest, ASourceOfSeveralLateStripesIsNotReportedWhileItAnswersProbes) {
+  // With so few relays, each serves several stripes.
+  while (net.live().size() > 4) {
+    const auto live = net.live();
+    net.kill(live.front()->ref == root ? live.back()->ref : live.front()->ref);
+    net.run_for(5s);
+  }
+  stream_for(1s);
+  const std::uint64_t places = total(&Counters::plan_places_sent);
+  net.lag = [](PeerRef, PeerRef, const wire::Message& message) {
+    return std::holds_alternative<wire::Chunk>(message) ? 2500ms : 0ms;
+  };
+  publish();
+  net.run_for(2500ms);
+  EXPECT_GT(total(&Counters::chunk_requests_repeated), 0U);
+  EXPECT_EQ(total(&Counters::plan_places_sent), places);
+  net.lag = {};
+  net.run_for(10s);
+  expect_everything();
+}
+
 TEST_P(PlansTest, TheScribeParentServesWhatNoSourceDelivers) {
   stream_for(1s);
   const PeerRef cut_off = relay();
