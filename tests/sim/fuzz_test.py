@@ -92,6 +92,7 @@ class Fuzz(unittest.TestCase):
 
     def test_seeds_that_once_failed_with_plans(self):
         for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
+                            (283, "a source of two late stripes got no time to answer a probe"),
                             (345, "a new parent's barrier skipped the former parent's chunks"),
                             (352, "chunks that were only late were reported as lost"),
                             (431, "a new relay lacked the earlier chunks that its sinks needed"),
@@ -151,7 +152,7 @@ class Fuzz(unittest.TestCase):
                 "1128",  # the order that a member got lay below the one that it had had before
                 "1240",
                 "399",  # so it did after messages without an order
-                "1491",  # two rings knew only earlier starts of each other's peers
+                "1491",  # two rings knew only earlier starts of each other's peers, or none
                 "1693",
                 "612",  # two that joined by each other asked nobody else
                 "1668",  # somebody is alone after the faults: a daemon has its seeds
@@ -170,6 +171,10 @@ class Fuzz(unittest.TestCase):
 
     def test_a_root_that_may_be_replaced_does_not_spin_on_an_overdue_fetch(self):
         result = fuzz("--hard", "--seeds", "363")
+        self.assertEqual(result.returncode, 0, result.stderr)
+
+    def test_a_member_may_leave_before_the_sides_of_a_partition_meet(self):
+        result = fuzz("--hard", "--seeds", "759")
         self.assertEqual(result.returncode, 0, result.stderr)
 
     def test_an_unreachable_child_causes_no_storm_of_announcements(self):

@@ -94,6 +94,10 @@ class Pastry {
   void check_link(PeerRef peer);
   // Whether the peer is one of the latest that have left the ring with a goodbye.
   bool has_left(PeerRef peer) const { return state_.departed.has_left(peer); }
+  // Whether the peer is in one of the three sets, or has failed and is still being tried again.
+  bool remembers(PeerRef peer) const {
+    return state_.holds(peer) || state_.departed.fell_silent(peer);
+  }
   // Answers or timers have been late just now, so repeating a request would probably only add load.
   bool is_overloaded() const;
   // Whether overload explains the peer's silence. If it has failed after all, probes will evict it.

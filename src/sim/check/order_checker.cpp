@@ -95,6 +95,8 @@ void OrderChecker::left(const Member& member, const Id& group) {
   const auto found = progress_.find({member, group});
   if (found == progress_.end()) return;
   had_before_[found->first].merge(found->second.received);
+  // The other side of a partition is reported when the sides meet, which may be too late for it.
+  passed_before_open_gap_[found->first] = passed_over_.size();
   progress_.erase(found);
 }
 

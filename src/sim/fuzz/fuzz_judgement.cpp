@@ -22,6 +22,33 @@ namespace {
 
 constexpr std::size_t findings_max = 20;
 
+// If all peers that two rings had in common have said goodbye, only the daemons' seeds connect
+// them. Rings that still know of each other get no such help.
+void introduce_strangers(Simulation& simulation) {
+  const RingOrder ring = running_nodes(simulation);
+  std::map<NodeIndex, NodeIndex> component_of;
+  for (const auto& [id, node] : ring.members()) component_of[node] = node;
+  for (const auto& [id, node] : ring.members()) {
+    const pastry::Pastry& pastry = simulation.peer(node).pastry();
+    std::vector<PeerRef> known;
+    pastry.collect_peers(known);
+    for (const PeerRef peer : known) {
+      if (!peer || !pastry.remembers(peer)) continue;
+      const auto other = component_of.find(simulation.node_of(peer));
+      if (other == component_of.end() || other->second == component_of[node]) continue;
+      const NodeIndex merged = other->second;
+      for (auto& [each, component] : component_of) {
+        if (component == merged) component = component_of[node];
+      }
+    }
+  }
+  for (const auto& [node, component] : component_of) {
+    const auto [seed, seeds_component] = *component_of.begin();
+    if (node == component && component != seeds_component)
+      simulation.peer(node).pastry().meet(simulation.ref(seed));
+  }
+}
+
 }  // namespace
 
 void FuzzRunner::find(std::string finding) {
@@ -219,6 +246,7 @@ Findings FuzzRunner::judge_loads() {
 void FuzzRunner::settle() {
   Findings findings = judge();
   while (!findings.empty() && simulation_->now() < plan_.end) {
+    introduce_strangers(*simulation_);
     run_until(simulation_->now() + 10s);
     findings = judge();
   }

@@ -208,6 +208,8 @@ void FuzzRunner::stop(const Act& act) {
       continue;
     }
     stopped_by_[act.node].push_back(node);
+    for (const auto& [group, membership] : memberships_[node])
+      order_.left(process(node), group_id(group));
     memberships_[node].clear();
     track_.stopped(process(node));
     presence_.stopped(process(node), simulation_->now());

@@ -106,6 +106,17 @@ TEST_F(OrderCheckerTest, ALaterGapWithoutAnEndCoversOtherOrdersButNotItsOwn) {
   }));
 }
 
+TEST_F(OrderCheckerTest, AMemberThatHasLeftIsOwedNoReportOfOtherOrders) {
+  give(bob, 1, 1, 1);
+  give(bob, 3, 1, 3);
+  checker.seen(at(2, 1, 2));
+  EXPECT_TRUE(finds("neither given nor told to miss 2/1"));
+  checker.left(bob, checked_group);
+  EXPECT_EQ(finding(), "");
+  checker.seen(at(1, 2, 4));
+  EXPECT_TRUE(finds("neither given nor told to miss 1/2"));
+}
+
 TEST_F(OrderCheckerTest, AGapExplainsWhatIsMissing) {
   for (std::uint64_t n = 1; n <= 5; ++n) give(ann, 1, n, n);
   give(bob, 1, 1, 1);
