@@ -111,7 +111,7 @@ int canopy_publish_confirmed(canopy_node* node, const char* group, const void* d
                              const char* const* options, int timeout_ms, char** json);
 /* Waits for the acknowledgements of all earlier publishes. It returns the first failure among this
  * thread's since its last flush, and stores their number in the optional `failures`. It includes
- * the unreported failures of threads that have ended or have never flushed, and everyone's if this
+ * the failures of threads that have ended or have never flushed, and all unreported ones if this
  * thread has published nothing since its last flush. A client waits only for those publishes.
  * To wait in slices, pass an optional `mark` that is 0 at first. Calls with the same mark do not
  * wait for what other threads have published since the first. */

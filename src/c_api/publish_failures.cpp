@@ -2,13 +2,17 @@
 
 #include <fmt/format.h>
 
+#include "io/clock.hpp"
 #include "io/log.hpp"
+#include "io/process_usage.hpp"
 
 namespace canopy::c_api {
 namespace {
 
 constexpr std::chrono::seconds failure_log_delay{1};
 constexpr std::chrono::milliseconds failure_log_interval{250};
+// Beyond this, the oldest are merged, which can only raise the count that a late flush reports.
+constexpr std::size_t helper_failures_max = 1024;
 
 }  // namespace
 
@@ -45,30 +49,58 @@ void PublishFailures::add(const std::shared_ptr<Publisher>& publisher, const Cal
   schedule_log();
 }
 
-FailureCount PublishFailures::collect(Publisher& flusher) {
+FailureCount PublishFailures::collect(Publisher& flusher, std::uint64_t mark) {
   const std::lock_guard lock(mutex_);
+  FailureCount found = take_reported(flusher, mark);
+  found.add(take_unreported(flusher, mark));
+  flusher.flushed_at = net::mono_now();
+  return found;
+}
+
+FailureCount PublishFailures::take_reported(Publisher& flusher, std::uint64_t mark) {
+  FailureCount found;
+  if (reported_.empty()) return found;
+  if (!flusher.flushed_at) {
+    // It is no helper after all, and is about to learn of these as its own.
+    std::erase_if(reported_,
+                  [&](const HelperFailure& each) { return each.helper.lock().get() == &flusher; });
+    flusher.flushed_at = node::thread_start_time();
+  }
+  for (auto each = reported_.rbegin();
+       each != reported_.rend() && each->reported_at > *flusher.flushed_at; ++each) {
+    if (std::exchange(each->mark, mark) != mark || mark == 0) found.add(each->failures);
+  }
+  return found;
+}
+
+FailureCount PublishFailures::take_unreported(Publisher& flusher, std::uint64_t mark) {
   const bool covers_all = !flusher.has_published.exchange(false);
   FailureCount found = std::exchange(flusher.own, {});
   if (flusher.results) flusher.results->failure.reset();
   std::erase_if(failed_, [&](const std::shared_ptr<Publisher>& publisher) {
     if (publisher.get() != &flusher) {
-      if (!covers_all && publisher->state == Publisher::State::flushes) return false;
+      const bool flushes = publisher->state == Publisher::State::flushes;
+      if (flushes && !covers_all) return false;
       found.add(publisher->unreported);
+      if (!flushes && publisher->is_thread)
+        reported_.push_back({publisher->unreported, publisher, net::mono_now(), mark});
     }
     publisher->unreported = publisher->unlogged = {};
     return true;
   });
+  for (; reported_.size() > helper_failures_max; reported_.pop_front()) {
+    reported_[1].failures.add(reported_[0].failures);
+    reported_[1].helper.reset();
+  }
   return found;
 }
 
 FailureCount PublishFailures::close(Publisher& closer) {
-  {
-    const std::lock_guard lock(mutex_);
-    is_closed_ = true;
-    timer_.cancel();
-  }
+  const std::lock_guard lock(mutex_);
+  is_closed_ = true;
+  timer_.cancel();
   closer.has_published = false;
-  return collect(closer);
+  return take_unreported(closer, 0);
 }
 
 void PublishFailures::schedule_log() {
@@ -84,8 +116,10 @@ void PublishFailures::log_overdue() {
   is_scheduled_ = false;
   const auto merged = std::make_shared<Publisher>();
   merged->state = Publisher::State::ended;
+  merged->is_thread = false;
   std::erase_if(failed_, [&](const std::shared_ptr<Publisher>& publisher) {
     if (publisher->state != Publisher::State::ended) return false;
+    merged->is_thread |= publisher->is_thread;
     merged->unreported.add(std::exchange(publisher->unreported, {}));
     merged->unlogged.add(std::exchange(publisher->unlogged, {}));
     publisher->own = {};

@@ -2,9 +2,13 @@
 //
 // A publisher always learns of its own failures. Another one's flush also reports them, once, if
 // their publisher is not expected to flush, or if the flusher has published nothing itself.
+//
+// A helper is a thread that has ended or has never flushed. It may have published for any other
+// publisher, so each of those that existed when a flush reported its failure learns of it once.
 #pragma once
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -14,6 +18,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "base/time.hpp"
 #include "c_api/call.hpp"
 
 namespace canopy::c_api {
@@ -53,10 +58,12 @@ struct Publisher {
 
   std::atomic<State> state = State::relies_on_others;
   std::atomic<bool> has_published = false;  // since its last flush
+  bool is_thread = true;
   // PublishFailures guards these.
-  FailureCount own;         // since its last flush
-  FailureCount unreported;  // by any flush
-  FailureCount unlogged;    // and unreported
+  std::optional<MonoTime> flushed_at;  // a handle begins with the time of its opening
+  FailureCount own;                    // since its last flush
+  FailureCount unreported;             // by any flush
+  FailureCount unlogged;               // and unreported
   std::shared_ptr<JobResults> results;
 };
 
@@ -85,16 +92,27 @@ class PublishFailures {
   // `results` may be null.
   void add(const std::shared_ptr<Publisher>& publisher, const CallError& error,
            JobResults* results);
-  FailureCount collect(Publisher& flusher);
-  // Collects everyone's failures, and stops logging.
+  // `mark` is that of canopy_flush(), or 0. Flushes that share one count a failure once.
+  FailureCount collect(Publisher& flusher, std::uint64_t mark);
+  // Collects all failures that no flush has reported, and stops logging.
   FailureCount close(Publisher& closer);
 
  private:
+  struct HelperFailure {
+    FailureCount failures;
+    std::weak_ptr<Publisher> helper;
+    MonoTime reported_at;    // for the first time
+    std::uint64_t mark = 0;  // of the latest flush that has reported it
+  };
+
+  FailureCount take_reported(Publisher& flusher, std::uint64_t mark);
+  FailureCount take_unreported(Publisher& flusher, std::uint64_t mark);
   void schedule_log();
   void log_overdue();
 
   std::mutex mutex_;
   std::vector<std::shared_ptr<Publisher>> failed_;  // those with unreported failures
+  std::deque<HelperFailure> reported_;              // oldest first
   boost::asio::steady_timer timer_;
   bool is_scheduled_ = false;
   bool is_closed_ = false;

@@ -7,6 +7,7 @@
 #include "c_api/events.hpp"
 #include "c_api/options.hpp"
 #include "c_api/started_call.hpp"
+#include "io/clock.hpp"
 #include "overlay/wire/content.hpp"
 
 namespace canopy::c_api {
@@ -213,7 +214,10 @@ int canopy_publisher_open(canopy_node* node, canopy_node** publisher) {
     canopy_node*& result = result_place(publisher, "publisher");
     required(node, "node")->node->require_open();
     result = new canopy_node{node->node, std::make_unique<PublisherOwner>()};
-    result->publisher()->state = Publisher::State::flushes;
+    Publisher& opened = *result->publisher();
+    opened.state = Publisher::State::flushes;
+    opened.is_thread = false;
+    opened.flushed_at = canopy::net::mono_now();
   });
 }
 
@@ -230,7 +234,7 @@ int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* fa
     // While the flush goes on, its failures stay for the next attempt.
     if (const std::size_t open = state.window.flush(Deadline(timeout_ms), mark, only))
       return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", open));
-    const FailureCount failed = state.failures().collect(flusher);
+    const FailureCount failed = state.failures().collect(flusher, mark != nullptr ? *mark : 0);
     if (failures != nullptr) *failures = failed.count;
     if (failed.count != 0) throw failed.error();
     return CANOPY_OK;

@@ -26,6 +26,14 @@ std::uint64_t count_open_files() {
   return count == 0 ? 0 : count - 1;  // without the iterator's own
 }
 
+std::string read_proc_file(const char* path) {
+  try {
+    return read_file(path, 4096, FileKind::regular);
+  } catch (const std::runtime_error&) {
+    return {};  // there is no /proc, or no descriptor
+  }
+}
+
 }  // namespace
 
 ProcessUsage process_usage() {
@@ -33,17 +41,25 @@ ProcessUsage process_usage() {
   usage.cpu_ms = static_cast<std::uint64_t>(std::clock() / (CLOCKS_PER_SEC / 1000));
   std::uint64_t mapped_pages = 0;
   std::uint64_t resident_pages = 0;
-  std::istringstream pages;
+  std::istringstream pages(read_proc_file("/proc/self/statm"));
   pages.imbue(std::locale::classic());
-  try {
-    pages.str(read_file("/proc/self/statm", 4096, FileKind::regular));
-  } catch (const std::runtime_error&) {
-    pages.str({});  // there is no /proc, or no descriptor
-  }
   if (pages >> mapped_pages >> resident_pages)
     usage.memory_bytes = resident_pages * static_cast<std::uint64_t>(::getpagesize());
   usage.open_files = count_open_files();
   return usage;
+}
+
+MonoTime thread_start_time() {
+  // The second field is the thread's name in parentheses, which may contain any character.
+  constexpr int start_time_field = 22;
+  const std::string stat = read_proc_file("/proc/thread-self/stat");
+  std::istringstream fields(stat.substr(stat.rfind(')') + 1));
+  fields.imbue(std::locale::classic());
+  std::string skipped;
+  for (int field = 3; field < start_time_field; ++field) fields >> skipped;
+  std::int64_t ticks = 0;
+  fields >> ticks;
+  return MonoTime(Duration(std::chrono::seconds(ticks)) / ::sysconf(_SC_CLK_TCK));
 }
 
 }  // namespace canopy::node

@@ -6,6 +6,7 @@ import itertools
 import os
 import socket
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -219,6 +220,45 @@ class Calls(TwoNodes):
                 node.flush()
             self.assert_fails(MISSING, "1 publish has", other.submit(node.flush).result)
             other.submit(node.flush).result()
+
+    def fail_in_a_helper(self):
+        helper = threading.Thread(target=self.second.publish, args=["nobody"])
+        helper.start()
+        helper.join()
+
+    def test_no_flush_hides_a_helpers_failure_from_the_other_threads(self):
+        node = self.second
+        node.create("g")
+        other, pool = (self.enterContext(ThreadPoolExecutor(1)) for _ in range(2))
+        for fail in self.fail_in_a_helper, lambda: pool.submit(node.publish, "nobody").result():
+            for flush in node.flush, self.publish_and_flush:
+                fail()
+                self.assert_fails(MISSING, "1 publish has", other.submit(flush).result)
+                self.assert_fails(MISSING, "1 publish has", flush)
+                other.submit(flush).result()
+                flush()
+
+    def test_no_flush_hides_a_helpers_failure_from_a_task(self):
+        async def main():
+            await asyncio.gather(*(as_coroutine(lambda: self.second.publish("g")) for _ in "ab"))
+            self.fail_in_a_helper()
+            with ThreadPoolExecutor(1) as other:
+                flushed = other.submit(lambda: self.second.flush())
+            self.assert_fails(MISSING, "1 publish has", flushed.result)
+            self.assert_fails(MISSING, "1 publish has", self.second.flush)
+            self.second.flush()
+
+        self.first.create("g")
+        asyncio.run(main())
+
+    def test_a_later_thread_and_close_do_not_repeat_a_helpers_failure(self):
+        self.fail_in_a_helper()
+        with ThreadPoolExecutor(1) as other:
+            self.assert_fails(MISSING, "1 publish has", other.submit(self.second.flush).result)
+        time.sleep(2 / os.sysconf("SC_CLK_TCK"))  # the resolution of a thread's start time
+        with ThreadPoolExecutor(1) as later:
+            later.submit(self.second.flush).result()
+        self.second.close()
 
     def test_a_message_has_its_own_result(self):
         node = self.second
