@@ -159,6 +159,7 @@ class Fuzz(unittest.TestCase):
                 "10",  # an asker's own member had a request within the call that sent it
                 "927",  # who left, and was stopped meanwhile, passed old requests on as if fresh
                 "368",  # a new root held a request for longer than its sender waited
+                "858",  # a member founded its group again, and overlooked the rest of the tree
                 "30030",  # a failed peer was forgotten during its retry, and evicted by one probe
         )
         for seed in seeds if FULL else seeds[:2]:

@@ -440,6 +440,8 @@ void Roots::finish_search(const Id& id) {
     } else if (wanted && !search.best) {
       found(state_from_tree(*group, id));
       if (RootRecord* founded = registry_.find(id)) founded->replaced_root = lost_root;
+      // The state has gone with its holders, but the rest of their tree is still out there.
+      if (group = table_.find(id); group && lost_root) tracking_.root_lost(*group, lost_root);
     }
   }
   if (RootRecord* record = registry_.find(id)) {

@@ -403,6 +403,37 @@ TEST_P(TrackingTest, ARootThatIsLostWithAllThatStandInForItIsMissedByItsSuccesso
   expect_complete();
 }
 
+TEST_P(TrackingTest, AMemberThatFoundsItsGroupAgainAfterLostHandoversMissesTheOldTree) {
+  grow(40);
+  std::vector<PeerRef> nearest = refs;
+  std::ranges::sort(nearest, [&](PeerRef a, PeerRef b) {
+    return closer_to(group, net.table().id(a), net.table().id(b));
+  });
+  const PeerRef successor = nearest[net.config.scribe.root_replicas];
+  join(successor);
+  net.run_for(1s);
+  nearest.resize(net.config.scribe.root_replicas);
+  net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
+    return std::ranges::count(nearest, from) != 0 &&
+           (std::holds_alternative<wire::RootStates>(message) ||
+            std::holds_alternative<wire::RootStateReply>(message));
+  };
+  for (const PeerRef ref : nearest) {
+    members.erase(ref);
+    net[ref].peer->depart();
+  }
+  const auto has_departed = [&](PeerRef ref) { return net[ref].peer->departed(); };
+  ASSERT_TRUE(net.run_until([&] { return std::ranges::all_of(nearest, has_departed); }, 30s));
+  for (const PeerRef ref : nearest) net.kill(ref);
+  net.run_for(5s);
+  ASSERT_EQ(net[successor].scribe().counters().roots_founded, 1U);
+  const PublishOutcome outcome = publish(successor, 3s);
+  EXPECT_FALSE(outcome.error);
+  EXPECT_FALSE(outcome.reach.complete);
+  net.run_for(65s);
+  expect_complete();
+}
+
 // The dead one is tried again now and then, in vain: that is no news.
 TEST_P(TrackingTest, ANewGroupIsCompleteWhereSomebodyDiedLongAgo) {
   net.build(20);
