@@ -8,6 +8,16 @@
 #include <unistd.h>
 
 namespace canopy::files {
+namespace {
+
+// ThreadSanitizer does not see close_range, and would report races on the reused descriptors.
+#ifdef __SANITIZE_THREAD__
+constexpr bool closes_ranges = false;
+#else
+constexpr bool closes_ranges = true;
+#endif
+
+}  // namespace
 
 void CloseBatch::add(int descriptor) {
   if (descriptor < 0) return;
@@ -27,7 +37,7 @@ void CloseBatch::close_all(std::unique_lock<std::mutex> lock) {
     const int first = all[i++];
     int last = first;
     while (i < all.size() && all[i] == last + 1) last = all[i++];
-    if (first != last && ::syscall(SYS_close_range, first, last, 0) == 0) continue;
+    if (closes_ranges && first != last && ::syscall(SYS_close_range, first, last, 0) == 0) continue;
     // Linux has had that call only since 5.9.
     for (int descriptor = first; descriptor <= last; ++descriptor) ::close(descriptor);
   }

@@ -11,14 +11,15 @@
 //   LOST_WRITES_NO_SYNC      files and directories whose path has this in it are not synced,
 //   LOST_WRITES_FIRST_SYNCS  but for the first few syncs of each descriptor
 //
-// Calls go to the kernel directly. Not covered, as nothing here does it: writing through mmap, hard
-// links, descriptors that were duplicated.
+// Calls other than close go to the kernel directly. Not covered, as nothing here does it: writing
+// through mmap, hard links, descriptors that were duplicated.
 #define _GNU_SOURCE
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 
 #include <dirent.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -140,8 +141,8 @@ static void keep(size_t file, int descriptor, off_t from, off_t to, bool length_
     syscall(SYS_ftruncate, target, files[file].cut);
   copy(source, target, from, to);
   if (length_too && fstat(source, &status) == 0) syscall(SYS_ftruncate, target, status.st_size);
-  syscall(SYS_close, source);
-  syscall(SYS_close, target);
+  close(source);
+  close(target);
 }
 
 static void keep_all(size_t file, int descriptor) {
@@ -165,7 +166,7 @@ static size_t new_file(ino_t inode) {
   if (file_count == files_max) give_up("too many files");
   files[file_count] = (struct file){.inode = inode, .cut = never_cut};
   int made = open_content(file_count);
-  syscall(SYS_close, made);
+  close(made);
   return file_count++;
 }
 
@@ -343,7 +344,8 @@ OPENAT(openat64)
 
 int close(int descriptor) {
   if (descriptor >= 0 && descriptor < descriptors_max) of_descriptor[descriptor] = 0;
-  return (int)syscall(SYS_close, descriptor);
+  // ThreadSanitizer must see the call, or it reports a race when the descriptor is reused.
+  return ((__typeof__(&close))dlsym(RTLD_NEXT, "close"))(descriptor);
 }
 
 ssize_t write(int descriptor, const void* bytes, size_t size) {

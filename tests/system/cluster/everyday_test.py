@@ -26,10 +26,12 @@ class Everyday(unittest.TestCase):
     def check(self, seeds, steps):
         with temporary_folder() as folder:
             folder.chmod(0o711)  # for PostgreSQL's account
+            environment = {**os.environ, "TMPDIR": str(folder)}
+            if os.environ.get("CANOPY_SANITIZE"):  # Python cannot load an instrumented library
+                environment["CANOPY_LIBRARY"] = str(folder / "absent")
             run = subprocess.run([SOURCE / "scripts/chaos", "everyday", "--bin", BIN, "--json",
                                   "--steps", str(steps), "--seed", ",".join(map(str, seeds))],
-                                 capture_output=True, text=True,
-                                 env={**os.environ, "TMPDIR": str(folder)})
+                                 capture_output=True, text=True, env=environment)
             self.assertEqual(list(folder.iterdir()), [])
         if run.returncode == NOT_ALLOWED:
             self.skipTest(run.stderr)

@@ -109,7 +109,8 @@ class Replacing(FileCase):
                 with contextlib.suppress(FileNotFoundError):
                     path = path.rename(path.with_name(f"old-{path.name}")) if number % 2 else path
                 made.append(path.name)
-                time.sleep(0.001)
+                # Each file slows the swaps, so a slow receiver would fall ever further behind.
+                time.sleep(0.001 * (1 + number // 1000))
 
         self.receiver(self.second, "b", "--allow-replace")
         flags = ["--replace", "--exclude", "/data/", "--exclude", "*.log"]
