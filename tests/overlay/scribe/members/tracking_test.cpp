@@ -409,10 +409,11 @@ TEST_P(TrackingTest, AMemberThatFoundsItsGroupAgainAfterLostHandoversMissesTheOl
   std::ranges::sort(nearest, [&](PeerRef a, PeerRef b) {
     return closer_to(group, net.table().id(a), net.table().id(b));
   });
-  const PeerRef successor = nearest[net.config.scribe.root_replicas];
+  const std::size_t departures = net.config.scribe.root_replicas + 2;
+  const PeerRef successor = nearest[departures];
   join(successor);
   net.run_for(1s);
-  nearest.resize(net.config.scribe.root_replicas);
+  nearest.resize(departures);
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
     return std::ranges::count(nearest, from) != 0 &&
            (std::holds_alternative<wire::RootStates>(message) ||
@@ -424,7 +425,6 @@ TEST_P(TrackingTest, AMemberThatFoundsItsGroupAgainAfterLostHandoversMissesTheOl
   }
   const auto has_departed = [&](PeerRef ref) { return net[ref].peer->departed(); };
   ASSERT_TRUE(net.run_until([&] { return std::ranges::all_of(nearest, has_departed); }, 30s));
-  for (const PeerRef ref : nearest) net.kill(ref);
   net.run_for(5s);
   ASSERT_EQ(net[successor].scribe().counters().roots_founded, 1U);
   const PublishOutcome outcome = publish(successor, 3s);
