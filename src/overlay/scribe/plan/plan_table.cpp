@@ -19,6 +19,7 @@ void collect_stream_peers(const PlanStream& stream, std::vector<PeerRef>& in_use
   in_use.insert(in_use.end(), stream.place.sources.begin(), stream.place.sources.end());
   in_use.insert(in_use.end(), stream.place.sinks.begin(), stream.place.sinks.end());
   for (const PlanStream::Sink& sink : stream.sinks) in_use.push_back(sink.peer);
+  for (const auto& [source, time] : stream.probed_at) in_use.push_back(source);
   for (const auto& [child, feed] : stream.feeds) in_use.push_back(child);
   for (const auto& [peer, child] : stream.routes) in_use.insert(in_use.end(), {peer, child});
   for (const wire::PlanEntry& entry : stream.reports) in_use.push_back(entry.peer);

@@ -65,6 +65,8 @@ struct PlanStream {
   std::uint32_t newest_version = 0;
   std::vector<Supply> supplies;  // by stripe
   std::vector<Sink> sinks;
+  // Since when each source has left a probe unanswered. Its stripes share that probe.
+  std::map<PeerRef, MonoTime> probed_at;
   std::uint64_t highest = 0;  // the highest chunk number that is known to exist
   Duration distance{};        // the longest round trip to a source or to the Scribe parent
   std::uint64_t root_floor = 0;

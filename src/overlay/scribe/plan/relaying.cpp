@@ -185,7 +185,7 @@ wire::Peers Relaying::review(PlanStream& stream) {
     stream.distance = std::max(stream.distance, core_.pastry.link_status(source).round_trip);
   stream.distance = if_distant(stream.distance);
   const Duration patience = table_.times().patience + 2 * stream.distance + table_.turn_time / 4;
-  std::erase_if(probed_at_, [&](const auto& probe) {
+  std::erase_if(stream.probed_at, [&](const auto& probe) {
     return core_.clock.is_stale(now) || !core_.pastry.suspected(probe.first);
   });
   for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
@@ -199,7 +199,7 @@ wire::Peers Relaying::review(PlanStream& stream) {
     if (stream.place.version == 0 || now < std::max(supply.since, supply.asked_at) + patience)
       continue;
     const PeerRef source = stream.place.sources[stripe];
-    const MonoTime probed_at = probed_at_.try_emplace(source, now).first->second;
+    const MonoTime probed_at = stream.probed_at.try_emplace(source, now).first->second;
     if (now >= probed_at + patience && !core_.pastry.link_is_alive(source) &&
         std::ranges::count(failed, source) == 0)
       failed.push_back(source);
@@ -248,7 +248,6 @@ void Relaying::measure_uplink() {
 
 void Relaying::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [peer, sample] : samples_) in_use.push_back(peer);
-  for (const auto& [peer, time] : probed_at_) in_use.push_back(peer);
 }
 
 }  // namespace canopy::scribe

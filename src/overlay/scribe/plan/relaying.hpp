@@ -49,8 +49,6 @@ class Relaying {
   PlanTable& table_;
   boost::container::flat_map<PeerRef, LinkSample> samples_;
   MonoTime sampled_at_{};
-  // When each unanswered probe of a source began. All stripes and streams share that probe.
-  std::map<PeerRef, MonoTime> probed_at_;
 };
 
 }  // namespace canopy::scribe
