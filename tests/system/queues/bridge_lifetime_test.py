@@ -1,4 +1,5 @@
 """A bridge loses no acknowledged message when it starts, stops, moves or is removed."""
+import os
 import signal
 import time
 import unittest
@@ -55,10 +56,12 @@ class Embedded(BridgeCase):
     def test_a_deletion_waits_for_the_bridges_of_a_log(self):
         a, b = self.start("a", data=True), self.start("b")
         bridge(a, "g", "durable")
-        publish_numbers(b, "g", 200_000)  # more than a bridge keeps in memory
+        # Both are more than a bridge keeps in memory.
+        count = 70_000 if os.environ.get("CANOPY_SANITIZE") else 200_000
+        publish_numbers(b, "g", count)
         a.cli("delete", "g", "--timeout", "60")
         self.wait(lambda: column(a, "backlog") == [0])
-        self.assertEqual((a.depth("g"), column(a, "lost")), (200_000, [0]))
+        self.assertEqual((a.depth("g"), column(a, "lost")), (count, [0]))
 
     def test_a_deletion_fails_while_a_bridge_cannot_finish(self):
         b = self.start("b", data=True)
