@@ -56,6 +56,11 @@ if("$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
     system/http/canopy_remote_test.py)
 endif()
 
+if(CANOPY_SANITIZE)
+  # Its six instrumented daemons need both cores to keep up with the load.
+  canopy_test_properties(RUN_SERIAL ON FILES system/scale/short_outage_test.py)
+endif()
+
 # A new build has no record of times, and a long test that starts late would end alone.
 canopy_test_properties(COST 40 FILES
   compat/stored_data_test.py
