@@ -28,6 +28,18 @@ class ContentsTest(unittest.TestCase):
     def test_has_what_the_release_finds_in_it(self):
         self.check_each_store(lambda data: None)
 
+    def test_bridges_report_a_loss_only_if_the_machine_has_restarted_since_the_kill(self):
+        for rebooted in (False, True):
+            with (self.subTest(rebooted=rebooted),
+                  StoredData.unpacked(FIFTH_RELEASE, "embedded", rebooted) as data):
+                client = data.start(CURRENT)
+                # A bridge reports the loss before it passes on a message.
+                client.run("publish", "prices", "upgraded")
+                wait_for_message(data.ring, client, "feed", "upgraded")
+                lost = {row["group"]: row["lost"]
+                        for row in client.json("bridge", "list")["bridges"]}
+                self.assertEqual(lost["prices"], int(rebooted))
+
     @full_only
     def test_passes_the_check_and_survives_a_restart(self):
         def check_and_restart(data):

@@ -3,6 +3,7 @@
 import json
 import tarfile
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
 from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, RELEASES, THIRD_RELEASE, TIMEOUT_S,
                             is_at_least, load_fixture, start_peer, temporary_ring)
@@ -23,12 +24,17 @@ class StoredData:
 
     @classmethod
     @contextmanager
-    def unpacked(cls, release, store):
+    def unpacked(cls, release, store, rebooted=False):
         with ExitStack() as stack:
             databases = stack.enter_context(Databases()) if store == "postgres" else None
             data = cls(release, store, stack.enter_context(temporary_ring()), databases)
             with tarfile.open(data.archive) as archive:
                 archive.extractall(data.ring.folder)
+            # The release was killed, so its bridges report a loss if the machine has restarted.
+            if (mark := data.ring.folder / PEER / "bridge-backlog").exists():
+                boot = Path("/proc/sys/kernel/random/boot_id").read_text()
+                flag = mark.read_text().split()[0]
+                mark.write_text(f"{flag} an-earlier-boot\n" if rebooted else f"{flag} {boot}")
             if databases:
                 databases.restore(data.ring.folder)
             yield data
