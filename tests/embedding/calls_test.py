@@ -352,6 +352,32 @@ if not os.fork():
 assert os.wait()[1] == 0, "the child lost the file"
 """, self.folder / "closed")
 
+    def test_a_pool_publishes_while_garbage_is_collected_and_other_threads_run(self):
+        self.first.create("g")
+        self.assertEqual(self.run_python(f"""import canopy_p2p as canopy, gc, threading, time
+from concurrent.futures import ThreadPoolExecutor
+def recurse(depth):
+    return recurse(depth - 1) if depth else time.sleep(0.002)
+def grow_and_free_the_stack():
+    while True:
+        recurse(500)
+        time.sleep(0.002)
+def let_others_run(*_):
+    if threading.get_ident() == pooled:
+        time.sleep(0.0002)
+with canopy.Node(**{self.joining}) as node, ThreadPoolExecutor(1) as pool:
+    pooled = pool.submit(threading.get_ident).result()
+    threading.Thread(target=grow_and_free_the_stack, daemon=True).start()
+    gc.callbacks.append(let_others_run)
+    gc.set_threshold(1)
+    for _ in range(100):
+        pool.submit(node.publish, "g").result()
+    gc.callbacks.clear()
+    print(gc.isenabled())
+    gc.disable()
+    pool.submit(node.publish, "g").result()
+    print(gc.isenabled())"""), "True\nFalse\n")
+
     def test_a_global_object_closes_its_node_at_exit(self):
         self.assertEqual(self.run_python(f"""import canopy_p2p as canopy
 class Service:

@@ -7,7 +7,10 @@ task. If they are not as expected, the function counts as its thread.
 from __future__ import annotations
 
 import asyncio
+import contextlib
+import gc
 import inspect
+import os
 import sys
 import threading
 import time
@@ -34,6 +37,9 @@ class _PoolCall(threading.local):
 
 
 _current = _PoolCall()
+_stacks_lock = threading.RLock()
+os.register_at_fork(before=_stacks_lock.acquire, after_in_parent=_stacks_lock.release,
+                    after_in_child=_stacks_lock.release)
 
 
 def publishing_task() -> Publisher:
@@ -82,11 +88,27 @@ def _awaiting_task(pool_future: Any) -> Publisher:
     return publisher
 
 
+@contextlib.contextmanager
+def _reading_other_stacks() -> Iterator[None]:
+    """Python 3.11 may collect garbage while it creates a frame object. A finalizer can then let the
+    frame's thread run and free the frame, which crashes the interpreter."""
+    with _stacks_lock:
+        if must_pause := sys.version_info[:2] == (3, 11) and gc.isenabled():
+            gc.disable()
+        try:
+            yield
+        finally:
+            if must_pause:
+                gc.enable()
+
+
 def _is_any_submitting() -> bool:
-    return any(frame.f_code.co_name in SUBMITTING_FUNCTIONS
-               and frame.f_globals.get("__package__") == "asyncio"
-               for thread, top in sys._current_frames().items() if thread != threading.get_ident()
-               for frame in _stack(top))
+    with _reading_other_stacks():
+        tops = [top for thread, top in sys._current_frames().items()
+                if thread != threading.get_ident()]
+        return any(frame.f_code.co_name in SUBMITTING_FUNCTIONS
+                   and frame.f_globals.get("__package__") == "asyncio"
+                   for top in tops for frame in _stack(top))
 
 
 def _loop_future(pool_future: Any) -> Any:
