@@ -27,6 +27,11 @@ CallError FailureCount::error() const {
                             count == 1 ? "publish has" : "publishes have", text)};
 }
 
+void FailureCount::report(std::uint64_t* place) const {
+  if (place != nullptr) *place = count;
+  if (count != 0) throw error();
+}
+
 std::shared_ptr<JobResults> PublishFailures::open_results(Publisher& publisher) {
   const std::lock_guard lock(mutex_);
   if (!publisher.results) publisher.results = std::make_shared<JobResults>();
@@ -57,6 +62,13 @@ FailureCount PublishFailures::collect(Publisher& flusher, std::uint64_t mark) {
   return found;
 }
 
+FailureCount PublishFailures::collect_repeated(Publisher& flusher) {
+  const std::lock_guard lock(mutex_);
+  FailureCount found = take_reported(flusher, 0);
+  flusher.flushed_at = net::mono_now();
+  return found;
+}
+
 FailureCount PublishFailures::take_reported(Publisher& flusher, std::uint64_t mark) {
   FailureCount found;
   if (reported_.empty()) return found;
@@ -68,7 +80,7 @@ FailureCount PublishFailures::take_reported(Publisher& flusher, std::uint64_t ma
   }
   for (auto each = reported_.rbegin();
        each != reported_.rend() && each->reported_at > *flusher.flushed_at; ++each) {
-    if (std::exchange(each->mark, mark) != mark || mark == 0) found.add(each->failures);
+    if (mark == 0 || std::exchange(each->mark, mark) != mark) found.add(each->failures);
   }
   return found;
 }

@@ -26,6 +26,8 @@ namespace canopy::c_api {
 struct FailureCount {
   void add(const FailureCount& more);
   CallError error() const;
+  // Stores the count unless `place` is null, and throws the error if there is one.
+  void report(std::uint64_t* place) const;
 
   std::uint64_t count = 0;
   // Of the first failure.
@@ -94,6 +96,8 @@ class PublishFailures {
            JobResults* results);
   // `mark` is that of canopy_flush(), or 0. Flushes that share one count a failure once.
   FailureCount collect(Publisher& flusher, std::uint64_t mark);
+  // Only the helpers' failures that collect() would repeat.
+  FailureCount collect_repeated(Publisher& flusher);
   // Collects all failures that no flush has reported, and stops logging.
   FailureCount close(Publisher& closer);
 

@@ -234,10 +234,20 @@ int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* fa
     // While the flush goes on, its failures stay for the next attempt.
     if (const std::size_t open = state.window.flush(Deadline(timeout_ms), mark, only))
       return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", open));
-    const FailureCount failed = state.failures().collect(flusher, mark != nullptr ? *mark : 0);
-    if (failures != nullptr) *failures = failed.count;
-    if (failed.count != 0) throw failed.error();
+    state.failures().collect(flusher, mark != nullptr ? *mark : 0).report(failures);
     return CANOPY_OK;
+  });
+}
+
+int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    if (failures != nullptr) *failures = 0;
+    NodeState& state = *required(publisher, "publisher")->node;
+    state.require_open();
+    if (!publisher->own_publisher)
+      throw CallError(CANOPY_INVALID, "pass a handle of canopy_publisher_open()");
+    state.failures().collect_repeated(*publisher->publisher()).report(failures);
   });
 }
 

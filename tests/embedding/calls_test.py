@@ -222,7 +222,8 @@ class Calls(TwoNodes):
             other.submit(node.flush).result()
 
     def fail_in_a_helper(self):
-        helper = threading.Thread(target=self.second.publish, args=["nobody"])
+        # The method itself, looked up in a task, would count as that task's.
+        helper = threading.Thread(target=lambda: self.second.publish("nobody"))
         helper.start()
         helper.join()
 
@@ -241,14 +242,61 @@ class Calls(TwoNodes):
     def test_no_flush_hides_a_helpers_failure_from_a_task(self):
         async def main():
             await asyncio.gather(*(as_coroutine(lambda: self.second.publish("g")) for _ in "ab"))
-            self.fail_in_a_helper()
+            self.fail_in_a_helper_and_flush_elsewhere()
+            self.assert_fails(MISSING, "1 publish has", self.second.flush)
+            self.second.flush()
+
+        self.first.create("g")
+        asyncio.run(main())
+
+    def fail_in_a_helper_and_flush_elsewhere(self):
+        self.fail_in_a_helper()
+        with ThreadPoolExecutor(1) as other:
+            flushed = other.submit(lambda: self.second.flush())
+        # The count may include earlier ones, because a thread's start time has a low resolution.
+        self.assert_fails(MISSING, "failed; the first: nobody", flushed.result)
+
+    def test_a_task_learns_of_a_helpers_failure_once_however_it_flushes(self):
+        async def main(has_published, fail, flush_in):
+            if has_published:
+                self.second.publish("g")
+            fail()
+            with self.assertRaisesRegex(canopy.Error, "^1 publish has failed; the first: nobody"):
+                await flush_in(lambda: self.second.flush())
+            for run in flush_in, as_coroutine:
+                await run(self.publish_and_flush)
+
+        self.first.create("g")
+        failures = self.fail_in_a_helper, self.fail_in_a_helper_and_flush_elsewhere
+        for has_published, fail, name in itertools.product((False, True), failures, WRAPPERS):
+            with self.subTest(has_published=has_published, fail=fail.__name__, flush_in=name):
+                asyncio.run(main(has_published, fail, WRAPPERS[name]))
+
+    def test_each_running_function_learns_of_a_helpers_failure_and_no_later_one(self):
+        def flush_after_the_failure():
+            if barrier.wait() == 0:
+                self.fail_in_a_helper_and_flush_elsewhere()
+            barrier.wait()
+            self.assert_fails(MISSING, "1 publish has", self.second.flush)
+
+        async def main():
+            await asyncio.gather(*(in_pool(flush_after_the_failure) for _ in range(3)))
+            await asyncio.gather(in_pool(self.publish_and_flush),
+                                 as_coroutine(self.publish_and_flush))
+
+        self.first.create("g")
+        barrier = threading.Barrier(3, timeout=WAIT)
+        asyncio.run(main())
+
+    def test_a_task_learns_of_the_failure_of_a_task_in_another_loop(self):
+        async def main():
             with ThreadPoolExecutor(1) as other:
+                other.submit(asyncio.run, as_coroutine(lambda: self.second.publish("nobody")))
                 flushed = other.submit(lambda: self.second.flush())
             self.assert_fails(MISSING, "1 publish has", flushed.result)
             self.assert_fails(MISSING, "1 publish has", self.second.flush)
             self.second.flush()
 
-        self.first.create("g")
         asyncio.run(main())
 
     def test_a_later_thread_and_close_do_not_repeat_a_helpers_failure(self):

@@ -7,9 +7,9 @@ import time
 from collections import deque
 
 from ._callers import starting_tasks
-from ._library import check, failure, lib, quick
+from ._library import check, lib, quick
 from ._pool_calls import Publisher
-from ._publishers import Account, Failure, Publishers, error_of
+from ._publishers import Account, Failure, Publishers, error_of, returned_failure
 from ._workers import has_jobs
 from .errors import Code
 
@@ -80,6 +80,8 @@ class Flush:
         is_for_node = self._covers_all and len(self._steps) == 1
         if account and account.flushed >= published and not is_for_node:
             return True
+        if account:
+            self._publishers.skip_repeated(account)
         handle, count = account.handle if account else self._publishers.node, ctypes.c_uint64()
         flush = (lib if wait_ms else quick).canopy_flush
         code = flush(handle.pointer, ctypes.byref(self._mark), wait_ms, ctypes.byref(count))
@@ -89,8 +91,7 @@ class Flush:
             return False
         with self._publishers.lock:
             if code:
-                first = str(failure(code)).split("; the first: ", 1)[-1]
-                self._found.append(Failure(code, count.value, first))
+                self._found.append(returned_failure(code, count.value))
                 self._publishers.record(self._found[-1], account)
             if account:
                 account.flushed = max(account.flushed, published)
@@ -102,6 +103,7 @@ class Flush:
         publishers = self._publishers
         publishers.ownerless = list(filter(Account.is_unflushed, publishers.ownerless))
         publishers.merged_and_flushed = max(publishers.merged_and_flushed, self._merged)
+        publishers.distribute()
         found = [*(publishers.owed.pop(self._caller, ()) if self._caller else ()), *self._found]
         for task in self._awaiters:
             owed = publishers.owed.get(task, {})

@@ -35,7 +35,8 @@ _ARGUMENTS = {
     "start_commit": "puuip", "start_request": "psszpipp", "start_reply": "pszpip",
     "start_gateway_open": "pppp", "start_bridge_add": "psspip", "call_wait": "pi", "call_free": "p",
     "poller_open": "pp", "poller_add": "ppu", "poller_take": "pp", "poller_free": "p",
-    "confirm": "pu", "confirm_and_unsubscribe": "ppz", "add_results": "pp"}
+    "confirm": "pu", "confirm_and_unsubscribe": "ppz", "add_results": "pp",
+    "take_repeated_failures": "pp"}
 
 
 def _declare(library: ctypes.CDLL) -> Any:

@@ -37,9 +37,9 @@ class _PoolCall(threading.local):
 
 
 _current = _PoolCall()
-_stacks_lock = threading.RLock()
-os.register_at_fork(before=_stacks_lock.acquire, after_in_parent=_stacks_lock.release,
-                    after_in_child=_stacks_lock.release)
+_collector_lock = threading.RLock()
+os.register_at_fork(before=_collector_lock.acquire, after_in_parent=_collector_lock.release,
+                    after_in_child=_collector_lock.release)
 
 
 def publishing_task() -> Publisher:
@@ -58,20 +58,32 @@ def publishing_task() -> Publisher:
     return task if task and not task.done() else None
 
 
+def other_pool_calls() -> list[Any]:
+    """The futures of the functions that other threads are running for pools."""
+    with _other_stacks() as tops:
+        return [future for top in tops for future in _futures_in(_pool_frames(top))]
+
+
 def _stack(frame: FrameType | None) -> Iterator[FrameType]:
     while frame:
         yield frame
         frame = frame.f_back
 
 
+def _pool_frames(top: FrameType) -> list[FrameType]:
+    return [frame for frame in _stack(top)
+            if frame.f_globals.get("__name__") == "concurrent.futures.thread"]
+
+
+def _futures_in(pool_frames: list[FrameType]) -> list[Any]:
+    return [future for frame in pool_frames if frame.f_code.co_name == "run"
+            and (future := getattr(frame.f_locals.get("self"), "future", None))]
+
+
 def _pool_future() -> Any:
-    _current.may_exist = False
-    for frame in _stack(sys._getframe(1)):
-        if frame.f_globals.get("__name__") == "concurrent.futures.thread":
-            _current.may_exist = True
-            if future := getattr(frame.f_locals.get("self"), "future", None):
-                return future
-    return None
+    frames = _pool_frames(sys._getframe(1))
+    _current.may_exist = bool(frames)
+    return next(iter(_futures_in(frames)), None)
 
 
 def _awaiting_task(pool_future: Any) -> Publisher:
@@ -89,23 +101,31 @@ def _awaiting_task(pool_future: Any) -> Publisher:
 
 
 @contextlib.contextmanager
-def _reading_other_stacks() -> Iterator[None]:
-    """Python 3.11 may collect garbage while it creates a frame object. A finalizer can then let the
-    frame's thread run and free the frame, which crashes the interpreter."""
-    with _stacks_lock:
-        if must_pause := sys.version_info[:2] == (3, 11) and gc.isenabled():
-            gc.disable()
+def _collector_paused() -> Iterator[None]:
+    with _collector_lock:
+        was_enabled = gc.isenabled()
         try:
+            gc.disable()
             yield
         finally:
-            if must_pause:
+            if was_enabled:
                 gc.enable()
 
 
+@contextlib.contextmanager
+def _other_stacks() -> Iterator[list[FrameType]]:
+    """Gives the top frames of the other threads, which may only be followed inside the block.
+
+    Python 3.11 may collect garbage while it creates a frame object. A finalizer can then let the
+    frame's thread run and free the frame, which crashes the interpreter.
+    """
+    own = threading.get_ident()
+    with _collector_paused() if sys.version_info[:2] == (3, 11) else contextlib.nullcontext():
+        yield [top for thread, top in sys._current_frames().items() if thread != own]
+
+
 def _is_any_submitting() -> bool:
-    with _reading_other_stacks():
-        tops = [top for thread, top in sys._current_frames().items()
-                if thread != threading.get_ident()]
+    with _other_stacks() as tops:
         return any(frame.f_code.co_name in SUBMITTING_FUNCTIONS
                    and frame.f_globals.get("__package__") == "asyncio"
                    for top in tops for frame in _stack(top))

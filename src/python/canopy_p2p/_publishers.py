@@ -1,21 +1,25 @@
 """Tracks which task is responsible for which publishes, and which failures it has yet to learn of.
 
 When a task ends, its unflushed publishes pass to the task that awaits it. If there is none, every
-flush covers them, and every running task learns of their failure.
+flush covers them, and every running task learns of their failure. The same holds for a helper,
+which is a thread that has ended or has never flushed.
 """
 
 from __future__ import annotations
 
 import asyncio
+import ctypes
 import functools
 import threading
 import weakref
+from collections import deque
 from dataclasses import dataclass
 from typing import Any
 
 from ._awaiters import awaiters
-from ._library import Handle, quick
-from ._pool_calls import Publisher
+from ._callers import running_tasks
+from ._library import Handle, failure as library_failure, quick
+from ._pool_calls import Publisher, other_pool_calls
 from ._workers import end_worker
 from .errors import Error, error_for
 
@@ -33,10 +37,23 @@ class Failure:
     count: int
     first: str
     is_for_all: bool = False
+    of_helpers: Failure | None = None  # a part of this one, which is also owed on its own
+
+
+def returned_failure(code: int, count: int) -> Failure:
+    """Call it on the thread whose call has returned these."""
+    return Failure(code, count, str(library_failure(code)).split("; the first: ", 1)[-1])
+
+
+def _take_repeated(handle: Handle) -> Failure | None:
+    count = ctypes.c_uint64()
+    code = quick.canopy_take_repeated_failures(handle.pointer, ctypes.byref(count))
+    return returned_failure(code, count.value) if count.value else None
 
 
 def error_of(failures: list[Failure]) -> Error:
-    count = sum(failure.count for failure in set(failures))
+    distinct = set(failures).difference(failure.of_helpers for failure in failures)
+    count = sum(failure.count for failure in distinct)
     subject = "1 publish has" if count == 1 else f"{count} publishes have"
     error = error_for(failures[0].code, f"{subject} failed; the first: {failures[0].first}")
     vars(error)["_failures"] = failures
@@ -77,8 +94,19 @@ class Publishers:
         self.owed: weakref.WeakKeyDictionary[Any, dict[Failure, bool]] = weakref.WeakKeyDictionary()
         self._accounts: weakref.WeakKeyDictionary[Any, Account] = weakref.WeakKeyDictionary()
         self._pool_calls: set[Any] = set()
-        self._loops: weakref.WeakKeyDictionary[Any, None] = weakref.WeakKeyDictionary()
         self._latest_failure: Failure | None = None
+        self._for_all: deque[Failure] = deque(maxlen=FAILURES_MAX)  # until `distribute`
+        self._observer = node  # the handle that learns of all failures of helpers
+
+    def start(self) -> None:
+        """Call it when the node has been opened."""
+        self._observer = self._open_handle()
+
+    def _open_handle(self) -> Handle:
+        handle = Handle(quick.canopy_node_free)
+        if quick.canopy_publisher_open(self.node.pointer, handle.place):
+            return self.node  # it is closed, as the next call will say
+        return handle
 
     def of(self, task: Publisher) -> Handle:
         return self.node if task is None else self.account(task).handle
@@ -86,17 +114,13 @@ class Publishers:
     def account(self, task: Any) -> Account:
         if account := self._accounts.get(task):
             return account
-        handle = Handle(quick.canopy_node_free)
-        if quick.canopy_publisher_open(self.node.pointer, handle.place):
-            handle = self.node  # it is closed, as the next call will say
-        account = Account(handle, task, self._latest_failure)
+        account = Account(self._open_handle(), task, self._latest_failure)
         if task.done():
             return account
         account = self._accounts.setdefault(task, account)
         if not asyncio.isfuture(task):
             self._pool_calls.add(task)
-        for each in filter(asyncio.isfuture, [task, *self.find_heirs(task, account)]):
-            self._loops[each.get_loop()] = None
+        self.find_heirs(task, account)
         task.add_done_callback(functools.partial(self._forget, weakref.ref(self)))
         return account
 
@@ -121,6 +145,7 @@ class Publishers:
     def record(self, failure: Failure, account: Account | None) -> None:
         """Without an account, it is a thread's."""
         self._latest_failure = failure
+        failure.of_helpers = self._observe_helpers()
         if len(self.unreported) < FAILURES_MAX:
             self.unreported.append(failure)
         if account:
@@ -128,6 +153,23 @@ class Publishers:
             self._owe(failure, account.owner() if account.owner else None)
         if self.merged_and_flushed < self.merged:
             self._owe(failure, None)
+
+    @staticmethod
+    def skip_repeated(account: Account) -> None:
+        """Call it before flushing an account, because tasks get these from `distribute`."""
+        _take_repeated(account.handle)
+
+    def distribute(self) -> None:
+        """Owes the failures without an owner to every running task, even if it has never used the
+        node. Call it before a flush reads `owed`."""
+        self._observe_helpers()
+        if not self._for_all:
+            return
+        failures = list(self._for_all)
+        with_accounts = [task for reference in self._accounts.keyrefs() if (task := reference())]
+        for task in {*running_tasks(), *other_pool_calls(), *with_accounts}:
+            self._add_owed(task, failures)
+        self._for_all.clear()
 
     def check_closed(self, task: Publisher) -> None:
         """Raises the failures that the library no longer has, as after a cancelled flush."""
@@ -150,13 +192,22 @@ class Publishers:
             if task and task.done():
                 self._drop(task)
 
+    def _observe_helpers(self) -> Failure | None:
+        if failure := _take_repeated(self._observer):
+            self._owe(failure, None)
+        return failure
+
     def _owe(self, failure: Failure, task: Any) -> None:
         if failure.is_for_all:
             return
-        failure.is_for_all = task is None
-        loops = [each for reference in self._loops.keyrefs() if (each := reference())]
-        for each in [task] if task else [one for loop in loops for one in asyncio.all_tasks(loop)]:
-            owed = self.owed.setdefault(each, {})
+        if task:
+            return self._add_owed(task, [failure])
+        failure.is_for_all = True
+        self._for_all.append(failure)
+
+    def _add_owed(self, task: Any, failures: list[Failure]) -> None:
+        owed = self.owed.setdefault(task, {})
+        for failure in failures:
             owed[failure] = False
             if len(owed) > FAILURES_MAX:
                 del owed[next(iter(owed))]

@@ -238,6 +238,7 @@ class Node:
     def _open(self, timeout: float | None, options: Mapping[str, Any]) -> Call[Node]:
         def opened() -> Node:
             _open_nodes[self._handle] = self._publishers.unreported
+            self._publishers.start()
             own = self._inspect(b"self").run()
             self.name, self.address = own["name"], next(iter(own["addresses"]), "")
             return self
