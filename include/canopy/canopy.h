@@ -119,9 +119,9 @@ int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* fa
 /* Gives a task or coroutine its own handle of the node. For canopy_flush(), calls through it count
  * as those of one separate thread. canopy_node_free() frees it, and leaves the node open. */
 int canopy_publisher_open(canopy_node* node, canopy_node** publisher);
-/* For bindings that tell their tasks of these failures themselves. When a flush has reported the
- * failure of a thread that has ended or has never flushed, the next flush of each open publisher
- * handle repeats it. This returns such failures of one handle instead, and does not wait. */
+/* When a flush reports the failure of a thread that has ended or has never flushed, the next flush
+ * of each open publisher handle repeats it. This function returns a handle's repeated failures at
+ * once, and its next flush leaves them out. A language binding can then pass them to its tasks. */
 int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures);
 
 /* --- Receiving --- */
