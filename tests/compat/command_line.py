@@ -2,8 +2,9 @@
 
 import json
 
-from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, THIRD_RELEASE,
-                            field_types, flags_in, is_at_least, run, start_peer, temporary_ring)
+from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, SIXTH_RELEASE,
+                            THIRD_RELEASE, field_types, flags_in, is_at_least, run, start_peer,
+                            temporary_ring)
 from databases import Databases
 from harness.manuals.help_text import parse_help
 from received_files import KEEPING, receiver
@@ -59,6 +60,15 @@ FIFTH_RELEASE_COMMANDS = {
     "file send v {folder}/ca --replace --wait-exec": 0, "file activate v --wait-exec": 0,
     "file status v --verify --require 1": 0, "file withdraw v ca": 0, "file withdraw v missing": 1,
 }
+# A receiver of the group h has a file of its own in "ca".
+SIXTH_RELEASE_COMMANDS = {
+    "create k --flow drop": 0, "publish k unheard --key a": 0, "call access k": 0,
+    "queue create k.fifo --fifo": 0, "bridge add k k.fifo --by-key": 0, "call bridges": 0,
+    "join k --at-most-once": 2, "publish s.eu filtered": 0,
+    "join s --consumer eu --filter s.eu --from earliest --count 1": 0, "call history s": 0,
+    "file send h {folder}/ca --replace --dry-run": 0, "file send h {folder}/ca --replace": 0,
+    "file receive h --into {folder}/majority --allow-replace --until-current --require-majority": 0,
+}
 
 
 def help_of(programs, program, *command):
@@ -103,4 +113,9 @@ def list_json_fields(programs, release):
         if is_at_least(release, FIFTH_RELEASE):
             with receiver(client, "v", ring.folder / "versions", *KEEPING, "--exec", "true"):
                 fields |= fields_of(client, FIFTH_RELEASE_COMMANDS, folder=ring.folder)
+        if is_at_least(release, SIXTH_RELEASE):
+            (ring.folder / "host/ca").mkdir(parents=True)
+            (ring.folder / "host/ca/own").touch()
+            with receiver(client, "h", ring.folder / "host", *KEEPING):
+                fields |= fields_of(client, SIXTH_RELEASE_COMMANDS, folder=ring.folder)
         return fields

@@ -6,6 +6,7 @@ import subprocess
 from contextlib import closing, contextmanager
 
 from harness.cluster.ring import Ring
+from harness.full_run import FULL
 from harness.paths import BIN, SOURCE, temporary_folder
 
 
@@ -15,7 +16,9 @@ SECOND_RELEASE = "8ee1399"
 THIRD_RELEASE = "ae117b8c"
 FOURTH_RELEASE = "97d2126f"
 FIFTH_RELEASE = "6ba68a43"
-RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE)
+SIXTH_RELEASE = "d748670f"
+RELEASES = (FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE,
+            SIXTH_RELEASE)
 FIXTURES = SOURCE / "tests/data/compat"
 CURRENT = BIN
 GATEWAY = ["--gateway", "127.0.0.1:0", "--allow-anonymous"]
@@ -25,6 +28,14 @@ TIMEOUT_S = 120
 
 def is_at_least(release, oldest):
     return RELEASES.index(release) >= RELEASES.index(oldest)
+
+
+def skip_between_releases(test):
+    """A quick run checks a case only with the latest release, and the `oldest` of its class."""
+    name = test.id().rpartition(".")[2]
+    cases = next(each for each in type(test).__mro__ if name in vars(each))
+    if not FULL and test.release not in (cases.oldest, RELEASES[-1]):
+        test.skipTest("needs a full run")
 
 
 def run(*command, stdin="", status=0):

@@ -13,12 +13,13 @@ from pathlib import Path
 import stored_contents as contents
 from command_line import list_flags, list_json_fields
 from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FIXTURES, FOURTH_RELEASE, RELEASES,
-                            THIRD_RELEASE, is_at_least, run, temporary_ring)
+                            SIXTH_RELEASE, THIRD_RELEASE, is_at_least, run, temporary_ring)
 from databases import Databases
 from http_interface import describe_http
 from library_interface import write_library_fixtures
-from received_files import write_kept_hotfix, write_kept_versions, write_received_files
-from stored_state import PEER, STORES, WORKING_QUEUE, StoredData, read_state, token_file
+from received_files import (write_kept_hotfix, write_kept_versions, write_received_files,
+                            write_saved_entries)
+from stored_state import HOSTS, PEER, STORES, WORKING_QUEUE, StoredData, read_state, token_file
 
 DAYS_AHEAD = 75 * 365
 # libfaketime cannot be used: it also shifts the daemon's boot-clock timers, which then fail.
@@ -44,12 +45,16 @@ def fill(data, client, phase):
     if is_at_least(data.release, THIRD_RELEASE):
         contents.fill_subjects(data.ring, client, phase)
         contents.fill_message_groups(client, phase)
+    if is_at_least(data.release, SIXTH_RELEASE):
+        contents.fill_keys_and_filters(data.ring, client, phase)
+        contents.fill_definitions(client, phase)
     return handles
 
 
 def write_archive(programs, release, store):
     later = release != FIRST_RELEASE
     stores_receives = is_at_least(release, FOURTH_RELEASE)
+    stores_transfers = is_at_least(release, SIXTH_RELEASE)
     with ExitStack() as stack:
         databases = stack.enter_context(Databases()) if store == "postgres" else None
         ring = stack.enter_context(temporary_ring())
@@ -69,6 +74,8 @@ def write_archive(programs, release, store):
             contents.start_restricted_bridge(ring, client)
         if stores_receives:
             handles[WORKING_QUEUE], returned = contents.hold_messages(client)
+        if stores_transfers:
+            contents.fill_releases(ring, client)
         assert not ring.stop()
         ring.daemons.clear()
 
@@ -79,6 +86,8 @@ def write_archive(programs, release, store):
             client.sqs("ChangeMessageVisibility", WORKING_QUEUE, ReceiptHandle=returned,
                        VisibilityTimeout=0)
         handles |= fill(data, client, "logged")
+        if stores_transfers:
+            contents.replace_original(ring, client)
         if later:
             client.run("publish", "vault", "not bridged yet")
             contents.leave_undelivered_job(client)
@@ -87,6 +96,8 @@ def write_archive(programs, release, store):
         with tarfile.open(data.archive, "w:xz") as archive:
             archive.add(ring.folder / PEER, PEER,
                         filter=lambda entry: None if "/LOG" in entry.name else entry)
+            if stores_transfers:
+                archive.add(ring.folder / HOSTS, HOSTS)
             for dump in databases.dump(ring.folder, DAYS_AHEAD) if databases else []:
                 archive.add(dump, dump.name)
     return handles
@@ -121,6 +132,8 @@ def main():
         write_kept_versions(programs, release)
         write_kept_hotfix(programs, release)
         write_library_fixtures(release)
+    if is_at_least(release, SIXTH_RELEASE):
+        write_saved_entries(programs, release)
 
 
 if __name__ == "__main__":

@@ -7,8 +7,9 @@ import socket
 import urllib.parse
 from contextlib import closing
 
-from compat_support import (FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NATS, THIRD_RELEASE, TIMEOUT_S,
-                            field_types, is_at_least, run, start_peer, temporary_ring)
+from compat_support import (FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NATS, SIXTH_RELEASE,
+                            THIRD_RELEASE, TIMEOUT_S, field_types, is_at_least, run, start_peer,
+                            temporary_ring)
 from databases import Databases
 
 HTTP = ["--http", "127.0.0.1:0", "--http-allow-anonymous"]
@@ -67,9 +68,18 @@ FIFTH_RELEASE_REQUESTS = {
     "GET /v1/top?limit=1&window_ms=1000&pattern=nothing.*": None,
     "GET /v1/groups/s.eu/path": None, "GET /v1/groups/g/restriction": None,
 }
+SIXTH_RELEASE_REQUESTS = {
+    "GET /readyz?seeds=majority": None, "POST /v1/groups/k/create?flow=drop": "",
+    "POST /v1/groups/k/messages": "unheard", "GET /v1/groups/k/access": None,
+    "POST /v1/gateway/CreateQueue": {"QueueName": "k.fifo", "Attributes": {"FifoQueue": "true"}},
+    "POST /v1/groups/k/add-bridge?queue=k.fifo&by_key=true": "",
+    "POST /v1/groups/k/remove-bridge": {"queue": "k.fifo"},
+    "POST /v1/storage/forget-empty": {"pool": "peer:missing"},
+}
 STREAMS = ["d/events?from=earliest&consumer=e", "g/events?last=true&flow=wait&name=n",
            "g/events?presence=true"]
 FOURTH_RELEASE_STREAMS = ["r/events?no_positions=true&presence=true"]
+SIXTH_RELEASE_STREAMS = ["d/events?from=earliest&until=1"]
 
 
 class Listener:
@@ -130,7 +140,7 @@ def describe_response(connection):
         return {"status": response.status, "type": content_type, "fields": field_types(value)}
 
 
-def describe_websocket(listener):
+def describe_websocket(listener, release):
     with closing(WebSocket(listener.port)) as client, closing(WebSocket(listener.port)) as server:
         server.send(op="subscribe", ref=1, group="w", subscription="s", requests=1)
         events = {"subscribed": server.next()}
@@ -146,6 +156,10 @@ def describe_websocket(listener):
         server.send(op="unsubscribe", ref=4, subscription="s")
         client.send(op="unknown", ref=5)
         events |= {"unsubscribed": server.next(), "error": client.next()}
+        if is_at_least(release, SIXTH_RELEASE):
+            server.send(op="subscribe", ref=6, group="j", queue_group="w", prefetch=1,
+                        at_most_once=True)
+            events["subscribed worker"] = server.next()
     return {"POST /v1/groups/w/requests": over_http,
             **{name: {**field_types(event), "/event": event["event"]}
                for name, event in events.items()}}
@@ -174,6 +188,9 @@ def describe_http(programs, release):
         paths, listeners = paths + FOURTH_RELEASE_STREAMS, listeners + NATS
     if is_at_least(release, FIFTH_RELEASE):
         requests |= FIFTH_RELEASE_REQUESTS
+    if is_at_least(release, SIXTH_RELEASE):
+        requests |= SIXTH_RELEASE_REQUESTS
+        paths = paths + SIXTH_RELEASE_STREAMS
     with Databases() as databases, temporary_ring() as ring:
         authority = ring.folder / "ca"
         run(programs / "canopy", "ca", "init", authority)
@@ -199,5 +216,6 @@ def describe_http(programs, release):
                     routes[request] = describe_response(
                         listener.send(request.format(epoch=epoch), body))
         streams = {path: listener.first_event(path) for path in paths}
-        return {"routes": routes, "streams": streams, "websocket": describe_websocket(listener),
+        return {"routes": routes, "streams": streams,
+                "websocket": describe_websocket(listener, release),
                 "metrics": describe_metrics(listener.text("GET /metrics"))}

@@ -10,11 +10,14 @@ import json
 import lzma
 import subprocess
 
-from compat_support import FIXTURES
+from compat_support import FIXTURES, SIXTH_RELEASE, is_at_least
 from harness.paths import SOURCE
 
 RECORDED = ("include/canopy/canopy.h", "src/python/canopy_p2p", "docs/c.md", "docs/python.md",
             "tests/embedding/programs/misuse.c")
+SIXTH_RELEASE_RECORDED = ("tests/embedding/programs/started_calls.c", "docs/examples/c",
+                          "docs/examples/python/deploy_files.py",
+                          "docs/examples/python/durable_consumer.py")
 
 
 def library_archive(release):
@@ -22,7 +25,8 @@ def library_archive(release):
 
 
 def write_library_fixtures(release):
-    archive = subprocess.check_output(["git", "archive", release, *RECORDED], cwd=SOURCE)
+    paths = RECORDED + (SIXTH_RELEASE_RECORDED if is_at_least(release, SIXTH_RELEASE) else ())
+    archive = subprocess.check_output(["git", "archive", release, *paths], cwd=SOURCE)
     library_archive(release).write_bytes(lzma.compress(archive))
 
 

@@ -5,7 +5,7 @@ import random
 import unittest
 from contextlib import ExitStack
 
-from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, Client
+from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, SIXTH_RELEASE, Client
 from harness.paths import temporary_folder
 from mixed_case import MixedCase, main
 from harness.waiting import wait_until
@@ -77,9 +77,7 @@ class FourthReleaseTest(FileCases, unittest.TestCase):
         self.assertFalse((into / "tree").exists())
 
 
-class FifthReleaseTest(FileCases, unittest.TestCase):
-    release = FIFTH_RELEASE
-
+class VersionCases(FileCases):
     def test_one_version_activates_what_the_other_has_sent(self):
         for names in itertools.permutations(("old-1", "new-1")):
             group = f"files-{next(self.numbers)}"
@@ -167,6 +165,23 @@ class FifthReleaseTest(FileCases, unittest.TestCase):
                 self.ends["new-1"].run("file", "activate", "upgraded", "--require", "1")
                 self.assert_trees(wanted, *folders, self.catch_up("new-1", "upgraded"))
 
+    def test_a_new_host_gets_more_than_32_names(self):
+        days = [self.folder / f"day-{number}" for number in range(36)]
+        with ExitStack() as stack:
+            folders = self.start_keepers(stack, "daily")
+            for day, sender in zip(days, itertools.cycle(("new-1", "old-1"))):
+                day.write_text(day.name)
+                self.ends[sender].run("file", "send", "daily", day, "--require", "2")
+            folders.append(self.catch_up("new-1", "daily"))
+            for into, wanted in (*((each, days) for each in folders),
+                                 (self.catch_up("old-1", "daily"), days[-self.names_max:])):
+                self.assertEqual({path.read_text() for path in into.glob("day-*")},
+                                 {day.name for day in wanted}, into)
+
+
+class FifthReleaseTest(VersionCases, unittest.TestCase):
+    release, names_max = FIFTH_RELEASE, 32
+
     def test_a_host_with_only_an_old_hotfix_is_not_current_until_the_next_send(self):
         (release, _), (hotfix, whole), _ = hotfix_sends(self.folder)
         new = self.ends["new-1"]
@@ -181,18 +196,19 @@ class FifthReleaseTest(FileCases, unittest.TestCase):
             new.run("file", "send", "partial", *hotfix, "--require", "2")
             self.assert_trees(whole, late)
 
-    def test_a_new_host_gets_more_than_32_names(self):
-        days = [self.folder / f"day-{number}" for number in range(36)]
-        with ExitStack() as stack:
-            folders = self.start_keepers(stack, "daily")
-            for day, sender in zip(days, itertools.cycle(("new-1", "old-1"))):
-                day.write_text(day.name)
-                self.ends[sender].run("file", "send", "daily", day, "--require", "2")
-            folders.append(self.catch_up("new-1", "daily"))
-            for into, wanted in (*((each, days) for each in folders),
-                                 (self.catch_up("old-1", "daily"), days[-32:])):
-                self.assertEqual({path.read_text() for path in into.glob("day-*")},
-                                 {day.name for day in wanted}, into)
+
+class SixthReleaseTest(VersionCases, unittest.TestCase):
+    release, names_max = SIXTH_RELEASE, 1000
+
+    def test_a_new_host_gets_a_hotfix_with_its_release_whoever_has_sent_them(self):
+        (release, _), (hotfix, whole), _ = hotfix_sends(self.folder)
+        for sender, other in itertools.permutations(("old-1", "new-1")):
+            group = f"files-{next(self.numbers)}"
+            with self.subTest(sender=sender), ExitStack() as stack:
+                self.start_keepers(stack, group, [other])
+                for words in release, hotfix:
+                    self.ends[sender].run("file", "send", group, *words)
+                self.assert_trees(whole, self.catch_up(sender, group), self.catch_up(other, group))
 
 
 if __name__ == "__main__":

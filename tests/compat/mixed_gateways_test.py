@@ -3,7 +3,7 @@
 import unittest
 
 from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, SECOND_RELEASE,
-                            THIRD_RELEASE, TIMEOUT_S, start_peer, temporary_ring)
+                            SIXTH_RELEASE, THIRD_RELEASE, TIMEOUT_S, start_peer, temporary_ring)
 from databases import Databases
 from mixed_case import main, programs_or_skip
 from stored_contents import send_and_receive
@@ -171,9 +171,15 @@ class FifthReleaseTest(FourthReleaseTest):
     release = FIFTH_RELEASE
 
 
+class SixthReleaseTest(FifthReleaseTest):
+    release = SIXTH_RELEASE
+
+
 class FifthReleaseWithoutDatabaseTest(unittest.TestCase):
+    release = FIFTH_RELEASE
+
     def test_gateways_of_both_versions_are_drained_into_each_other(self):
-        released = programs_or_skip(FIFTH_RELEASE)
+        released = programs_or_skip(self.release)
         ring = self.enterContext(temporary_ring())
         shared = [*GATEWAY, "--queue-scope", "ring"]
         old = start_peer(ring, released, "old", shared)
@@ -189,6 +195,10 @@ class FifthReleaseWithoutDatabaseTest(unittest.TestCase):
         ring.wait_for(lambda: len(new.json("storage", "ls")["pools"]) == 1, TIMEOUT_S,
                       "the empty gateway to be forgotten")
         self.assertEqual(new.sqs("ReceiveMessage", "q")["Messages"][0]["Body"], "text")
+
+
+class SixthReleaseWithoutDatabaseTest(FifthReleaseWithoutDatabaseTest):
+    release = SIXTH_RELEASE
 
 
 if __name__ == "__main__":

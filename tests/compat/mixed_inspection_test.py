@@ -4,7 +4,7 @@ import json
 import subprocess
 import unittest
 
-from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, TIMEOUT_S, Client
+from compat_support import CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, SIXTH_RELEASE, TIMEOUT_S, Client
 from mixed_case import MixedCase, main
 
 
@@ -31,6 +31,10 @@ class FifthReleaseTest(MixedCase, unittest.TestCase):
     def test_top_covers_the_daemons_of_both_versions(self):
         for name, client in self.clients.items():
             self.assertEqual(client.json("top")["peers"], len(self.names), name)
+
+
+class SixthReleaseTest(FifthReleaseTest):
+    release = SIXTH_RELEASE
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@ import time
 import unittest
 from contextlib import ExitStack, closing
 
-from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NATS, TIMEOUT_S,
-                            start_peer, temporary_ring)
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NATS, SIXTH_RELEASE,
+                            TIMEOUT_S, start_peer, temporary_ring)
 from harness.clients.nats import Message, RawNats, pub
 from mixed_case import MixedCase, main, programs_or_skip
 
@@ -214,6 +214,10 @@ class FourthReleaseTest(MixedCase, unittest.TestCase):
 
 class FifthReleaseTest(FourthReleaseTest):
     release = FIFTH_RELEASE
+
+
+class SixthReleaseTest(FifthReleaseTest):
+    release = SIXTH_RELEASE
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ import unittest
 from contextlib import ExitStack
 
 from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE,
-                            THIRD_RELEASE, TIMEOUT_S, Client)
+                            SIXTH_RELEASE, THIRD_RELEASE, TIMEOUT_S, Client)
 from mixed_case import MixedCase, main
 
 MODES = ("best-effort", "ordered")
@@ -276,6 +276,10 @@ class FourthReleaseTest(QueueGroupAndSubjectCases, unittest.TestCase):
 
 class FifthReleaseTest(FourthReleaseTest):
     release = FIFTH_RELEASE
+
+
+class SixthReleaseTest(FifthReleaseTest):
+    release = SIXTH_RELEASE
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ import random
 import unittest
 from contextlib import ExitStack
 
-from compat_support import FIFTH_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE
+from compat_support import (FIFTH_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, SIXTH_RELEASE,
+                            THIRD_RELEASE)
 from mixed_case import MixedCase, main
 
 STREAM_BYTES = 32 << 20
@@ -59,6 +60,10 @@ class FourthReleaseTest(StreamCases, unittest.TestCase):
 
 class FifthReleaseTest(FourthReleaseTest):
     release = FIFTH_RELEASE
+
+
+class SixthReleaseTest(FifthReleaseTest):
+    release = SIXTH_RELEASE
 
 
 if __name__ == "__main__":

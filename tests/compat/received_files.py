@@ -129,3 +129,21 @@ def write_kept_hotfix(programs, release):
                 client.run("file", "send", GROUP, *words)
             if name:
                 tar.add(into, name)
+
+
+def write_saved_entries(programs, release):
+    """The receiver saves an entry of its host in each way, and the entry's text says in which."""
+    own_files = {"own": "original"}, {"patch": "overwritten"}, {"upload": "added", "run": "changed"}
+    with temporary_ring() as ring:
+        client = start_peer(ring, programs, "a", [])
+        into = ring.folder / "received"
+        (into / "tree").mkdir(parents=True)
+        for (words, _), files in zip(hotfix_sends(ring.folder), own_files):
+            for name, text in files.items():
+                (into / "tree" / name).write_text(text)
+            with receiver(client, GROUP, into, *KEEPING, "--no-repair", "--exec", "true"):
+                client.run("file", "send", GROUP, *words, "--wait-exec")
+        (into / "tree/VERSION").write_text("repaired")
+        client.run("file", "receive", GROUP, "--into", into, "--until-current", *KEEPING)
+        with tarfile.open(archive_of(release, "saved-entries"), "w:xz") as archive:
+            archive.add(into, into.name)

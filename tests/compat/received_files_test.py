@@ -4,17 +4,18 @@ import shutil
 import tarfile
 import unittest
 
-from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, TIMEOUT_S, load_fixture,
-                            start_peer, temporary_ring)
+from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, SIXTH_RELEASE, TIMEOUT_S,
+                            load_fixture, skip_between_releases, start_peer, temporary_ring)
 from harness.waiting import wait_until
 from received_files import (GROUP, KEEPING, archive_of, hotfix_sends, make_sources, make_version,
                             partial_weights, receiver, snapshot)
 
 
-class FourthReleaseTest(unittest.TestCase):
-    release = FOURTH_RELEASE
+class TransferCases:
+    oldest = FOURTH_RELEASE
 
     def setUp(self):
+        skip_between_releases(self)
         ring = self.enterContext(temporary_ring())
         self.client = start_peer(ring, CURRENT, "a", [])
         self.tree, self.weights = make_sources(ring.folder)
@@ -44,50 +45,17 @@ class FourthReleaseTest(unittest.TestCase):
             self.assertEqual(process.wait_for_log("ran (.*)\n")[1], "tree")
 
 
-class FifthReleaseTest(FourthReleaseTest):
-    release = FIFTH_RELEASE
+class KeptVersionCases(TransferCases):
+    oldest = FIFTH_RELEASE
 
-    def test_retired_trees_move_and_give_back_what_only_they_have(self):
+    def unpack(self, name):
         folder = self.into.with_name("kept")
-        with tarfile.open(archive_of(self.release, "kept-versions")) as archive:
+        with tarfile.open(archive_of(self.release, name)) as archive:
             archive.extractall(folder)
-        into = folder / "received"
-        older, newer = sorted(into.glob(".canopy-files/*/retired/*/tree"))
-        (older / "late.log").write_text("late")
-        (newer / "upload").write_text("own")
-        inodes = [tree.stat().st_ino for tree in (older, newer)]
-        with receiver(self.client, GROUP, into, *KEEPING) as process:
-            process.wait_for_log("tree/late.log")
-            self.assertEqual(list(into.glob(".canopy-files/*/retired")), [])
-            self.assertCountEqual(
-                [tree.stat().st_ino for tree in into.glob(".canopy-files-old-*")], inodes)
-            self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
-            self.client.run("file", "activate", GROUP, "--require", "1")
-            self.assertNotIn("place is taken", process.output())
-        for name, text in ("late.log", "late"), ("upload", "own"), ("app.log", "local"):
-            self.assertEqual((into / "tree" / name).read_text(), text)
-
-    def test_a_replacement_that_was_interrupted_before_its_swap_ends_without_a_sender(self):
-        folder = self.into.with_name("kept")
-        with tarfile.open(archive_of(self.release, "kept-versions")) as archive:
-            archive.extractall(folder)
-        into = folder / "received"
-        expected = snapshot(into / "tree")
-        # Undo the last swap, so that only the retired folder has the new tree.
-        staged = max(into.glob(".canopy-files/*/retired/*/tree"))
-        staged.rename(folder / "old")
-        (into / "tree").rename(staged)
-        (folder / "old").rename(into / "tree")
-        (receipt,) = into.glob(".canopy-files/*/*.receipt")
-        receipt.rename(receipt.with_suffix(".draft"))
-        shutil.rmtree(receipt.with_name("kept"))
-        self.client.run("file", "receive", GROUP, "--into", into, "--count", "1", *KEEPING)
-        self.assertEqual(snapshot(into / "tree"), expected)
+        return folder
 
     def test_each_kept_version_can_be_activated_and_served(self):
-        folder = self.into.with_name("kept")
-        with tarfile.open(archive_of(self.release, "kept-versions")) as archive:
-            archive.extractall(folder)
+        folder = self.unpack("kept-versions")
         ids = load_fixture(self.release, "kept-versions.json")
         with receiver(self.client, GROUP, folder / "received", *KEEPING):
             self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
@@ -98,16 +66,18 @@ class FifthReleaseTest(FourthReleaseTest):
                 self.assertEqual((mode, entries), snapshot(make_version(folder, number)))
         self.assertEqual(snapshot(self.late / "tree"), (mode, entries))
 
-    def resume_after_hotfix(self, name):
-        """Starts a receiver in that recorded directory. Returns its tree, and hotfix_sends()."""
-        folder = self.into.with_name("kept")
-        with tarfile.open(archive_of(self.release, "kept-hotfix")) as archive:
-            archive.extractall(folder)
-        self.enterContext(receiver(self.client, GROUP, folder / name, *KEEPING))
+    def resume(self, archive, name):
+        """Starts a receiver in that recorded directory, and returns the directory."""
+        into = self.unpack(archive) / name
+        self.enterContext(receiver(self.client, GROUP, into, *KEEPING))
         # Only the receiver knows the versions, and it lists them after a random delay.
         wait_until(lambda: self.client.json("file", "status", GROUP)["versions"],
                    "the kept versions to be listed", TIMEOUT_S)
-        return folder / name / "tree", hotfix_sends(folder)
+        return into
+
+    def resume_after_hotfix(self, name):
+        into = self.resume("kept-hotfix", name)
+        return into / "tree", hotfix_sends(into.parent)
 
     def assert_everywhere(self, tree, wanted):
         self.assertEqual(snapshot(tree), wanted)
@@ -132,6 +102,68 @@ class FifthReleaseTest(FourthReleaseTest):
         (hotfix / "patch").rename(hotfix / "another")
         self.client.run("file", "send", GROUP, hotfix, "--require", "1")
         self.assert_everywhere(tree, (mode, entries | snapshot(hotfix)[1]))
+
+
+class FourthReleaseTest(TransferCases, unittest.TestCase):
+    release = FOURTH_RELEASE
+
+
+class FifthReleaseTest(KeptVersionCases, unittest.TestCase):
+    oldest = release = FIFTH_RELEASE
+
+    def test_retired_trees_move_and_give_back_what_only_they_have(self):
+        folder = self.unpack("kept-versions")
+        into = folder / "received"
+        older, newer = sorted(into.glob(".canopy-files/*/retired/*/tree"))
+        (older / "late.log").write_text("late")
+        (newer / "upload").write_text("own")
+        inodes = [tree.stat().st_ino for tree in (older, newer)]
+        with receiver(self.client, GROUP, into, *KEEPING) as process:
+            process.wait_for_log("tree/late.log")
+            self.assertEqual(list(into.glob(".canopy-files/*/retired")), [])
+            self.assertCountEqual(
+                [tree.stat().st_ino for tree in into.glob(".canopy-files-old-*")], inodes)
+            self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
+            self.client.run("file", "activate", GROUP, "--require", "1")
+            self.assertNotIn("place is taken", process.output())
+        for name, text in ("late.log", "late"), ("upload", "own"), ("app.log", "local"):
+            self.assertEqual((into / "tree" / name).read_text(), text)
+
+    def test_a_replacement_that_was_interrupted_before_its_swap_ends_without_a_sender(self):
+        folder = self.unpack("kept-versions")
+        into = folder / "received"
+        expected = snapshot(into / "tree")
+        # Undo the last swap, so that only the retired folder has the new tree.
+        staged = max(into.glob(".canopy-files/*/retired/*/tree"))
+        staged.rename(folder / "old")
+        (into / "tree").rename(staged)
+        (folder / "old").rename(into / "tree")
+        (receipt,) = into.glob(".canopy-files/*/*.receipt")
+        receipt.rename(receipt.with_suffix(".draft"))
+        shutil.rmtree(receipt.with_name("kept"))
+        self.client.run("file", "receive", GROUP, "--into", into, "--count", "1", *KEEPING)
+        self.assertEqual(snapshot(into / "tree"), expected)
+
+
+class SixthReleaseTest(KeptVersionCases, unittest.TestCase):
+    oldest = release = SIXTH_RELEASE
+
+    def test_saved_entries_outlast_a_new_release(self):
+        into = self.unpack("saved-entries") / "received"
+        with receiver(self.client, GROUP, into, *KEEPING):
+            version = make_version(into.parent, 2)
+            self.client.run("file", "send", GROUP, version, "--replace", "--require", "1")
+        self.assertEqual(snapshot(into / "tree"), snapshot(version))
+        saved = {path.read_bytes() for path in into.glob(".canopy-files*/**/*") if path.is_file()}
+        self.assertEqual({b"original", b"overwritten", b"added", b"changed", b"repaired"} - saved,
+                         set())
+
+    def test_going_back_restores_an_added_entry(self):
+        into = self.resume("saved-entries", "received")
+        self.client.run("file", "activate", GROUP, "--require", "1")
+        mode, entries = snapshot(into / "tree")
+        self.assertEqual(entries.pop("upload")[1], b"added")
+        self.assertEqual((mode, entries), hotfix_sends(into.parent)[1][1])
 
 
 if __name__ == "__main__":

@@ -4,15 +4,17 @@ import signal
 import sys
 import unittest
 
-from compat_support import FIFTH_RELEASE
+from compat_support import FIFTH_RELEASE, SIXTH_RELEASE
 from harness.full_run import FULL
 from released_build import released_programs
 from support.cluster_case import ClusterCase, joins
 
 
-class ReplacedHosts(ClusterCase):
+class FifthReleaseTest(ClusterCase):
+    release = FIFTH_RELEASE
+
     def test_groups_and_deletions_reach_the_new_hosts(self):
-        programs = released_programs(FIFTH_RELEASE)
+        programs = released_programs(self.release)
         if not programs:
             self.skipTest("the release is not in the git history")
         ring = []
@@ -35,6 +37,10 @@ class ReplacedHosts(ClusterCase):
             self.assertIn("deleted", ring[0].try_cli("access", name).stderr)
         for name in names[1::2]:
             self.assertTrue(ring[0].query("access", name)["created"])
+
+
+class SixthReleaseTest(FifthReleaseTest):
+    release = SIXTH_RELEASE
 
 
 if __name__ == "__main__":

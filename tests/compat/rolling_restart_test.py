@@ -7,7 +7,8 @@ import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from compat_support import FIRST_RELEASE, FOURTH_RELEASE, RELEASES, SECOND_RELEASE, THIRD_RELEASE
+from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, RELEASES, SECOND_RELEASE,
+                            THIRD_RELEASE)
 from harness.clients.sqs import ask_queues
 from harness.errors import Failure
 from harness.full_run import full_only
@@ -158,6 +159,10 @@ class RollingRestartTest(ClusterCase):
     @full_only
     def test_upgrade_from_the_fourth_release_and_switch_to_tls(self):
         self.switch_to_tls(self.release(FOURTH_RELEASE))
+
+    @full_only
+    def test_upgrade_from_the_fifth_release_and_switch_to_tls(self):
+        self.switch_to_tls(self.release(FIFTH_RELEASE))
 
     @full_only
     def test_upgrade_from_the_latest_release_and_switch_to_tls(self):

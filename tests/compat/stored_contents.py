@@ -8,7 +8,9 @@ import json
 
 from compat_support import TIMEOUT_S
 from databases import Databases
-from stored_state import MESSAGE_GROUPS, TOPICS, WORKING_QUEUE, token_file, wait_for_message
+from received_files import KEEPING, hotfix_sends, make_version, receiver
+from stored_state import (HOSTS, MESSAGE_GROUPS, PEER, TOPICS, WORKING_QUEUE, token_file,
+                          wait_for_message)
 
 ATTRIBUTES = {"text": {"DataType": "String", "StringValue": "Grüße <&>"},
               "number": {"DataType": "Number", "StringValue": "12.5"},
@@ -170,6 +172,50 @@ def fill_message_groups(client, phase):
             client.sqs("SendMessageBatch", queue, Entries=[
                 {"Id": group, "MessageGroupId": group, "MessageBody": f"{group} {phase}"}
                 for group in MESSAGE_GROUPS[first:first + 10]])
+
+
+def fill_keys_and_filters(ring, client, phase):
+    """Adds a bridge that takes keys as message groups, and consumers with and without a filter."""
+    client.run("create", "trades", "--mode", "durable", "--subjects", "trades.>")
+    client.run("queue", "create", "trades.fifo", "--fifo")
+    add_bridge(ring, client, "trades", "trades.fifo", "--filter", "trades.eu", "--by-key")
+    for region in ("us", "eu"):
+        client.run("publish", f"trades.{region}", f"{region} {phase}", "--key", f"key-{phase}")
+    wait_for_message(ring, client, "trades.fifo", f"eu {phase}")
+    join = ("join", "trades", "--from", "earliest", "--count", "1", "--consumer")
+    client.run(*join, f"eu-{phase}", "--filter", "trades.eu")
+    client.run(*join, f"all-{phase}")
+
+
+def fill_definitions(client, phase):
+    """Leaves a deleted group, and one that was created again with other settings."""
+    for group in (f"deleted-{phase}", f"recreated-{phase}"):
+        client.run("create", group, "--allow-publish", "peer:former")
+        client.run("delete", group)
+    client.run("create", f"recreated-{phase}", "--mode", "ordered", "--flow", "drop")
+    client.run("access", f"recreated-{phase}", "--allow-join", "peer:reader")
+
+
+def fill_releases(ring, client):
+    """Stores a list of transfers with a hotfix, and a restricted group's with a withdrawal."""
+    hosts, sends = ring.folder / HOSTS, hotfix_sends(ring.folder)
+    hosts.mkdir()
+    with receiver(client, "releases", hosts / "releases", *KEEPING):
+        for words, _ in sends:
+            client.run("file", "send", "releases", *words)
+    client.run("create", "restricted", "--allow-publish", f"peer:{PEER}")
+    with receiver(client, "restricted", ring.folder / "restricted", *KEEPING):
+        client.run("file", "send", "restricted", *sends[0][0])
+        client.run("file", "withdraw", "restricted", "tree")
+
+
+def replace_original(ring, client):
+    """Stores a list whose only transfer has replaced a directory that the host had before."""
+    into = ring.folder / HOSTS / "replacing"
+    (into / "tree").mkdir(parents=True)
+    (into / "tree/own").write_text("original")
+    with receiver(client, "replacing", into, *KEEPING):
+        client.run("file", "send", "replacing", make_version(ring.folder, 2), "--replace")
 
 
 def hold_messages(client):

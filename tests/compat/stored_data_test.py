@@ -1,14 +1,17 @@
 """Data directories and databases that a release wrote open whole, including unflushed logs."""
 
 import datetime
+import itertools
 import json
 import unittest
 
-from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE,
-                            THIRD_RELEASE, TIMEOUT_S, differences, run)
+from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, RELEASES,
+                            SECOND_RELEASE, SIXTH_RELEASE, THIRD_RELEASE, TIMEOUT_S, differences,
+                            run, skip_between_releases)
 from harness.full_run import FULL, full_only
-from stored_state import (MESSAGE_GROUPS, PEER, STORES, TOPICS, WORKING_QUEUE, StoredData,
-                          read_state, receive_all, token_file, wait_for_message)
+from received_files import KEEPING, hotfix_sends, receiver, snapshot
+from stored_state import (HOSTS, MESSAGE_GROUPS, PEER, PHASES, STORES, TOPICS, WORKING_QUEUE,
+                          StoredData, read_state, receive_all, token_file, wait_for_message)
 
 
 class ContentsTest(unittest.TestCase):
@@ -17,7 +20,7 @@ class ContentsTest(unittest.TestCase):
     def check_each_store(self, prepare):
         for release, stores in STORES.items():
             for store in stores:
-                if release in (THIRD_RELEASE, FOURTH_RELEASE) and store == "postgres" and not FULL:
+                if release in RELEASES[2:-1] and store == "postgres" and not FULL:
                     continue  # a quick run opens only the oldest and the newest database
                 with (self.subTest(f"{release} {store}"),
                       StoredData.unpacked(release, store) as data):
@@ -29,9 +32,9 @@ class ContentsTest(unittest.TestCase):
         self.check_each_store(lambda data: None)
 
     def test_bridges_report_a_loss_only_if_the_machine_has_restarted_since_the_kill(self):
-        for rebooted in (False, True):
-            with (self.subTest(rebooted=rebooted),
-                  StoredData.unpacked(FIFTH_RELEASE, "embedded", rebooted) as data):
+        for release, rebooted in itertools.product((FIFTH_RELEASE, RELEASES[-1]), (False, True)):
+            with (self.subTest(release, rebooted=rebooted),
+                  StoredData.unpacked(release, "embedded", rebooted) as data):
                 client = data.start(CURRENT)
                 # A bridge reports the loss before it passes on a message.
                 client.run("publish", "prices", "upgraded")
@@ -54,10 +57,15 @@ class ContentsTest(unittest.TestCase):
 class QueueCases:
     """The cases of a class share one daemon, so each uses its own queues and groups."""
 
+    oldest = FIRST_RELEASE
+
     @classmethod
     def setUpClass(cls):
         cls.data = cls.enterClassContext(StoredData.unpacked(cls.release, cls.store))
         cls.client = cls.data.start(CURRENT, "--bridge-token-file", token_file(cls.data.ring))
+
+    def setUp(self):
+        skip_between_releases(self)
 
     def bodies(self, queue, awaited=None):
         if awaited:
@@ -90,6 +98,8 @@ class QueueCases:
 
 
 class TopicAndDurableCases(QueueCases):
+    oldest = SECOND_RELEASE
+
     def test_bridge_continues_at_its_stored_position(self):
         self.assertEqual(self.bodies("vault.fifo", "not bridged yet"),
                          ["bridged", "not bridged yet"])
@@ -155,6 +165,8 @@ class TopicAndDurableCases(QueueCases):
 
 
 class SubjectAndEpochCases(TopicAndDurableCases):
+    oldest = THIRD_RELEASE
+
     def test_subjects_publish_ids_and_filtered_bridges_continue(self):
         self.wait_for_bridges()
         for position, publish_id in ((1, "us-flushed"), (6, "eu-logged")):
@@ -185,6 +197,8 @@ class SubjectAndEpochCases(TopicAndDurableCases):
 
 
 class InFlightCases(SubjectAndEpochCases):
+    oldest = FOURTH_RELEASE
+
     def test_stored_receives_keep_messages_hidden_and_keep_their_counts(self):
         def receive():
             return [(message["Body"], message["Attributes"]["ApproximateReceiveCount"])
@@ -194,6 +208,39 @@ class InFlightCases(SubjectAndEpochCases):
         self.client.sqs("ChangeMessageVisibility", WORKING_QUEUE, VisibilityTimeout=0,
                         ReceiptHandle=self.data.load("receipt-handles.json")[WORKING_QUEUE])
         self.assertEqual(receive(), [("held", "3")])
+
+
+class KeyAndFileCases(InFlightCases):
+    oldest = SIXTH_RELEASE
+
+    def test_bridge_keeps_its_keys_and_consumers_keep_their_filters(self):
+        self.wait_for_bridges()
+        self.client.run("publish", "trades.eu", "upgraded", "--key", "key-upgraded")
+        wait_for_message(self.data.ring, self.client, "trades.fifo", "upgraded")
+        self.assertEqual([message["Attributes"]["MessageGroupId"]
+                          for message in receive_all(self.client, "trades.fifo")],
+                         ["key-flushed", "key-logged", "key-upgraded"])
+        for phase in PHASES:
+            join = ("join", "trades", "--consumer", f"eu-{phase}", "--count", "1", "--filter")
+            refusal = self.client.json(*join, "trades.us", status=1)
+            self.assertEqual(refusal["cause"], "option_conflict")
+            self.assertIn("eu logged", self.client.run(*join, "trades.eu"))
+
+    def go_back(self, group):
+        """Activates the previous version on the group's recorded host, and returns its tree."""
+        into = self.data.ring.folder / HOSTS / group
+        with receiver(self.client, group, into, *KEEPING):
+            self.client.run("file", "activate", group, "--require", "1")
+        return into / "tree"
+
+    def test_the_file_history_leads_back_to_a_hotfix_with_its_release(self):
+        _, (_, whole), _ = hotfix_sends(self.data.ring.folder)
+        self.assertEqual(snapshot(self.go_back("releases")), whole)
+
+    def test_the_file_history_leads_back_to_the_original_directory_of_a_host(self):
+        tree = self.go_back("replacing")
+        self.assertEqual({path.name: path.read_text() for path in tree.iterdir()},
+                         {"own": "original"})
 
 
 class FirstDirectoryTest(QueueCases, unittest.TestCase):
@@ -227,12 +274,22 @@ class FourthDatabaseTest(InFlightCases, unittest.TestCase):
     release, store = FOURTH_RELEASE, "postgres"
 
 
+@full_only
 class FifthDirectoryTest(InFlightCases, unittest.TestCase):
     release, store = FIFTH_RELEASE, "embedded"
 
 
+@full_only
 class FifthDatabaseTest(InFlightCases, unittest.TestCase):
     release, store = FIFTH_RELEASE, "postgres"
+
+
+class SixthDirectoryTest(KeyAndFileCases, unittest.TestCase):
+    release, store = SIXTH_RELEASE, "embedded"
+
+
+class SixthDatabaseTest(KeyAndFileCases, unittest.TestCase):
+    release, store = SIXTH_RELEASE, "postgres"
 
 
 if __name__ == "__main__":

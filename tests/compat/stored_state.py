@@ -2,18 +2,22 @@
 
 import json
 import tarfile
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
-from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, RELEASES, THIRD_RELEASE, TIMEOUT_S,
-                            is_at_least, load_fixture, start_peer, temporary_ring)
+from compat_support import (FIRST_RELEASE, FIXTURES, GATEWAY, RELEASES, SIXTH_RELEASE,
+                            THIRD_RELEASE, TIMEOUT_S, is_at_least, load_fixture, start_peer,
+                            temporary_ring)
 from databases import Databases
+from harness.clients.sqs import SqsClient
 
 # "postgres" is a data directory with storage.json, and a dump of each of two pools.
 STORES = {FIRST_RELEASE: ["embedded"], **dict.fromkeys(RELEASES[1:], ["embedded", "postgres"])}
 PEER = "released"
+HOSTS = "hosts"  # beside the data directory; it has receivers' directories, named by group
 TOPICS = "arn:aws:sns:us-east-1:000000000000"
 WORKING_QUEUE = "working"
+PHASES = ("flushed", "logged")
 MESSAGE_GROUPS = [f"c{number:03}" for number in range(300)]
 
 
@@ -72,22 +76,32 @@ def wait_for_message(ring, client, queue, text):
     ring.wait_for(has_arrived, TIMEOUT_S, f"'{text}' in the queue {queue}")
 
 
+def connect(client):
+    """Requests to the gateway are much cheaper than starting the command for each."""
+    return closing(SqsClient(client.daemon.queues_url(), TIMEOUT_S))
+
+
 def receive_all(client, queue):
     """Receives and deletes the visible messages. Values that depend on the time are removed."""
     messages = []
-    while batch := client.sqs("ReceiveMessage", queue, MaxNumberOfMessages=10,
-                              AttributeNames=["All"],
-                              MessageAttributeNames=["All"]).get("Messages"):
-        deleted = client.sqs("DeleteMessageBatch", queue, Entries=[
-            {"Id": str(index), "ReceiptHandle": message.pop("ReceiptHandle")}
-            for index, message in enumerate(batch)])
-        assert len(deleted["Successful"]) == len(batch), deleted
-        for message in batch:
-            del message["Attributes"]["ApproximateFirstReceiveTimestamp"]
-        messages += batch
+    with connect(client) as sqs:
+        while batch := sqs.receive(queue, AttributeNames=["All"], MessageAttributeNames=["All"]):
+            deleted = sqs.delete(queue, batch)
+            assert len(deleted) == len(batch), deleted
+            messages += batch
+    for message in messages:
+        del message["ReceiptHandle"], message["Attributes"]["ApproximateFirstReceiveTimestamp"]
     # The sort is stable, so each message group keeps its order.
     fifo = queue.endswith(".fifo")
     return sorted(messages, key=lambda m: m["Attributes"]["MessageGroupId"] if fifo else m["Body"])
+
+
+def read_queue(client, name):
+    """The many messages of "customers*" have their own test."""
+    with connect(client) as sqs:
+        return {"name": name, **sqs.call("GetQueueAttributes", name, AttributeNames=["All"]),
+                **sqs.call("ListQueueTags", name),
+                "messages": [] if name.startswith("customers") else receive_all(client, name)}
 
 
 def read_topics(client):
@@ -107,6 +121,15 @@ def read_durable_group(client, group):
     return {"definition": client.json("access", group), "history": history,
             "messages": [event for event in map(json.loads, events.splitlines())
                          if event["event"] == "message"]}
+
+
+def read_definitions(client, phase):
+    """`create` with the stored settings changes nothing, and would name those that differ."""
+    group = f"recreated-{phase}"
+    again = client.json("create", group, "--mode", "ordered", "--flow", "drop")
+    return {"deletion": client.json("access", f"deleted-{phase}", status=1)["error"]["cause"],
+            "access": client.json("call", "access", group),
+            "existed": again["existed"], "not_applied": again.get("not_applied", [])}
 
 
 def read_placement(client, queues):
@@ -129,13 +152,8 @@ def read_state(data, client):
         "groups": [client.json("access", group) for group in ("prices", "audit")],
         "deleted_group": client.json("access", "retired", status=1)["error"]["code"],
         **bridges,
-        # The queue "late" gets a message at start-up, with a new id each time. The many messages
-        # of "customers*" have their own test.
-        "queues": [{"name": name,
-                    **client.sqs("GetQueueAttributes", name, AttributeNames=["All"]),
-                    **client.sqs("ListQueueTags", name),
-                    "messages": [] if name.startswith("customers") else receive_all(client, name)}
-                   for name in names if name != "late"],
+        # The queue "late" gets a message at start-up, with a new id each time.
+        "queues": [read_queue(client, name) for name in names if name != "late"],
     }
     if data.release != FIRST_RELEASE:
         state["topics"] = read_topics(client)
@@ -143,9 +161,16 @@ def read_state(data, client):
                                    for group in ("ledger", "ledger-flushed", "ledger-logged")]
         state["deleted_durable_groups"] = [
             client.json("history", f"closed-{phase}", status=1)["error"]["code"]
-            for phase in ("flushed", "logged")]
+            for phase in PHASES]
     if is_at_least(data.release, THIRD_RELEASE):
         state["durable_groups"].append(read_durable_group(client, "sales"))
+    if is_at_least(data.release, SIXTH_RELEASE):
+        state["durable_groups"].append(read_durable_group(client, "trades"))
+        state["definitions"] = [read_definitions(client, phase) for phase in PHASES]
+        # A restricted group answers only after some seconds, and its list is never in a database.
+        groups = ["releases", "replacing", *([] if data.databases else ["restricted"])]
+        state["transfers"] = {group: client.json("file", "status", group)["transfers"]
+                              for group in groups}
     if data.databases:
         state["placement"] = read_placement(client, names)
     return state

@@ -71,7 +71,8 @@ class InstallTest(unittest.TestCase):
             PROJECT + "find_package(canopy ${WANTED} REQUIRED COMPONENTS node)\n"
             'message(STATUS "found canopy ${canopy_VERSION}")\n')
         version = run(BIN / "canopy", "--version").split()[-1]
-        for wanted in ("0.1", "0.1.0", "0.1.1", "0.2", "0.2.0", "0.3", "0.3.0", "0.4", version):
+        for wanted in ("0.1", "0.1.0", "0.1.1", "0.2", "0.2.0", "0.3", "0.3.0", "0.4", "0.5",
+                       version):
             self.assertIn(f"found canopy {version}\n",
                           self.configure(self.folder, f"-DWANTED={wanted}"))
         with self.assertRaisesRegex(AssertionError, r"compatible\s+with\s+requested\s+version"):
