@@ -1,5 +1,6 @@
 """Drives the web console in headless Chromium."""
 
+import functools
 import shutil
 import unittest
 import urllib.parse
@@ -10,19 +11,31 @@ from support.web_case import TOKENS, WebCase, require
 webdriver = require("selenium.webdriver")
 Keys = webdriver.Keys
 
+# These features start further renderers, which double the cost of starting the browser.
+UNUSED_FEATURES = "WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess"
+FLAGS = ("headless", "no-sandbox", "disable-gpu", "disable-dev-shm-usage", "no-proxy-server",
+         "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1360,1000",
+         "disable-smooth-scrolling", "force-prefers-reduced-motion",
+         f"disable-features={UNUSED_FEATURES}")
+
+
+@functools.cache
+def shared_browser():
+    """The classes of a file share it. Each daemon is an origin, with its own storage."""
+    options = webdriver.ChromeOptions()
+    for flag in FLAGS:
+        options.add_argument(f"--{flag}")
+    service = webdriver.chrome.service.Service(shutil.which("chromedriver"))
+    return unittest.enterModuleContext(webdriver.Chrome(service=service, options=options))
+
 
 @unittest.skipUnless(shutil.which("chromedriver"), "chromium-driver is not installed")
 class BrowserCase(WebCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        options = webdriver.ChromeOptions()
-        for flag in ("headless", "no-sandbox", "disable-gpu", "disable-dev-shm-usage",
-                     "no-proxy-server", "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
-                     "window-size=1360,1000"):
-            options.add_argument(f"--{flag}")
-        service = webdriver.chrome.service.Service(shutil.which("chromedriver"))
-        cls.browser = cls.enterClassContext(webdriver.Chrome(service=service, options=options))
+        cls.browser = shared_browser()
+        cls.addClassCleanup(cls.browser.get, "about:blank")
 
     def tearDown(self):
         problems = [entry for entry in self.browser.get_log("browser")
@@ -43,8 +56,23 @@ class BrowserCase(WebCase):
     def press(self, text):
         path = f"//*[self::a or self::button or self::summary][.='{text}' or @aria-label='{text}']"
         path += "[not(ancestor-or-self::*[@hidden])]"
-        until(lambda: self.browser.find_elements("xpath", path),
-              lambda: self.select("body"))[-1].send_keys(Keys.ENTER)
+        self.press_last(path)
+
+    def press_last(self, path):
+        """Presses Enter on the last match of this XPath, once that can take the focus.
+
+        WebDriver's send_keys() does the same, but needs three times the processor time.
+        """
+        until(lambda: self.browser.execute_script("""
+            const found = document.evaluate(arguments[0], document, null,
+                                            XPathResult.ORDERED_NODE_SNAPSHOT_TYPE);
+            const last = found.snapshotItem(found.snapshotLength - 1);
+            last?.focus();
+            return last !== null && last === document.activeElement;""", path),
+              lambda: self.select("body"))
+        for event in {"type": "keyDown", "text": "\r"}, {"type": "keyUp"}:
+            self.browser.execute_cdp_cmd("Input.dispatchKeyEvent",
+                                         {"key": "Enter", "windowsVirtualKeyCode": 13, **event})
 
     def fill(self, scope="dialog", **values):
         """Replaces the values of fields. A Boolean is for a checkbox."""
@@ -61,7 +89,7 @@ class BrowserCase(WebCase):
     def submit(self, outcome, **values):
         """Fills in the open dialog, submits it, and waits for the message about the outcome."""
         self.fill(**values)
-        until(lambda: self.select("dialog .solid", "e"))[0].send_keys(Keys.ENTER)
+        self.press_last("//dialog//*[contains(@class, 'solid')]")
         self.see(outcome, "#toasts, dialog .notice")
         self.select("#toasts .toast", "e.remove()")
 

@@ -8,7 +8,8 @@ import signal
 import threading
 import unittest
 
-from console_test import BrowserCase
+from browser_case import BrowserCase
+from harness.full_run import full_only
 from harness.paths import SOURCE
 from harness.process import Process, free_port
 from support.waiting import DEADLINE_S, until
@@ -93,6 +94,7 @@ class ExamplePage(BrowserCase):
         self.browser.get("about:blank")
         self.browser.get_log("browser")  # discards the errors of the failed connections
 
+    @full_only
     def test_directly(self):
         self.start_ring("direct")
         self.open_page(self.daemon.url, "admin")

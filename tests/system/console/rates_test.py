@@ -1,13 +1,11 @@
 """Metrics for each queue, topic, durable group and consumer, their bounds, and the verb `rates`."""
 
 import concurrent.futures
-import contextlib
 import json
 import shutil
 import subprocess
 import unittest
 
-from harness.clients.sns import SnsClient
 from harness.paths import SOURCE
 from support.waiting import DEADLINE_S, until
 from support.web_case import GATEWAY, WebCase, group_path
@@ -30,8 +28,10 @@ def count_of(metrics, name):
 
 
 class Rates(WebCase):
-    def gateway(self):
-        return self.start(self._testMethodName[5:30], *GATEWAY)
+    def gateway(self, *flags):
+        peer = self.start(self._testMethodName[5:30], *GATEWAY, *flags)
+        self.addCleanup(peer.kill)
+        return peer
 
     def test_queues_count_messages(self):
         peer = self.gateway()
@@ -74,16 +74,9 @@ class Rates(WebCase):
                          {"queues": [], "topics": [], "complete": True})
 
     def test_busy_queues_and_topics_are_shown_beyond_the_bound(self):
-        peer = self.gateway()
         names = [f"n{number:04}" for number in range(BOUND + 10)]
-        urls = for_each(lambda name: peer.sqs("CreateQueue", QueueName=name)["QueueUrl"], names)
-
-        def create_topic(name):
-            with contextlib.closing(SnsClient(peer.queues_url())) as client:
-                client.sns("CreateTopic", Name=name)
-
-        for_each(create_topic, names)
-        peer.sqs("SendMessage", QueueUrl=urls[-1], MessageBody="x")
+        peer = self.gateway(*(f"--{kind}={name}" for kind in ("queue", "topic") for name in names))
+        peer.cli("queue", "send", names[-1], "x")
         peer.cli("topic", "publish", names[-1], "x")
         metrics = peer.metrics()
         for kind, event in (("queue", "sent"), ("topic", "published")):
@@ -93,12 +86,13 @@ class Rates(WebCase):
         self.assertFalse(peer.ok("/v1/rates")["complete"])
 
     def test_idle_dead_letters_are_shown_beyond_the_bound_after_a_restart(self):
-        peer = self.gateway()
-        for_each(lambda number: peer.sqs("CreateQueue", QueueName=f"n{number}"), range(BOUND + 10))
+        queues = [f"--queue=n{number}" for number in range(BOUND + 10)]
+        peer = self.gateway(*queues)
         peer.make_dead_letter("z", "x")
         peer.process.terminate()
         peer.process.wait(DEADLINE_S)
         peer.log.write_text("")
+        del peer.command[-len(queues):]
         peer.start()
         peer.wait_until_listening()
         self.assertEqual(peer.metrics()["canopy_queue_dead_letters" + labels("queue", "z-dead")], 1)
@@ -112,9 +106,10 @@ class Rates(WebCase):
             subprocess.run(peer.client("publish", group, "--lines"), input="x\n" * 10, text=True,
                            check=True, stdout=subprocess.DEVNULL, timeout=DEADLINE_S)
 
+        epochs = {group: peer.ok(group_path(group, "history"))["epoch"] for group in groups}
+
         def commit(group, consumer, position):
-            epoch = peer.ok(group_path(group, "history"))["epoch"]
-            query = f"?consumer={consumer}&position={epoch}-{position}"
+            query = f"?consumer={consumer}&position={epochs[group]}-{position}"
             peer.ok(group_path(group, "commit") + query, "")
 
         for_each(lambda number: commit(groups[number % 3], f"c{number}", 9), range(BOUND + 10))
