@@ -9,6 +9,7 @@ import sys
 import unittest
 
 from file_case import BLOCK, FileCase, overwrite, snapshot
+from harness.full_run import FULL
 from support.waiting import until
 
 LINK_CURRENT = 'ln -sfn "$CANOPY_NAMES" "$CANOPY_INTO/current"; echo "ran $CANOPY_NAMES"'
@@ -32,7 +33,7 @@ class Order(FileCase):
     def test_new_hosts_install_and_run_commands_in_the_order_of_sending(self):
         self.receiver(self.second, "b")
         self.send_releases(40 * BLOCK, 1, 9 * BLOCK, 1, 1)
-        for into in "cdef":
+        for into in "cdef" if FULL else "cd":
             self.assertEqual(self.catch_up(into), [f"rel-{number}" for number in range(1, 6)])
             self.assertEqual(os.readlink(self.work / into / "current"), "rel-5")
 

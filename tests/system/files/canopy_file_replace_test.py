@@ -24,13 +24,15 @@ from support.waiting import until
 
 SEED = int(os.environ.get("CANOPY_SEED", "1"))
 # The steps are drawn from shuffled decks, so that a short run has every kind too.
-DECK = {"release": 14, "hotfix": 9, "activate": 7, "retry_activation": 2, "withdraw": 2,
-        "interrupt_send": 4, "kill_send": 1, "leave_or_return": 8, "renew_host": 2,
-        "restart_daemons": 1}
-STEPS = 500 if FULL else 50
+FULL_DECK = {"release": 14, "hotfix": 9, "activate": 7, "retry_activation": 2, "withdraw": 2,
+             "interrupt_send": 4, "kill_send": 1, "leave_or_return": 8, "renew_host": 2,
+             "restart_daemons": 1}
+DECK = FULL_DECK if FULL else {step: max(1, count // 3) for step, count in FULL_DECK.items()}
+STEPS = 500 if FULL else sum(DECK.values())
+CHANGES_PER_LIFE_MAX = 600 if FULL else 250  # so that a short run has kills too
 KEEP = 3
 NAMES = ("app", "conf", "docs")  # "app" is never withdrawn, and "docs" is never replaced
-DAILY_NAMES = 33
+DAILY_NAMES = 33 if FULL else 1  # canopy_file_history_test.py also overflows the catalog
 ENTRIES_MAX = 25  # so that a receiver can install a tree between two kills
 ENTRY_NAMES = ("a", "b", "c", "d e", "é")
 OWN_FILES = ("uploads/{}", "var/{}.log", "lib/{}.log", "var/{}.tmp")
@@ -155,7 +157,7 @@ class RandomDeployments(FileCase):
 
     def start_host(self, host):
         """It dies before a random one of its changes to the disk."""
-        command = [*self.with_faults(f"KILL_AT={self.fate.randrange(1, 600)}"),
+        command = [*self.with_faults(f"KILL_AT={self.fate.randrange(1, CHANGES_PER_LIFE_MAX)}"),
                    *self.receive_command(host)]
         if host.receiver:
             host.receiver.command = command

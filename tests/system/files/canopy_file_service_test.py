@@ -15,7 +15,7 @@ from file_case import FileCase
 from harness.full_run import FULL
 from support.waiting import until
 
-RELEASES = 100 if FULL else 15
+RELEASES = 100 if FULL else 5
 FLAGS = ("--replace", "--exclude=/data", "--exclude=*.sqlite*", "--exclude=*.log",
          "--exclude=state*")
 DATABASES = {"data/plain": "delete", "data/wal": "wal",
@@ -68,7 +68,7 @@ class Services(FileCase):
         self.send(self.next_version(), *FLAGS)
 
     def test_every_successful_write_survives_the_releases(self):
-        for number in range(2000):
+        for number in range(2000 if FULL else 200):
             self.write(f"b/app/data/{number}", "")
         for name, mode in DATABASES.items():
             query(self.live / name, f"pragma journal_mode = {mode}")

@@ -11,6 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from file_case import BLOCK, FileCase, snapshot
+from harness.full_run import FULL
 from support.waiting import until
 
 
@@ -181,16 +182,17 @@ class Versions(FileCase):
     def activate(self, *words, status=0):
         return self.ask(self.first, "file", "activate", self.group, *words, status=status)
 
-    def test_going_back_on_16_hosts_moves_no_file_data(self):
-        keepers = {"h" * number: self.keeper("h" * number) for number in range(1, 17)}
-        first, old = self.deploy(16)
+    def test_going_back_on_many_hosts_moves_no_file_data(self):
+        hosts = 16 if FULL else 4
+        keepers = {"h" * number: self.keeper("h" * number) for number in range(1, hosts + 1)}
+        first, old = self.deploy(hosts)
         self.write("h/app/code", "changed in place by the application")
         self.make("app/added")
-        _, new = self.deploy(16)
+        _, new = self.deploy(hosts)
         (kept,) = self.status()["versions"]
-        self.assertEqual((kept["id"], len(kept["receivers"])), (first, 16))
+        self.assertEqual((kept["id"], len(kept["receivers"])), (first, hosts))
         for count, wanted in enumerate((old, new), 3):
-            self.assertEqual(self.activate("--require", "16")["moved_bytes"], 0)
+            self.assertEqual(self.activate("--require", str(hosts))["moved_bytes"], 0)
             for into, keeper in keepers.items():
                 self.assertTrue(snapshot(self.work / into / "app") == wanted)
                 until(lambda: len(moved_by(keeper)) == count, "the event")
@@ -323,7 +325,7 @@ class Content(FileCase):
         self.assertEqual(os.listdir(self.work / "b/tree"), ["file"])
 
     def test_renamed_and_shifted_blocks_are_found_on_the_host(self):
-        source = self.make("tree/one", 8 << 20)
+        source = self.make("tree/one", (8 if FULL else 4) << 20)
         self.receiver(self.second, "b", "--allow-replace")
         self.send(source.parent)
         source = source.rename(self.work / "tree/two")
@@ -338,8 +340,8 @@ class Content(FileCase):
     def test_holes_are_neither_sent_nor_stored(self):
         image = self.make("image", BLOCK)
         with image.open("r+b") as file:
-            os.pwrite(file.fileno(), b"middle", 100 << 20)
-            file.truncate((256 << 20) + 5)
+            os.pwrite(file.fileno(), b"middle", (100 if FULL else 10) << 20)
+            file.truncate(((256 if FULL else 24) << 20) + 5)
         self.receiver(self.second, "b", "--keep", "1")
         self.assertLess(self.send(image, "--sparse")["moved_bytes"], 3 * BLOCK)
         self.assert_copied(image, "b")
