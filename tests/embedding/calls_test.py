@@ -10,6 +10,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
+from harness.full_run import FULL
 from harness.waiting import wait_until
 from python_case import WAIT, AsClients, TwoNodes, canopy
 
@@ -50,6 +51,12 @@ async def outcome(call):
         return error.code
 
 
+def once_in_a_quick_run(test):
+    """Marks a test of the package's own bookkeeping, which only a full run repeats with clients."""
+    test.is_repeated = FULL
+    return test
+
+
 class Calls(TwoNodes):
     def run_async(self, use):
         async def main():
@@ -78,6 +85,7 @@ class Calls(TwoNodes):
         self.first.create("g")
         self.run_async(main)
 
+    @once_in_a_quick_run
     def test_a_task_learns_of_its_own_failures_through_a_thread(self):
         async def send(group, pause_s):
             await asyncio.to_thread(self.second.publish, group)
@@ -94,6 +102,7 @@ class Calls(TwoNodes):
         self.first.create("g")
         self.assertEqual(asyncio.run(main()), [MISSING, None])
 
+    @once_in_a_quick_run
     def test_a_task_learns_of_its_own_failures_through_its_own_functions(self):
         async def fail(run, published, flushed):
             await run(lambda: self.second.publish("nobody"))
@@ -147,6 +156,7 @@ class Calls(TwoNodes):
                 self.assertEqual(asyncio.run(main(*map(wrappers.get, names))),
                                  [[MISSING, None, None], [None, MISSING]])
 
+    @once_in_a_quick_run
     def test_a_started_task_reports_a_failure_and_does_not_hide_it(self):
         async def send(node, results):
             await node.publish("g")
@@ -164,6 +174,7 @@ class Calls(TwoNodes):
         self.first.create("g")
         self.run_async(main)
 
+    @once_in_a_quick_run
     def test_every_task_learns_of_a_failure_that_has_no_owner(self):
         async def send(node, group):
             await node.publish(group)
@@ -192,6 +203,7 @@ class Calls(TwoNodes):
         self.assertRaises(canopy.Error, self.second.publish_confirmed, "nobody", allow_empty=True,
                           require_storage=True)
 
+    @once_in_a_quick_run
     def test_a_task_learns_of_the_failures_of_one_that_has_ended(self):
         async def send(node):
             await node.publish("nobody")
@@ -239,6 +251,7 @@ class Calls(TwoNodes):
                 other.submit(flush).result()
                 flush()
 
+    @once_in_a_quick_run
     def test_no_flush_hides_a_helpers_failure_from_a_task(self):
         async def main():
             await asyncio.gather(*(as_coroutine(lambda: self.second.publish("g")) for _ in "ab"))
@@ -256,6 +269,7 @@ class Calls(TwoNodes):
         # The count may include earlier ones, because a thread's start time has a low resolution.
         self.assert_fails(MISSING, "failed; the first: nobody", flushed.result)
 
+    @once_in_a_quick_run
     def test_a_task_learns_of_a_helpers_failure_once_however_it_flushes(self):
         async def main(has_published, fail, flush_in):
             if has_published:
@@ -272,6 +286,7 @@ class Calls(TwoNodes):
             with self.subTest(has_published=has_published, fail=fail.__name__, flush_in=name):
                 asyncio.run(main(has_published, fail, WRAPPERS[name]))
 
+    @once_in_a_quick_run
     def test_each_running_function_learns_of_a_helpers_failure_and_no_later_one(self):
         def flush_after_the_failure():
             if barrier.wait() == 0:
@@ -288,6 +303,7 @@ class Calls(TwoNodes):
         barrier = threading.Barrier(3, timeout=WAIT)
         asyncio.run(main())
 
+    @once_in_a_quick_run
     def test_a_task_learns_of_the_failure_of_a_task_in_another_loop(self):
         async def main():
             with ThreadPoolExecutor(1) as other:
@@ -299,6 +315,7 @@ class Calls(TwoNodes):
 
         asyncio.run(main())
 
+    @once_in_a_quick_run
     def test_a_later_thread_and_close_do_not_repeat_a_helpers_failure(self):
         self.fail_in_a_helper()
         with ThreadPoolExecutor(1) as other:
@@ -367,6 +384,7 @@ class Calls(TwoNodes):
 
         self.run_async(main)
 
+    @once_in_a_quick_run
     def test_five_tasks_open_one_node(self):
         async def opened(node):
             return (await node.open()).node
@@ -387,6 +405,7 @@ class Calls(TwoNodes):
             with self.assertRaisesRegex(TimeoutError, address if timeout else "^$"):
                 asyncio.run(asyncio.wait_for(node.open(), patience))
 
+    @once_in_a_quick_run
     def test_a_child_keeps_a_file_that_has_the_numbers_of_a_closed_lock(self):
         self.run_python("""import canopy_p2p as canopy, os, sys
 with canopy.Node(data=sys.argv[1]):
@@ -400,6 +419,7 @@ if not os.fork():
 assert os.wait()[1] == 0, "the child lost the file"
 """, self.folder / "closed")
 
+    @once_in_a_quick_run
     def test_a_pool_publishes_while_garbage_is_collected_and_other_threads_run(self):
         self.first.create("g")
         self.assertEqual(self.run_python(f"""import canopy_p2p as canopy, gc, threading, time
@@ -441,6 +461,11 @@ service.node = canopy.Node(**{self.joining})"""), "closed\n")
 
 
 class ClientCalls(AsClients, Calls):
+    def setUp(self):
+        if not getattr(getattr(self, self._testMethodName), "is_repeated", True):
+            self.skipTest("needs a full run")
+        super().setUp()
+
     def test_a_flush_does_not_wait_for_a_thread_that_flushes_for_itself(self):
         node, other = self.second, self.enterContext(ThreadPoolExecutor(1))
         node.create("g")

@@ -29,8 +29,11 @@ class Guest(EmbeddingCase):
         libraries = [path for path in (BIN.parent / "src").glob("libcanopy_*.a")
                      if not re.search("daemon|sim|proto", path.name)]
         self.assertGreater(len(libraries), 10)
-        relocations = self.run_program("objdump", "--reloc", "--demangle", *libraries)
         # A static object's destructor is named just before the call that registers it.
+        relocations = self.run_program(
+            "bash", "-o", "pipefail", "-c",
+            'objdump --reloc "$@" | grep -F -B 4 __cxa_atexit | c++filt --no-verbose', "bash",
+            *libraries)
         destructors = re.findall(r"R_\w+ +(.*::~.*)\n(?:[^~\n]*\n){0,3}?.* __cxa_atexit",
                                  relocations)
         self.assertGreater(len(destructors), 10)

@@ -5,27 +5,29 @@ import socket
 import unittest
 
 from harness.command import raise_file_limit
+from harness.full_run import FULL
 from harness.waiting import poll
 from ring_case import DEADLINE_S, RingCase, canopy, take
 
 CLIENTS = 1000
 IDLE_KIB_MAX = 100
+SMALL_MESSAGES = 50 if FULL else 5
 
 
 @unittest.skipIf(resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 16 * CLIENTS, "too few files")
 class ManyClients(RingCase):
-    def serve(self, connection):
+    def serve(self, connection, clients=CLIENTS, flags=()):
         raise_file_limit()
-        daemon = self.daemon(before=["prlimit", "--nofile=1024:"])
+        daemon = self.daemon(*flags, before=["prlimit", "--nofile=1024:"])
         before = daemon.memory_mib("RssAnon")
 
         def kib_each():
-            return (daemon.memory_mib("RssAnon") - before) * 1024 / CLIENTS
+            return (daemon.memory_mib("RssAnon") - before) * 1024 / clients
 
-        nodes = [self.node(**connection(daemon)) for _ in range(CLIENTS)]
+        nodes = [self.node(**connection(daemon)) for _ in range(clients)]
         shared = [node.subscribe("all") for node in nodes]
         fresh = kib_each()
-        burst = [b"small"] * 50 + [bytes(300_000)]
+        burst = [b"small"] * SMALL_MESSAGES + [bytes(300_000)]
         for number, node in enumerate(nodes):
             with node.subscribe(f"own{number % 10}") as own:
                 for data in burst:
@@ -34,7 +36,7 @@ class ManyClients(RingCase):
         nodes[0].publish("all", bytes(100_000))
         for subscription in shared:
             self.assertEqual(take(subscription), [bytes(100_000)])
-        # This includes the 64 MiB of messages that the daemon keeps for recovery.
+        # This includes the messages that the daemon keeps for recovery, by default 64 MiB.
         poll(lambda: kib_each() < IDLE_KIB_MAX, DEADLINE_S)
         print(f"KiB for each client: {fresh:.0f} at first, {kib_each():.0f} after traffic")
         self.assertLess(max(fresh, kib_each()), IDLE_KIB_MAX)
@@ -43,7 +45,9 @@ class ManyClients(RingCase):
         self.serve(lambda daemon: {"control": daemon.control})
 
     def test_over_http(self):
-        self.serve(lambda daemon: {"server": daemon.console_url()})
+        # With this limit, each client has the same share of kept messages and fixed costs.
+        fewer = {} if FULL else {"clients": CLIENTS // 4, "flags": ["--limit-kept-messages=14MiB"]}
+        self.serve(lambda daemon: {"server": daemon.console_url()}, **fewer)
 
     def test_clients_leave_descriptors_for_peers(self):
         daemon = self.daemon(before=["prlimit", "--nofile=200"])

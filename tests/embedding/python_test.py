@@ -17,6 +17,7 @@ from concurrent.futures import ThreadPoolExecutor
 from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCase, examples
 from harness.clients.sqs import SqsClient
 from harness.cluster.daemon import Daemon
+from harness.full_run import FULL
 from harness.paths import BIN, SOURCE
 from python_case import WAIT, AsClients, PythonCase, TwoNodes, canopy
 from support.waiting import until
@@ -24,7 +25,7 @@ from support.waiting import until
 
 class Messages(TwoNodes):
     def test_many_arrive_in_order_although_the_window_fills(self):
-        count = 100_000
+        count = 100_000 if FULL else 40_000  # the window holds 16,384
         prices = self.first.subscribe("prices", flow="wait")
         with ThreadPoolExecutor(1) as pool:
             sent = pool.submit(lambda: [self.second.publish("prices", b"%d" % n)
@@ -217,6 +218,8 @@ class Messages(TwoNodes):
             time.sleep(0.01)
 
     def test_asyncio_shares_a_subscription_and_loses_nothing_by_cancelling(self):
+        count = 30_000 if FULL else 5000
+
         async def main():
             async with canopy.AsyncNode(**self.joining) as node:
                 prices = await node.subscribe("prices")
@@ -228,15 +231,15 @@ class Messages(TwoNodes):
 
                 readers = asyncio.gather(collect(), collect())
                 witness = await node.subscribe("prices")
-                for number in range(30_000):
+                for number in range(count):
                     await node.publish("prices", str(number))
                 await node.flush()
-                while int((await witness.receive_async()).data) != 29_999:
+                while int((await witness.receive_async()).data) != count - 1:
                     pass
                 await asyncio.sleep(0.2)
             return sum(await readers, [])
 
-        self.assertEqual(sorted(asyncio.run(main())), list(range(30_000)))
+        self.assertEqual(sorted(asyncio.run(main())), list(range(count)))
 
 
 class RestrictedFiles(PythonCase):

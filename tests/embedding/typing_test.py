@@ -59,7 +59,8 @@ class Typing(PythonCase):
                     given = ", ".join([*map(repr, arguments), f"{option}=None"])
                     lines.append(f"(lambda: {call}({given}))")
         (self.folder / "use.py").write_text("\n".join(lines))
-        found = self.run_program("mypy", "--config-file", SOURCE / ".mypy.ini", "use.py", status=1,
+        found = self.run_program("mypy", "--config-file", SOURCE / ".mypy.ini",
+                                 "--cache-dir=/dev/null", "use.py", status=1,
                                  MYPYPATH=str(SOURCE / "src/python"))
         self.assertEqual(len(lines), 1 + 4 * 14)
         self.assertEqual(re.findall(r"^use.py:(\d+): error: (.{1,40})", found, re.M),

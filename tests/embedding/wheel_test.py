@@ -4,6 +4,7 @@ import os
 import shutil
 import sys
 import unittest
+from pathlib import Path
 
 from embedding_case import ENVIRONMENT, SYSTEM_PYTHON, EmbeddingCase
 from harness.cluster import network
@@ -34,14 +35,22 @@ class Wheel(EmbeddingCase):
     def setUpClass(cls):
         Network(2, 0, 0)
 
+    def make_environment(self, inside, python):
+        """Returns the words that run its pip. A quick run saves the time of installing that."""
+        if FULL:
+            self.run_program(*inside, python, "-m", "venv", "venv")
+            return ["venv/bin/pip"]
+        self.run_program(python, "-m", "venv", "--without-pip", "venv")
+        return ["venv/bin/python", max(Path("/usr/share/python-wheels").glob("pip-*.whl")) / "pip"]
+
     def install_and_use(self, inside, python):
         """`inside` are the words that run a command in the system under test."""
         self.run_program("python3", "-B", SOURCE / "scripts/packaging/python_wheel.py",
                          BIN.parent, ".")
         (wheel,) = self.folder.glob("canopy_p2p-*-py3-none-manylinux_2_*.whl")
         shutil.copytree(PROGRAMS, self.folder, dirs_exist_ok=True)
-        self.run_program(*inside, python, "-m", "venv", "venv")
-        self.run_program(*inside, "venv/bin/pip", "install", "--no-index", wheel.name)
+        self.run_program(*inside, *self.make_environment(inside, python), "install", "--no-index",
+                         wheel.name)
         manual = self.folder / "venv/share/doc/canopy-p2p/docs"
         self.assertTrue((manual / "reference/python-api.md").is_file())
         python = [*inside, "venv/bin/python"]

@@ -5,6 +5,7 @@ import subprocess
 import tempfile
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import SOURCE
 
 DEADLINE_S = 300
@@ -34,9 +35,14 @@ class Embedding(unittest.TestCase):
             (app / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")
             (app / "main.cpp").write_text(program, encoding="utf-8")
             self.run_in(app, "cmake", "-G", "Ninja", "-B", "build")
-            # The library itself is compiled often enough.
-            said = self.run_in(app, "ninja", "-v", "-C", "build", "CMakeFiles/app.dir/main.cpp.o")
-        command = said.splitlines()[-1].split()
+            # The library itself is compiled often enough, and embedding_example is this program.
+            target = "CMakeFiles/app.dir/main.cpp.o"
+            line = self.run_in(app / "build", "ninja", "-t", "commands", "-s", target).strip()
+            if FULL:
+                self.run_in(app / "build", "ninja", target)
+            else:
+                self.run_in(app / "build", "sh", "-c", f"{line} -fsyntax-only")
+        command = line.split()
         self.assertEqual([arg for arg in command if re.match("-f|-W|-DBOOST_ASIO|-DCANOPY", arg)],
                          ["-DBOOST_ASIO_SEPARATE_COMPILATION"])
         self.assertNotIn(f"-I{SOURCE}/src", command)
