@@ -1,18 +1,22 @@
 """Runs scripts/bench for a test."""
 
 import json
+import os
 import subprocess
 import sys
 import unittest
 
 from harness.command import NOT_ALLOWED
-from harness.paths import BIN, SOURCE
+from harness.paths import BIN, CACHE, SOURCE
 
 TIMEOUT_S = 500
+# Compiling the benchmarks takes longer than many a short run, so the runs share the bytecode.
+ENVIRONMENT = os.environ | {"PYTHONPYCACHEPREFIX": str(CACHE / "bytecode"),
+                            "PYTHONDONTWRITEBYTECODE": ""}
 
 
 def run_bench(*words, status=0):
-    result = subprocess.run([sys.executable, "-B", SOURCE / "scripts/bench", *words],
+    result = subprocess.run([sys.executable, SOURCE / "scripts/bench", *words], env=ENVIRONMENT,
                             capture_output=True, text=True, timeout=TIMEOUT_S)
     if result.returncode == NOT_ALLOWED:
         raise unittest.SkipTest(result.stderr)

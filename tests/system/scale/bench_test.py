@@ -1,8 +1,12 @@
 """What the benchmarks of scripts/bench share, and a tiny run of those that have no other test."""
 
+import contextlib
+import io
 import re
+import runpy
 import unittest
 from argparse import Namespace
+from unittest import mock
 
 from bench_runs import bench, run_bench
 from harness.bench.benchmark import FAULTS, Benchmark, Skipped
@@ -78,11 +82,16 @@ class Command(unittest.TestCase):
         for name, options in re.findall(r"scripts/bench ([a-z]+)([^`#\n]*)", page):
             commands.setdefault(name, []).extend(options.split())
         self.assertIn("links", commands)
-        with temporary_folder() as empty:
-            for name, options in commands.items():
-                # The programs are looked for only after the options have been accepted.
-                result = run_bench(name, *options, "--bin", empty, status=2)
-                self.assertIn("has no canopyd: build it", result.stderr)
+        main = runpy.run_path(str(SOURCE / "scripts/bench"))["main"]
+        empty = self.enterContext(temporary_folder())
+        for name, options in commands.items():
+            # The programs are looked for only after the options have been accepted.
+            with (mock.patch("sys.argv", ["scripts/bench", name, *options, "--bin", str(empty)]),
+                  contextlib.redirect_stderr(io.StringIO()) as errors,
+                  self.assertRaises(SystemExit) as raised):
+                main()
+            self.assertEqual(raised.exception.code, 2)
+            self.assertIn("has no canopyd: build it", errors.getvalue())
 
     def test_an_empty_selection_is_refused(self):
         result = run_bench("queues", "--rows", "send", "--systems", "sql", "--bin", BIN, status=2)

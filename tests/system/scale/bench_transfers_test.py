@@ -4,7 +4,7 @@
 import unittest
 
 from bench_runs import bench
-from harness.full_run import full_only
+from harness.full_run import FULL, full_only
 
 
 class TransfersTest(unittest.TestCase):
@@ -14,7 +14,8 @@ class TransfersTest(unittest.TestCase):
 
     def test_the_data_arrives_with_many_requests_in_flight(self):
         rows = ["to-one-wait", "forwarded-send", "migrate-here", "server-receive", "server-backup"]
-        self.bench(rows, "--round-trip 20 --rate 200 --seconds 0.25 --message-bytes 4000")
+        seconds = 0.25 if FULL else 0.1  # 1,562 or 625 messages
+        self.bench(rows, f"--round-trip 20 --rate 200 --seconds {seconds} --message-bytes 4000")
 
     @full_only
     def test_shared_work_arrives_once_although_each_message_takes_seconds(self):

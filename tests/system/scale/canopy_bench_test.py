@@ -10,10 +10,12 @@ import tempfile
 import threading
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import BIN
 from support.gateway_server import Server
 
 TIMEOUT_S = 60
+MEASURED_S = 0.5 if FULL else 0.2
 KEYS = {"messages", "errors", "messages_per_second", "requests_per_second", "p50_ms", "p95_ms",
         "p99_ms", "p999_ms", "max_ms"}
 KEY_ID = "AKIDEXAMPLE"
@@ -67,9 +69,9 @@ class ClosingHandler(ForgetfulHandler):
 
 
 class QueueTest(unittest.TestCase):
-    def load(self, url, *arguments, connections=8, status=0):
+    def load(self, url, *arguments, connections=8, seconds=MEASURED_S, status=0):
         result = run("queue", "--endpoint", url, "--connections", connections, "--warm-up", 0.1,
-                     "--seconds", 0.5, "--json", *arguments)
+                     "--seconds", seconds, "--json", *arguments)
         self.assertEqual(result.returncode, status, result.stdout + result.stderr)
         return json.loads(result.stdout)
 
@@ -132,10 +134,10 @@ class QueueTest(unittest.TestCase):
 
     def test_a_rate_is_kept_and_requests_held_back_count(self):
         with Server("--anonymous") as server:
-            slow = self.load(server.url, "--rate", 500)
+            slow = self.load(server.url, "--rate", 500, seconds=0.5)
             self.assertAlmostEqual(slow["messages"], 250, delta=60)
             # Nothing can be so fast: most requests have waited for most of the time.
-            flood = self.load(server.url, "--rate", 1_000_000, connections=1)
+            flood = self.load(server.url, "--rate", 1_000_000, connections=1, seconds=0.5)
             self.assertGreater(flood["unsent"], flood["messages"])
             self.assertGreater(flood["p50_ms"], 100)
 
@@ -186,7 +188,7 @@ class QueueTest(unittest.TestCase):
 
 class EchoTest(unittest.TestCase):
     def test_the_bare_server_is_measured_in_the_same_terms(self):
-        result = run("http-echo", "--seconds", 0.5, "--warm-up", 0, "--json")
+        result = run("http-echo", "--seconds", MEASURED_S, "--warm-up", 0, "--json")
         self.assertEqual(result.returncode, 0, result.stderr)
         report = json.loads(result.stdout)
         self.assertLessEqual(KEYS, report.keys())

@@ -63,6 +63,7 @@ class ManyGroups(unittest.TestCase):
         self.assert_the_others_carry_on()
         self.assertEqual((self.count("lost"), self.count("gap")), (0, 0))
 
+    @full_only
     def test_a_shutdown_with_best_effort_groups(self):
         self.assert_a_shutdown_reports_no_loss("best-effort")
 
