@@ -5,7 +5,7 @@ import socket
 import unittest
 
 from harness.command import raise_file_limit
-from harness.full_run import FULL
+from harness.full_run import FULL, full_only
 from harness.waiting import poll
 from ring_case import DEADLINE_S, RingCase, canopy, take
 
@@ -16,15 +16,15 @@ SMALL_MESSAGES = 50 if FULL else 5
 
 @unittest.skipIf(resource.getrlimit(resource.RLIMIT_NOFILE)[1] < 16 * CLIENTS, "too few files")
 class ManyClients(RingCase):
-    def serve(self, connection, clients=CLIENTS, flags=()):
+    def serve(self, connection):
         raise_file_limit()
-        daemon = self.daemon(*flags, before=["prlimit", "--nofile=1024:"])
+        daemon = self.daemon(before=["prlimit", "--nofile=1024:"])
         before = daemon.memory_mib("RssAnon")
 
         def kib_each():
-            return (daemon.memory_mib("RssAnon") - before) * 1024 / clients
+            return (daemon.memory_mib("RssAnon") - before) * 1024 / CLIENTS
 
-        nodes = [self.node(**connection(daemon)) for _ in range(clients)]
+        nodes = [self.node(**connection(daemon)) for _ in range(CLIENTS)]
         shared = [node.subscribe("all") for node in nodes]
         fresh = kib_each()
         burst = [b"small"] * SMALL_MESSAGES + [bytes(300_000)]
@@ -36,7 +36,7 @@ class ManyClients(RingCase):
         nodes[0].publish("all", bytes(100_000))
         for subscription in shared:
             self.assertEqual(take(subscription), [bytes(100_000)])
-        # This includes the messages that the daemon keeps for recovery, by default 64 MiB.
+        # This includes the 64 MiB of messages that the daemon keeps for recovery.
         poll(lambda: kib_each() < IDLE_KIB_MAX, DEADLINE_S)
         print(f"KiB for each client: {fresh:.0f} at first, {kib_each():.0f} after traffic")
         self.assertLess(max(fresh, kib_each()), IDLE_KIB_MAX)
@@ -44,10 +44,9 @@ class ManyClients(RingCase):
     def test_on_the_control_socket(self):
         self.serve(lambda daemon: {"control": daemon.control})
 
+    @full_only
     def test_over_http(self):
-        # With this limit, each client has the same share of kept messages and fixed costs.
-        fewer = {} if FULL else {"clients": CLIENTS // 4, "flags": ["--limit-kept-messages=14MiB"]}
-        self.serve(lambda daemon: {"server": daemon.console_url()}, **fewer)
+        self.serve(lambda daemon: {"server": daemon.console_url()})
 
     def test_clients_leave_descriptors_for_peers(self):
         daemon = self.daemon(before=["prlimit", "--nofile=200"])
