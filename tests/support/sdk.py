@@ -120,8 +120,12 @@ class Signed(unittest.TestCase):
 class Installed:
     """Clients of the installed boto3, by the protocol that it speaks."""
 
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.session = boto3.Session()  # keeps the descriptions of services, which are slow to load
+
     def setUp(self):
-        self.session = boto3.Session()
         self.sqs = self.client()
 
 
@@ -132,8 +136,8 @@ class Query:
     def setUpClass(cls):
         super().setUpClass()
         cls.models = query_models(cls.folder)
+        cls.session = query_session(cls.models)
 
     def setUp(self):
-        self.session = query_session(self.models)
         self.sqs = self.client()
         self.assertEqual(protocol_of(self.sqs), "query")

@@ -20,7 +20,7 @@ from harness.waiting import poll
 
 MARK = b"CANOPY_CHAOS_INSIDE="
 DEADLINE_S = 30
-RUN_S = 40 if FULL else 20
+RUN_S = 40 if FULL else 10
 
 
 def chaos(folder, *arguments):

@@ -4,35 +4,48 @@ import json
 import os
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.command import NOT_ALLOWED
 from harness.full_run import FULL
 from harness.paths import BIN, SOURCE, temporary_folder
 
 
+def run_seeds(seeds, steps):
+    """Returns the seeds, the finished process and the files that it has left."""
+    with temporary_folder() as folder:
+        folder.chmod(0o711)  # for PostgreSQL's account
+        environment = {**os.environ, "TMPDIR": str(folder)}
+        if os.environ.get("CANOPY_SANITIZE"):  # Python cannot load an instrumented library
+            environment["CANOPY_LIBRARY"] = str(folder / "absent")
+        run = subprocess.run([SOURCE / "scripts/chaos", "everyday", "--bin", BIN, "--json",
+                              "--steps", str(steps), "--seed", ",".join(map(str, seeds))],
+                             capture_output=True, text=True, env=environment)
+        return seeds, run, list(folder.iterdir())
+
+
 class Everyday(unittest.TestCase):
     """Version 0.4.0 loses messages in each of the five named situations."""
 
+    @classmethod
+    def setUpClass(cls):
+        # The seeds mostly wait, so all five run at once unless a sanitizer slows the daemons down.
+        with ThreadPoolExecutor(1 if os.environ.get("CANOPY_SANITIZE") else 2) as threads:
+            cls.short = threads.submit(run_seeds, [222, 225, 253], steps=2)
+            cls.long = threads.submit(run_seeds, [211, 217], steps=5)
+
     def test_a_lone_restart_a_long_job_and_another_filter(self):
-        self.check([222, 225, 253], steps=2)
+        self.check(*self.short.result())
 
     def test_a_deletion_and_the_removal_of_a_bridge(self):
-        self.check([211, 217], steps=5)
+        self.check(*self.long.result())
 
     @unittest.skipUnless(FULL, "takes minutes")
     def test_more_seeds(self):
-        self.check(range(1, 31), steps=6)
+        self.check(*run_seeds(range(1, 31), steps=6))
 
-    def check(self, seeds, steps):
-        with temporary_folder() as folder:
-            folder.chmod(0o711)  # for PostgreSQL's account
-            environment = {**os.environ, "TMPDIR": str(folder)}
-            if os.environ.get("CANOPY_SANITIZE"):  # Python cannot load an instrumented library
-                environment["CANOPY_LIBRARY"] = str(folder / "absent")
-            run = subprocess.run([SOURCE / "scripts/chaos", "everyday", "--bin", BIN, "--json",
-                                  "--steps", str(steps), "--seed", ",".join(map(str, seeds))],
-                                 capture_output=True, text=True, env=environment)
-            self.assertEqual(list(folder.iterdir()), [])
+    def check(self, seeds, run, files_left):
+        self.assertEqual(files_left, [])
         if run.returncode == NOT_ALLOWED:
             self.skipTest(run.stderr)
         reports = [json.loads(line) for line in run.stdout.splitlines()]

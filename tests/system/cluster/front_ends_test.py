@@ -24,8 +24,8 @@ FRONT_ENDS = {"plain": WEB, "bridge": (front_ends.Bridge,), "ordered": (*WEB, fr
               "durable": (*WEB, front_ends.Bridge), "no-positions": (*WEB, front_ends.Nats),
               "pattern": WEB, "queue": (front_ends.CommandLine, front_ends.Nats)}
 ROLES = ("subscriber", "publisher", "second", "root", "bystander")
-SAMPLE = [("root", "pause", 5), ("root", "stop", 2), ("subscriber", "cut", 5)]
-OTHERS = [("root", "kill", 2), ("root", "cut", 5), ("bystander", "kill", 2),
+SAMPLE = [("root", "pause", 5), ("subscriber", "cut", 5)]
+OTHERS = [("root", "stop", 2), ("root", "kill", 2), ("root", "cut", 5), ("bystander", "kill", 2),
           ("bystander", "pause", 5), ("bystander", "stop", 2), ("publisher", "pause", 5),
           ("publisher", "cut", 5), ("subscriber", "pause", 2), ("subscriber", "pause", 5),
           ("subscriber", "cut", 20), ("publisher", "pause", 20), ("publisher", "cut", 20)]

@@ -13,6 +13,7 @@ import time
 import unittest
 import urllib.parse
 
+from harness.full_run import FULL
 from harness.process import Process
 from support.cluster_case import ClusterCase, joins
 from support.waiting import DEADLINE_S
@@ -250,13 +251,14 @@ class Bridges(RingCase):
     def test_a_lone_daemon_reports_the_backlog_that_it_was_killed_with(self):
         (a,) = self.ring("a", *GATEWAY)
         a.query("queue", "create", "jobs")
+        count = 50_000 if FULL else 20_000
         for mode in ("best-effort", "ordered"):
             with self.subTest(mode):
                 a.query("create", mode, "--mode", mode)
                 a.query("bridge", "add", mode, "jobs")
-                self.publish(a, mode, *map(str, range(50_000)))
+                self.publish(a, mode, *map(str, range(count)))
                 a.restart(signal.SIGKILL)
-                self.wait(lambda: self.bridge(a)["sent"] == 50_000 or self.bridge(a)["lost"],
+                self.wait(lambda: self.bridge(a)["sent"] == count or self.bridge(a)["lost"],
                           "all messages, or a report")
                 lost = self.bridge(a)["lost"]
                 a.restart()

@@ -18,7 +18,7 @@ from harness.process import Process
 from support.cluster_case import ClusterCase, joins
 from support.waiting import DEADLINE_S
 
-GROUPS = [f"g{number}" for number in range(1000 if FULL else 60)]
+GROUPS = [f"g{number}" for number in range(1000 if FULL else 20)]
 DELETED = [f"gone{number}" for number in range(len(GROUPS) // 5)]
 WORKERS = """
 import signal, sys, canopy_p2p
@@ -115,7 +115,7 @@ class Turnover(ClusterCase):
             self.add_daemon()
         self.create(GROUPS + DELETED)
         self.revoke_and_delete()
-        for number in range(50 if FULL else 6):
+        for number in range(50 if FULL else 5):
             with self.traffic(self.ring[2]):
                 self.ring.pop(0).signal(signal.SIGTERM if number % 2 else signal.SIGKILL)
                 self.add_daemon()

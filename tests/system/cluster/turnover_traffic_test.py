@@ -14,7 +14,7 @@ from single_failure_test import RingCase
 from support.cluster_case import joins
 from support.waiting import DEADLINE_S
 
-GROUPS = [f"g{number}" for number in range(30 if FULL else 12)]
+GROUPS = [f"g{number}" for number in range(30 if FULL else 6)]
 SCRIPT = """
 import sys, canopy_p2p
 with canopy_p2p.Node(join=sys.argv[1]) as node:
@@ -54,7 +54,7 @@ class Turnover(RingCase):
             self.assertEqual(client.process.wait(DEADLINE_S), 0, client.output())
 
     def test_publishes_succeed_while_daemons_with_tls_are_replaced(self):
-        peers = self.peers([f"p{number}" for number in range(55 if FULL else 11)])
+        peers = self.peers([f"p{number}" for number in range(55 if FULL else 9)])
         tls = {peer: self.certify(peer.name) for peer in peers}
 
         def start(peer, seeds):
@@ -77,7 +77,7 @@ class Turnover(RingCase):
         variables = {"CANOPY_LIBRARY": str(BIN.parent / "lib/libcanopy.so.1"),
                      "PYTHONPATH": str(SOURCE / "src/python")}
         with self.traffic(a) as lines:
-            for _ in range(10 if FULL else 3):
+            for _ in range(10 if FULL else 2):
                 scripts = [subprocess.Popen([sys.executable, "-B", "-c", SCRIPT, c.address],
                                             env=variables) for _ in range(6)]
                 self.assertEqual([script.wait(DEADLINE_S) for script in scripts], [0] * 6)

@@ -56,6 +56,7 @@ class Peers:
     def restart(self, peer):
         peer.kill()
         peer.launch()
+        self.wait(peer.peer_address)  # reading the log costs much less than starting a command
         self.wait(lambda: peer.succeeds("groups"))
         if "--gateway" in peer.command:
             self.wait(peer.find_url)

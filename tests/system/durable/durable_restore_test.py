@@ -201,6 +201,7 @@ class OnPostgres(Restoring, PostgresCase):
         self.peer("a", *self.arguments, gateway=True)
         self.check_restore(self.back_up, self.restore)
 
+    @full_only
     def test_a_group_newer_than_the_dump_is_created_again(self):
         self.peer("a", *self.arguments, gateway=True)
         self.check_newer_group(self.back_up, self.restore)
@@ -249,6 +250,7 @@ class OnPostgres(Restoring, PostgresCase):
         self.check_definitions(peers[2])
 
 
+@full_only
 class WithStandbys(Restoring, PostgresCase):
     standbys = 2
 

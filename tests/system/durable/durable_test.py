@@ -165,16 +165,17 @@ class Embedded(Peers, ClusterCase):
         reader.cli("bridge", "add", group, "copy.fifo")
         steady = Follower(self, reader, "steady", group)
         runs = [Follower(self, source, "run", group, "--consumer", "c")]
-        lines = numbers(1, 600 * (50 if FULL else 3))
-        for kill, first in enumerate(range(0, len(lines), 600)):
+        share, kills = (600, 50) if FULL else (200, 3)
+        lines = numbers(1, share * kills)
+        for kill, first in enumerate(range(0, len(lines), share)):
             publisher = self.spawn(source.client("publish", group, "--lines"),
                                    stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
             victim = (owner, root, reader)[kill % 3]
-            for index, line in enumerate(lines[first:first + 600]):
+            for index, line in enumerate(lines[first:first + share]):
                 print(line, file=publisher.stdin, flush=True)
                 if index == 0:
                     self.wait(lambda: source.query("history", group)["last"] > first)
-                if index == 300:
+                if index == share // 2:
                     victim.kill()
                     runs[-1].process.kill()
             publisher.stdin.close()

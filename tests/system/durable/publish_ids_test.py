@@ -94,7 +94,7 @@ class Embedded(Peers, ClusterCase):
         self.assertRegex(run("closed", "i", "one\n"), "^0 .*warning: cannot compare")
 
     def kill_while_publishing(self, name, *settings):
-        count, kills = (600_000, 10) if FULL else (120_000, 4)
+        count, kills = (600_000, 10) if FULL else (20_000, 2)
         lines = numbers(1, count, 60)
         self.plain.cli("create", "g", "--mode", "durable", *settings)
         publisher = self.spawn(

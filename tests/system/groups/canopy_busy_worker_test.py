@@ -4,6 +4,7 @@ import subprocess
 import unittest
 
 from canopy_worker_stop_test import WorkerCase
+from harness.full_run import FULL
 from support.daemon_case import add_daemon
 from support.waiting import DEADLINE_S, until
 
@@ -32,6 +33,8 @@ class BusyWorkerTest(WorkerCase):
     def test_publishers_wait_for_a_long_job(self):
         queue = ("--queue-group", "w")
         ways = [queue, (*queue, "--flow", "wait"), (*queue, "--prefetch", 1), ("--flow", "wait")]
+        if not FULL:
+            del ways[1:3]
         self.canopy(self.first, "create", "long1", "--mode", "ordered")
         workers = [self.gated(*way, "--fail-on-loss", group=f"long{n}")
                    for n, way in enumerate(ways)]

@@ -4,6 +4,8 @@ With CANOPY_TEST_FULL=1 the transfers have their full size, and the test prints 
 """
 
 import collections
+import itertools
+import os
 import signal
 import time
 import unittest
@@ -14,6 +16,8 @@ from support.flow_case import FULL, FlowCase
 from support.waiting import DEADLINE_S, until
 
 KEPT_MESSAGES_MIB = 64  # the default of --limit-kept-messages, which these bursts fill
+# Only a full run repeats these tests through --server, and it uses medium sizes for that.
+QUICK = not FULL and not os.environ.get("CANOPY_TEST_REMOTE")
 
 
 class BurstTest(FlowCase):
@@ -34,7 +38,7 @@ class BurstTest(FlowCase):
         return said
 
     def test_every_line_arrives_at_each_ack_level(self):
-        count = 1_000_000 if FULL else 100_000
+        count = 1_000_000 if FULL else 30_000 if QUICK else 100_000
         said = self.transfer(count, 100, "--require", "3")
         self.assertIn("each to at least 3 members, which is all", said)
         for lines in [count, 10 * count] if FULL else [count]:
@@ -42,12 +46,12 @@ class BurstTest(FlowCase):
                 self.transfer(lines, 100, "--ack", ack)
 
     def test_large_lines_arrive(self):
-        self.transfer(3000, 10_000)
+        self.transfer(1000 if QUICK else 3000, 10_000)
 
     def test_ordered_group_loses_nothing_beyond_its_history(self):
         self.canopy(self.first, "create", self.group, "--mode", "ordered")
-        self.transfer(300, 200_000)
-        self.transfer(100_000, 0, "--require", "3")
+        self.transfer(150 if QUICK else 300, 200_000)
+        self.transfer(30_000 if QUICK else 100_000, 0, "--require", "3")
 
 
 class SlowSubscriberTest(FlowCase):
@@ -163,11 +167,12 @@ class DeepTreesTest(FlowCase):
         cls.ring.wait_for(cls.ring.is_complete, DEADLINE_S, "the ring")
 
     def is_deep(self, group):
-        return sum(len(self.ask(daemon, "route", "--group", group)["hops"]) >= 3
-                   for daemon in self.ring.daemons) >= 2
+        distant = (daemon for daemon in self.ring.daemons
+                   if len(self.ask(daemon, "route", "--group", group)["hops"]) >= 3)
+        return len(list(itertools.islice(distant, 2))) == 2
 
-    def test_eight_saturated_groups_cross_the_same_links(self):
-        count = 500_000 if FULL else 30_000
+    def test_saturated_groups_cross_the_same_links(self):
+        wanted, count = (4, 20_000) if QUICK else (8, 500_000 if FULL else 30_000)
         lines = self.lines(count)
         names = (f"deep-{number}" for number in range(200))
         groups, readers = [], []
@@ -180,9 +185,9 @@ class DeepTreesTest(FlowCase):
             if max(node["depth"] for node in self.ask(self.first, "tree", group)["nodes"]) >= 3:
                 groups.append(group)
                 readers += joined
-            if len(groups) == 8:
+            if len(groups) == wanted:
                 break
-        self.assertEqual(len(groups), 8)
+        self.assertEqual(len(groups), wanted)
         checks = [self.spawn(["cmp", lines], stdin=reader.stdout) for reader in readers]
         for publisher in [self.publish(daemon, lines, group=group)
                           for daemon, group in zip(self.ring.daemons, groups)]:

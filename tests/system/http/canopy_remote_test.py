@@ -15,9 +15,10 @@ from harness.full_run import FULL
 from harness.paths import BIN, temporary_folder
 
 SYSTEM = pathlib.Path(__file__).resolve().parents[1]
-QUICK = ["canopy_test", "canopy_busy_worker_test:last_worker"]  # a colon selects tests by name
+# A colon selects tests by name.
+QUICK = ["canopy_busy_worker_test:last_worker", *([] if FULL else ["canopy_test:member"])]
 # canopy_tree_test is missing because it talks to a socket of its own instead of a daemon.
-LONG = ["canopy_queue_test", "canopy_bridge_test", "canopy_request_test",
+LONG = ["canopy_test", "canopy_queue_test", "canopy_bridge_test", "canopy_request_test",
         "canopy_backup_test", "canopy_members_test", "canopy_pattern_test",
         "canopy_queue_group_test", "canopy_reconnect_test", "canopy_restart_test",
         "canopy_scripting_test", "canopy_flow_test", "canopy_rate_test", "canopy_worker_stop_test",

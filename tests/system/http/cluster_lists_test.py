@@ -6,7 +6,7 @@ import os
 import subprocess
 import unittest
 
-from harness.full_run import FULL
+from harness.full_run import FULL, full_only
 from harness.paths import BIN
 from harness.process import suspend
 from support.waiting import DEADLINE_S, until
@@ -225,6 +225,7 @@ class Operators(WebCase):
         self.assertIn("restricted", listed(one, token="read", headers=headers)["closed"])
         self.take_over(store, other)
 
+    @full_only
     def test_a_remote_command_manages_through_a_named_daemon(self):
         _, one, other = self.ring("remote", "peer:remote-one")
         for words in (("access", "closed", "--allow-manage", "peer:x"), ("delete", "closed")):

@@ -251,10 +251,11 @@ class Connections(RemoteCase):
         trusted = ["--server-ca", certificate]
         self.assertEqual(json.loads(self.ok(peer.url, [*trusted, "status", "--json"]))["name"],
                          "tls")
-        lines = "".join(f"{number:07} {'x' * (number % 7 * 300)}\n" for number in range(20_000))
+        count = 20_000 if FULL else 5_000
+        lines = "".join(f"{number:07} {'x' * (number % 7 * 300)}\n" for number in range(count))
         self.ok(peer.url, [*trusted, "create", "g", "--mode", "ordered"])
         subscriber = self.joined(peer.url,
-                                 [*trusted, "join", "g", "--flow", "wait", "--count", 20_000])
+                                 [*trusted, "join", "g", "--flow", "wait", "--count", count])
         publisher = threading.Thread(target=self.ok, kwargs={"data": lines},
                                      args=(peer.url, [*trusted, "publish", "g", "-", "--lines"]))
         publisher.start()

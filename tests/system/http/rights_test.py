@@ -180,11 +180,25 @@ class RightsCase(WebCase):
 
 
 class Table(RightsCase):
+    def rights_to_try(self, action, protocol):
+        """Commands are slow to start, so a quick run gives them only a sample of the rights.
+
+        It has one right that suffices, one that does not, and those that differ in this protocol.
+        """
+        if FULL or protocol != "server":
+            return self.rights
+        holders = action.exceptions.get(protocol, action.holders)
+        sides = sorted(holders), sorted(set(self.rights) - holders)
+        turn = ACTIONS.index(action)
+        return sorted({side[turn % len(side)] for side in sides} | (holders ^ action.holders))
+
     def test_each_right_against_each_action_in_each_protocol(self):
         self.enterContext(self.command("admin", "reply app.served pong"))
         self.events(self.peer, "app.served", "?anycast")
-        for action, protocol, rights in itertools.product(
-                ACTIONS, ("http", "websocket", "nats", "server"), self.rights):
+        attempts = [(action, protocol, rights) for action in ACTIONS
+                    for protocol in ("http", "websocket", "nats", "server")
+                    for rights in self.rights_to_try(action, protocol)]
+        for action, protocol, rights in attempts:
             group = action.group.replace("#", str(next(self.numbers)))
             expected = rights in action.exceptions.get(protocol, action.holders)
             if expected and (route := PREPARATIONS.get(action.api.partition("?")[0])):
@@ -289,6 +303,8 @@ class DaemonGroups(RightsCase):
         for action, protocol, group in itertools.product(
                 actions, ("http", "websocket", "nats", "server", "local"),
                 (PLACEMENT, "canopy@.placementcanopy", "nats.requests@$canopy-daemon")):
+            if protocol in ("server", "local") and group != PLACEMENT and not FULL:
+                continue
             with self.subTest(action.server, group=group, protocol=protocol):
                 self.assertFalse(getattr(self, f"try_{protocol}")("admin", action, group))
         self.peer.cli("topic", "create", "news")

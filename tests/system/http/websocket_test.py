@@ -8,6 +8,7 @@ import ssl
 import time
 import unittest
 
+from harness.full_run import FULL
 from support.waiting import DEADLINE_S, until
 from support.web_case import GATEWAY, TOKENS, WebCase, require
 
@@ -176,7 +177,7 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
     async def test_a_pattern_keeps_the_order_across_many_names(self):
         reader, writer = await self.connect(self.b), await self.connect(self.a)
         await reader.ok("subscribe", group="many.>", pattern=True)
-        sent = [(f"many.{number // 3}", str(number)) for number in range(3000)]
+        sent = [(f"many.{number // 3}", str(number)) for number in range(3000 if FULL else 900)]
         for group, payload in sent:
             await writer.send("publish", group=group, payload=payload)
         events = [await reader.next() for _ in sent]
@@ -239,13 +240,14 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
     async def test_pipelined_publishes_keep_their_order(self):
         reader, writer = await self.connect(self.b), await self.connect(self.a)
         await reader.ok("subscribe", group="order")
-        for i in range(0, 6000, 3):
+        count = 6000 if FULL else 1500
+        for i in range(0, count, 3):
             await writer.send("publish", group="order", payload=str(i))
             await writer.send("publish", group="order",
                               messages=[{"payload": str(i + 1)}, {"payload": str(i + 2)}])
         await writer.socket.close()
-        self.assertEqual([int((await reader.next())["payload"]) for _ in range(6000)],
-                         list(range(6000)))
+        self.assertEqual([int((await reader.next())["payload"]) for _ in range(count)],
+                         list(range(count)))
 
     async def test_a_waiting_subscriber_slows_the_publisher_and_loses_nothing(self):
         reader, writer = await self.connect(self.a), await self.connect(self.a)

@@ -1,4 +1,5 @@
-// Behaviour tests with libnats. The arguments are the URLs for three connections.
+// Behaviour tests with libnats. The arguments are the URLs for three connections, and the
+// number of subjects that the tests of new subjects use.
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@
 #define OK(call) CHECK((call) == NATS_OK)
 
 static natsConnection* connections[3];
+static int subjects;
 
 static natsConnection* connect_to(const char* url, bool echo, bool inbox_per_request) {
   natsOptions* options;
@@ -57,11 +59,11 @@ static void wildcards_keep_the_order(void) {
   natsSubscription* rest = subscribe(connections[2], "c.>");
   natsSubscription* plain = subscribe(connections[2], "c.7.paid");
   char subject[32];
-  for (int i = 0; i < 2000; ++i) {
+  for (int i = 0; i < subjects; ++i) {
     sprintf(subject, "c.%d.%s", i, i % 2 ? "paid" : "open");
     OK(natsConnection_PublishString(connections[0], subject, subject));
   }
-  for (int i = 0; i < 2000; ++i) {
+  for (int i = 0; i < subjects; ++i) {
     sprintf(subject, "c.%d.%s", i, i % 2 ? "paid" : "open");
     expect(rest, subject, subject);
     if (i % 2) expect(one, subject, subject);
@@ -127,7 +129,7 @@ static void requests_of_both_styles(const char* url) {
 
 static void a_flush_makes_a_subscription_known(void) {
   int found = 0;
-  for (int i = 0; i < 1500; ++i) {
+  for (int i = 0; i < subjects; ++i) {
     natsConnection* responder = connections[i % 3];
     natsSubscription* subscription;
     natsMsg* reply = NULL;
@@ -143,7 +145,7 @@ static void a_flush_makes_a_subscription_known(void) {
     natsMsg_Destroy(reply);
     natsSubscription_Destroy(subscription);
   }
-  printf("%d of 1500 requests found their new subscriber\n", found);
+  printf("%d of %d requests found their new subscriber\n", found, subjects);
 }
 
 static void jetstream_is_not_enabled(void) {
@@ -155,7 +157,8 @@ static void jetstream_is_not_enabled(void) {
 }
 
 int main(int argc, char** argv) {
-  CHECK(argc == 4);
+  CHECK(argc == 5);
+  subjects = atoi(argv[4]);
   for (int i = 0; i < 3; ++i) connections[i] = connect_to(argv[i + 1], true, false);
   wildcards_keep_the_order();
   headers_arrive();

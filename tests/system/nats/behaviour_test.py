@@ -4,6 +4,7 @@ import socket
 import unittest
 
 from harness.clients.nats import Message, pub
+from harness.full_run import FULL, full_only
 from harness.paths import SOURCE
 from nats_case import ANONYMOUS, HERE, NO_RESPONDERS, NatsCase
 
@@ -12,8 +13,10 @@ SUBSCRIPTIONS_MAX = 2000
 
 class Behaviour:
     def test_with_libnats(self):
-        output = self.run_program(self.compile(HERE / "behaviour.c"), *(self.urls * 3)[:3])
-        self.assertIn("1500 of 1500 requests found their new subscriber", output)
+        subjects = "2000" if FULL else "180"
+        output = self.run_program(self.compile(HERE / "behaviour.c"), *(self.urls * 3)[:3],
+                                  subjects)
+        self.assertIn(f"{subjects} of {subjects} requests found their new subscriber", output)
 
     def test_with_the_node_client(self):
         self.run_program(*self.node(HERE / "behaviour.mjs"), *(self.urls * 3)[:3])
@@ -66,12 +69,13 @@ class Behaviour:
         self.assertEqual(len(client.flush(pub("max.b"), "UNSUB 2 2", *[pub("max.b")] * 3)), 2)
 
     def test_each_of_many_subjects_keeps_its_order(self):
+        count = 20_000 if FULL else 4_000
         receiver = self.client(1, *(f"SUB many.{n} {n}" for n in range(200)))
         self.raw(2).flush('CONNECT {"verbose":false}',
-                          *(pub(f"many.{n % 200}", b"%d" % n) for n in range(20_000)))
-        received = sorted((receiver.next() for _ in range(20_000)), key=lambda each: int(each.sid))
+                          *(pub(f"many.{n % 200}", b"%d" % n) for n in range(count)))
+        received = sorted((receiver.next() for _ in range(count)), key=lambda each: int(each.sid))
         self.assertEqual([int(message.payload) for message in received],
-                         sorted(range(20_000), key=lambda n: n % 200))
+                         sorted(range(count), key=lambda n: n % 200))
 
     def test_each_sid_gets_a_copy(self):
         client = self.client(1, "SUB copy.a x", "SUB copy.a y", "SUB *.a z", "SUB copy.b x")
@@ -144,6 +148,7 @@ class Behaviour:
         self.assertEqual(client.next(), "")
 
 
+@full_only
 class AgainstNatsServer(Behaviour, NatsCase):
     @classmethod
     def setUpClass(cls):

@@ -24,7 +24,7 @@ class Churn(NatsCase):
 
     def test_empty_groups_do_not_pile_up(self):
         self.start_ring(ANONYMOUS, names="ab")
-        self.come_and_go(self.client(1), KINDS[:1], 0, 12_000)
+        self.come_and_go(self.client(1), KINDS[:1], 0, 12_000 if FULL else 6_000)
         for daemon in self.daemons:
             until(lambda: daemon.query("status")["groups"] <= GROUPS_MAX, "the eviction")
 

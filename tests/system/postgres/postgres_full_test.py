@@ -13,6 +13,7 @@ from support.waiting import DEADLINE_S, eventually
 
 CLONE_NEWNS = 0x20000
 RESUME_S = 30
+DISK_MIB = 80 if FULL else 60
 
 
 def random_body(size=200_000):
@@ -31,7 +32,7 @@ class FullDatabase(PostgresCase):
         name = f"small{next(self.numbers)}"
         self.disk = self.cluster.folder / name
         self.disk.mkdir()
-        run("mount", "-t", "tmpfs", "-o", "size=80m,mode=700", "tmpfs", self.disk)
+        run("mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "tmpfs", self.disk)
         self.addCleanup(run, "umount", "--lazy", self.disk)
         shutil.chown(self.disk, SUPERUSER, SUPERUSER)
         self.cluster.sql(f"create tablespace {name} location '{self.disk}';"
@@ -155,7 +156,7 @@ class FullDatabase(PostgresCase):
                 a.send(queue, body)
         self.wait(lambda: self.sql("select pg_relation_size('canopy.file_reserve') > 0") == "t")
         with self.assertRaisesRegex(OSError, "No space"):
-            (self.disk / "filler").write_bytes(bytes(80 << 20))
+            (self.disk / "filler").write_bytes(bytes(DISK_MIB << 20))
         for gateway, queue in zip((a, b), queues):
             self.wait(lambda: gateway.error_of("SendMessage", queue, MessageBody=random_body()))
         for queue in queues:

@@ -137,7 +137,8 @@ class LaggingStandby(HistoryCase):
         during_outage()
         self.cluster.promote_alone(lagging)
         self.cluster.rejoin(other)
-        self.addCleanup(self.cluster.rejoin, old)
+        if FULL:  # which has a second failover
+            self.addCleanup(self.cluster.rejoin, old)
         for name, story in running.items():
             with self.subTest(name):
                 next(story, None)

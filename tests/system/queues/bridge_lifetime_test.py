@@ -4,7 +4,7 @@ import signal
 import time
 import unittest
 
-from harness.full_run import FULL
+from harness.full_run import FULL, full_only
 from bridge_case import LISTENERS, BridgeCase, bridge, by_nats, column, publish_numbers
 from support.cluster_case import PostgresCase
 
@@ -29,12 +29,12 @@ def restart_lone_gateway(test, restarts, messages_per_run):
 
 class Embedded(BridgeCase):
     def test_restarts_of_a_lone_gateway(self):
-        restart_lone_gateway(self, *((20, 5000) if FULL else (3, 50)))
+        restart_lone_gateway(self, *((20, 5000) if FULL else (2, 50)))
 
     def test_a_removal_stores_the_backlog(self):
         a, b = self.start("a", data=True), self.start("b")
         for mode in MODES:
-            for publisher in (a, b):
+            for publisher in (a, b) if FULL or mode == MODES[0] else (b,):
                 with self.subTest(group := f"{mode}-{publisher.name}"):
                     bridge(a, group, mode)
                     publish_numbers(publisher, group, 5000)
@@ -57,7 +57,7 @@ class Embedded(BridgeCase):
         a, b = self.start("a", data=True), self.start("b")
         bridge(a, "g", "durable")
         # Both are more than a bridge keeps in memory.
-        count = 70_000 if os.environ.get("CANOPY_SANITIZE") else 200_000
+        count = 200_000 if FULL and not os.environ.get("CANOPY_SANITIZE") else 70_000
         publish_numbers(b, "g", count)
         a.cli("delete", "g", "--timeout", "60")
         self.wait(lambda: column(a, "backlog") == [0])
@@ -136,6 +136,7 @@ class Embedded(BridgeCase):
 
 
 class OnPostgres(PostgresCase, BridgeCase):
+    @full_only
     def test_restarts_of_a_lone_gateway(self):
         restart_lone_gateway(self, 2, 50)
 
@@ -181,7 +182,7 @@ class OnPostgres(PostgresCase, BridgeCase):
         time.sleep(50 if FULL else 3)  # the long one outlasts an ordered group's history
         self.cluster.primary.start()
         self.wait(lambda: a.is_ready() and a.succeeds("bridge", "list"))
-        self.let_flow(streams, 200)
+        self.let_flow(streams, 200 if FULL else 50)
         self.assert_arrived(a, streams)
 
 

@@ -7,11 +7,12 @@ import subprocess
 import threading
 import unittest
 
-from harness.full_run import full_only
+from harness.full_run import FULL, full_only
 from support.cluster_case import ClusterCase
 from support.waiting import DEADLINE_S
 
 MESSAGES_A_ROUND = 200
+ROUNDS = 3 if FULL else 1
 
 
 def bridges(daemon):
@@ -133,7 +134,7 @@ class BridgeOfAPeer(ClusterCase):
         for publisher in publishers:
             publisher.start()
             self.addCleanup(publisher.end)
-        for _ in range(3):
+        for _ in range(ROUNDS):
             before = self.sent()
             self.wait(lambda: all(sent >= before[queue] + MESSAGES_A_ROUND
                                   for queue, sent in self.sent().items()), "more messages")
@@ -154,7 +155,7 @@ class BridgeOfAPeer(ClusterCase):
             missed = sum(max(each) - min(each) + 1 - len(each) for each in numbers)
             self.assertEqual((counts[queue]["sent"], counts[queue]["unseen"]),
                              (sum(map(len, numbers)), missed))
-            self.assertGreater(counts[queue]["sent"], 3 * MESSAGES_A_ROUND)
+            self.assertGreater(counts[queue]["sent"], ROUNDS * MESSAGES_A_ROUND)
             self.assertEqual(counts[queue]["refused"], 0)
             if self.group == BridgeOfAPeer.group:  # a root's own last messages cannot be counted
                 self.assertGreaterEqual(counts[queue]["lost"], missed)

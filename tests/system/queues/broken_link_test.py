@@ -1,5 +1,6 @@
 """Gateways in network namespaces, two of which cannot reach each other."""
 
+from harness.full_run import full_only
 from support.cluster_case import ClusterCase, joins
 from support.namespaces import main_in_namespaces, make_network
 
@@ -56,6 +57,7 @@ class BrokenLink(ClusterCase):
     def test_adjacent_gateways_use_a_relay(self):
         self.assert_storage_works_at(self.cut_after(1))
 
+    @full_only
     def test_other_leaves_use_a_relay(self):
         self.assert_storage_works_at(self.cut_after(2))
 

@@ -62,6 +62,7 @@ class CliCases:
     def url(self, name):
         return f"{self.daemon.url}/{ACCOUNT}/{name}"
 
+    @full_only
     def test_a_topic_delivers_to_a_queue(self):
         topic = ("--topic-arn", f"arn:aws:sns:us-east-1:{ACCOUNT}:news")
         with self.daemon.connect() as connection:

@@ -19,7 +19,7 @@ import unittest
 import crash_load
 from crash_disk import DISKS, Unavailable
 from crash_ledger import Definitions, Problems, QueueLedger
-from harness.full_run import full_only
+from harness.full_run import FULL, full_only
 from support.gateway_daemon import Failed, Gateway, check_store, url_of
 
 QUEUES = ("standard", "ordered.fifo")
@@ -214,10 +214,10 @@ class Crashes(unittest.TestCase):
             return self.skipTest(f"{DISKS[kind].name}: {reason}")
 
     def test_what_clients_were_told_is_true_after_the_loss_of_a_file_system(self):
-        self.run_on("loop", rounds=5)
+        self.run_on("loop", rounds=5 if FULL else 3)
 
     def test_what_clients_were_told_is_true_after_the_loss_of_what_was_not_synced(self):
-        self.run_on("shim", rounds=3)
+        self.run_on("shim", rounds=3 if FULL else 2)
 
 
 @full_only

@@ -4,6 +4,8 @@ import pathlib
 import subprocess
 import sys
 
+from harness.full_run import FULL
+
 PYTHON = "/usr/bin/python3"
 CASES = pathlib.Path(__file__).resolve().parent / "gateway_clients_test.py"
 
@@ -19,6 +21,8 @@ def skip(reason):
     sys.exit(77)
 
 
+if not FULL:
+    skip("needs a full run; gateway_clients_test also covers the query protocol")
 if not pathlib.Path(PYTHON).exists() or not where_boto3_is(PYTHON):
     skip("python3-boto3 is not installed")
 if where_boto3_is(PYTHON) == where_boto3_is(sys.executable):

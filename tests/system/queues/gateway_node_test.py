@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import unittest
 
+from harness.full_run import full_only
 from harness.paths import SOURCE, temporary_folder
 from support import skipping
 from support.gateway_daemon import Gateway
@@ -39,6 +40,7 @@ class Node(unittest.TestCase):
     def test_sqs_consumer(self):
         self.run_script("consumer.mjs", "@aws-sdk/client-sqs", "sqs-consumer")
 
+    @full_only
     def test_sqs_producer(self):
         self.run_script("producer.mjs", "@aws-sdk/client-sqs", "sqs-producer")
 

@@ -3,6 +3,7 @@ import contextlib
 import http.client
 import itertools
 import json
+import os
 import pathlib
 import re
 import signal
@@ -13,6 +14,7 @@ import threading
 import time
 import unittest
 
+from harness.full_run import FULL
 from harness.paths import temporary_folder
 from support.certificates import self_signed
 from support.gateway_daemon import Failed, Gateway, check_store, url_of
@@ -59,7 +61,8 @@ class Durability(InFolder):
     def test_everything_acknowledged_survives_kill_9(self):
         daemon = self.started("--queue", "standard", "--queue", "ordered.fifo")
         acknowledged, in_order = set(), []
-        for round_number in range(3):
+        rounds = 3 if FULL else 2
+        for round_number in range(rounds):
             senders = [Sender(daemon, f"{round_number}-{i}", "standard") for i in range(4)]
             ordered = Sender(daemon, f"{round_number}", "ordered.fifo", group="g")
             for sender in [*senders, ordered]:
@@ -78,7 +81,7 @@ class Durability(InFolder):
             # What was on its way when the daemon was killed may be there, too.
             ordered = connection.take_all("ordered.fifo")
             self.assertEqual([body for body in ordered if body in set(in_order)], in_order)
-            self.assertLessEqual(len(ordered), len(in_order) + 3)
+            self.assertLessEqual(len(ordered), len(in_order) + rounds)
 
     def test_what_was_deleted_stays_deleted(self):
         daemon = self.started("--queue", "q")
@@ -488,7 +491,7 @@ class FullDisk(InFolder):
         sent = 0
         with daemon.connect() as connection:
             with (inside / "filler").open("wb") as filler:
-                filler.write(b"x" * (230 << 20))
+                os.posix_fallocate(filler.fileno(), 0, 230 << 20)
             with self.assertRaises(Failed) as raised:
                 for _ in range(1000):
                     connection.send("q", body)
@@ -529,7 +532,7 @@ class FullDisk(InFolder):
         with daemon.connect() as connection:
             connection.send("q", "m")
             with (inside / "filler").open("wb") as filler:
-                filler.write(b"x" * (310 << 20))
+                os.posix_fallocate(filler.fileno(), 0, 310 << 20)
             self.assertTrue(eventually(refused))
             self.assertIn("almost full", self.health_after_refusal(connection)[1])
             self.assertGreater(len(connection.take_all("q")), 0)

@@ -5,7 +5,7 @@ With CANOPY_TEST_FULL=1 the queue has 100,000 groups.
 import os
 import unittest
 
-from harness.full_run import FULL
+from harness.full_run import FULL, full_only
 from support.cluster_case import ClusterCase, PostgresCase, redrive_to
 from support.gateway_daemon import url_of
 
@@ -109,6 +109,10 @@ class Embedded(DeliveryCases, ClusterCase):
 
 
 class Postgres(DeliveryCases, PostgresCase):
+    @full_only
+    def test_every_group_is_served_and_a_quiet_one_soon(self):
+        super().test_every_group_is_served_and_a_quiet_one_soon()
+
     def test_handovers_keep_receives(self):
         a, b = self.start_pair()
         held = {queue: self.hold_messages(a, queue) for queue in map(self.queue_of, "ab")}

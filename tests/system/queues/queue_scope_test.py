@@ -31,7 +31,7 @@ class QueueScope(ClusterCase):
         self.assertEqual(a.error_of("ReceiveMessage", "jobs"), "QueueDoesNotExist")
 
         with ThreadPoolExecutor() as threads:
-            for name in map(str, range(10)):
+            for name in map(str, range(10 if FULL else 4)):
                 list(threads.map(lambda gateway: gateway.create(name), (a, b)))
                 self.assertEqual(a.where(name)["owner"], b.where(name)["owner"])
 

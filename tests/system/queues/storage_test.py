@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import json
+import os
 import pathlib
 import random
 import shutil
@@ -119,7 +120,8 @@ class FullDisk(StorageCase):
         canopy("create", "g", "--mode", "durable")
         canopy("publish", "g", "first")
         filler = self.data.parent / "filler"
-        filler.write_bytes(bytes(shutil.disk_usage(self.data).free - (4 << 20)))
+        with filler.open("wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(self.data).free - (4 << 20))
         self.assertTrue(eventually(lambda: not accepted(self.connection, "q", "x")))
         for words in (["publish", "g", "refused"], ["create", "h", "--mode", "durable"]):
             error = canopy(*words)["error"]

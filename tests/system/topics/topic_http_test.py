@@ -1,7 +1,9 @@
 """Delivery to HTTP and HTTPS subscribers, which are loopback servers of this test."""
 import hashlib
 import json
+import os
 import pathlib
+import shutil
 import signal
 import ssl
 import time
@@ -9,6 +11,8 @@ import unittest
 import urllib.request
 
 from harness.clients.sns_endpoint import ENDLESS_BODY, HANG, Endpoint, Handler
+from harness.full_run import FULL
+from harness.paths import temporary_folder
 from support.topic_case import TOPIC, TopicCase, redrive
 from support.waiting import eventually
 
@@ -43,6 +47,29 @@ class DigestHandler(Handler):
 
 
 class Http(TopicCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.template = cls.enterClassContext(temporary_folder()) / "data"
+
+    def start(self, *arguments):
+        """Generating the signing key is slow, so a quick run copies a directory that has one."""
+        if FULL or os.environ.get("CANOPY_TEST_POSTGRES"):
+            super().start(*arguments)
+            return
+        if not self.template.exists():
+            self.make_template()
+        data = shutil.copytree(self.template, self.enterContext(temporary_folder()) / "data")
+        self.addCleanup(lambda: self.daemon.kill())  # before its directory is removed
+        super().start(*arguments, data=data)
+
+    def make_template(self):
+        super().start(data=self.template)
+        arn = self.subscribe()
+        self.publish()
+        self.delivered()
+        self.sns.unsubscribe(SubscriptionArn=arn)
+        self.assertEqual(self.daemon.stop(), 0)
+
     def setUp(self):
         super().setUp()
         self.endpoint = self.enterContext(Endpoint())
