@@ -27,8 +27,7 @@ canopy_library(sim FOLDERS sim/* DEPENDS scribe)
 # is the same in a build for groups only. No program may link it together with the gateway.
 canopy_sources(log_logic src FOLDERS gateway/durable PATTERNS *.cpp)
 list(FILTER log_logic EXCLUDE REGEX "/shelf.cpp$")
-target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/actions.cpp
-  storage/queue/api/error.cpp)
+target_sources(canopy_sim PRIVATE ${log_logic} storage/queue/api/error.cpp)
 
 # The canopy command needs these files, and would link all of the daemon with their unity unit.
 set_source_files_properties(clients/control/control_path.cpp clients/control/control_values.cpp
@@ -46,16 +45,27 @@ set_source_files_properties(node/file_jobs.cpp PROPERTIES SKIP_UNITY_BUILD_INCLU
 # For programs that embed Canopy with pub-sub alone.
 add_library(canopy::node ALIAS canopy_node)
 
-target_precompile_headers(canopy_base PRIVATE ${CANOPY_STD_HEADERS})
-canopy_reuse_precompiled(canopy_base canopy_wire canopy_pastry canopy_scribe canopy_sim)
-target_precompile_headers(canopy_io PRIVATE ${CANOPY_ASIO_HEADERS})
-canopy_reuse_precompiled(canopy_io canopy_links canopy_files canopy_node canopy_clients
-  canopy_daemon canopy_connection canopy_client)
-
-canopy_optimise_less(-Og canopy_daemon)
-canopy_optimise_fully(overlay/peer/subscriptions/message_run.cpp overlay/wire/batch.cpp
-  overlay/peer/common/traffic_meter.cpp)
 canopy_separate_planted_sources(canopy_pastry canopy_scribe)
+
+canopy_merge(common base io wire links files connection)
+canopy_merge(overlay pastry scribe)
+canopy_merge(node client node clients daemon)
+
+if(CANOPY_QUICK_BUILD)
+  # Simulations spend their time all over the overlay, so they get an optimised copy of the rest.
+  get_target_property(rest canopy_overlay_plain SOURCES)
+  canopy_static_library(canopy_simulation_optimised ${rest})
+  target_link_libraries(canopy_simulation_optimised PUBLIC canopy_scribe)
+  # As one unit, it would need too much memory.
+  set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 100)
+endif()
+
+canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_wire canopy_pastry canopy_scribe
+  canopy_sim)
+canopy_reuse_precompiled(canopy_asio_headers canopy_proto canopy_io canopy_links canopy_files canopy_node
+  canopy_clients canopy_daemon canopy_connection canopy_client)
+
+canopy_optimise(canopy_sim canopy_simulation_optimised)
 
 if(CANOPY_GROUPS_ONLY)
   return()
@@ -79,12 +89,8 @@ canopy_library(web FOLDERS clients/queues clients/web clients/web/* daemon/modul
 # For programs that embed Canopy with queues.
 add_library(canopy::canopy ALIAS canopy_gateway)
 
-canopy_reuse_precompiled(canopy_base canopy_store canopy_queue)
-canopy_reuse_precompiled(canopy_io canopy_http canopy_storage canopy_aws canopy_gateway canopy_nats
-  canopy_web)
-
-# The console's files are compiled into the daemon. Beast and Asio's TLS stream compile slowly, so
-# they stay out of the unity build.
+# The console's files are compiled into the daemon. They have their own library, because one with a
+# generated source starts to compile only when all that it links has been built.
 file(GLOB assets CONFIGURE_DEPENDS clients/web/assets/*)
 set(embed ${PROJECT_SOURCE_DIR}/scripts/cmake/EmbedAssets.cmake)
 set(embedded ${CMAKE_CURRENT_BINARY_DIR}/web_assets.cpp)
@@ -93,7 +99,16 @@ add_custom_command(OUTPUT ${embedded}
     -DOUTPUT=${embedded}
           -P ${embed}
   DEPENDS ${assets} ${embed} VERBATIM)
-target_sources(canopy_web PRIVATE ${embedded})
-set_source_files_properties(${embedded} io/http/connection.cpp clients/web/transport/websocket.cpp
+canopy_static_library(canopy_web_assets ${embedded})
+target_link_libraries(canopy_web PRIVATE canopy_web_assets)
+
+# Beast and Asio's TLS stream compile slowly, so they stay out of the unity build.
+set_source_files_properties(io/http/connection.cpp clients/web/transport/websocket.cpp
   PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-set_source_files_properties(${embedded} PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+
+canopy_merge(storage store queue storage)
+canopy_merge(gateway http aws gateway nats web)
+
+canopy_reuse_precompiled(canopy_std_headers canopy_store canopy_queue)
+canopy_reuse_precompiled(canopy_asio_headers canopy_http canopy_storage canopy_aws canopy_gateway
+  canopy_nats canopy_web)

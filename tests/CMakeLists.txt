@@ -5,15 +5,21 @@ find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 include(GoogleTest)
 
+# What was found may be the wrapper of a version manager, which would slow every start.
+execute_process(COMMAND ${Python3_EXECUTABLE} -c "import sys; print(sys.executable, end='')"
+  OUTPUT_VARIABLE Python3_EXECUTABLE COMMAND_ERROR_IS_FATAL ANY)
+
 # Test files reuse many local names, which would clash in larger batches.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
 
-# tests/support: helpers that tests of several layers share, included as "support/<name>.hpp".
+# The disks, logs and stores in tests/support, which inject faults.
 file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.cpp)
 add_library(canopy_test_support STATIC ${support})
 target_include_directories(canopy_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(canopy_test_support PRIVATE canopy_store canopy_warnings)
 target_compile_options(canopy_test_support PRIVATE ${CANOPY_TEST_OPTIONS})
+
+add_subdirectory(sim)
 
 # What `scripts/test PATH` builds for the Python tests of each folder. A subfolder adds to its
 # parent's list.
@@ -21,7 +27,7 @@ set(CANOPY_SCRIPT_TARGETS_compat canopyd canopy canopy_c canopy-sim canopy-bench
 set(CANOPY_SCRIPT_TARGETS_embedding canopyd canopy canopy_c guest coroutines_example
   embedding_example)
 set(CANOPY_SCRIPT_TARGETS_gateway canopyd canopy gateway_test_server)
-set(CANOPY_SCRIPT_TARGETS_sim canopy-sim canopy-sim-planted)
+canopy_existing(CANOPY_SCRIPT_TARGETS_sim canopy-sim canopy-sim-planted)
 set(CANOPY_SCRIPT_TARGETS_system canopyd canopy canopy_c)
 set(CANOPY_SCRIPT_TARGETS_system.groups canopy-sim)
 set(CANOPY_SCRIPT_TARGETS_system.http option_client)
@@ -32,6 +38,10 @@ get_property(libraries GLOBAL PROPERTY CANOPY_LIBRARIES)
 foreach(library IN LISTS libraries)
   canopy_tests(${library} DEPENDS ${library})
 endforeach()
+canopy_existing(with_faults store_test storage_test)
+foreach(program IN LISTS with_faults)
+  target_link_libraries(${program} PRIVATE canopy_test_support)
+endforeach()
 if(TARGET files_test)
   target_link_libraries(files_test PRIVATE canopy_node)
 endif()
@@ -41,7 +51,6 @@ if(TARGET client_test)
   target_link_libraries(client_test PRIVATE canopy_node)
   add_dependencies(client_test canopyd)
 endif()
-add_subdirectory(sim)
 add_subdirectory(gateway)
 canopy_existing(tools_common canopy_tools_common)
 canopy_tests(tools FOLDERS tools/* tools/*/* tools/*/*/* DEPENDS web LIBS ${tools_common})
@@ -72,35 +81,23 @@ if(TEST system.packaging.manual_test)
   target_link_libraries(embedding_example PRIVATE canopy::canopy canopy_options)
 endif()
 if(NOT TARGET sim_test AND NOT TEST system.scale.canopy_bench_test)
-  set_target_properties(canopy_sim canopy-sim canopy-sim-planted canopy-bench
+  set_target_properties(canopy_sim ${CANOPY_SCRIPT_TARGETS_sim} canopy-bench
     PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 
-# canopy_test_headers(<name> HEADERS <header>... TESTS <program>...)
-# Precompiles in a target of its own: those that reuse a target's headers wait for all of it.
-function(canopy_test_headers name)
-  cmake_parse_arguments(arg "" "" "HEADERS;TESTS" ${ARGN})
-  file(CONFIGURE OUTPUT precompiled.cpp CONTENT "")
-  add_library(${name} OBJECT ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cpp)
-  target_link_libraries(${name} PRIVATE canopy_base GTest::gtest canopy_warnings)
-  target_compile_options(${name} PRIVATE ${CANOPY_TEST_OPTIONS})
-  target_precompile_headers(${name} PRIVATE ${arg_HEADERS} <gtest/gtest.h>)
-  canopy_reuse_precompiled(${name} ${arg_TESTS})
-endfunction()
-
-canopy_test_headers(canopy_test_std_headers
-  HEADERS ${CANOPY_STD_HEADERS}
-  TESTS base_test wire_test pastry_test scribe_test store_test queue_test aws_test http_test
-    nats_test connection_test sim_test files_test)
-canopy_test_headers(canopy_test_asio_headers
-  HEADERS ${CANOPY_ASIO_HEADERS}
-  TESTS io_test links_test node_test storage_test gateway_test clients_test tools_test system_test
-    compat_test web_test client_test)
+canopy_precompile(canopy_test_std_headers HEADERS ${CANOPY_STD_HEADERS} <gtest/gtest.h>
+  OPTIONS ${CANOPY_TEST_OPTIONS} LIBS GTest::gtest)
+canopy_reuse_precompiled(canopy_test_std_headers base_test wire_test pastry_test scribe_test
+  store_test queue_test aws_test http_test nats_test connection_test sim_test files_test)
+canopy_precompile(canopy_test_asio_headers HEADERS ${CANOPY_ASIO_HEADERS} <gtest/gtest.h>
+  OPTIONS ${CANOPY_TEST_OPTIONS} LIBS GTest::gtest)
+canopy_reuse_precompiled(canopy_test_asio_headers io_test links_test node_test storage_test
+  gateway_test clients_test tools_test system_test compat_test web_test client_test)
 
 # These compute for minutes.
-canopy_link_first(scribe_test base proto wire pastry scribe)
-canopy_link_first(sim_test base proto wire pastry scribe sim)
-canopy_link_first(queue_test base io store queue)
+canopy_link_first(scribe_test common overlay simulation)
+canopy_link_first(sim_test common overlay simulation)
+canopy_link_first(queue_test common storage)
 
 if(CANOPY_STYLE_CHECKS)
   add_subdirectory(style)

@@ -48,17 +48,14 @@ foreach(program IN ITEMS canopyd canopy)
   target_link_options(${program} PRIVATE LINKER:--as-needed)
 endforeach()
 
-canopy_optimise_less(-Og canopy_commands canopy_tools_common canopyd)
-if(CANOPY_QUICK_BUILD)
-  # `canopy join` passes every payload through it.
-  set_source_files_properties(common/escaped.cpp PROPERTIES COMPILE_OPTIONS -O2)
-endif()
-canopy_link_first(canopy base io proto wire)
-canopy_link_first(canopyd base io proto wire pastry scribe links node clients http store aws nats web
-  queue storage gateway)
+canopy_reuse_precompiled(canopy_std_headers canopy-sim canopy-bench)
+canopy_reuse_precompiled(canopy_asio_headers canopy_tools_common canopyd canopy canopy_commands)
 
-canopy_reuse_precompiled(canopy_base canopy_tools_common canopy-sim canopy-bench)
-canopy_reuse_precompiled(canopy_io canopyd canopy canopy_commands)
+# Unoptimised, the parser of the command line would triple the time that a program takes to start.
+canopy_optimise(canopy canopy_tools_common)
+canopy_link_first(canopy common overlay node)
+canopy_link_first(canopy-sim common overlay simulation)
+canopy_link_first(canopyd common overlay node storage gateway)
 
 if(PROJECT_IS_TOP_LEVEL)
   canopy_program(bench/delay-router)

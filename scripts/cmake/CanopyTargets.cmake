@@ -1,6 +1,10 @@
 # Functions that turn folders into targets. A folder without sources yields no target, silently, so
 # that a layer, a program or a test can be added by adding files alone.
 
+# For targets that have no code of their own.
+set(CANOPY_EMPTY_SOURCE ${PROJECT_BINARY_DIR}/empty.cpp)
+file(CONFIGURE OUTPUT ${CANOPY_EMPTY_SOURCE} CONTENT "")
+
 # canopy_existing(<out> <target>...): those of the targets that exist.
 function(canopy_existing out)
   set(found)
@@ -27,6 +31,17 @@ function(canopy_sources out root)
   set(${out} ${sources} PARENT_SCOPE)
 endfunction()
 
+# canopy_static_library(<target> <source>...)
+function(canopy_static_library target)
+  add_library(${target} STATIC ${ARGN})
+  # Each further unity unit would instantiate the same templates again.
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
+  target_include_directories(${target} PUBLIC
+    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CANOPY_GENERATED_HEADERS}>)
+  target_link_libraries(${target} PUBLIC canopy_boost
+    PRIVATE $<BUILD_INTERFACE:canopy_options> $<BUILD_INTERFACE:canopy_warnings>)
+endfunction()
+
 # canopy_library(<name> FOLDERS <glob>... [DEPENDS <library>...] [LIBS <target>...])
 # The sources in these folders of src/ -> static library canopy_<name>.
 function(canopy_library name)
@@ -36,14 +51,8 @@ function(canopy_library name)
   canopy_sources(sources src FOLDERS ${arg_FOLDERS} PATTERNS *.cpp)
   list(TRANSFORM arg_DEPENDS PREPEND canopy_)
   canopy_existing(below ${arg_DEPENDS})
-  add_library(canopy_${name} STATIC ${sources})
-  # Each further unity unit would instantiate the same templates again.
-  set_target_properties(canopy_${name} PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
-  target_include_directories(canopy_${name} PUBLIC
-    $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include> $<BUILD_INTERFACE:${CANOPY_GENERATED_HEADERS}>)
-  target_link_libraries(canopy_${name}
-    PUBLIC canopy_boost ${below} ${arg_LIBS}
-    PRIVATE $<BUILD_INTERFACE:canopy_options> $<BUILD_INTERFACE:canopy_warnings>)
+  canopy_static_library(canopy_${name} ${sources})
+  target_link_libraries(canopy_${name} PUBLIC ${below} ${arg_LIBS})
 endfunction()
 
 # canopy_separate_planted_sources(<target>...)
@@ -96,7 +105,8 @@ function(canopy_protobuf target)
   add_library(${target} STATIC ${generated})
   target_include_directories(${target} SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
   target_link_libraries(${target}
-    PUBLIC protobuf::libprotobuf-lite PRIVATE $<BUILD_INTERFACE:canopy_options>)
+    PUBLIC protobuf::libprotobuf-lite
+    PRIVATE canopy_boost fmt::fmt $<BUILD_INTERFACE:canopy_options>)
 endfunction()
 
 # canopy_program(<folder> [DEPENDS <layer>...] [LIBS <target>...])
@@ -166,7 +176,7 @@ function(canopy_tests folder)
   list(FILTER sources EXCLUDE REGEX /planted/)
   if(sources)
     list(TRANSFORM arg_DEPENDS PREPEND canopy_)
-    canopy_existing(below canopy_test_support ${arg_DEPENDS})
+    canopy_existing(below ${arg_DEPENDS})
     add_executable(${folder}_test ${sources})
     target_include_directories(${folder}_test PRIVATE ${PROJECT_SOURCE_DIR}/tests
                                ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
@@ -199,7 +209,7 @@ function(canopy_tests folder)
     string(REPLACE / . prefix ${prefix})
     canopy_register_test_files(${prefix} FILES ${script}
       TARGETS ${CANOPY_SCRIPT_TARGETS_${folder}} ${CANOPY_SCRIPT_TARGETS_${prefix}})
-    set(command ${Python3_EXECUTABLE} -B ${script})
+    set(command ${Python3_EXECUTABLE} ${script})
     if(NOT stem IN_LIST CANOPY_ONLINE_TESTS)
       list(PREPEND command ${launcher})
     endif()

@@ -23,10 +23,24 @@ report_progress() {
     done
 }
 
+# Prints how many compilers may run at once: one for each core and for each 1.75 GiB of memory.
+compile_jobs() {
+    local bytes limit file jobs
+    bytes=$(($(awk '/^MemTotal:/ { print $2 }' /proc/meminfo) * 1024))
+    # A container can have less than the machine.
+    for file in /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; do
+        limit=$(cat "$file" 2>/dev/null || true)
+        if [[ $limit =~ ^[0-9]+$ ]] && ((limit < bytes)); then bytes=$limit; fi
+    done
+    jobs=$((bytes / (1792 << 20)))
+    ((jobs <= $(nproc))) || jobs=$(nproc)
+    echo $((jobs > 0 ? jobs : 1))
+}
+
 # build_programs NAME [PRESET]: what goes wrong is in build/NAME.log, and printed.
 build_programs() {
     local log=build/$1.log preset=${2:-release}
-    local build=(cmake --build "build/$preset" -j "$(nproc)" --target canopyd canopy)
+    local build=(cmake --build "build/$preset" -j "$(compile_jobs)" --target canopyd canopy)
     mkdir -p build
     [[ -x build/$preset/bin/canopyd ]] || echo "building: the first time takes some minutes" >&2
     cmake --preset "$preset" >"$log" 2>&1 || { cat "$log" >&2; exit 1; }

@@ -26,5 +26,4 @@ target_link_options(canopy_c PRIVATE
 if(NOT CANOPY_SANITIZE)
   target_link_options(canopy_c PRIVATE LINKER:--no-undefined)
 endif()
-canopy_link_first(canopy_c base io proto wire pastry scribe links files node http store aws queue
-  storage gateway)
+canopy_link_first(canopy_c common overlay node storage gateway)

@@ -10,9 +10,9 @@ namespace canopy::node {
 namespace {
 
 std::size_t content_hash(const std::string& path) {
-  constexpr std::size_t file_bytes_max = std::size_t{16} << 20;
+  constexpr std::size_t watched_bytes_max = std::size_t{16} << 20;
   try {
-    return std::hash<std::string>()(read_file(path, file_bytes_max));
+    return std::hash<std::string>()(read_file(path, watched_bytes_max));
   } catch (const std::runtime_error&) {
     return 0;  // the reload reports the cause
   }

@@ -102,7 +102,7 @@ void sweep_logs(durable::Parts& peer, const std::weak_ptr<ServiceLink>& partitio
   if (!link) return;
   link->call(queue::ListHiddenQueues{page}, [&peer, partition](queue::Outcome&& outcome) {
     if (outcome) {
-      const auto& listed = std::get<queue::ListQueuesResult>(*outcome);
+      const auto& listed = get<queue::ListQueuesResult>(*outcome);
       for (const queue::QueueName& name : listed.queues) {
         const auto group = Id::from_hex(name.name);
         if (group && name.region == durable::region) peer.server.maintain(*group);
@@ -176,14 +176,14 @@ std::map<std::string, std::string> stored_definitions(const QueueBackend& queues
     const auto listing =
         call_and_wait(*queues.embedded(), durable::account, queue::ListHiddenQueues{page});
     if (!listing) break;
-    const auto& listed = std::get<queue::ListQueuesResult>(*listing);
+    const auto& listed = get<queue::ListQueuesResult>(*listing);
     for (const queue::QueueName& name : listed.queues) {
       if (name.region != durable::region) continue;
       const auto read =
           call_and_wait(*queues.embedded(), durable::account,
                         queue::ReadRecords{.keys = {durable::definition_key}, .queue = name});
       if (!read) continue;
-      for (const queue::Record& record : std::get<queue::Records>(*read).records)
+      for (const queue::Record& record : get<queue::Records>(*read).records)
         all[name.name] = record.value;
     }
     page = listed.next_token;

@@ -206,7 +206,7 @@ void GatewayCore::start_local_bridges(const std::shared_ptr<PublishPause>& pause
   local_bridges_->set_tokens(node::read_bridge_tokens(options_.bridge_token_files, cluster));
   const auto known = node::call_and_wait(*queues_, options_.default_account, queue::ListBridges{});
   if (known.has_error()) throw StartError("the bridges cannot be read: " + known.error().message);
-  local_bridges_->start(pause, std::get<queue::ListBridgesResult>(*known).bridges);
+  local_bridges_->start(pause, get<queue::ListBridgesResult>(*known).bridges);
 }
 
 // Declaring may need other gateways, so it goes on in the background.

@@ -78,7 +78,7 @@ void take_depths(const queue::Survey& survey, Answers& answers) {
 // A queue is known to be missing only if the survey lists all of them.
 void take_survey(const queue::Outcome& outcome, Answers& answers) {
   if (!outcome) return;
-  const queue::Survey survey = queue::decode_survey(std::get<queue::ExtensionResult>(*outcome));
+  const queue::Survey survey = queue::decode_survey(get<queue::ExtensionResult>(*outcome));
   take_depths(survey, answers);
   answers.too_many_queues = !survey.complete;
   if (!survey.complete) return;
@@ -93,7 +93,7 @@ void take_survey(const queue::Outcome& outcome, Answers& answers) {
 // Partitions of an earlier release answer with an error, which has neither list.
 void take_deliveries(const queue::Outcome& outcome, Answers& answers) {
   if (!outcome) return;
-  for (const Buffer& body : std::get<queue::ExtensionResult>(*outcome).bodies) {
+  for (const Buffer& body : get<queue::ExtensionResult>(*outcome).bodies) {
     boost::system::error_code error;
     const boost::json::value response = boost::json::parse(body.view(), error);
     const auto take = [&](std::string_view pointer, std::vector<std::string>& texts) {

@@ -17,7 +17,8 @@ namespace {
 
 // By descriptor, up to Linux's default for the highest limit. Unused pages take no memory. An entry
 // is never removed: once the application has reused the number, it names another file.
-std::array<std::atomic<std::uint64_t>, std::size_t{1} << 20> private_files;
+// Clang would initialise so many std::atomic objects at run time, which touches every page.
+constinit std::array<std::uint64_t, std::size_t{1} << 20> private_files{};
 std::atomic<int> private_files_end = 0;
 
 // A new file can get both the descriptor and the inode of a deleted one, so the library's open
@@ -37,7 +38,8 @@ void enter_child() noexcept {
   ++fork_count;
   const int placeholder = private_files_end == 0 ? -1 : ::open("/", O_PATH | O_CLOEXEC);
   for (int fd = private_files_end.exchange(0); fd-- > 0;) {
-    if (private_files.at(fd) == 0 || private_files.at(fd).exchange(0) != identity_of(fd)) continue;
+    const std::atomic_ref entry(private_files.at(fd));
+    if (entry == 0 || entry.exchange(0) != identity_of(fd)) continue;
     placeholder >= 0 ? ::dup3(placeholder, fd, O_CLOEXEC) : ::close(fd);
   }
   if (placeholder >= 0) ::close(placeholder);
@@ -54,7 +56,7 @@ void enter_child() noexcept {
 int keep_from_children(int fd) noexcept {
   if (fd < 0 || std::cmp_greater_equal(fd, private_files.size())) return fd;
   ::fcntl(fd, F_SETSIG, private_mark);
-  private_files.at(fd) = identity_of(fd);
+  std::atomic_ref(private_files.at(fd)).store(identity_of(fd));
   for (int end = private_files_end;
        end <= fd && !private_files_end.compare_exchange_weak(end, fd + 1);) {
   }

@@ -314,8 +314,8 @@ void Overlay::sweep_peers() {
 
 void Overlay::received(PeerRef from, wire::Message message) {
   if (name_guard_.hold(from, message)) return;
-  const bool is_heartbeat = std::holds_alternative<wire::Heartbeat>(message) ||
-                            std::holds_alternative<wire::TreeHeartbeat>(message);
+  const bool is_heartbeat = holds_alternative<wire::Heartbeat>(message) ||
+                            holds_alternative<wire::TreeHeartbeat>(message);
   at_one_time([&] { peer_.receive(from, std::move(message)); });
   if (is_heartbeat) skip_timeouts();
 }

@@ -126,7 +126,7 @@ TEST(PackedBytes, ForwardedAnswers) {
 }
 
 std::string encode_operation(const op::Any& operation) {
-  return std::string(std::get<queue::ExtensionCall>(op::call({}, operation)).body.view());
+  return std::string(get<queue::ExtensionCall>(op::call({}, operation)).body.view());
 }
 
 TEST(PackedBytes, PartitionOperations) {

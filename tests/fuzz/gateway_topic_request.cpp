@@ -48,7 +48,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         {}, encode_request({{}, Parameters(members).text("Action"), "r", {}, members})));
   } catch (const Rejection& rejection) {
     const auto result =
-        std::get<canopy::queue::ExtensionResult>(*encode_response(error_response(rejection)));
+        get<canopy::queue::ExtensionResult>(*encode_response(error_response(rejection)));
     CANOPY_ASSERT(parse_json_object(result.bodies.front().view()).has_value());
   }
   return 0;

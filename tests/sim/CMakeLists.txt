@@ -10,9 +10,10 @@ function(canopy_sim_with_planted_bugs)
   target_compile_definitions(canopy-sim-planted PRIVATE CANOPY_PLANTED_BUGS)
   target_link_libraries(canopy-sim-planted PRIVATE
     canopy_sim ${shared} canopy_options canopy_warnings)
-  canopy_reuse_precompiled(canopy_base canopy-sim-planted)
+  canopy_reuse_precompiled(canopy_std_headers canopy-sim-planted)
 endfunction()
 
-if(TARGET canopy-sim)
+# The quick build merges those sources with others, so they cannot be replaced there.
+if(TARGET canopy-sim AND NOT CANOPY_QUICK_BUILD)
   canopy_sim_with_planted_bugs()
 endif()

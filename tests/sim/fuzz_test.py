@@ -4,14 +4,12 @@ import os
 import subprocess
 import unittest
 
-from harness.full_run import FULL
+from harness.full_run import FULL, full_only
 from harness.paths import BIN
 
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
 SEEDS = "1..200" if FULL and not SANITIZED else "1..4"
 PLANTED_SEEDS = "1..500"
-SLOW_TO_FIND = ("lost-forgotten", "gap-not-told", "word-not-repeated", "last-not-fetched",
-                "anycast-retaken")
 RARE_SEEDS = "700..949"  # which of them take the rarest branches changes with the protocol
 
 
@@ -193,9 +191,8 @@ class Fuzz(unittest.TestCase):
             self.assertEqual(result.returncode, 2)
             self.assertIn("1..100", result.stderr)
 
+    @full_only
     def check_planted(self, name, *options):
-        if not FULL and (SANITIZED or name in SLOW_TO_FIND):
-            self.skipTest("the search takes long; it needs a full run")
         seeds = "1..200" if "--whole" in options else PLANTED_SEEDS
         result = fuzz(*options, "--seeds", seeds, "--json", planted_bug=name)
         self.assertEqual(result.returncode, 1, f"{name}: not found in seeds {seeds}")

@@ -7,6 +7,7 @@ import tempfile
 import unittest
 
 import scenario_oracle
+from harness.full_run import full_only
 from harness.paths import BIN, SOURCE
 
 GIVEN = sorted((SOURCE / "tests/data/scenarios").glob("*.json"))
@@ -70,6 +71,7 @@ class Scenarios(unittest.TestCase):
                 self.assertEqual(result.returncode, 0)
                 self.assertEqual(differences(expected_of(path), result.stdout), [])
 
+    @full_only
     def test_another_choice_of_the_next_hop_does_not_pass(self):
         environment = os.environ | {"CANOPY_PLANTED_BUG": "table-passed-over"}
         wrong = [difference for path in GIVEN for difference in differences(

@@ -56,5 +56,4 @@ def show_takeover(ring: PostgresRing) -> None:
 
 
 if __name__ == "__main__":
-    sys.argv = [word for word in sys.argv if word != "--postgres"]
     sys.exit(local_ring.main(PostgresRing, show_takeover, peers=3))

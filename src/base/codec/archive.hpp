@@ -24,6 +24,7 @@
 #include "base/buffer.hpp"
 #include "base/codec/bytes.hpp"
 #include "base/id.hpp"
+#include "base/tagged_union.hpp"
 
 namespace canopy::queue {
 
@@ -72,8 +73,9 @@ class Packer {
       out.varint(static_cast<std::uint64_t>(value));
     } else if constexpr (std::is_integral_v<T>) {
       out.zigzag(value);
-    } else if constexpr (requires { typename T::variant; }) {
-      (*this)(static_cast<const typename T::variant&>(value));
+    } else if constexpr (AnyTaggedUnion<T>) {
+      out.varint(value.index());
+      visit(*this, value);
     } else if constexpr (!std::is_aggregate_v<T>) {
       out.varint(value.size());
       for (const auto& element : value) (*this)(element);
@@ -153,8 +155,12 @@ class Unpacker {
       value = static_cast<T>(in.varint());
     } else if constexpr (std::is_integral_v<T>) {
       value = static_cast<T>(in.zigzag());
-    } else if constexpr (requires { typename T::variant; }) {
-      (*this)(static_cast<typename T::variant&>(value));
+    } else if constexpr (AnyTaggedUnion<T>) {
+      if (value.emplace_at(in.varint())) {
+        visit(*this, value);
+      } else {
+        ok_ = false;
+      }
     } else if constexpr (!std::is_void_v<Lists>) {
       fields(*this, value);
     } else {

@@ -14,7 +14,7 @@ namespace {
 using boost::system::error_code;
 
 control::Failure create_failure(const error_code& error, const CreateResult& result) {
-  control::Failure failure = to_answer(error);
+  control::Failure failure = node::to_answer(error);
   failure.set_mode(static_cast<std::uint32_t>(result.mode));
   if (error == errc::denied)
     failure.set_text(

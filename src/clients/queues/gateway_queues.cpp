@@ -113,7 +113,7 @@ Queues::CallId GatewayQueues::call(const Call& call, Answered done) {
     command.action.remove_prefix(storage.size());
     return call_storage(command, [done](const queue::Outcome& outcome) {
       if (!outcome) return report_failure(gateway::failure_of(outcome.error()), done);
-      done(200, std::string(std::get<queue::ExtensionResult>(*outcome).bodies.at(0).view()));
+      done(200, std::string(get<queue::ExtensionResult>(*outcome).bodies.at(0).view()));
     });
   }
   const auto answer = [done](gateway::Answer ready) { done(ready.status, std::move(ready.body)); };
@@ -161,7 +161,7 @@ void GatewayQueues::search(std::string_view prefix, SurveyHandler done) {
            if (!outcome && outcome.error().message == store_silence().message)
              return done(queue::Error{outcome.error().code, "The store did not answer in time."});
            if (!outcome) return done(outcome.error());
-           queue::Survey found = queue::decode_survey(std::get<queue::ExtensionResult>(*outcome));
+           queue::Survey found = queue::decode_survey(get<queue::ExtensionResult>(*outcome));
            // Gateways of earlier releases ignore the prefix.
            std::erase_if(found.queues, [&](const queue::QueueSummary& summary) {
              return !summary.name.name.starts_with(wanted);

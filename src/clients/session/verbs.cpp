@@ -28,7 +28,7 @@ void add_warning(std::string& warnings, std::string_view warning) {
   if (!warning.empty()) warnings.append(warnings.empty() ? "" : "; ").append(warning);
 }
 
-json::object with_warnings(json::object result, std::string warnings) {
+json::object with_warning_text(json::object result, std::string warnings) {
   if (const json::value* other = result.if_contains("warning"))
     add_warning(warnings, other->as_string());
   if (!warnings.empty()) result["warning"] = warnings;
@@ -123,7 +123,7 @@ VerbAction create_verb(Fields& parameters) {
   for (const auto& [member, grant] : grants) options.access.*member = grant;
   const auto describe = [chosen, warnings,
                          has_grants = !grants.empty()](const CreateResult& created) {
-    return with_warnings(describe_creation(created, chosen, has_grants), warnings);
+    return with_warning_text(describe_creation(created, chosen, has_grants), warnings);
   };
   return [options, describe](const VerbCall& call) mutable {
     call.permissions.require_settings(call.group, options);
@@ -176,7 +176,7 @@ VerbAction set_access_verb(Fields& parameters) {
   if (changes.empty())
     throw InvalidRequest("give at least one of the parameters publish, join and manage");
   const auto describe = [warnings](const GroupDefinition& group) {
-    return with_warnings(describe_access(group), warnings);
+    return with_warning_text(describe_access(group), warnings);
   };
   return [changes, describe](VerbCall call) {
     CreateOptions settings;

@@ -23,16 +23,16 @@ void write_members(Writer& writer, std::string_view action, const queue::Result&
                    const Place& place) {
   const bool sources = action == "ListDeadLetterSourceQueues";
   ResultWriter<Writer> write(writer, place, {sources ? "queueUrls" : "QueueUrls", "QueueUrl"});
-  const auto* batch = std::get_if<queue::BatchResult>(&result);
+  const auto* batch = get_if<queue::BatchResult>(&result);
   if (batch && action == "ChangeMessageVisibilityBatch")
     write.batch(*batch, "ChangeMessageVisibilityBatchResultEntry");
   else
-    std::visit(write, result);
+    visit(write, result);
 }
 
 std::size_t size_hint(const queue::Result& result) {
   std::size_t size = 512;
-  if (const auto* received = std::get_if<queue::ReceiveMessageResult>(&result))
+  if (const auto* received = get_if<queue::ReceiveMessageResult>(&result))
     for (const auto& message : received->messages) size += message.body.size() + 1'024;
   return size;
 }
@@ -74,7 +74,7 @@ std::string result_in_plain_json(std::string_view action, const queue::Result& r
     PlainJsonWriter writer(members, style);
     write_members(writer, action, result, place);
   }
-  const bool has_result = !std::holds_alternative<queue::Done>(result);
+  const bool has_result = !holds_alternative<queue::Done>(result);
   const std::string whole =
       has_result ? fmt::format(R"("{}Result":{},)", action, members == "{}" ? "null" : members)
                  : std::string();
@@ -126,7 +126,7 @@ Answer write_result(Protocol protocol, std::string_view action, const queue::Res
         action, result, place, protocol == Protocol::query_json ? Style::aws : Style::elements,
         request_id);
   } else {
-    const bool has_result = !std::holds_alternative<queue::Done>(result);
+    const bool has_result = !holds_alternative<queue::Done>(result);
     answer.content_type = xml_type;
     XmlWriter writer(answer.body);
     write_members(writer, action, result, place);

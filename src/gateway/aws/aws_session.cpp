@@ -13,7 +13,7 @@ void AwsSession::on_request() {
   Work& work = std::get<Work>(taken);
   reply_ = std::move(work.reply);
   calling_ = true;
-  receives_ = std::holds_alternative<queue::ReceiveMessage>(work.action);
+  receives_ = holds_alternative<queue::ReceiveMessage>(work.action);
   // The service usually lets go of a call when it is done.
   if (!call_ || call_.use_count() > 1)
     call_ = std::make_shared<PendingCall>(loop_.mailbag, loop_.shared.service);

@@ -212,7 +212,7 @@ Front::Taken Front::take_peek(Incoming& in, std::string_view rest) {
   auto read = sdk ? read_json_request("PeekMessage", request.body, context)
                   : read_query_request("PeekMessage", parameters, context);
   if (read.has_error()) return fail(protocol, action, read.error());
-  auto& peek = std::get<queue::PeekMessage>(*read);
+  auto& peek = get<queue::PeekMessage>(*read);
   peek.messages_max = peek_messages_max;
   peek.any_region = peek.queue.region.empty();
   if (peek.any_region) peek.queue.region = who->region;

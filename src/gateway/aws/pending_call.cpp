@@ -30,7 +30,7 @@ void Mailbag::put(std::shared_ptr<PendingCall> call, queue::Outcome outcome) {
 
 void PendingCall::begin(Owner& owner, queue::Caller caller, queue::Action action) {
   owner_ = &owner;
-  const auto* receive = std::get_if<queue::ReceiveMessage>(&action);
+  const auto* receive = get_if<queue::ReceiveMessage>(&action);
   received_from_ = receive ? std::optional(receive->queue) : std::nullopt;
   mailbag_->ask({std::move(caller), std::move(action), shared_from_this()});
 }

@@ -155,7 +155,7 @@ inline std::shared_ptr<gateway::Call> call_on(const boost::asio::any_io_executor
 // As the owner of the queue; then(self, outcome) comes with the lock.
 template <class Then>
 void Bridges::ask(queue::Action action, Then then) {
-  const std::string account = std::visit(
+  const std::string account = visit(
       [this](const auto& asked) {
         if constexpr (requires { asked.bridge; })
           return asked.bridge.queue.account;

@@ -202,7 +202,7 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
     lose(*bridge, bridge->sending);
     bridge->sending_lost = 0;
   } else {
-    const BridgeCounts& counts = std::get<queue::Bridge>(*outcome).counts;
+    const BridgeCounts& counts = get<queue::Bridge>(*outcome).counts;
     if (counts.refused > bridge->counts.refused)
       log_refused(*bridge, counts.refused - bridge->counts.refused);
     update_counts(*bridge, counts);

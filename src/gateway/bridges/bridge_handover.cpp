@@ -103,7 +103,7 @@ void Bridges::feed(queue::SendMulticasts action, bool is_last,
   if (!bridges_.contains(action.bridge))
     return ask(queue::ListBridges{},
                [name = action.bridge, done](Bridges& self, const queue::Outcome& outcome) {
-                 if (outcome) self.reconcile(std::get<queue::ListBridgesResult>(*outcome).bridges);
+                 if (outcome) self.reconcile(get<queue::ListBridgesResult>(*outcome).bridges);
                  done(outcome && !self.bridges_.contains(name) ? Fed::enough : Fed::later);
                });
   const BridgePtr bridge = bridges_.at(action.bridge);
@@ -116,7 +116,7 @@ void Bridges::feed(queue::SendMulticasts action, bool is_last,
         if (bridge->stage == Bridge::Stage::over || bridge->is_handed_over) return done(Fed::later);
         --bridge->feeds_pending;
         if (outcome) {
-          self.update_counts(*bridge, std::get<queue::Bridge>(*outcome).counts);
+          self.update_counts(*bridge, get<queue::Bridge>(*outcome).counts);
           if (position != StreamPosition{}) bridge->fed = position;
           if (is_last) self.withdraw_loss(bridge);
           bridge->is_feed_complete |= is_last;

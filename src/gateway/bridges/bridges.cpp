@@ -114,7 +114,7 @@ void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operatio
   if (const BridgePtr existing = find(name)) name = existing->name;
   ask(queue::AddBridge{std::move(name)}, [operation](Bridges& self, const queue::Outcome& outcome) {
     if (outcome.has_error()) return operation->fail(bridge_error(outcome.error().code));
-    const BridgePtr bridge = self.ensure(std::get<queue::Bridge>(*outcome));
+    const BridgePtr bridge = self.ensure(get<queue::Bridge>(*outcome));
     // A stored bridge fails its first attempt if the gateway is opened before the node starts.
     if (bridge->joined || (!bridge->problem.empty() && !bridge->retries_join)) {
       operation->complete({}, self.info(*bridge));
@@ -132,7 +132,7 @@ void Bridges::remove(GroupName group, const std::string& queue, Completion<> don
   if (!name) return operation->fail(errc::no_such_queue);
   ask(queue::ListBridges{}, [operation, name](Bridges& self, const queue::Outcome& listed) {
     if (listed.has_error()) return operation->fail(bridge_error(listed.error().code));
-    self.reconcile(std::get<queue::ListBridgesResult>(*listed).bridges);
+    self.reconcile(get<queue::ListBridgesResult>(*listed).bridges);
     if (const BridgePtr bridge = self.find(*name)) {
       bridge->removals.push_back(operation);
       return self.finish(bridge);
@@ -150,7 +150,7 @@ void Bridges::list(Completion<std::vector<BridgeInfo>> done) {
   if (service_ == nullptr) return operation->fail(errc::shutting_down);
   ask(queue::ListBridges{}, [operation](Bridges& self, const queue::Outcome& outcome) {
     if (outcome.has_error()) return operation->fail(bridge_error(outcome.error().code));
-    const auto& known = std::get<queue::ListBridgesResult>(*outcome).bridges;
+    const auto& known = get<queue::ListBridgesResult>(*outcome).bridges;
     self.reconcile(known);
     const auto timer = std::make_shared<asio::steady_timer>(self.in_order_, listing_wait_max);
     std::vector<BridgePtr> listed;
@@ -181,7 +181,7 @@ void Bridges::start(std::shared_ptr<PublishPause> pause) {
   if (service_ == nullptr) return;
   pause_ = std::move(pause);
   ask(queue::ListBridges{}, [](Bridges& self, const queue::Outcome& outcome) {
-    if (outcome) self.reconcile(std::get<queue::ListBridgesResult>(*outcome).bridges);
+    if (outcome) self.reconcile(get<queue::ListBridgesResult>(*outcome).bridges);
   });
 }
 
@@ -265,8 +265,7 @@ void Bridges::check_topic(const BridgePtr& bridge, const std::shared_ptr<void>& 
   ask(queue::GetQueueAttributes{bridge->name.queue, {"ApproximateNumberOfMessages"}},
       [bridge, listing](Bridges& /*self*/, const queue::Outcome& outcome) {
         if (!outcome) return;
-        for (const auto& [name, value] :
-             std::get<queue::GetQueueAttributesResult>(*outcome).attributes)
+        for (const auto& [name, value] : get<queue::GetQueueAttributesResult>(*outcome).attributes)
           bridge->topic_backlog = std::stoull(value);
       });
 }

@@ -121,7 +121,7 @@ void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Or
                             : errc::unavailable,
                         {});
                   std::vector<BridgeInfo> all;
-                  for (const Buffer& body : std::get<queue::ExtensionResult>(*outcome).bodies) {
+                  for (const Buffer& body : get<queue::ExtensionResult>(*outcome).bodies) {
                     const auto report = queue::unpack<BridgeReport>(body);
                     if (!report || report->error != 0)
                       return done(report ? static_cast<errc>(report->error) : errc::protocol, {});

@@ -511,7 +511,7 @@ bool Cluster::has_successor() {
 
 void Cluster::call(queue::Caller caller, queue::Action action,
                    std::shared_ptr<gateway::Call> call) {
-  const auto* extension = std::get_if<queue::ExtensionCall>(&action);
+  const auto* extension = get_if<queue::ExtensionCall>(&action);
   if (extension != nullptr && extension->extension == storage_extension && caller.local) {
     if (!assembly_->awaits_database()) return assembly_->commands->call(*extension, call);
     return call->done(queue::unavailable_because("the gateway is waiting for its database"));

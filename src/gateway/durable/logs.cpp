@@ -45,7 +45,7 @@ Answer to_answer(const queue::Outcome& outcome) {
   if (!outcome && outcome.error().code == queue::ErrorCode::queue_does_not_exist)
     return failure(errc::no_such_group);
   if (!outcome && outcome.error().code == queue::ErrorCode::over_limit) return failure(errc::limit);
-  const auto* result = outcome ? std::get_if<queue::ExtensionResult>(&*outcome) : nullptr;
+  const auto* result = outcome ? get_if<queue::ExtensionResult>(&*outcome) : nullptr;
   Answer answer;
   if (!result || result->bodies.size() != 1 || !parse(result->bodies[0].view(), answer))
     return failure(errc::unavailable);
@@ -62,7 +62,7 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
     const auto answer = [self = shared_from_this(), name = request.queue, now = partition_.now(),
                          call, done](queue::Outcome&& outcome) {
       if (!outcome) return done(outcome.error());
-      durable::Answer found = answer_read(call, std::move(std::get<queue::Records>(*outcome)));
+      durable::Answer found = answer_read(call, std::move(get<queue::Records>(*outcome)));
       found.set_time(now);
       self->add_times(name, std::make_shared<ChunkTimes>(std::move(found), call.time()), done);
     };
@@ -94,7 +94,7 @@ void Logs::add_times(const queue::QueueName& name, const std::shared_ptr<ChunkTi
   partition_.call(std::move(read),
                   [self = shared_from_this(), name, times, done](queue::Outcome&& outcome) {
                     if (!outcome) return done(outcome.error());
-                    times->take(std::get<queue::Records>(*outcome).records);
+                    times->take(get<queue::Records>(*outcome).records);
                     self->add_times(name, times, done);
                   });
 }
@@ -146,7 +146,7 @@ void Logs::set_aside(Lane& lane) {
 }
 
 void Logs::on_loaded(Lane& lane, queue::Result& result) {
-  auto& loaded = std::get<queue::Records>(result);
+  auto& loaded = get<queue::Records>(result);
   lane.number = loaded.number;
   // A log that has been moved away and back has a new number, and so starts a new epoch too.
   Transaction& transaction = lane.batches.front().transaction.emplace(
@@ -161,7 +161,7 @@ void Logs::on_loaded(Lane& lane, queue::Result& result) {
 }
 
 void Logs::on_extents(Lane& lane, queue::Result& result) {
-  const auto& extents = std::get<queue::Records>(result);
+  const auto& extents = get<queue::Records>(result);
   Transaction& transaction = *lane.batches.front().transaction;
   transaction.trim(extents.records);
   // A batch without calls continues the trimming.
@@ -175,7 +175,7 @@ void Logs::on_extents(Lane& lane, queue::Result& result) {
 }
 
 void Logs::on_chunk_to_split(Lane& lane, queue::Result& result) {
-  lane.batches.front().transaction->split(std::get<queue::Records>(result).records);
+  lane.batches.front().transaction->split(get<queue::Records>(result).records);
   prepare_ids(lane);
 }
 
@@ -212,7 +212,7 @@ void Logs::read_ids(Lane& lane, const std::string& first) {
 }
 
 void Logs::on_ids(Lane& lane, queue::Result& result) {
-  const auto& page = std::get<queue::Records>(result);
+  const auto& page = get<queue::Records>(result);
   PublishIds& index = ids_.at(lane.name).index;
   for (const queue::Record& stored : page.records) {
     durable::IdRecord record;
@@ -249,7 +249,7 @@ void Logs::read_names(Lane& lane) {
 void Logs::on_names(Lane& lane, queue::Result& result) {
   LastPositions& index = names_.at(lane.name).index;
   durable::Chunk chunk;
-  for (const queue::Record& stored : std::get<queue::Records>(result).records) {
+  for (const queue::Record& stored : get<queue::Records>(result).records) {
     if (!durable::parse(stored.value, chunk) || !durable::is_valid(chunk)) return apply(lane);
     index.add(chunk, lane.batches.front().transaction->head());
   }

@@ -31,7 +31,7 @@ class LogRenaming : public std::enable_shared_from_this<LogRenaming> {
   void run(queue::Action action, Step step) { partition_.call(std::move(action), then(step)); }
 
   void create_copy(queue::Result& result) {
-    const auto& found = std::get<queue::Records>(result);
+    const auto& found = get<queue::Records>(result);
     const auto renamed = wire::decode_state(call_.definition());
     if (!renamed || found.records.size() != 2 || !is_meant_by(call_, found.records[0].value))
       return done_(queue::Error{queue::ErrorCode::queue_does_not_exist, "The log does not exist."});
@@ -54,7 +54,7 @@ class LogRenaming : public std::enable_shared_from_this<LogRenaming> {
   }
 
   void write_page(queue::Result& result) {
-    auto& page = std::get<queue::Records>(result);
+    auto& page = get<queue::Records>(result);
     queue::WriteRecords write{to_, 0, {}};
     for (queue::Record& record : page.records)
       if (record.key != head_key && record.key != definition_key)

@@ -26,7 +26,7 @@ void add_summary(durable::LogPage& page, const queue::Outcome& outcome) {
   }
   durable::StoredLog log;
   std::optional<wire::GroupState> definition;
-  for (const queue::Record& record : std::get<queue::Records>(*outcome).records) {
+  for (const queue::Record& record : get<queue::Records>(*outcome).records) {
     if (record.key == definition_key) {
       if (auto state = wire::decode_state(record.value)) definition = std::move(*state);
     } else if (record.key == head_key) {
@@ -75,7 +75,7 @@ durable::LogShelf make_shelf(std::string pool, std::function<void(queue::Action,
          [call,
           page = std::make_shared<PageRead>(PageRead{std::move(done)})](queue::Outcome&& outcome) {
            if (!outcome) return page->done({{}, std::nullopt, true});
-           read_summaries(call, std::get<queue::ListQueuesResult>(*outcome), page);
+           read_summaries(call, get<queue::ListQueuesResult>(*outcome), page);
          });
   };
   return {std::move(pool), std::move(read)};

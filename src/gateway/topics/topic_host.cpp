@@ -58,7 +58,7 @@ void TopicHost::after(queue::Millis delay, topic::Task task) {
 
 void TopicHost::call_local(const queue::AccountId& account, queue::Action action,
                            topic::OnOutcome done) {
-  const std::size_t writes = std::holds_alternative<queue::WriteRecords>(action) ? 1 : 0;
+  const std::size_t writes = holds_alternative<queue::WriteRecords>(action) ? 1 : 0;
   writes_ += writes;
   auto call =
       call_on(resources_.inbox,

@@ -93,7 +93,7 @@ std::vector<ip::address> seed_addresses(const std::vector<std::string>& seeds) {
     }
   }
   // A host often resolves its own name to another interface than its peers do.
-  std::ranges::stable_partition(addresses, [](const ip::address& address) {
+  std::stable_partition(addresses.begin(), addresses.end(), [](const ip::address& address) {
     return source_towards(address) != address.to_string();
   });
   return addresses;

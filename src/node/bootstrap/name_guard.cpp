@@ -14,10 +14,10 @@ namespace canopy::node {
 // Either the known peer has moved, or two processes share a name. A handshake with the joiner
 // decides, because the links then test whether the known process still answers.
 bool NameGuard::hold(PeerRef from, wire::Message& message) {
-  const auto* routed = std::get_if<wire::Routed>(&message);
+  const auto* routed = get_if<wire::Routed>(&message);
   if (!routed || !routed->body) return false;
   const PeerRef self = peer_.pastry().self();
-  const auto* request = std::get_if<wire::JoinRequest>(routed->body.get());
+  const auto* request = get_if<wire::JoinRequest>(routed->body.get());
   if (!request || !request->joiner || request->joiner == self) return false;
   const PeerRef joiner = request->joiner;
   const PeerDescriptor& claimed = peers_[joiner];
@@ -84,7 +84,7 @@ void NameGuard::superseded(PeerRef by) {
 void NameGuard::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [joiner, held] : held_joins_) {
     in_use.insert(in_use.end(), {joiner, held.from});
-    pastry::collect_body_peers(std::get<wire::Routed>(held.message), in_use);
+    pastry::collect_body_peers(get<wire::Routed>(held.message), in_use);
   }
 }
 

@@ -33,8 +33,8 @@ std::size_t whole_bytes_max(const Link& link) {
 
 // Version 0.4.0 decodes a message more slowly if it has unknown fields.
 void remove_chain(wire::Message& message) {
-  if (auto* multicast = std::get_if<wire::Multicast>(&message)) multicast->chain = {};
-  if (auto* publish = std::get_if<wire::Publish>(&message)) publish->chain = {};
+  if (auto* multicast = get_if<wire::Multicast>(&message)) multicast->chain = {};
+  if (auto* publish = get_if<wire::Publish>(&message)) publish->chain = {};
 }
 
 // The next message for the link. Batches are split here if the peer does not support them.

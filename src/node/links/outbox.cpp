@@ -58,7 +58,7 @@ void Outbox::push_bulk(wire::Message&& message, std::size_t bytes) {
   Lane& lane = lanes_[id];
   // If a credit request waited for its lane's next turn, hundreds of lanes would get no credit
   // for a whole round.
-  const bool follows = std::holds_alternative<wire::CreditRequest>(message);
+  const bool follows = holds_alternative<wire::CreditRequest>(message);
   turn_ = std::max<std::uint64_t>(turn_, 1);  // turn 0 is for express messages
   const bool express = !follows && lane.bytes < in_order_bytes_max && bytes <= express_bytes_max &&
                        lanes_.size() > long_round_lanes_min &&

@@ -10,15 +10,15 @@ void collect_body_peers(const wire::RoutedBody& body, std::vector<PeerRef>& in_u
   const auto add_origin = [&](const auto& message) {
     if constexpr (requires { message.origin; }) add({message.origin});
   };
-  std::visit(add_origin, body);
-  if (const auto* trace = std::get_if<wire::RouteTrace>(&body)) add(trace->hops);
-  if (const auto* data = std::get_if<wire::RecoveryData>(&body)) add(data->peers);
-  if (const auto* call = std::get_if<wire::LoanCall>(&body)) add(call->children);
-  if (const auto* join = std::get_if<wire::GroupJoin>(&body)) add({join->child});
-  if (const auto* request = std::get_if<wire::JoinRequest>(&body)) {
+  visit(add_origin, body);
+  if (const auto* trace = get_if<wire::RouteTrace>(&body)) add(trace->hops);
+  if (const auto* data = get_if<wire::RecoveryData>(&body)) add(data->peers);
+  if (const auto* call = get_if<wire::LoanCall>(&body)) add(call->children);
+  if (const auto* join = get_if<wire::GroupJoin>(&body)) add({join->child});
+  if (const auto* request = get_if<wire::JoinRequest>(&body)) {
     add({request->joiner});
     for (const auto& row : request->rows) add(row.peers);
-  } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
+  } else if (const auto* anycast = get_if<wire::Anycast>(&body)) {
     add(anycast->visited);
     add(anycast->to_visit);
     add(anycast->passed_over);

@@ -19,7 +19,7 @@ bool contains(const wire::Peers& peers, PeerRef peer) {
 constexpr std::int64_t waited_max_ms = 1'000'000'000;  // more than anybody waits
 
 bool is_join(const wire::Routed& message) {
-  return std::holds_alternative<wire::JoinRequest>(*message.body);
+  return holds_alternative<wire::JoinRequest>(*message.body);
 }
 
 std::uint32_t waited_since(MonoTime since, MonoTime now) {
@@ -81,7 +81,7 @@ void Forwarder::release_held() {
   std::vector<Held> released = std::exchange(held_, {});
   // Who asks to be told of what comes is asked in before what has come is told on.
   std::stable_partition(released.begin(), released.end(), [](const Held& held) {
-    return std::holds_alternative<wire::GroupJoin>(*held.message.body);
+    return holds_alternative<wire::GroupJoin>(*held.message.body);
   });
   for (Held& held : released) {
     held_room_.give_back(wire::size_estimate(*held.message.body));
@@ -143,7 +143,7 @@ Router::Hop Forwarder::next_hop(const wire::Routed& message) const {
 
 // Whether the application, too, lets it go on.
 bool Forwarder::may_go_on(PeerRef from, wire::Routed& message, PeerRef& next_hop) {
-  const bool own = is_join(message) || std::holds_alternative<wire::RouteTrace>(*message.body);
+  const bool own = is_join(message) || holds_alternative<wire::RouteTrace>(*message.body);
   return own || application_.forward(from, message, next_hop) == ForwardAction::proceed;
 }
 
@@ -166,7 +166,7 @@ void Forwarder::arrive(PeerRef from, wire::Routed message) {
     return;
   }
   ++state_.counters.delivered;
-  if (const auto* trace = std::get_if<wire::RouteTrace>(message.body.get())) {
+  if (const auto* trace = get_if<wire::RouteTrace>(message.body.get())) {
     inspections_.on_trace(*trace);
   } else {
     application_.deliver(from, message);

@@ -45,7 +45,7 @@ void JoinHelper::add_rows(wire::JoinRequest& join) const {
 }
 
 void JoinHelper::help_join(PeerRef from, const wire::Routed& message) {
-  const auto& join = std::get<wire::JoinRequest>(*message.body);
+  const auto& join = get<wire::JoinRequest>(*message.body);
   const bool is_repeat = current_ == join.joiner;
   switch (request(join.joiner, message)) {
     case Verdict::help: {

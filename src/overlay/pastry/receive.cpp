@@ -53,14 +53,14 @@ class Receiver {
 
 void Receiver::take(PeerRef from, wire::Message& message) {
   if (!parts_.membership.admit(from)) return;
-  const bool is_routed = std::holds_alternative<wire::Routed>(message);
+  const bool is_routed = holds_alternative<wire::Routed>(message);
   // After its goodbye, a node only sees its routed messages to their next hops.
-  if (state_.has_left && !is_routed && !std::holds_alternative<wire::HopAck>(message) &&
-      !std::holds_alternative<wire::Departure>(message))
+  if (state_.has_left && !is_routed && !holds_alternative<wire::HopAck>(message) &&
+      !holds_alternative<wire::Departure>(message))
     return;
   // A goodbye that another peer has passed on can overtake the sender's last messages.
   if (state_.departed.has_left(from) && !is_routed) return;
-  std::visit([&](auto& typed) { on(from, typed); }, message);
+  visit([&](auto& typed) { on(from, typed); }, message);
 }
 
 void Receiver::on(PeerRef from, const wire::Heartbeat& heartbeat) {
@@ -106,8 +106,8 @@ void Receiver::send_on(PeerRef from, const wire::Relay& relay) {
   const bool reaches =
       state_.leaves.contains(to) && !parts_.prober.suspected(to) && !state_.relays.contains(to);
   // A joining node is nobody's leaf yet.
-  const bool admits = relay.message && std::holds_alternative<wire::JoinReply>(*relay.message) &&
-                      state_.holds(from);
+  const bool admits =
+      relay.message && holds_alternative<wire::JoinReply>(*relay.message) && state_.holds(from);
   if (relay.from != from || !(reaches || admits)) {
     ++state_.counters.relay_drops;
     return;
@@ -123,11 +123,11 @@ void Receiver::on(PeerRef from, wire::Routed& message) {
   }
   if (!parts_.forwarder.accept_hop(from, message)) return;
   if (state_.has_left && !state_.holds(from)) state_.send(from, wire::Departure{});
-  if (std::holds_alternative<wire::JoinRequest>(*message.body)) {
+  if (holds_alternative<wire::JoinRequest>(*message.body)) {
     on_join_request(from, std::move(message));
     return;
   }
-  if (const auto* trace = std::get_if<wire::RouteTrace>(message.body.get())) {
+  if (const auto* trace = get_if<wire::RouteTrace>(message.body.get())) {
     if (trace->hops.size() >= state_.config.hop_limit) {
       ++state_.counters.malformed;
       return;
@@ -144,7 +144,7 @@ void Receiver::on(PeerRef from, wire::Routed& message) {
 }
 
 void Receiver::on_join_request(PeerRef from, wire::Routed message) {
-  wire::JoinRequest request = std::get<wire::JoinRequest>(*message.body);
+  wire::JoinRequest request = get<wire::JoinRequest>(*message.body);
   const PeerRef joiner = request.joiner;
   if (!joiner || message.key != state_.id(joiner)) {
     ++state_.counters.malformed;

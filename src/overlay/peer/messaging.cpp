@@ -62,7 +62,7 @@ void Messaging::join(const GroupName& group, JoinOptions options,
   } else if (std::holds_alternative<peer::PatternJoin>(*kind)) {
     patterns_.join(name, std::move(options), std::move(done));
   } else {
-    memberships_.join(name, std::get<peer::GroupJoin>(*kind), options, std::move(done));
+    memberships_.join(name, get<peer::GroupJoin>(*kind), options, std::move(done));
   }
   node_.after_input();
 }

@@ -58,7 +58,7 @@ void Peer::stop() {
 }
 
 void Peer::receive(PeerRef from, wire::Message&& message) {
-  if (const auto* data = std::get_if<wire::GatewayData>(&message)) {
+  if (const auto* data = get_if<wire::GatewayData>(&message)) {
     pastry().heard_from(from);
     gateway_data(from, *data);
   } else {

@@ -362,14 +362,14 @@ std::size_t Scribe::groups_left_behind() const {
 
 void Scribe::receive(PeerRef from, wire::Message message) {
   // Without its body, a multicast is lost like any other, and subscribers read it from the log.
-  auto* multicast = std::get_if<wire::Multicast>(&message);
+  auto* multicast = get_if<wire::Multicast>(&message);
   if (multicast && multicast->omitted != 0 &&
       (multicast->omitted > multicast->sequence || !parts_->table.kept.restore(*multicast)))
     return;
   if (multicast) parts_->flow.on_data(from, multicast->group, multicast->body.size());
-  if (const auto* data = std::get_if<wire::LoanData>(&message); data && !data->body.empty())
+  if (const auto* data = get_if<wire::LoanData>(&message); data && !data->body.empty())
     parts_->flow.on_data(from, {}, data->body.size());
-  if (const auto* data = std::get_if<wire::InterestData>(&message); data && !data->body.empty())
+  if (const auto* data = get_if<wire::InterestData>(&message); data && !data->body.empty())
     parts_->flow.on_data(from, {}, data->body.size());
   if (!parts_->plans.receive(from, message)) parts_->handle(from, message);
   flush();

@@ -25,7 +25,7 @@ bool Scribe::Parts::age(std::uint32_t& within_ms, PeerRef origin, std::uint32_t 
 }
 
 bool Scribe::Parts::age(wire::RoutedBody& body, std::uint32_t waited_ms) {
-  if (auto* publish = std::get_if<wire::Publish>(&body)) {
+  if (auto* publish = get_if<wire::Publish>(&body)) {
     // A publisher waits for the answers to its announcement, and a late one does no harm.
     if (publish->reply_within_ms != 0 && is_internal(publish->name)) return true;
     // Late or not, it is published: only its publisher knows no more of it.
@@ -33,13 +33,13 @@ bool Scribe::Parts::age(wire::RoutedBody& body, std::uint32_t waited_ms) {
     if (!age(publish->within_ms, publish->origin, waited_ms)) publish->within_ms = 1;
     return true;
   }
-  if (auto* anycast = std::get_if<wire::Anycast>(&body)) {
+  if (auto* anycast = get_if<wire::Anycast>(&body)) {
     if (age(anycast->within_ms, anycast->origin, waited_ms)) return true;
     ++core.counters.anycasts_late;
     return false;
   }
-  auto* create = std::get_if<wire::GroupCreate>(&body);
-  auto* change = std::get_if<wire::GroupChange>(&body);
+  auto* create = get_if<wire::GroupCreate>(&body);
+  auto* change = get_if<wire::GroupChange>(&body);
   const bool in_time = create   ? age(create->within_ms, create->origin, waited_ms)
                        : change ? age(change->within_ms, change->origin, waited_ms)
                                 : true;
@@ -66,23 +66,23 @@ bool Scribe::Parts::outlived(const wire::Publish& publish, std::uint32_t waited_
 std::shared_ptr<const wire::RoutedBody> Scribe::Parts::aged(const wire::Routed& message) {
   core.look_at_clock();
   if (message.waited_ms == 0 && !core.clock.is_stale(core.now())) return message.body;
-  const auto* publish = std::get_if<wire::Publish>(message.body.get());
+  const auto* publish = get_if<wire::Publish>(message.body.get());
   if (publish && outlived(*publish, message.waited_ms)) return nullptr;
   auto older = std::make_shared<wire::RoutedBody>(*message.body);
   return age(*older, message.waited_ms) ? older : nullptr;
 }
 
 ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRef&) {
-  if (std::holds_alternative<wire::OpaqueBody>(*message.body)) return ForwardAction::proceed;
+  if (holds_alternative<wire::OpaqueBody>(*message.body)) return ForwardAction::proceed;
   if (!well_formed(message)) return ForwardAction::stop;
-  if (std::holds_alternative<wire::GroupJoin>(*message.body)) {
+  if (holds_alternative<wire::GroupJoin>(*message.body)) {
     return forward_join(from, message);
   }
   message.body = aged(message);
   if (!message.body) return ForwardAction::stop;
   message.waited_ms = 0;
   if (core.departing) return ForwardAction::proceed;  // others serve it
-  const auto* anycast = std::get_if<wire::Anycast>(message.body.get());
+  const auto* anycast = get_if<wire::Anycast>(message.body.get());
   const Group* group = table.find(message.key);
   if (!group) return ForwardAction::proceed;
   if (group->standing() == Standing::root) {
@@ -98,7 +98,7 @@ ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRe
 }
 
 ForwardAction Scribe::Parts::forward_join(PeerRef from, wire::Routed& message) {
-  const auto& join = std::get<wire::GroupJoin>(*message.body);
+  const auto& join = get<wire::GroupJoin>(*message.body);
   if (join.child == core.self) {
     // What has come back from a random first hop goes on by the usual way.
     return from && !join.straight ? ForwardAction::stop : ForwardAction::proceed;
@@ -114,8 +114,8 @@ ForwardAction Scribe::Parts::forward_join(PeerRef from, wire::Routed& message) {
 }
 
 void Scribe::Parts::deliver(const wire::RoutedBody& body) {
-  if (const auto* join = std::get_if<wire::GroupJoin>(&body)) return deliver_join(*join);
-  if (const auto* data = std::get_if<wire::RecoveryData>(&body); data && !data->origin)
+  if (const auto* join = get_if<wire::GroupJoin>(&body)) return deliver_join(*join);
+  if (const auto* data = get_if<wire::RecoveryData>(&body); data && !data->origin)
     return recoveries->on({}, *data);
   if (roots.serve_or_hold(*group_of(body), body)) answer(body, true);
 }
@@ -134,22 +134,22 @@ void Scribe::Parts::deliver_join(const wire::GroupJoin& join) {
 
 // As the group's root, which serves it (`known`) or has found that nobody does.
 void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
-  if (const auto* publish = std::get_if<wire::Publish>(&body)) {
+  if (const auto* publish = get_if<wire::Publish>(&body)) {
     if (!known) return dissemination.refuse_unknown(*publish);
     if (roots.hold_for_rival(publish->group, body)) return;
     dissemination.serve(*publish, Dissemination::Way::routed);
-  } else if (const auto* anycast = std::get_if<wire::Anycast>(&body)) {
+  } else if (const auto* anycast = get_if<wire::Anycast>(&body)) {
     if (known && roots.hold_for_rival(anycast->group, body)) return;
     known ? visits.visit(*anycast) : visits.refuse_unknown(*anycast);
-  } else if (const auto* call = std::get_if<wire::LoanCall>(&body)) {
+  } else if (const auto* call = get_if<wire::LoanCall>(&body)) {
     make_loans().serve(*call, known);
-  } else if (const auto* data = std::get_if<wire::RecoveryData>(&body)) {
+  } else if (const auto* data = get_if<wire::RecoveryData>(&body)) {
     recoveries->on({}, *data);
-  } else if (const auto* create = std::get_if<wire::GroupCreate>(&body)) {
+  } else if (const auto* create = get_if<wire::GroupCreate>(&body)) {
     if (!postpone_for_loan(body)) requests.on_create(*create);
-  } else if (const auto* request = std::get_if<wire::TreeRequest>(&body)) {
+  } else if (const auto* request = get_if<wire::TreeRequest>(&body)) {
     requests.on_tree_request(*request);
-  } else if (const auto* change = std::get_if<wire::GroupChange>(&body)) {
+  } else if (const auto* change = get_if<wire::GroupChange>(&body)) {
     const bool alters =
         change->kind != wire::ChangeKind::look && change->kind != wire::ChangeKind::offer;
     if (!alters || changes.refusal(*change) || !postpone_for_loan(body))
@@ -164,7 +164,7 @@ bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
   if (!group || !group->serves_as_root()) return false;
   const RootRecord& record = *roots.record(id);
   if ((!group->loan && core.now() >= record.claims_until) ||
-      (record.state.created && std::holds_alternative<wire::GroupCreate>(body)))
+      (record.state.created && holds_alternative<wire::GroupCreate>(body)))
     return false;
   // During a handover, the asker repeats it.
   if (group->standing() == Standing::root) make_loans().lender().postpone(*group, id, body);

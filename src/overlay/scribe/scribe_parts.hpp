@@ -152,7 +152,7 @@ struct Scribe::Parts final : Tree::Listener,
 
   // --- Direct ones ---
   void handle(PeerRef from, wire::Message& message) {
-    std::visit([&](auto& m) { on(from, m); }, message);
+    visit([&](auto& m) { on(from, m); }, message);
   }
   void on(PeerRef from, wire::Publish& m);
   void on(PeerRef from, wire::Multicast& m);

@@ -1,11 +1,11 @@
 #include "overlay/wire/codec.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include <fmt/format.h>
 
@@ -45,7 +45,7 @@ struct EncodedBody {
 };
 
 EncodedBody encode_body(Writer& outer, const Routed& routed) {
-  return std::visit(
+  return visit(
       [&](const auto& body) -> EncodedBody {
         using T = std::decay_t<decltype(body)>;
         if constexpr (std::is_same_v<T, OpaqueBody>) {
@@ -63,24 +63,30 @@ EncodedBody encode_body(Writer& outer, const Routed& routed) {
       *routed.body);
 }
 
-// What one type's decoder makes of a header: fills `to` unless the bytes are
-// malformed (the reader knows why) or of a later version.
-template <class T, class Variant>
-void decode_as(std::string_view header, Reader& reader, std::optional<Variant>& to) {
-  decltype(to_proto(std::declval<Writer&>(), std::declval<const T&>())) proto;
-  if (!proto.ParseFromArray(header.data(), static_cast<int>(header.size()))) {
-    return reader.fail("its header is not valid Protobuf");
+template <class T>
+void decode_header(std::string_view header, Reader& reader, T& to) {
+  if constexpr (!std::is_same_v<T, OpaqueBody>) {
+    decltype(to_proto(std::declval<Writer&>(), to)) proto;
+    if (!proto.ParseFromArray(header.data(), static_cast<int>(header.size()))) {
+      return reader.fail("its header is not valid Protobuf");
+    }
+    from_proto(reader, to, proto);
   }
-  T message;
-  from_proto(reader, message, proto);
-  if (reader.problem().empty() && !reader.is_foreign()) to = std::move(message);
 }
 
-// Finds the type of this kind among a variant's and decodes it. Names the type,
-// or says nothing if there is none.
-template <class Variant, std::size_t index = 0>
+// Decodes the alternative of this kind, and returns its name. `to` stays empty if the kind is
+// unknown, or if the bytes are malformed (the reader knows why) or of a later version.
+template <class Union>
 std::string_view decode_kind(std::uint8_t kind, std::string_view header, Reader& reader,
-                             std::optional<Variant>& to);
+                             std::optional<Union>& to) {
+  const auto& infos = kind_infos<typename Union::Base>;
+  const auto info = std::ranges::find(infos, Kind{kind}, &KindInfo::kind);
+  if (info == infos.end() || info->kind == Kind::none) return {};
+  to.emplace().emplace_at(static_cast<std::size_t>(info - infos.begin()));
+  visit([&](auto& message) { decode_header(header, reader, message); }, *to);
+  if (!reader.problem().empty() || reader.is_foreign()) to.reset();
+  return info->name;
+}
 
 std::shared_ptr<const RoutedBody> decode_body(Reader& outer, std::uint8_t kind,
                                               const std::string& header) {
@@ -118,7 +124,7 @@ void from_proto(Reader& reader, Routed& to, const overlay::Routed& from) {
   if (kind == 0) reader.fail("body has no kind");
   if (!reader.problem().empty()) return;
   to.body = decode_body(reader, kind, from.body_header());
-  if (!std::holds_alternative<OpaqueBody>(*to.body)) {
+  if (!holds_alternative<OpaqueBody>(*to.body)) {
     to.received = std::make_shared<const ReceivedBody>(ReceivedBody{to.body, from.body_header()});
   }
 }
@@ -127,7 +133,7 @@ void from_proto(Reader& reader, Routed& to, const overlay::Routed& from) {
 
 // Group ids are whole in there: it goes over two links.
 OpaqueBody encode_relayed(Writer& outer, const Message& message) {
-  return std::visit(
+  return visit(
       [&](const auto& m) -> OpaqueBody {
         using T = std::decay_t<decltype(m)>;
         Writer writer(outer.peers(), nullptr);
@@ -169,29 +175,12 @@ void from_proto(Reader& reader, Relay& to, const overlay::Relay& from) {
 
 // --- Messages ---
 
-template <class Variant, std::size_t index>
-std::string_view decode_kind(std::uint8_t kind, std::string_view header, Reader& reader,
-                             std::optional<Variant>& to) {
-  if constexpr (index == std::variant_size_v<typename Variant::variant>) {
-    return {};
-  } else {
-    using T = std::variant_alternative_t<index, typename Variant::variant>;
-    if constexpr (!std::is_same_v<T, OpaqueBody>) {
-      if (kind == static_cast<std::uint8_t>(kind_info<T>.kind)) {
-        decode_as<T>(header, reader, to);
-        return kind_info<T>.name;
-      }
-    }
-    return decode_kind<Variant, index + 1>(kind, header, reader, to);
-  }
-}
-
 boost::system::result<EncodedFrame> encode_frame(const Message& message, const PeerTable& peers,
                                                  SendDictionary* groups, std::size_t max_frame) {
   if (auto plain = encode_plain(message, peers, groups, max_frame)) return std::move(*plain);
   Writer writer(peers, groups);
   EncodedFrame frame;
-  std::visit(
+  visit(
       [&](const auto& m) {
         using T = std::decay_t<decltype(m)>;
         const auto proto = to_proto(writer, m);

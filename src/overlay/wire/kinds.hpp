@@ -127,7 +127,7 @@ inline constexpr KindInfo kind_info<OpaqueBody>{Kind::none, "OpaqueBody"};
 template <class Variant>
 inline constexpr std::array<KindInfo, 0> kind_infos;
 template <class... T>
-inline constexpr std::array<KindInfo, sizeof...(T)> kind_infos<std::variant<T...>>{kind_info<T>...};
+inline constexpr std::array<KindInfo, sizeof...(T)> kind_infos<TaggedUnion<T...>>{kind_info<T>...};
 
 namespace detail {
 template <class Variant>
@@ -141,7 +141,7 @@ constexpr bool has_distinct_names() {
   }
   return true;
 }
-static_assert(has_distinct_names<Message::variant>() && has_distinct_names<RoutedBody::variant>());
+static_assert(has_distinct_names<Message::Base>() && has_distinct_names<RoutedBody::Base>());
 }  // namespace detail
 
 }  // namespace canopy::wire

@@ -231,7 +231,7 @@ std::size_t content_size(const ChunkBarrier&) noexcept { return id_bytes + 4 * n
 std::size_t content_size(const Routed& m) noexcept {
   CANOPY_ASSERT(m.body);
   return id_bytes + 3 * number_bytes + size_of(m.leaving) +
-         std::visit([](const auto& body) { return content_size(body); }, *m.body);
+         visit([](const auto& body) { return content_size(body); }, *m.body);
 }
 std::size_t content_size(const Relay& m) noexcept {
   const std::size_t ends = 2 * peer_bytes + number_bytes;
@@ -241,39 +241,36 @@ std::size_t content_size(const Relay& m) noexcept {
 
 // The line of the body for a routed message, of the message itself otherwise.
 const KindInfo& info_of(const Message& message) noexcept {
-  if (const auto* routed = std::get_if<Routed>(&message)) {
+  if (const auto* routed = get_if<Routed>(&message)) {
     CANOPY_ASSERT(routed->body);
-    return kind_infos<RoutedBody::variant>[routed->body->index()];
+    return kind_infos<RoutedBody::Base>[routed->body->index()];
   }
-  return kind_infos<Message::variant>[message.index()];
+  return kind_infos<Message::Base>[message.index()];
 }
 
 }  // namespace
 
-CANOPY_DEFINE_SPECIAL_MEMBERS(RoutedBody);
-CANOPY_DEFINE_SPECIAL_MEMBERS(Message);
-
 bool for_pastry(const Message& message) noexcept {
-  return kind_infos<Message::variant>[message.index()].kind < first_scribe_kind;
+  return kind_infos<Message::Base>[message.index()].kind < first_scribe_kind;
 }
 
 TrafficClass traffic_class(const Message& message) noexcept {
-  const auto* relay = std::get_if<Relay>(&message);
+  const auto* relay = get_if<Relay>(&message);
   if (relay != nullptr && relay->message) return traffic_class(*relay->message);
-  if (const auto* data = std::get_if<InterestData>(&message); data && data->urgent)
+  if (const auto* data = get_if<InterestData>(&message); data && data->urgent)
     return TrafficClass::control;
-  if (const auto* data = std::get_if<LoanData>(&message); data && data->urgent)
+  if (const auto* data = get_if<LoanData>(&message); data && data->urgent)
     return TrafficClass::control;
-  if (const auto* data = std::get_if<RecoveryData>(&message); data && data->urgent)
+  if (const auto* data = get_if<RecoveryData>(&message); data && data->urgent)
     return TrafficClass::control;
-  if (const auto* call = std::get_if<LoanCall>(&message);
+  if (const auto* call = get_if<LoanCall>(&message);
       call && (call->step == loan_step::take || !call->body.empty()))
     return TrafficClass::bulk;
   return info_of(message).traffic;
 }
 
 Id lane_of(const Message& message) noexcept {
-  return std::visit(
+  return visit(
       [](const auto& m) -> Id {
         if constexpr (requires { m.group; }) {
           return m.group;
@@ -291,11 +288,11 @@ Id lane_of(const Message& message) noexcept {
 std::string_view type_name(const Message& message) noexcept { return info_of(message).name; }
 
 std::size_t size_estimate(const Message& message) noexcept {
-  return frame_bytes + std::visit([](const auto& m) { return content_size(m); }, message);
+  return frame_bytes + visit([](const auto& m) { return content_size(m); }, message);
 }
 
 std::size_t size_estimate(const RoutedBody& body) noexcept {
-  return std::visit([](const auto& m) { return content_size(m); }, body);
+  return visit([](const auto& m) { return content_size(m); }, body);
 }
 
 }  // namespace canopy::wire

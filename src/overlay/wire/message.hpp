@@ -6,9 +6,8 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <variant>
 
-#include "base/special_members.hpp"
+#include "base/tagged_union.hpp"
 #include "overlay/wire/anycast_messages.hpp"
 #include "overlay/wire/loan_messages.hpp"
 #include "overlay/wire/pastry_messages.hpp"
@@ -24,11 +23,10 @@ struct OpaqueBody {
   Buffer body = {};
 };
 
-// What can be routed to a key. A variant whose special members are compiled
-// once, in message.cpp: inline they would fill every object file.
-struct RoutedBody : std::variant<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
-                                 TreeRequest, GroupChange, LoanCall, RecoveryData, OpaqueBody> {
-  CANOPY_DECLARE_SPECIAL_MEMBERS(RoutedBody);
+// What can be routed to a key.
+struct RoutedBody : TaggedUnion<JoinRequest, RouteTrace, GroupJoin, GroupCreate, Publish, Anycast,
+                                TreeRequest, GroupChange, LoanCall, RecoveryData, OpaqueBody> {
+  using TaggedUnion::TaggedUnion;
 };
 
 // The encoding in which a body arrived.
@@ -80,26 +78,25 @@ struct Relay {
   std::shared_ptr<const OpaqueBody> received = {};  // the encoding in which it arrived
 };
 
-// A variant with special members compiled once, too.
 struct Message
-    : std::variant<Heartbeat, Probe, ProbeReply, DistanceReport, LeafProbe, StateRequest,
-                   StateReply, RowAnnounce, JoinReply, JoinDeferred, JoinDone, Departure, HopAck,
-                   RouteTraceReply, Routed, Relay,
-                   // Scribe, direct
-                   Publish, Anycast, TreeRequest, GroupCreateReply, JoinAck, JoinRefused, Leave,
-                   Orphaned, RootPathUpdate, Multicast, TreeHeartbeat, GroupSetPage, PublishAck,
-                   RootAddress, AnycastReply, RootStates, RootStatesAck, TreeReply,
-                   RootStateRequest, RootStateReply, GroupJoin, Relocation, EpochStart, LostUpTo,
-                   LatestPosition, RefillRequest, MulticastAck, AckRequest, ReplicaDigest,
-                   AccessUpdate, AccessClaim, GroupChangeReply, MemberWords, PresenceUpdate,
-                   LastRequest, LastReply, Reply, ReplyAck, RequestCheck, RequestCancel,
-                   CreditRequest, Credit, PublishHeld, StreamUpdate, GatewayData, PlanUpdate,
-                   PlanReport, Chunk, ChunkRequest, ChunkBarrier, InterestData,
-                   // Anycasts, direct
-                   AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal,
-                   // Loans and recovery
-                   LoanCall, LoanData, RecoveryData> {
-  CANOPY_DECLARE_SPECIAL_MEMBERS(Message);
+    : TaggedUnion<Heartbeat, Probe, ProbeReply, DistanceReport, LeafProbe, StateRequest, StateReply,
+                  RowAnnounce, JoinReply, JoinDeferred, JoinDone, Departure, HopAck,
+                  RouteTraceReply, Routed, Relay,
+                  // Scribe, direct
+                  Publish, Anycast, TreeRequest, GroupCreateReply, JoinAck, JoinRefused, Leave,
+                  Orphaned, RootPathUpdate, Multicast, TreeHeartbeat, GroupSetPage, PublishAck,
+                  RootAddress, AnycastReply, RootStates, RootStatesAck, TreeReply, RootStateRequest,
+                  RootStateReply, GroupJoin, Relocation, EpochStart, LostUpTo, LatestPosition,
+                  RefillRequest, MulticastAck, AckRequest, ReplicaDigest, AccessUpdate, AccessClaim,
+                  GroupChangeReply, MemberWords, PresenceUpdate, LastRequest, LastReply, Reply,
+                  ReplyAck, RequestCheck, RequestCancel, CreditRequest, Credit, PublishHeld,
+                  StreamUpdate, GatewayData, PlanUpdate, PlanReport, Chunk, ChunkRequest,
+                  ChunkBarrier, InterestData,
+                  // Anycasts, direct
+                  AnycastInvitation, AnycastOffer, AnycastReceipt, AnycastWithdrawal,
+                  // Loans and recovery
+                  LoanCall, LoanData, RecoveryData> {
+  using TaggedUnion::TaggedUnion;
 };
 
 // Whether the Pastry layer handles it (else Scribe does).

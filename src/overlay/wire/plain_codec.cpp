@@ -390,15 +390,15 @@ void read_if(std::optional<Message>& to, const Frame& frame, const PeerTable& pe
 
 std::optional<EncodedFrame> encode_plain(const Message& message, const PeerTable& peers,
                                          SendDictionary* groups, std::size_t max_frame) {
-  if (const auto* multicast = std::get_if<Multicast>(&message))
+  if (const auto* multicast = get_if<Multicast>(&message))
     return plain::write(*multicast, peers, groups, max_frame);
-  if (const auto* publish = std::get_if<Publish>(&message))
+  if (const auto* publish = get_if<Publish>(&message))
     return plain::write(*publish, peers, groups, max_frame);
-  if (const auto* ack = std::get_if<PublishAck>(&message))
+  if (const auto* ack = get_if<PublishAck>(&message))
     return plain::write(*ack, peers, groups, max_frame);
-  if (const auto* data = std::get_if<LoanData>(&message))
+  if (const auto* data = get_if<LoanData>(&message))
     return plain::write(*data, peers, groups, max_frame);
-  if (const auto* data = std::get_if<InterestData>(&message))
+  if (const auto* data = get_if<InterestData>(&message))
     return plain::write(*data, peers, groups, max_frame);
   return std::nullopt;
 }

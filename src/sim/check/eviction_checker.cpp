@@ -22,13 +22,13 @@ EvictionChecker::EvictionChecker(const Simulation& simulation) : simulation_(sim
 
 void EvictionChecker::sent(NodeIndex from, NodeIndex to, const wire::Message& message) {
   // A node may pass on a goodbye that it has been sent.
-  const auto* relay = std::get_if<wire::Relay>(&message);
-  if (relay && relay->message && std::holds_alternative<wire::Departure>(*relay->message) &&
+  const auto* relay = get_if<wire::Relay>(&message);
+  if (relay && relay->message && holds_alternative<wire::Departure>(*relay->message) &&
       goodbyes_.contains({simulation_.ref(from), relay->from}))
     goodbyes_.insert({relay->to, relay->from});
-  const auto* leaves = std::get_if<wire::LeafProbe>(&message);
+  const auto* leaves = get_if<wire::LeafProbe>(&message);
   const bool asks = leaves != nullptr && !leaves->reply;
-  if (!asks && !std::holds_alternative<wire::Probe>(message)) return;
+  if (!asks && !holds_alternative<wire::Probe>(message)) return;
   auto& times = probes_[{simulation_.ref(from), simulation_.ref(to)}];
   times.push_back(simulation_.now());
   if (times.size() > probes_needed_) times.pop_front();
@@ -36,11 +36,11 @@ void EvictionChecker::sent(NodeIndex from, NodeIndex to, const wire::Message& me
 
 Findings EvictionChecker::said(NodeIndex from, NodeIndex to, const wire::Message& message) {
   const PeerRef self = simulation_.ref(from);
-  if (std::holds_alternative<wire::Departure>(message)) {
+  if (holds_alternative<wire::Departure>(message)) {
     goodbyes_.insert({simulation_.ref(to), self});
   }
   Findings findings;
-  const auto* leaves = std::get_if<wire::LeafProbe>(&message);
+  const auto* leaves = get_if<wire::LeafProbe>(&message);
   if (leaves == nullptr) return findings;
   for (const PeerRef failed : leaves->failed) {
     const Pair pair{self, failed};

@@ -30,11 +30,11 @@ queue::Records read_records(const MemoryLogs::Records& log, const queue::ReadRec
 
 queue::Outcome apply_to_logs(StoredLogs& logs, const queue::Action& action) {
   const queue::Error missing{queue::ErrorCode::queue_does_not_exist, "The log does not exist."};
-  if (const auto* read = std::get_if<queue::ReadRecords>(&action)) {
+  if (const auto* read = get_if<queue::ReadRecords>(&action)) {
     if (!logs.contains(read->queue.name)) return missing;
     return read_records(logs[read->queue.name], *read);
   }
-  if (const auto* write = std::get_if<queue::WriteRecords>(&action)) {
+  if (const auto* write = get_if<queue::WriteRecords>(&action)) {
     if (!logs.contains(write->queue.name)) return missing;
     MemoryLogs::Records& log = logs[write->queue.name];
     for (const queue::RecordChange& change : write->changes) {
@@ -42,10 +42,10 @@ queue::Outcome apply_to_logs(StoredLogs& logs, const queue::Action& action) {
                 log.lower_bound(change.end.empty() ? change.key + '\0' : change.end));
       if (change.value) log[change.key] = *change.value;
     }
-  } else if (const auto* create = std::get_if<queue::CreateQueue>(&action)) {
+  } else if (const auto* create = get_if<queue::CreateQueue>(&action)) {
     logs.try_emplace(create->queue.name);
   } else {
-    logs.erase(std::get<queue::DeleteQueue>(action).queue.name);
+    logs.erase(get<queue::DeleteQueue>(action).queue.name);
   }
   return queue::Done{};
 }

@@ -10,9 +10,9 @@ namespace {
 // The sender's outbox, which comes after the codec here, uses fields that are not sent.
 template <class Data>
 void copy_outbox_fields(const wire::Message& original, wire::Message& decoded) {
-  if (auto* data = std::get_if<Data>(&decoded)) {
-    if constexpr (requires { data->key; }) data->key = std::get<Data>(original).key;
-    data->urgent = std::get<Data>(original).urgent;
+  if (auto* data = get_if<Data>(&decoded)) {
+    if constexpr (requires { data->key; }) data->key = get<Data>(original).key;
+    data->urgent = get<Data>(original).urgent;
   }
 }
 

@@ -3,8 +3,8 @@
 namespace canopy::sim {
 
 std::size_t kind_of(const wire::Message& message) noexcept {
-  if (const auto* routed = std::get_if<wire::Routed>(&message); routed != nullptr && routed->body) {
-    return std::variant_size_v<wire::Message::variant> + routed->body->index();
+  if (const auto* routed = get_if<wire::Routed>(&message); routed != nullptr && routed->body) {
+    return wire::Message::alternative_count + routed->body->index();
   }
   return message.index();
 }

@@ -235,7 +235,7 @@ void Simulation::use_uplink(VirtualNode& node) {
 
 // What is relayed is said once, by the first to send it.
 void Simulation::tell_said(const VirtualNode& from, NodeIndex to, const wire::Message& message) {
-  const auto* relay = std::get_if<wire::Relay>(&message);
+  const auto* relay = get_if<wire::Relay>(&message);
   if (relay != nullptr && relay->from != from.self_) return;
   const wire::Message& said = relay == nullptr ? message : *relay->message;
   if (relay != nullptr) to = node_of(relay->to);
@@ -368,8 +368,8 @@ void Simulation::prefetch_ahead() {
   if (event->kind != message_arrives) return;
   const auto& [message, from, to] = flights_.at(event->detail);
   prefetch_objects(peers_.id(from), node_of_peer_[from.index()]);
-  if (wire::for_pastry(message) && !std::holds_alternative<wire::Heartbeat>(message) &&
-      !std::holds_alternative<wire::Probe>(message))
+  if (wire::for_pastry(message) && !holds_alternative<wire::Heartbeat>(message) &&
+      !holds_alternative<wire::Probe>(message))
     prefetch_elements(ring.routing_table().all(), ring.neighborhood_set().all());
 }
 

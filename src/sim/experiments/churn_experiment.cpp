@@ -201,7 +201,7 @@ void ChurnExperiment::look_up() {
 }
 
 void ChurnExperiment::said(NodeIndex from, NodeIndex, const wire::Message& message) {
-  const auto* reply = std::get_if<wire::RouteTraceReply>(&message);
+  const auto* reply = get_if<wire::RouteTraceReply>(&message);
   if (reply == nullptr || reply->nonce == 0 || reply->nonce > asked_.size()) return;
   deliver(reply->nonce, from);
 }

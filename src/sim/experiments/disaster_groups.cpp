@@ -138,7 +138,7 @@ bool DisasterGroups::reached(const RingOrder& ring, const Id& group,
 }
 
 void DisasterGroups::said(NodeIndex, NodeIndex, const wire::Message& message) {
-  if (const auto* multicast = std::get_if<wire::Multicast>(&message)) order_.seen(*multicast);
+  if (const auto* multicast = get_if<wire::Multicast>(&message)) order_.seen(*multicast);
 }
 
 void DisasterGroups::multicast(NodeIndex node, const wire::Multicast& message) {

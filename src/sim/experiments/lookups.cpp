@@ -27,13 +27,13 @@ class Follower final : public Observer {
   std::vector<Way>& ways() { return ways_; }
 
   void said(NodeIndex from, NodeIndex to, const wire::Message& message) override {
-    if (const auto* routed = std::get_if<wire::Routed>(&message)) {
-      const auto* trace = std::get_if<wire::RouteTrace>(routed->body.get());
+    if (const auto* routed = get_if<wire::Routed>(&message)) {
+      const auto* trace = get_if<wire::RouteTrace>(routed->body.get());
       if (trace == nullptr || trace->nonce > ways_.size()) return;
       Way& way = ways_[trace->nonce - 1];
       ++way.hops;
       way.delay += topology_.delay(from, to);
-    } else if (const auto* reply = std::get_if<wire::RouteTraceReply>(&message)) {
+    } else if (const auto* reply = get_if<wire::RouteTraceReply>(&message)) {
       if (reply->nonce > ways_.size()) return;
       Way& way = ways_[reply->nonce - 1];
       ++way.deliveries;

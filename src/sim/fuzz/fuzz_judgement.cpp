@@ -103,7 +103,7 @@ void FuzzRunner::sent(NodeIndex from, NodeIndex to, const wire::Message& message
 void FuzzRunner::said(NodeIndex from, NodeIndex to, const wire::Message& message) {
   for (std::string& finding : evictions_->said(from, to, message)) find(std::move(finding));
   lookups_->said(from, message);
-  if (const auto* multicast = std::get_if<wire::Multicast>(&message)) order_.seen(*multicast);
+  if (const auto* multicast = get_if<wire::Multicast>(&message)) order_.seen(*multicast);
 }
 
 std::uint64_t FuzzRunner::membership_of(NodeIndex node, const Id& id) const {

@@ -91,17 +91,17 @@ void Dispatcher::start(Attempt attempt) {
   attempt.sent = loop_.now();
   attempt.deadline = attempt.sent + answer_time_max;
   std::optional<queue::Action> resumed;
-  if (const auto* receive = std::get_if<queue::ReceiveMessage>(&request.action)) {
+  if (const auto* receive = get_if<queue::ReceiveMessage>(&request.action)) {
     const std::int64_t wait = std::clamp<std::int64_t>(
         receive->wait_time_seconds.value_or(long_poll_max_ / 1s), 0, long_poll_max_ / 1s);
     attempt.deadline += wait * 1s;
     receives_.emplace(request.client.get(), id);
     // A long poll resumes with its remaining time. The queue's default wait is unknown here.
     if (const std::int64_t waited = (attempt.sent - request.started) / 1s; waited > 0)
-      std::get<queue::ReceiveMessage>(resumed.emplace(*receive)).wait_time_seconds =
+      get<queue::ReceiveMessage>(resumed.emplace(*receive)).wait_time_seconds =
           receive->wait_time_seconds ? std::max<std::int64_t>(wait - waited, 0) : 0;
     if (small_answers_until_.contains(attempt.server))
-      std::get<queue::ReceiveMessage>(resumed ? *resumed : resumed.emplace(*receive)).bytes_max =
+      get<queue::ReceiveMessage>(resumed ? *resumed : resumed.emplace(*receive)).bytes_max =
           small_answer_bytes;
   }
   for (const queue::Action& facts : request.prelude)
@@ -121,7 +121,7 @@ void Dispatcher::answered(CallId id, Outcome outcome) {
     return give_back(attempt.partition, *queue_of(request.action), receipt_handles(outcome));
   if (failed_with(outcome, ErrorCode::service_unavailable)) {
     queue::Error error = outcome.error();
-    const bool was_parked = std::holds_alternative<queue::ReceiveMessage>(request.action) &&
+    const bool was_parked = holds_alternative<queue::ReceiveMessage>(request.action) &&
                             loop_.now() - attempt.sent > 1s &&
                             loop_.now() - request.started < long_poll_max_;
     if (was_parked) attempt.retry_until = never;
@@ -152,7 +152,7 @@ void Dispatcher::abandon(CallId id, std::string_view reason) {
   if (found == attempts_.end()) return;
   Attempt& attempt = found->second;
   const auto* receive =
-      attempt.reply ? std::get_if<queue::ReceiveMessage>(&attempt.request->action) : nullptr;
+      attempt.reply ? get_if<queue::ReceiveMessage>(&attempt.request->action) : nullptr;
   // A repeated FIFO receive gets the same messages, so they must not be given back.
   const bool cancelled = attempt.request->client && attempt.request->client->cancelled();
   const bool gives_back = receive != nullptr && (cancelled || !receive->attempt_id);

@@ -135,7 +135,7 @@ void Forwarder::serve(GatewayId from, CallId id, const PartitionId& partition, q
     return loop_.defer([this, from, id, partition] {
       answer(from, id, queue::not_executed_because(to_string(partition) + " has just been opened"));
     });
-  auto* receive = std::get_if<queue::ReceiveMessage>(&action);
+  auto* receive = get_if<queue::ReceiveMessage>(&action);
   const auto client = receive != nullptr ? std::make_shared<Cancellation>() : nullptr;
   QueueName name;
   if (receive != nullptr && from != self_) {

@@ -29,7 +29,7 @@ Outcome merge_pages(const queue::ListQueues& list, std::uint32_t page_max,
   bool more = false;
   queue::Attributes counts;
   for (const Outcome& outcome : outcomes) {
-    const auto& page = std::get<queue::ListQueuesResult>(*outcome);
+    const auto& page = get<queue::ListQueuesResult>(*outcome);
     counts.insert(page.counts.begin(), page.counts.end());
     // Of two queues with one name, only the locator knows which one this gateway serves.
     for (const QueueName& name : page.queues)
@@ -48,17 +48,16 @@ template <class Result, class Item>
 Outcome concatenate(std::vector<Item> Result::*items, const std::vector<Outcome>& outcomes) {
   Result merged;
   for (const Outcome& outcome : outcomes)
-    for (const Item& item : std::get<Result>(*outcome).*items) (merged.*items).push_back(item);
+    for (const Item& item : get<Result>(*outcome).*items) (merged.*items).push_back(item);
   return merged;
 }
 
 }  // namespace
 
 bool is_listing(const queue::Action& action) {
-  if (const auto* call = std::get_if<queue::ExtensionCall>(&action))
-    return call->queue.name.empty();
-  return std::holds_alternative<queue::ListQueues>(action) ||
-         std::holds_alternative<queue::ListBridges>(action);
+  if (const auto* call = get_if<queue::ExtensionCall>(&action)) return call->queue.name.empty();
+  return holds_alternative<queue::ListQueues>(action) ||
+         holds_alternative<queue::ListBridges>(action);
 }
 
 std::vector<PartitionId> listed_partitions(const Dispatcher& dispatcher,
@@ -73,10 +72,10 @@ std::vector<PartitionId> listed_partitions(const Dispatcher& dispatcher,
 
 void send_listing(Dispatcher& dispatcher, const Directory& directory, std::uint32_t page_max,
                   const RequestPtr& request, Reply reply) {
-  const auto* list = std::get_if<queue::ListQueues>(&request->action);
+  const auto* list = get_if<queue::ListQueues>(&request->action);
   std::vector<PartitionId> partitions = listed_partitions(dispatcher, directory);
   // Monitoring goes on for the other queues while a pool is away.
-  if (const auto* call = std::get_if<queue::ExtensionCall>(&request->action);
+  if (const auto* call = get_if<queue::ExtensionCall>(&request->action);
       call != nullptr && call->extension == queue::survey_extension) {
     const auto is_away = [&](const PartitionId& id) { return !dispatcher.is_available(id); };
     if (!std::ranges::all_of(partitions, is_away)) std::erase_if(partitions, is_away);
@@ -88,7 +87,7 @@ void send_listing(Dispatcher& dispatcher, const Directory& directory, std::uint3
                                 : std::set<QueueName>()](const std::vector<Outcome>& outcomes) {
         if (const Outcome* failure = first_failure(outcomes)) return reply(*failure);
         if (list != nullptr) return reply(merge_pages(*list, page_max, absent, outcomes));
-        if (std::holds_alternative<queue::ListBridges>(request->action))
+        if (holds_alternative<queue::ListBridges>(request->action))
           return reply(concatenate(&queue::ListBridgesResult::bridges, outcomes));
         reply(concatenate(&queue::ExtensionResult::bodies, outcomes));
       });

@@ -5,8 +5,8 @@ namespace canopy::routing {
 namespace {
 
 bool proves_commit(const Outcome& outcome) {
-  return outcome && (std::holds_alternative<queue::Sent>(*outcome) ||
-                     std::holds_alternative<queue::SendMessageBatchResult>(*outcome));
+  return outcome && (holds_alternative<queue::Sent>(*outcome) ||
+                     holds_alternative<queue::SendMessageBatchResult>(*outcome));
 }
 
 }  // namespace
@@ -67,7 +67,7 @@ std::shared_ptr<gateway::Call> LocalPartitions::submit(const PartitionId& id, qu
   call->mailbox = loop_.mailbox();
   call->client = std::move(client);
   call->reply = std::move(reply);
-  const auto* extension = std::get_if<queue::ExtensionCall>(&action);
+  const auto* extension = get_if<queue::ExtensionCall>(&action);
   if (!serves(id)) {
     call->done(queue::not_executed_because(to_string(id) +
                                            " is changing its owner, or its database is away"));
@@ -76,7 +76,7 @@ std::shared_ptr<gateway::Call> LocalPartitions::submit(const PartitionId& id, qu
   } else {
     Served& served = served_.at(id);
     call->has_lease = served.has_lease;
-    if (const auto* receive = std::get_if<queue::ReceiveMessage>(&action))
+    if (const auto* receive = get_if<queue::ReceiveMessage>(&action))
       call->give_back = [this, id, name = receive->queue](const Outcome& outcome) {
         give_back(id, name, receipt_handles(outcome));
       };

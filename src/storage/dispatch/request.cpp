@@ -6,7 +6,7 @@ namespace {
 
 template <class... T>
 bool is_any_of(const op::Any& what) {
-  return (std::holds_alternative<T>(what) || ...);
+  return (holds_alternative<T>(what) || ...);
 }
 
 RequestPtr operation_request(const QueueName& queue, const op::Any& kind, queue::Action call) {
@@ -25,7 +25,7 @@ RequestPtr operation(const QueueName& queue, const op::Any& what) {
 
 RequestPtr relay(const QueueName& queue, const op::Any& kind, const Outcome& result) {
   std::string body = queue::pack(kind.index());
-  body += std::get<queue::ExtensionResult>(*result).bodies.at(0).view();
+  body += get<queue::ExtensionResult>(*result).bodies.at(0).view();
   return operation_request(
       queue, kind,
       queue::ExtensionCall{std::string(op::extension), queue, queue::buffer_from(std::move(body))});
@@ -37,7 +37,7 @@ RequestPtr based_on(MonoTime basis, Request request) {
 }
 
 QueueName* queue_of(queue::Action& action) {
-  return std::visit(
+  return visit(
       [](auto& typed) -> QueueName* {
         if constexpr (requires { typed.queue.name; }) return &typed.queue;
         if constexpr (requires { typed.bridge; }) return &typed.bridge.queue;

@@ -14,13 +14,13 @@ namespace {
 
 template <class... T>
 bool holds_any(const queue::Action& action) {
-  return (std::holds_alternative<T>(action) || ...);
+  return (holds_alternative<T>(action) || ...);
 }
 
 // Empty if the action names no queue, or names it wrongly.
 QueueName subject_of(const queue::Action& action) {
   if (const QueueName* name = queue_of(action)) return *name;
-  return std::visit(
+  return visit(
              [](const auto& typed) -> std::optional<QueueName> {
                if constexpr (requires { typed.source_arn; })
                  return queue::parse_arn(typed.source_arn);
@@ -34,7 +34,7 @@ QueueName subject_of(const queue::Action& action) {
 
 // The dead-letter queue or destination that the action sets.
 std::optional<QueueName> target_of(const queue::Action& action, const queue::Limits& limits) {
-  return std::visit(
+  return visit(
       [&](const auto& typed) -> std::optional<QueueName> {
         if constexpr (requires { typed.destination_arn; })
           return queue::parse_arn(typed.destination_arn);
@@ -140,7 +140,7 @@ void Router::route(const std::shared_ptr<Request>& request, Reply reply) {
                             std::move(reply));  // which refuses the name
   }
   // With an attempt id, a repeated receive gets the messages that the first one took.
-  if (auto* receive = std::get_if<queue::ReceiveMessage>(&request->action);
+  if (auto* receive = get_if<queue::ReceiveMessage>(&request->action);
       receive != nullptr && !receive->attempt_id && name.name.ends_with(".fifo")) {
     receive->attempt_id = fmt::format("{:x}-{:x}", options_.self, ++attempts_);
     request->has_private_attempt = true;
@@ -182,7 +182,7 @@ void Router::add_target(const QueueName& name, const std::shared_ptr<Request>& r
 
 void Router::deliver(const QueueName& name, const RequestPtr& request, Reply reply) {
   const bool is_owner = request->caller.account == name.account;
-  if (const auto* call = std::get_if<queue::ExtensionCall>(&request->action))
+  if (const auto* call = get_if<queue::ExtensionCall>(&request->action))
     return call->creates ? locator_.create(name, request, std::move(reply))
                          : locator_.send(name, request, std::move(reply));
   if (is_owner && holds_any<queue::CreateQueue>(request->action))

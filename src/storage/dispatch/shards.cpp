@@ -11,12 +11,12 @@ namespace {
 
 template <class... T>
 bool is_action(const Request& request) {
-  return (std::holds_alternative<T>(request.action) || ...);
+  return (holds_alternative<T>(request.action) || ...);
 }
 
 // The highest shard that the action's receipt handles name.
 std::uint64_t highest_shard(const queue::Action& action) {
-  return std::visit(
+  return visit(
       [](const auto& typed) {
         std::uint64_t highest = 0;
         if constexpr (requires { typed.receipt_handle; })
@@ -30,7 +30,7 @@ std::uint64_t highest_shard(const queue::Action& action) {
 }
 
 bool has_messages(const Outcome& outcome) {
-  return outcome && !std::get<queue::ReceiveMessageResult>(*outcome).messages.empty();
+  return outcome && !get<queue::ReceiveMessageResult>(*outcome).messages.empty();
 }
 
 template <class T>
@@ -40,14 +40,12 @@ void append_to(std::vector<T>& all, const std::vector<T>& more) {
 
 Outcome sum_counts(std::vector<Outcome> outcomes) {
   if (const Outcome* failure = first_failure(outcomes)) return *failure;
-  for (auto& [name, value] :
-       std::get<queue::GetQueueAttributesResult>(*outcomes.front()).attributes) {
+  for (auto& [name, value] : get<queue::GetQueueAttributesResult>(*outcomes.front()).attributes) {
     if (!name.starts_with("ApproximateNumberOfMessages")) continue;
     std::uint64_t sum = 0;
     for (Outcome& outcome : outcomes)
-      sum += std::strtoull(
-          std::get<queue::GetQueueAttributesResult>(*outcome).attributes[name].c_str(), nullptr,
-          10);
+      sum += std::strtoull(get<queue::GetQueueAttributesResult>(*outcome).attributes[name].c_str(),
+                           nullptr, 10);
     value = std::to_string(sum);
   }
   return std::move(outcomes.front());
@@ -113,8 +111,8 @@ struct Shards::Spreader {
           if (const Outcome* failure = first_failure(outcomes)) return done(*failure);
           Result merged;
           for (const Outcome& outcome : outcomes) {
-            append_to(merged.successful, std::get<Result>(*outcome).successful);
-            append_to(merged.failed, std::get<Result>(*outcome).failed);
+            append_to(merged.successful, get<Result>(*outcome).successful);
+            append_to(merged.failed, get<Result>(*outcome).failed);
           }
           done(std::move(merged));
         });
@@ -148,7 +146,7 @@ struct Shards::Spreader {
       if (const Outcome* failure = first_failure(outcomes)) return *failure;
       queue::ReceiveMessageResult merged;
       for (const Outcome& outcome : outcomes)
-        append_to(merged.messages, std::get<queue::ReceiveMessageResult>(*outcome).messages);
+        append_to(merged.messages, get<queue::ReceiveMessageResult>(*outcome).messages);
       merged.messages.resize(std::min(merged.messages.size(), static_cast<std::size_t>(max)));
       return merged;
     });
@@ -190,7 +188,7 @@ void Shards::send(const RequestPtr& request, Reply reply) {
 }
 
 void Shards::spread(const RequestPtr& request, ShardLayout& layout, const Reply& reply) {
-  std::visit(Spreader{*this, request, layout, reply}, request->action);
+  visit(Spreader{*this, request, layout, reply}, request->action);
 }
 
 Reply Shards::after_mirroring(const QueueName& name, Reply reply) {
@@ -231,7 +229,7 @@ void Shards::to_shards(const Request& request, std::uint64_t first, std::uint64_
 void Shards::sweep(const RequestPtr& request, std::uint64_t next, std::uint64_t left,
                    std::uint64_t count, const Reply& reply) {
   Request attempt = *request;
-  auto& wait = std::get<queue::ReceiveMessage>(attempt.action).wait_time_seconds;
+  auto& wait = get<queue::ReceiveMessage>(attempt.action).wait_time_seconds;
   if (left == 0 && wait == 0) return reply(queue::ReceiveMessageResult{});
   if (left == 0) return watch(std::move(attempt), count, reply);
   const bool may_wait = wait != 0;

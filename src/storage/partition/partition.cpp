@@ -10,7 +10,7 @@ void Partition::add_extension(const std::string& name, std::unique_ptr<Extension
 }
 
 Extension* Partition::extension_for(const queue::Action& action) const {
-  const auto* request = std::get_if<queue::ExtensionCall>(&action);
+  const auto* request = get_if<queue::ExtensionCall>(&action);
   if (request == nullptr) return nullptr;
   const std::lock_guard lock(mutex_);
   const auto found = extensions_.find(request->extension);
@@ -20,7 +20,7 @@ Extension* Partition::extension_for(const queue::Action& action) const {
 void Partition::call(queue::Caller caller, queue::Action action,
                      std::shared_ptr<gateway::Call> call) {
   if (Extension* extension = extension_for(action))
-    extension->call(std::move(caller), std::get<queue::ExtensionCall>(std::move(action)),
+    extension->call(std::move(caller), get<queue::ExtensionCall>(std::move(action)),
                     std::move(call));
   else
     queues_.call(std::move(caller), std::move(action), std::move(call));

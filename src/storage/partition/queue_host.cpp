@@ -32,7 +32,7 @@ constexpr bool is_one_of = (std::is_same_v<T, Ts> || ...);
 
 // Of what clients ask for: commands that leave more in the store than before.
 bool takes_room(const queue::Command& command) {
-  return std::visit(
+  return visit(
       [](const auto& body) {
         using T = std::decay_t<decltype(body)>;
         return is_one_of<T, queue::command::Send, queue::command::CreateQueue,
@@ -83,7 +83,7 @@ void QueueHost::replay() {
       throw store::Damage(fmt::format("record {} of the log", index),
                           "is not a command that this version supports");
     // A migrated queue is loaded from the store, which must have the copied keys by then.
-    if (std::holds_alternative<queue::command::PartitionOp>(command->body)) write();
+    if (holds_alternative<queue::command::PartitionOp>(command->body)) write();
     unflushed_bytes_ += record.size();
     machine_->apply(*std::move(command), index, batch_);
     last = index;

@@ -45,8 +45,7 @@ std::shared_ptr<Call> make_call(Then then, std::shared_ptr<Call> client = {}) {
 // Empty unless a receive has got messages.
 inline std::vector<std::string> receipt_handles(const queue::Outcome& outcome) {
   std::vector<std::string> handles;
-  if (const auto* received =
-          outcome ? std::get_if<queue::ReceiveMessageResult>(&*outcome) : nullptr)
+  if (const auto* received = outcome ? get_if<queue::ReceiveMessageResult>(&*outcome) : nullptr)
     for (const queue::Message& message : received->messages)
       handles.push_back(message.receipt_handle);
   return handles;

@@ -95,7 +95,7 @@ Prepared Machine::prepare(Action action, const Caller& caller, WallTime now, Tok
   State& state = parts_->state;
   state.advance(millis(now));
   const std::size_t loaded_before = state.catalogue.loaded();
-  auto prepared = std::visit(
+  auto prepared = visit(
       [&](auto& request) -> Prepared {
         using T = std::decay_t<decltype(request)>;
         if constexpr (std::is_same_v<T, ReceiveMessage>) {
@@ -187,7 +187,7 @@ Outcome Machine::apply(Command command, std::uint64_t, store::Batch& batch) {
 }
 
 Outcome Machine::apply_body(Command& command) {
-  return std::visit(
+  return visit(
       [&](auto& body) -> Outcome {
         using T = std::decay_t<decltype(body)>;
         if constexpr (std::is_same_v<T, command::Begin>) {
@@ -243,7 +243,7 @@ void Machine::finish(store::Batch& batch) {
 }
 
 void Machine::abandon(const Command& command) {
-  std::visit(
+  visit(
       [&](const auto& body) {
         using T = std::decay_t<decltype(body)>;
         if constexpr (std::is_same_v<T, command::Receive>) {

@@ -320,10 +320,10 @@ void FakeService::run() {
 }
 
 void FakeService::handle(Request& request, Clock::time_point now) {
-  queue::Outcome outcome = std::visit(Handler{*this, now}, request.action);
-  const auto* receive = std::get_if<queue::ReceiveMessage>(&request.action);
+  queue::Outcome outcome = visit(Handler{*this, now}, request.action);
+  const auto* receive = get_if<queue::ReceiveMessage>(&request.action);
   if (receive && !outcome.has_error() && receive->wait_time_seconds.value_or(0) > 0 &&
-      std::get<queue::ReceiveMessageResult>(*outcome).messages.empty()) {
+      get<queue::ReceiveMessageResult>(*outcome).messages.empty()) {
     request.until = now + std::chrono::seconds(*receive->wait_time_seconds);
     waiting_.push_back(std::move(request));
   } else {
@@ -334,7 +334,7 @@ void FakeService::handle(Request& request, Clock::time_point now) {
 void FakeService::serve_waiting(Clock::time_point now) {
   std::erase_if(waiting_, [&](Request& request) {
     if (request.call->cancelled()) return true;
-    auto result = take(std::get<queue::ReceiveMessage>(request.action), now);
+    auto result = take(get<queue::ReceiveMessage>(request.action), now);
     if (result.messages.empty() && now < request.until) return false;
     request.call->done(std::move(result));
     return true;

@@ -12,7 +12,7 @@ template <class Action>
 Action read(std::string_view name, std::string_view body) {
   auto result = read_json_request(name, body, json_context);
   EXPECT_TRUE(result) << (result ? "" : result.error().message);
-  return result ? std::get<Action>(*std::move(result)) : Action{};
+  return result ? get<Action>(*std::move(result)) : Action{};
 }
 
 Failure refused(std::string_view name, std::string_view body) {
@@ -132,7 +132,7 @@ TEST(JsonRequest, TakesTheQueueOfThePath) {
   on_queue.path_queue = queue::QueueName{"eu-west-1", "111122223333", "here"};
   const auto read = read_json_request("PurgeQueue", "{}", on_queue);
   ASSERT_TRUE(read);
-  EXPECT_EQ(std::get<queue::PurgeQueue>(*read).queue.name, "here");
+  EXPECT_EQ(get<queue::PurgeQueue>(*read).queue.name, "here");
 }
 
 TEST(JsonRequest, KnowsNoOtherActions) {

@@ -14,7 +14,7 @@ Action read_query(std::string_view name, std::string_view form) {
   EXPECT_TRUE(tree.add(form));
   auto result = read_query_request(name, tree, query_context);
   EXPECT_TRUE(result) << (result ? "" : result.error().message);
-  return result ? std::get<Action>(*std::move(result)) : Action{};
+  return result ? get<Action>(*std::move(result)) : Action{};
 }
 
 Failure query_refusal(std::string_view name, std::string_view form) {

@@ -31,13 +31,13 @@ class FakeQueues final : public gateway::Service {
   void call(queue::Caller caller, queue::Action action,
             std::shared_ptr<gateway::Call> call) override {
     last_caller = caller.account;
-    if (const auto* add = std::get_if<queue::AddBridge>(&action)) {
+    if (const auto* add = get_if<queue::AddBridge>(&action)) {
       bridges.push_back({add->bridge, {}});
       return call->done(queue::Result(bridges.back()));
     }
-    if (std::holds_alternative<queue::ListBridges>(action))
+    if (holds_alternative<queue::ListBridges>(action))
       return call->done(queue::Result(queue::ListBridgesResult{bridges}));
-    if (auto* send = std::get_if<queue::SendMulticasts>(&action)) {
+    if (auto* send = get_if<queue::SendMulticasts>(&action)) {
       if (send->multicasts.empty() && send->lost == 0)
         return call->done(queue::Result(bridges.front()));  // only a position
       ++asked;

@@ -79,7 +79,7 @@ class FailoverLedger {
   }
   void read_record(const Buffer& record) {
     const queue::Command command = queue::decode_command(record).value();
-    if (!std::holds_alternative<queue::command::Send>(command.body)) return;
+    if (!holds_alternative<queue::command::Send>(command.body)) return;
     const std::string_view text = record.view();
     const std::size_t end = text.rfind(">>");
     const std::size_t start = text.rfind("<<", end);

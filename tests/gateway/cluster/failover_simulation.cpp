@@ -33,12 +33,11 @@ std::vector<queue::CreateQueue> simulated_queues() {
 
 bool passes_messages_on(const Buffer& record) {
   const queue::Command command = queue::decode_command(record).value();
-  const auto* logged = std::get_if<queue::command::PartitionOp>(&command.body);
+  const auto* logged = get_if<queue::command::PartitionOp>(&command.body);
   if (logged == nullptr) return false;
   const op::Any operation = op::decode(logged->operation).value();
-  if (const auto* copy = std::get_if<op::Copy>(&operation)) return copy->handover.has_value();
-  return std::holds_alternative<op::Import>(operation) ||
-         std::holds_alternative<op::Commit>(operation);
+  if (const auto* copy = get_if<op::Copy>(&operation)) return copy->handover.has_value();
+  return holds_alternative<op::Import>(operation) || holds_alternative<op::Commit>(operation);
 }
 
 class FailoverSimulation {
@@ -174,7 +173,7 @@ void FailoverSimulation::announce(const QueueName& name, const Home& home) {
 // --- Clients ---
 
 void FailoverSimulation::call(queue::Action action, Reply reply) {
-  const bool has_handle = std::holds_alternative<queue::DeleteMessage>(action);
+  const bool has_handle = holds_alternative<queue::DeleteMessage>(action);
   const auto check = [this, has_handle](const queue::Error& error) {
     // A receipt handle may expire, or come from the commits that were lost.
     const bool is_stale = has_handle && (error.code == ErrorCode::invalid_parameter_value ||
@@ -227,7 +226,7 @@ void FailoverSimulation::receive(const QueueName& name) {
   const queue::ReceiveMessage action{name, 10, deletes ? 2 : 0, world_.random.below(2), {}, {}, {}};
   call(action, [=, this](const Outcome& outcome) {
     if (!outcome || !deletes) return;
-    for (const queue::Message& message : std::get<queue::ReceiveMessageResult>(*outcome).messages)
+    for (const queue::Message& message : get<queue::ReceiveMessageResult>(*outcome).messages)
       call(queue::DeleteMessage{name, message.receipt_handle},
            [deleted = ledger_.received(std::string(message.body.view()))](const Outcome& done) {
              if (done) deleted();

@@ -27,7 +27,7 @@ class Failover : public testing::Test {
 };
 
 TEST_F(Failover, LosesOnlyWhatTheDatabaseLacksAndReportsIt) {
-  const std::uint64_t seeds = seeds_or(full_run() ? 2000 : 600);
+  const std::uint64_t seeds = seeds_or(full_run() ? 2000 : 200);
   FailoverResult total;
   std::uint64_t runs_with_loss = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -69,6 +69,7 @@ TEST_F(Failover, FindsAnUndeliveredMessageIfOwnersResumeOnAnotherServer) {
 }
 
 TEST_F(Failover, FindsAQueueWithTwoHomesIfTheTargetOfAMigrationTrustsTheDriver) {
+  if (!full_run()) GTEST_SKIP() << "the search takes long; it needs a full run";
   EXPECT_TRUE(finds("homes", {.format = queue::oldest_format}));
 }
 

@@ -132,7 +132,7 @@ void ModelPartition::open(const ModelRow& row) {
 
 void ModelPartition::call(queue::Caller caller, queue::Action action,
                           std::shared_ptr<gateway::Call> call) {
-  if (const auto* send = std::get_if<queue::SendMessage>(&action))
+  if (const auto* send = get_if<queue::SendMessage>(&action))
     call = make_call([this, entry = send->entry, client = call](Outcome outcome) {
       if (outcome) acknowledged(entry);
       client->done(std::move(outcome));

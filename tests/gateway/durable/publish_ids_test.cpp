@@ -45,10 +45,10 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
   // A write that fails may have been applied. Records come in small pages.
   queue::Outcome execute(const queue::Action& action) {
     const bool fails = random.chance(failure_rate);
-    const auto* write = std::get_if<queue::WriteRecords>(&action);
+    const auto* write = get_if<queue::WriteRecords>(&action);
     if (write && (!fails || random.chance(0.5))) stored.write(write->changes);
     if (fails) return queue::unavailable_because("a planted failure");
-    const auto* read = std::get_if<queue::ReadRecords>(&action);
+    const auto* read = get_if<queue::ReadRecords>(&action);
     if (!read) return queue::Done{};
     queue::Records page{stored.read(*read), {}, 1};
     if (read->first.starts_with('i') && page.records.size() > 3) {
@@ -64,7 +64,7 @@ class PublishIdsTest : public testing::TestWithParam<std::uint64_t>, public dura
     logs->call({"", {}, durable::to_buffer(request)}, [=, this](const queue::Outcome& outcome) {
       if (!outcome) return after({}, [=, this] { call(request, done); });
       durable::Answer answer;
-      durable::parse(std::get<queue::ExtensionResult>(*outcome).bodies[0].view(), answer);
+      durable::parse(get<queue::ExtensionResult>(*outcome).bodies[0].view(), answer);
       ids_forgotten += answer.ids_forgotten();
       done(std::move(answer));
     });

@@ -24,10 +24,8 @@ TEST(Renaming, WithoutRoomTheCopyIsRemovedAndTheNextAttemptWaits) {
   partition.has_room = [&] { return has_room; };
   partition.now = [&] { return now_ms; };
   partition.call = [&](const queue::Action& action, const OnOutcome& done) {
-    if (const auto* create = std::get_if<queue::CreateQueue>(&action))
-      stored.insert(create->queue.name);
-    if (const auto* remove = std::get_if<queue::DeleteQueue>(&action))
-      stored.erase(remove->queue.name);
+    if (const auto* create = get_if<queue::CreateQueue>(&action)) stored.insert(create->queue.name);
+    if (const auto* remove = get_if<queue::DeleteQueue>(&action)) stored.erase(remove->queue.name);
     tasks.emplace_back([&, done] {
       done(queue::Records{{{definition_key, definition}, {head_key, ""}}, {}, 1});
     });

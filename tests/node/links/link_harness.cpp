@@ -46,7 +46,7 @@ TestPeer::TestPeer(asio::io_context& loop, const PeerSettings& settings) {
 std::vector<std::uint32_t> TestPeer::nonces() const {
   std::vector<std::uint32_t> found;
   for (const Received& received : inbox) {
-    if (const auto* message = std::get_if<wire::Probe>(&received.message))
+    if (const auto* message = get_if<wire::Probe>(&received.message))
       found.push_back(message->nonce);
   }
   return found;

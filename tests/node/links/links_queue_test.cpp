@@ -67,7 +67,7 @@ TEST(LinksQueue, AStalledReaderCostsBoundedMemoryAndItsOldestBulkIsDroppedFirst)
   std::vector<std::uint64_t> got;
   b.peer.keep_messages = false;
   b.peer.on_message = [&](PeerRef, wire::Message& message) {
-    got.push_back(std::get<wire::Multicast>(message).id.sequence);
+    got.push_back(get<wire::Multicast>(message).id.sequence);
   };
   ASSERT_TRUE(run_until(io, [&] {
     run_ready(b.loop);
@@ -93,7 +93,7 @@ TEST(LinksQueue, ControlOvertakesBulk) {
   bool control_came = false;
   b.peer.keep_messages = false;
   b.peer.on_message = [&](PeerRef, wire::Message& message) {
-    if (std::holds_alternative<wire::Probe>(message)) control_came = true;
+    if (holds_alternative<wire::Probe>(message)) control_came = true;
     if (!control_came) ++bulk_before_control;
   };
   ASSERT_TRUE(run_until(io, [&] {
@@ -184,7 +184,7 @@ TEST(LinksQueue, AMessageBeyondTheFrameLimitIsDroppedAndCounted) {
   a.links->send(a.ref_of(b), multicast(2, payload(90'000)));
   ASSERT_TRUE(run_until(io, [&] { return b.inbox.size() == 1; }));
   EXPECT_EQ(a.links->counters().not_encodable, 1u);
-  EXPECT_EQ(std::get<wire::Multicast>(b.inbox[0].message).body, payload(90'000));
+  EXPECT_EQ(get<wire::Multicast>(b.inbox[0].message).body, payload(90'000));
 }
 
 TEST(LinksQueue, ABusyLinkDoesNotStarveAnother) {
@@ -206,7 +206,7 @@ TEST(LinksQueue, ABusyLinkDoesNotStarveAnother) {
   }));
   bool quiet_came = false;
   a.on_message = [&](PeerRef, wire::Message& message) {
-    quiet_came = quiet_came || std::holds_alternative<wire::Probe>(message);
+    quiet_came = quiet_came || holds_alternative<wire::Probe>(message);
   };
   const std::uint64_t before = a.received_count;
   quiet.links->send(quiet.ref_of(a), probe(1));

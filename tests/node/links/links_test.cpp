@@ -157,7 +157,7 @@ TEST(Links, ASeedsStreamKeepsItsOrderWhileTheSeedIsDialledAgain) {
     }));
     std::uint64_t expected = before;
     for (const auto& received : b.inbox)
-      ASSERT_EQ(std::get<wire::Multicast>(received.message).id.sequence, ++expected);
+      ASSERT_EQ(get<wire::Multicast>(received.message).id.sequence, ++expected);
   }
 }
 

@@ -17,8 +17,8 @@ wire::Message bulk(std::uint64_t sequence, std::size_t size = 10) {
 }
 
 std::uint64_t number_of(const std::optional<wire::Message>& message) {
-  if (const auto* probe = std::get_if<wire::Probe>(&*message)) return probe->nonce;
-  return std::get<wire::Multicast>(*message).id.sequence;
+  if (const auto* probe = get_if<wire::Probe>(&*message)) return probe->nonce;
+  return get<wire::Multicast>(*message).id.sequence;
 }
 
 struct OutboxTest : ::testing::Test {

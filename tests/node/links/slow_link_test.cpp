@@ -21,7 +21,7 @@ class LanesTest : public ::testing::Test {
                                 .body = Buffer::copy_of(std::string(bytes, 'x'))});
   }
   static std::uint64_t number_of(const std::optional<wire::Message>& message) {
-    return message ? std::get<wire::Multicast>(*message).sequence : 0;
+    return message ? get<wire::Multicast>(*message).sequence : 0;
   }
   std::vector<std::uint64_t> drain() {
     std::vector<std::uint64_t> numbers;
@@ -56,7 +56,7 @@ TEST_F(LanesTest, ACreditRequestLeavesInTheTurnOfTheMessageBeforeIt) {
   push("a", 2, 40'000);
   push("b", 3, 40'000);
   EXPECT_EQ(number_of(outbox.pop()), 1U);
-  EXPECT_TRUE(std::holds_alternative<wire::CreditRequest>(*outbox.pop()));
+  EXPECT_TRUE(holds_alternative<wire::CreditRequest>(*outbox.pop()));
   EXPECT_EQ(drain(), (std::vector<std::uint64_t>{3, 2}));
 }
 

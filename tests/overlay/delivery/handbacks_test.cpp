@@ -122,7 +122,7 @@ TEST_F(SharedWork, ADepartureWaitsForASlowLink) {
     worker.free = at == 0 ? jobs_max : 0;  // without room, the jobs go to a neighbour
     MonoTime busy_until = net.now();
     net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) -> Duration {
-      const auto* data = std::get_if<wire::InterestData>(&message);
+      const auto* data = get_if<wire::InterestData>(&message);
       if (!data || from != peers[at].box.ref) return 0s;
       busy_until = std::max(busy_until, net.now()) + 40us * static_cast<int>(data->body.size());
       return busy_until - net.now();

@@ -28,7 +28,7 @@ class LateEntry : public testing::TestWithParam<std::size_t> {
   void subscribe_during_a_stall(TablePeer& stalled, const std::string& published) {
     const MonoTime end = stalled.box.now() + 1500ms;
     net.lag = [&stalled, end](PeerRef, PeerRef to, const wire::Message& message) {
-      const bool stalls = to == stalled.box.ref && std::holds_alternative<wire::Multicast>(message);
+      const bool stalls = to == stalled.box.ref && holds_alternative<wire::Multicast>(message);
       return stalls ? std::max(end - stalled.box.now(), Duration::zero()) : Duration::zero();
     };
     bool active = false;
@@ -57,10 +57,10 @@ TEST_P(LateEntry, IsReportedIfTheSubscriberHadStoppedWaiting) {
 TEST_P(LateEntry, IsReportedToEachOfManyIfTheRemindersAreAsLate) {
   constexpr int filters = 3000;
   net.lag = [peer = writer().box.ref](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == peer && std::holds_alternative<wire::Multicast>(message) ? 1800ms : 0ms;
+    return to == peer && holds_alternative<wire::Multicast>(message) ? 1800ms : 0ms;
   };
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* data = std::get_if<wire::InterestData>(&message);
+    const auto* data = get_if<wire::InterestData>(&message);
     interest::pb::Frame frame;
     return data && data->header.size() > interest::update_bytes_max &&
            frame.ParseFromString(std::string(data->header.view())) && frame.has_missed();

@@ -73,7 +73,7 @@ TEST_F(TableUpkeep, AnOwnerThatOnlyOnePeerRemembersExpires) {
   net.run_for(1s);
   deaf.ignores_rounds = false;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    const auto* data = std::get_if<wire::InterestData>(&message);
+    const auto* data = get_if<wire::InterestData>(&message);
     interest::pb::Frame frame;
     return data && to == deaf.box.ref && frame.ParseFromString(std::string(data->header.view())) &&
            frame.has_page();
@@ -97,9 +97,8 @@ TEST_F(TableUpkeep, AnOlderPeerThatArrivesAmidSharedRoundsMissesNothing) {
   std::vector<std::string> active;
   // The owners' branch is slow, so that their changes are on their way for a while.
   net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == leaves.at(0)->box.ref && std::holds_alternative<wire::InterestData>(message)
-               ? 100ms
-               : 0ms;
+    return from == leaves.at(0)->box.ref && holds_alternative<wire::InterestData>(message) ? 100ms
+                                                                                           : 0ms;
   };
   for (int step = 0; step < 200; ++step, net.run_for(5ms)) {
     const std::string pattern = "a." + std::to_string(step) + ".>";
@@ -119,7 +118,7 @@ TEST_F(TableUpkeep, OnePeerAnnouncesAnOlderOneUntilThatHasGone) {
   net.run_for(45s);
   std::set<Id> senders;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    if (const auto* multicast = std::get_if<wire::Multicast>(&message))
+    if (const auto* multicast = get_if<wire::Multicast>(&message))
       senders.insert(multicast->id.publisher);
     return false;
   };

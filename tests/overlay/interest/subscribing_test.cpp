@@ -89,7 +89,7 @@ class PatternRing : public testing::TestWithParam<int> {
 
   void drop_multicasts(const wire::GroupName& group) {
     net.lost = [id = id_of(group)](PeerRef, PeerRef, const wire::Message& message) {
-      const auto* multicast = std::get_if<wire::Multicast>(&message);
+      const auto* multicast = get_if<wire::Multicast>(&message);
       return multicast && multicast->group == id;
     };
   }
@@ -209,7 +209,7 @@ TEST_P(PatternRing, ASlowAnnouncementDoesNotHideAMessageJustBeforeTheJoin) {
   EXPECT_FALSE(publish("orders.eu", "missed"));
   EXPECT_FALSE(net.publish(other->box.ref, eu, "joins").error);
   net.lag = [this](PeerRef from, PeerRef, const wire::Message& message) {
-    const bool is_slow = from == writer->box.ref && std::holds_alternative<wire::Publish>(message);
+    const bool is_slow = from == writer->box.ref && holds_alternative<wire::Publish>(message);
     return is_slow ? Duration(900ms) : Duration::zero();
   };
   net.run_for(12s);

@@ -24,7 +24,7 @@ class PastryApartTest : public ::testing::Test {
     // The next beyond the other is farther from it than the one.
     while (ring.size() > 3 && (at < 3 || !closer_to(id(at - 2), id(at), id(at - 3)))) ++at;
     network.censor = [this](PeerRef from, PeerRef to, const wire::Message& message) {
-      const bool relayed = std::holds_alternative<wire::Relay>(message);
+      const bool relayed = holds_alternative<wire::Relay>(message);
       const std::set<PeerRef> pair{one().self(), other().self()};
       return relayed || (pair.contains(from) && pair.contains(to));
     };

@@ -18,7 +18,7 @@ class JoinHelperTest : public ::testing::Test, protected Part {
     return helper.request(joiner, message);
   }
   static std::uint32_t nonce(const wire::Routed& message) {
-    return std::get<wire::JoinRequest>(*message.body).nonce;
+    return get<wire::JoinRequest>(*message.body).nonce;
   }
 
   JoinHelper helper{state};

@@ -44,7 +44,7 @@ class JoinerTest : public ::testing::Test, protected Part {
     ASSERT_EQ(joiner.step(), Step::requesting);
   }
   wire::JoinRequest request() const {
-    return std::get<wire::JoinRequest>(*env.last<wire::Routed>().body);
+    return get<wire::JoinRequest>(*env.last<wire::Routed>().body);
   }
 
   const PeerRef contact = env.peer("10");

@@ -141,7 +141,7 @@ TEST(Pastry, JoinerThatDiesWhileItIsHelpedHoldsOthersUpNoLongerThanTheTimeout) {
   const PeerRef contact = network.nodes().begin()->first;
   TestNode& doomed = network.add("doomed");
   network.censor = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    const bool reply = std::holds_alternative<wire::JoinReply>(message);
+    const bool reply = holds_alternative<wire::JoinReply>(message);
     if (reply && to == doomed.pastry->self()) network.crash(doomed);
     return false;
   };
@@ -364,7 +364,7 @@ TEST(Pastry, PeersEvictedByACutBetweenThemMeetAgain) {
   const auto ring = network.ring();
   const std::set<PeerRef> pair{ring[3]->pastry->self(), ring[4]->pastry->self()};
   network.censor = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    const bool relayed = std::holds_alternative<wire::Relay>(message);
+    const bool relayed = holds_alternative<wire::Relay>(message);
     return relayed || (pair.contains(from) && pair.contains(to));
   };
   network.run_for(std::chrono::seconds(20));
@@ -384,7 +384,7 @@ TEST(Pastry, APeerThatShouldBeALeafBecomesOneByWhateverItSays) {
   ASSERT_FALSE(one.leaf_set().contains(other));
   bool asked = false;
   network.censor = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    asked |= to == other && std::holds_alternative<wire::LeafProbe>(message);
+    asked |= to == other && holds_alternative<wire::LeafProbe>(message);
     return false;
   };
   one.receive(other, wire::TreeHeartbeat{});
@@ -417,7 +417,7 @@ class PastryJoinerTest : public ::testing::Test {
     const PeerRef silent = network.ring()[0]->pastry->self();
     network.censor = [this, silent](PeerRef from, PeerRef to, const wire::Message& message) {
       return !open_ && from == silent && to == joiner->pastry->self() &&
-             std::holds_alternative<wire::LeafProbe>(message);
+             holds_alternative<wire::LeafProbe>(message);
     };
     joiner->pastry->join({silent});
     network.run_for(std::chrono::milliseconds(800));
@@ -470,11 +470,11 @@ TEST_F(PastryJoinerTest, WhoAskedToBeAMemberIsAskedInBeforeWhatCameEarlierIsTold
   std::vector<PeerRef> children;
   std::vector<std::uint8_t> others;
   for (const wire::Routed& message : joiner->seen.delivered) {
-    if (const auto* join = std::get_if<wire::GroupJoin>(message.body.get())) {
+    if (const auto* join = get_if<wire::GroupJoin>(message.body.get())) {
       EXPECT_TRUE(others.empty());
       children.push_back(join->child);
     } else {
-      others.push_back(std::get<wire::OpaqueBody>(*message.body).kind);
+      others.push_back(get<wire::OpaqueBody>(*message.body).kind);
     }
   }
   EXPECT_EQ(children, asked);
@@ -505,7 +505,7 @@ TEST(Pastry, TraceWithoutAnswerTimesOut) {
   TestNetwork network{Config{}, 14};
   network.grow(20);
   network.censor = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::RouteTraceReply>(message);
+    return holds_alternative<wire::RouteTraceReply>(message);
   };
   bool timed_out = false;
   for (int i = 0; i < 20; ++i) {
@@ -555,7 +555,7 @@ TEST(Pastry, WalkSkipsAPeerThatRefusesAndEndsWhenItsNodeDeparts) {
   wire::Peers asked;
   std::uint32_t nonce = 0;
   network.censor = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    const auto* request = std::get_if<wire::StateRequest>(&message);
+    const auto* request = get_if<wire::StateRequest>(&message);
     if (!request || from != walker.self()) return false;
     asked.push_back(to);
     nonce = request->nonce;
@@ -583,9 +583,9 @@ class AnnouncedPeer : public ::testing::Test {
     node.pastry->learn(announcer, announcer_distance);
     network.censor = [this](PeerRef from, PeerRef to, const wire::Message& message) {
       if (from != node.pastry->self() || to != candidate) return false;
-      probes += std::holds_alternative<wire::Probe>(message);
-      reports += std::holds_alternative<wire::DistanceReport>(message);
-      if (const auto* probe = std::get_if<wire::Probe>(&message)) nonce = probe->nonce;
+      probes += holds_alternative<wire::Probe>(message);
+      reports += holds_alternative<wire::DistanceReport>(message);
+      if (const auto* probe = get_if<wire::Probe>(&message)) nonce = probe->nonce;
       return true;
     };
     node.pastry->receive(announcer, wire::RowAnnounce{{0, {candidate}}});

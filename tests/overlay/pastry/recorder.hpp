@@ -31,7 +31,7 @@ class Recorder final : public wire::Env {
   std::vector<std::pair<PeerRef, Type>> all() const {
     std::vector<std::pair<PeerRef, Type>> found;
     for (const auto& [to, message] : sent) {
-      if (const Type* typed = std::get_if<Type>(&message)) found.emplace_back(to, *typed);
+      if (const Type* typed = get_if<Type>(&message)) found.emplace_back(to, *typed);
     }
     return found;
   }

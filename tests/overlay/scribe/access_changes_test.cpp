@@ -64,7 +64,7 @@ TEST_F(AccessTest, WhoAloneKeepsAListOffersItWhereNewcomersHaveItsPlace) {
   };
   std::set<PeerRef, decltype(nearer)> keepers({root()}, nearer);
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    if (std::holds_alternative<wire::RootStates>(message)) keepers.insert(to);
+    if (holds_alternative<wire::RootStates>(message)) keepers.insert(to);
     return false;
   };
   ASSERT_FALSE(net.create(others[0], prices, closed_to_all_but({others[1]})).first);
@@ -200,7 +200,7 @@ TEST_F(AccessTest, AChangeThatComesToItsRootLateIsAnsweredInTime) {
   const PeerRef mute = net[root()].peer->pastry().closest(group, 5)[3];
   ASSERT_NE(mute, others[0]);
   net.lost = [mute](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == mute && std::holds_alternative<wire::RootStatesAck>(message);
+    return from == mute && holds_alternative<wire::RootStatesAck>(message);
   };
   net.hang(root());
   boost::system::error_code told = errc::busy;
@@ -219,8 +219,8 @@ TEST_F(AccessTest, AChangeThatAnEarlierRootHasMadeIsDone) {
   const PeerRef first = root();
   bool replicated = false;
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    replicated |= std::holds_alternative<wire::RootStatesAck>(message);
-    return from == first && std::holds_alternative<wire::GroupChangeReply>(message) && replicated;
+    replicated |= holds_alternative<wire::RootStatesAck>(message);
+    return from == first && holds_alternative<wire::GroupChangeReply>(message) && replicated;
   };
   boost::system::error_code told = errc::busy;
   const wire::AccessList wished = closed_to_all_but({others[2]});
@@ -251,7 +251,7 @@ TEST_F(AccessTest, NoListOutlivesItsGroupWhereTheDeletionWasMissed) {
   ASSERT_TRUE(asleep);
   net.hang(asleep);
   net.lost = [asleep](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == asleep && std::holds_alternative<wire::JoinRefused>(message);
+    return to == asleep && holds_alternative<wire::JoinRefused>(message);
   };
   ASSERT_FALSE(net.remove(others[0], prices));
   ASSERT_FALSE(net.create(others[0], prices, wire::GroupMode::best_effort));
@@ -277,8 +277,8 @@ TEST_F(AccessTest, ANewRootThatMissedTheDeletionBringsNoListBack) {
   const PeerRef next = net[first].peer->pastry().closest(group, 2)[1];
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
     return to == next && from == first &&
-           (std::holds_alternative<wire::JoinRefused>(message) ||
-            std::holds_alternative<wire::AccessUpdate>(message));
+           (holds_alternative<wire::JoinRefused>(message) ||
+            holds_alternative<wire::AccessUpdate>(message));
   };
   ASSERT_FALSE(net.remove(others[0], prices));
   ASSERT_FALSE(net.create(others[0], prices, wire::GroupMode::best_effort));
@@ -311,7 +311,7 @@ TEST_F(AccessTest, ARootWhoseReplicaIsOlderThanTheTreeLearnsTheListFromIt) {
     for (const PeerRef ref : all) ASSERT_FALSE(own.join(ref, prices));
     // The change does not come to the replicas; the tree has it.
     own.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-      return from == first && std::holds_alternative<wire::RootStates>(message);
+      return from == first && holds_alternative<wire::RootStates>(message);
     };
     wire::AccessList closed = open;
     closed.join = {false, {}, {}};
@@ -448,7 +448,7 @@ TEST_F(AccessTest, ACreateThatARootHeldWhenItWasStoppedIsNotMade) {
   create.origin = others[0];
   create.within_ms = 4000;
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::RootStateReply>(message);
+    return holds_alternative<wire::RootStateReply>(message);
   };
   net[holder].peer->receive(
       others[0],
@@ -469,7 +469,7 @@ TEST_F(AccessTest, ALookBetweenTheReplicasAnswersDoesNotLeaveADeletionUnconfirme
   ASSERT_FALSE(net.create(others[0], prices));
   net.run_for(1s);
   net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) -> Duration {
-    return from == others[1] && std::holds_alternative<wire::RootStatesAck>(message) ? 200ms : 0ms;
+    return from == others[1] && holds_alternative<wire::RootStatesAck>(message) ? 200ms : 0ms;
   };
   std::optional<boost::system::error_code> told;
   net[others[0]].scribe().remove(prices, nullptr, [&](auto error, const auto&) { told = error; });

@@ -348,9 +348,9 @@ TEST_P(FailureTest, APublishThatADepartingRootPassesOnAheadOfItsStateArrivesOnce
   const PeerDescriptor& from = net.table()[publisher];
   bool sent_back = false;
   net.lost = [&](PeerRef sender, PeerRef to, const wire::Message& message) {
-    const auto* routed = std::get_if<wire::Routed>(&message);
+    const auto* routed = get_if<wire::Routed>(&message);
     sent_back |= sender == successor && to == leaver && routed &&
-                 std::holds_alternative<wire::Publish>(*routed->body);
+                 holds_alternative<wire::Publish>(*routed->body);
     return false;
   };
   net[successor].peer->receive(leaver, wire::Publish{.group = group,

@@ -91,7 +91,7 @@ TEST_P(GroupModeTest, AGroupThatIsOfferedAsOrderedIsServedInOrder) {
 TEST_P(GroupModeTest, AGroupThatTurnsOutToBeOrderedWhileItIsHandedOverIsServedInOrder) {
   grow(30);
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* states = std::get_if<wire::RootStates>(&message);
+    const auto* states = get_if<wire::RootStates>(&message);
     return states && states->handover;
   };
   const PeerRef old_root = root();

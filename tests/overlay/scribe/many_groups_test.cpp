@@ -84,7 +84,7 @@ TEST_P(ManyGroups, PublishesDuringADepartureArriveWithoutAReportedLoss) {
 TEST_P(ManyGroups, ADepartureCountsTheGroupsThatNobodyTook) {
   join_groups(1000);
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::RootStates>(message);
+    return holds_alternative<wire::RootStates>(message);
   };
   net[victim()].peer->depart();
   ASSERT_TRUE(net.run_until([&] { return net[victim()].peer->departed(); }, 5s));

@@ -171,7 +171,7 @@ TEST_F(ScribeTest, AReplicaThatDiffersIsSentAgainOnce) {
 
 TEST_F(ScribeTest, WhoKnowsNoDigestsIsSentTheStates) {
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::ReplicaDigest>(message);
+    return holds_alternative<wire::ReplicaDigest>(message);
   };
   build(40);
   ASSERT_FALSE(net.create(any(), prices));

@@ -51,8 +51,8 @@ TEST(Batch, AnOlderPeerGetsAChainOfSingleMessagesWithOneAcknowledgement) {
       split_for_older_peer(Routed{.hop_id = 9, .body = std::make_shared<const RoutedBody>(batch)});
   ASSERT_EQ(parts.size(), 3U);
   for (std::uint32_t i = 0; i < 3; ++i) {
-    const auto& routed = std::get<Routed>(parts[i]);
-    const auto& single = std::get<Publish>(*routed.body);
+    const auto& routed = get<Routed>(parts[i]);
+    const auto& single = get<Publish>(*routed.body);
     EXPECT_EQ(single.id.sequence, 10 + i);
     EXPECT_EQ(single.after, i == 0 ? 4 : 9 + i);
     EXPECT_EQ(single.body, numbered_batch(i, 1).body);

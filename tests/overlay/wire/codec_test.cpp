@@ -20,7 +20,7 @@ using testing::describe;
 using testing::number_field;
 using testing::Sampler;
 
-constexpr std::size_t type_count = std::variant_size_v<Message::variant>;
+constexpr std::size_t type_count = Message::alternative_count;
 
 // One direction of a link: what one side encodes, the other decodes with
 // tables of its own.
@@ -151,9 +151,9 @@ TEST(Codec, ADecodedBodyLiesInTheSlabThatWasReadInto) {
     ASSERT_TRUE(frame);
     const auto decoded = decode(*frame, link.receiver_peers, link.receive);
     ASSERT_TRUE(decoded && decoded->has_value());
-    const auto* direct = std::get_if<Publish>(&**decoded);
+    const auto* direct = get_if<Publish>(&**decoded);
     const Publish& received =
-        direct != nullptr ? *direct : std::get<Publish>(*std::get<Routed>(**decoded).body);
+        direct != nullptr ? *direct : get<Publish>(*get<Routed>(**decoded).body);
     EXPECT_EQ(received.body.data(), frame->body.data());
     EXPECT_EQ(received.body.view(), "payload");
   }
@@ -168,7 +168,7 @@ TEST(Codec, AGroupTravelsByItsNumberFromTheSecondTimeOn) {
   for (const EncodedFrame* frame : {&first, &second}) {
     const auto decoded = decode(view_of(*frame), link.receiver_peers, link.receive);
     ASSERT_TRUE(decoded && decoded->has_value());
-    EXPECT_EQ(std::get<Multicast>(**decoded).group, multicast.group);
+    EXPECT_EQ(get<Multicast>(**decoded).group, multicast.group);
   }
 }
 
@@ -184,7 +184,7 @@ TEST(Codec, MoreGroupsThanTheDictionaryHoldsAllArrive) {
     const std::size_t bound = random.chance(0.5) ? 50 : groups.size();
     const Id& group = groups[random.below(bound)];
     const Message received = link.carry(Orphaned{group});
-    ASSERT_EQ(std::get<Orphaned>(received).group, group);
+    ASSERT_EQ(get<Orphaned>(received).group, group);
   }
   EXPECT_LE(link.send.size(), group_dictionary_capacity);
 }
@@ -196,7 +196,7 @@ TEST(Codec, AMessageThatCannotBeEncodedLeavesTheDictionaryAgreeing) {
   const auto refused = encode(large, link.sender_peers, link.send, 1000);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error(), errc::too_large);
-  EXPECT_EQ(std::get<Orphaned>(link.carry(Orphaned{group})).group, group);
+  EXPECT_EQ(get<Orphaned>(link.carry(Orphaned{group})).group, group);
 }
 
 TEST(Codec, RoutedBodiesCarryWholeGroupIds) {
@@ -241,7 +241,7 @@ TEST(Codec, AnUnknownValueSkipsTheMessageButNotTheNumberItGives) {
   const std::string by_number = number_field(2, 5);
   const auto next = decode(frame_of_kind(Kind::orphaned, by_number), peers, groups);
   ASSERT_TRUE(next && next->has_value());
-  EXPECT_EQ(std::get<Orphaned>(**next).group.to_bytes()[0], 'g');
+  EXPECT_EQ(get<Orphaned>(**next).group.to_bytes()[0], 'g');
 }
 
 TEST(Codec, AReplyOfAnUnknownSortIsSkipped) {
@@ -261,7 +261,7 @@ TEST(Codec, UnknownFieldsAreIgnored) {
   const std::string header = bytes_field(100, "later") + number_field(101, 7);
   const auto decoded = decode(frame_of_kind(Kind::heartbeat, header), peers, groups);
   ASSERT_TRUE(decoded && decoded->has_value());
-  EXPECT_TRUE(std::holds_alternative<Heartbeat>(**decoded));
+  EXPECT_TRUE(holds_alternative<Heartbeat>(**decoded));
 }
 
 std::string routed_header(std::uint8_t kind, std::string_view inner, unsigned hops = 1) {
@@ -276,7 +276,7 @@ Routed decode_routed(Direction& link, const std::string& header, Buffer body = {
     ADD_FAILURE() << (decoded ? "skipped" : decoded.error().reason);
     return {.key = {}, .body = std::make_shared<const RoutedBody>()};
   }
-  return std::get<Routed>(**decoded);
+  return get<Routed>(**decoded);
 }
 
 TEST(Codec, AnUnknownBodyTravelsOnAsItCame) {
@@ -284,7 +284,7 @@ TEST(Codec, AnUnknownBodyTravelsOnAsItCame) {
   const Buffer body = Buffer::copy_of("opaque payload");
   const std::string header = routed_header(0x6f, "\x01\x02later");
   const Routed routed = decode_routed(link, header, body);
-  const auto& opaque = std::get<OpaqueBody>(*routed.body);
+  const auto& opaque = get<OpaqueBody>(*routed.body);
   EXPECT_EQ(opaque.kind, 0x6f);
   EXPECT_EQ(opaque.header.view(), "\x01\x02later");
   const EncodedFrame again = link.encode_or_fail(routed);
@@ -309,11 +309,11 @@ TEST(Codec, ABodyThatAHopReplacesIsEncodedAnew) {
   Direction link;
   const std::string inner = join_header() + bytes_field(99, "later");
   Routed routed = decode_routed(link, routed_header(0x40, inner));
-  auto join = std::get<GroupJoin>(*routed.body);
+  auto join = get<GroupJoin>(*routed.body);
   join.straight = true;
   routed.body = std::make_shared<const RoutedBody>(join);
   const auto received = link.carry(routed);
-  const auto& body = std::get<GroupJoin>(*std::get<Routed>(received).body);
+  const auto& body = get<GroupJoin>(*get<Routed>(received).body);
   EXPECT_TRUE(body.straight);
   EXPECT_EQ(view_of(link.encode_or_fail(routed)).header.find("later"), std::string_view::npos);
 }
@@ -325,7 +325,7 @@ TEST(Codec, AKnownBodyWithAnUnknownValueTravelsOnAsItCame) {
                             bytes_field(5, peer_bytes('o')) + number_field(6, 200);
   const std::string header = routed_header(0x42, inner);
   const Routed routed = decode_routed(link, header);
-  EXPECT_TRUE(std::holds_alternative<OpaqueBody>(*routed.body));
+  EXPECT_TRUE(holds_alternative<OpaqueBody>(*routed.body));
   EXPECT_EQ(view_of(link.encode_or_fail(routed)).header, header);
 }
 
@@ -349,7 +349,7 @@ TEST(Codec, ARelayPassesOnWhatItDoesNotKnow) {
     const EncodedFrame again = link.encode_or_fail(**decoded);
     EXPECT_EQ(view_of(again).header, header);
     EXPECT_EQ(again.body.data(), body.data());
-    EXPECT_EQ(std::get<Relay>(**decoded).message == nullptr, header == of_later);
+    EXPECT_EQ(get<Relay>(**decoded).message == nullptr, header == of_later);
   }
 }
 

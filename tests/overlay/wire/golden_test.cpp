@@ -62,7 +62,7 @@ std::string random_example(std::size_t type) {
 
 TEST(GoldenFrames, EveryTypeIsReadAndWrittenAsEver) {
   const auto frames = golden_frames();
-  for (std::size_t type = 0; type < std::variant_size_v<Message::variant>; ++type) {
+  for (std::size_t type = 0; type < Message::alternative_count; ++type) {
     Random random(type);
     PeerTable sampled;
     const std::string name(type_name(testing::Sampler(random, sampled).message(type)));
@@ -102,7 +102,7 @@ TEST(GoldenFrames, AMulticastSaysWhatItsBytesSay) {
     ReceiveDictionary groups;
     const auto decoded = decode(frame, peers, groups);
     ASSERT_TRUE(decoded && decoded->has_value());
-    const auto& multicast = std::get<Multicast>(**decoded);
+    const auto& multicast = get<Multicast>(**decoded);
     EXPECT_EQ(multicast.group, Id::hash_of("prices"));
     EXPECT_EQ(multicast.id, (MessageId{Id::hash_of("node-1"), 7, 3}));
     EXPECT_EQ(decode_content(multicast.body, 100).value().payload.view(), "hi");

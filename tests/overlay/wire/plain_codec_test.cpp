@@ -42,7 +42,7 @@ class PlainCodec : public ::testing::Test {
     ReceiveDictionary unused;
     const auto decoded = decode(view_of(frame.value()), peers, unused);
     if (!decoded) return std::nullopt;
-    return std::get<Relay>(**decoded);
+    return get<Relay>(**decoded);
   }
 
   Random random{45};

@@ -46,19 +46,13 @@ class Sampler {
   }
 
   // A message of the type with this index in Message.
-  template <std::size_t index = 0>
-  Message message(std::size_t wanted) {
-    if constexpr (index < std::variant_size_v<Message::variant>) {
-      if (wanted != index) return message<index + 1>(wanted);
-      std::variant_alternative_t<index, Message::variant> made{};
-      fill(made);
-      return made;
-    } else {
-      return {};
-    }
+  Message message(std::size_t index) {
+    Message made;
+    fill_alternative(made, index);
+    return made;
   }
 
-  Message any_message() { return message(random_.below(std::variant_size_v<Message::variant>)); }
+  Message any_message() { return message(random_.below(Message::alternative_count)); }
 
   template <class T>
   T sample() {
@@ -189,7 +183,7 @@ class Sampler {
 
   void fill(std::shared_ptr<const RoutedBody>& to) {
     RoutedBody body;
-    fill_alternative(body, random_.below(std::variant_size_v<RoutedBody::variant>));
+    fill_alternative(body, random_.below(RoutedBody::alternative_count));
     to = std::make_shared<const RoutedBody>(std::move(body));
   }
   // The codec's own.
@@ -199,22 +193,19 @@ class Sampler {
   // Not within another one.
   void fill(std::shared_ptr<const Message>& to) {
     Message inner = any_message();
-    while (std::holds_alternative<Relay>(inner)) inner = any_message();
+    while (holds_alternative<Relay>(inner)) inner = any_message();
     to = std::make_shared<const Message>(std::move(inner));
   }
 
-  template <std::size_t index = 0>
-  void fill_alternative(RoutedBody& to, std::size_t wanted) {
-    if constexpr (index < std::variant_size_v<RoutedBody::variant>) {
-      if (wanted != index) return fill_alternative<index + 1>(to, wanted);
-      fill(to.emplace<index>());
-    }
+  template <class Union>
+  void fill_alternative(Union& to, std::size_t index) {
+    if (to.emplace_at(index)) visit([this](auto& value) { this->fill(value); }, to);
   }
 
   template <class T>
   requires std::is_aggregate_v<T>
   void fill(T& to) {
-    boost::pfr::for_each_field(to, [this](auto& field) { fill(field); });
+    boost::pfr::for_each_field(to, [this](auto& field) { this->fill(field); });
     constrain(to);
     if constexpr (std::is_same_v<T, GatewayData>) to.key = {};  // it is not transmitted
     if constexpr (std::is_same_v<T, Chain>) to.delayed = false;
@@ -244,7 +235,7 @@ class Describer {
   explicit Describer(const PeerTable& peers) : peers_(peers) {}
 
   std::string operator()(const Message& message) const {
-    return std::visit([this](const auto& m) { return describe(m); }, message);
+    return visit([this](const auto& m) { return describe(m); }, message);
   }
 
  private:
@@ -272,7 +263,7 @@ class Describer {
   }
   std::string describe(const std::shared_ptr<const RoutedBody>& body) const {
     return std::to_string(body->index()) +
-           std::visit([this](const auto& b) { return describe(b); }, *body);
+           visit([this](const auto& b) { return describe(b); }, *body);
   }
   std::string describe(const std::shared_ptr<const ReceivedBody>&) const { return ""; }
   std::string describe(const std::shared_ptr<const OpaqueBody>&) const { return ""; }

@@ -19,7 +19,7 @@ class HandoverRaces : public ClusterFixture, public Observer {
   }
 
   void said(NodeIndex from, NodeIndex to, const wire::Message& message) override {
-    const auto* states = std::get_if<wire::RootStates>(&message);
+    const auto* states = get_if<wire::RootStates>(&message);
     if (states == nullptr || !states->handover ||
         std::ranges::count(states->states, group, &wire::GroupState::group) == 0)
       return;

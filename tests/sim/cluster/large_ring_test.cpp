@@ -178,7 +178,7 @@ class FramesTo final : public Observer {
  public:
   explicit FramesTo(NodeIndex node) : node_(node) {}
   void sent(NodeIndex from, NodeIndex to, const wire::Message& message) override {
-    if (to == node_ && std::holds_alternative<wire::InterestData>(message)) senders.insert(from);
+    if (to == node_ && holds_alternative<wire::InterestData>(message)) senders.insert(from);
   }
   std::set<NodeIndex> senders;
 
@@ -224,8 +224,8 @@ TEST_F(LargeRing, APublisherThatGetsEverythingLateReportsNothingForOtherNames) {
 class TableBytes final : public Observer {
  public:
   void sent(NodeIndex, NodeIndex, const wire::Message& message) override {
-    if (std::holds_alternative<wire::InterestData>(message) ||
-        std::holds_alternative<wire::Multicast>(message))
+    if (holds_alternative<wire::InterestData>(message) ||
+        holds_alternative<wire::Multicast>(message))
       bytes += wire::size_estimate(message);
   }
   std::size_t bytes = 0;

@@ -41,7 +41,7 @@ class CopyStreamTest : public testing::Test, public gateway::Service {
 
  private:
   Outcome execute(const op::Any& operation) {
-    const auto* step = std::get_if<op::Copy>(&operation);
+    const auto* step = get_if<op::Copy>(&operation);
     if (step == nullptr) {
       ++read;
       return op::reply(op::Copy{1, {}, read, read >= steps, {}});
@@ -51,8 +51,7 @@ class CopyStreamTest : public testing::Test, public gateway::Service {
     return queue::Done{};
   }
   void call(queue::Caller, queue::Action action, std::shared_ptr<gateway::Call> call) override {
-    const Outcome outcome =
-        execute(op::decode(std::get<queue::ExtensionCall>(action).body).value());
+    const Outcome outcome = execute(op::decode(get<queue::ExtensionCall>(action).body).value());
     time.after(100ms, [call, outcome] { call->done(outcome); });
   }
   void cancelled(const std::shared_ptr<gateway::Call>&) override {}

@@ -40,7 +40,7 @@ class LargeCalls : public testing::TestWithParam<std::string>, gateway::Service 
     const Outcome outcome = forward(request);
     queue::Texts counts;
     if (outcome)
-      for (const auto& message : std::get<queue::ReceiveMessageResult>(*outcome).messages)
+      for (const auto& message : get<queue::ReceiveMessageResult>(*outcome).messages)
         counts.push_back(message.attributes.at("ApproximateReceiveCount"));
     return counts;
   }

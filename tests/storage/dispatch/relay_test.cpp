@@ -80,7 +80,7 @@ class RelayTest : public testing::Test, public gateway::Service {
 
  private:
   void call(queue::Caller, queue::Action action, std::shared_ptr<gateway::Call> call) override {
-    const Buffer& body = std::get<queue::ExtensionCall>(action).body;
+    const Buffer& body = get<queue::ExtensionCall>(action).body;
     const std::size_t kind = op::decode(body).value().index();
     received_[kind] = body.view().substr(1);
     if (const auto answer = answers_.extract(kind)) call->done(answer.mapped());

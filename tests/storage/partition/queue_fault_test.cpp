@@ -144,7 +144,7 @@ class FaultRun {
       send.entry.deduplication_id = known.body;
     }
     ask(std::move(send), [this, &known](const queue::Result& result, int) {
-      identify(known, std::get<queue::Sent>(result).message_id);
+      identify(known, get<queue::Sent>(result).message_id);
       known.acknowledged_at = std::min(known.acknowledged_at, step_);
     });
   }
@@ -160,7 +160,7 @@ class FaultRun {
     ask(std::move(receive), [this, attempt](const queue::Result& result, int asked_at) {
       unanswered_.erase(attempt);
       std::vector<Known*> before;
-      for (const auto& message : std::get<queue::ReceiveMessageResult>(result).messages)
+      for (const auto& message : get<queue::ReceiveMessageResult>(result).messages)
         received(message, asked_at, before);
     });
   }

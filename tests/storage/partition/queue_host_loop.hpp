@@ -38,7 +38,7 @@ class TestCall final : public gateway::Call {
     return all;
   }
   const std::vector<queue::Message>& messages() const {
-    return std::get<queue::ReceiveMessageResult>(outcome->value()).messages;
+    return get<queue::ReceiveMessageResult>(outcome->value()).messages;
   }
 
   bool gone = false;

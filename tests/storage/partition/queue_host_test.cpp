@@ -385,7 +385,7 @@ TEST(QueueHost, CutsTheLogWhenTheStoreHasFlushed) {
   const auto count =
       loop.ask(queue::GetQueueAttributes{named("q"), {"ApproximateNumberOfMessages"}});
   loop.turn();
-  EXPECT_EQ(std::get<queue::GetQueueAttributesResult>(count->outcome->value())
+  EXPECT_EQ(get<queue::GetQueueAttributesResult>(count->outcome->value())
                 .attributes.at("ApproximateNumberOfMessages"),
             "400");
 }

@@ -83,7 +83,7 @@ class QueueServiceTest : public testing::Test {
     return ask(std::move(receive));
   }
   static std::size_t count(WaitingCall& call) {
-    return std::get<queue::ReceiveMessageResult>(call.outcome().value()).messages.size();
+    return get<queue::ReceiveMessageResult>(call.outcome().value()).messages.size();
   }
 
   const ScratchDirectory scratch_;
@@ -137,8 +137,7 @@ TEST_F(QueueServiceTest, HoldsAsMuchInMemoryAsItMay) {
   EXPECT_NE(send("q", body)->outcome().error().message.find(": queues in memory are full"),
             std::string::npos);
   const auto received = receive("q", 0);
-  const auto& messages =
-      std::get<queue::ReceiveMessageResult>(received->outcome().value()).messages;
+  const auto& messages = get<queue::ReceiveMessageResult>(received->outcome().value()).messages;
   ASSERT_EQ(messages.size(), 1U);
   EXPECT_NE(service_->problem(), "") << "told at the end of the turn that refused";
   EXPECT_TRUE(ask(queue::DeleteMessage{named("q"), messages.front().receipt_handle})
@@ -199,7 +198,7 @@ TEST_F(QueueServiceTest, AnswersWhatIsOnItsWayBeforeItEnds) {
   start();
   const auto attributes =
       ask(queue::GetQueueAttributes{named("q"), {"ApproximateNumberOfMessages"}});
-  EXPECT_EQ(std::get<queue::GetQueueAttributesResult>(attributes->outcome().value())
+  EXPECT_EQ(get<queue::GetQueueAttributesResult>(attributes->outcome().value())
                 .attributes.at("ApproximateNumberOfMessages"),
             "200");
 }

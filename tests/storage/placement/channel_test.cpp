@@ -139,8 +139,8 @@ TEST(CallCodec, ReadsAKnownMessageWithMissingAndUnknownFields) {
   EXPECT_EQ(decoded.id, 7U);
   EXPECT_EQ(call.partition, (queue::PartitionId{"p", 3}));
   EXPECT_FALSE(call.caller.local);
-  EXPECT_EQ(std::get<queue::DeleteMessage>(call.action).queue, (queue::QueueName{"r", "a", "q"}));
-  EXPECT_EQ(std::get<queue::DeleteMessage>(call.action).receipt_handle, "h");
+  EXPECT_EQ(get<queue::DeleteMessage>(call.action).queue, (queue::QueueName{"r", "a", "q"}));
+  EXPECT_EQ(get<queue::DeleteMessage>(call.action).receipt_handle, "h");
 }
 
 TEST(CallCodec, AnAnswerOfAnUnknownKindBecomesAnErrorThatIsNotRetried) {

@@ -58,7 +58,7 @@ TEST_P(DeadLetters, ArriveAlthoughEveryReceiveIsFollowedByAStop) {
 template <class Body>
 void refuse_first(Loop& loop) {
   const auto is_wanted = [](const auto& entry) {
-    return std::holds_alternative<Body>(entry.first.body);
+    return holds_alternative<Body>(entry.first.body);
   };
   bool has_refused = false;
   for (int step = 0; step < 100; ++step) {

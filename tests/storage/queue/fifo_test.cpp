@@ -298,7 +298,7 @@ TEST(FifoQueue, ANewDelayAppliesToWaitingMessages) {
     loop.advance(4'999);
     EXPECT_FALSE(loop.take(poll));
     loop.advance(1);
-    const auto result = std::get<ReceiveMessageResult>(loop.take(poll).value().value());
+    const auto result = get<ReceiveMessageResult>(loop.take(poll).value().value());
     loop.remove("q.fifo", result.messages.at(0).receipt_handle);
     EXPECT_EQ(loop.counts("q.fifo"), (Texts{"0", "2", "0"}));
   }
@@ -410,7 +410,7 @@ TEST(FifoQueue, TheSameAttemptWaitsForTheOneOnItsWay) {
   const Token again = loop.begin(action);
   loop.settle();
   const auto messages = [&](Token token) {
-    return std::get<ReceiveMessageResult>(loop.take(token).value().value()).messages;
+    return get<ReceiveMessageResult>(loop.take(token).value().value()).messages;
   };
   EXPECT_EQ(messages(first).at(0).receipt_handle, messages(again).at(0).receipt_handle);
   // After one that came to nothing it is the first itself.

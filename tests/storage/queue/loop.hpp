@@ -80,7 +80,7 @@ class Loop final : public Host {
   T ask(Action action, const Caller& caller = owner) {
     auto outcome = try_ask(std::move(action), caller);
     if (!outcome) throw std::runtime_error("no answer");
-    return std::get<T>(std::move(outcome->value()));
+    return get<T>(std::move(outcome->value()));
   }
 
   Error fails(Action action, const Caller& caller = owner) {
@@ -129,7 +129,7 @@ class Loop final : public Host {
       advance(20);
       outcome = take(token);
     }
-    return std::get<ReceiveMessageResult>(std::move(outcome->value())).messages;
+    return get<ReceiveMessageResult>(std::move(outcome->value())).messages;
   }
 
   std::vector<std::string> bodies(const std::string& queue, std::int64_t max = 10,
@@ -227,7 +227,7 @@ class Loop final : public Host {
       store::Batch batch;
       for (std::uint64_t index = store->applied(); index < log.size(); ++index) {
         Command command = decode_command(log[index]).value();
-        if (std::holds_alternative<command::PartitionOp>(command.body)) {
+        if (holds_alternative<command::PartitionOp>(command.body)) {
           machine->finish(batch);
           store->apply(std::exchange(batch, {}), index);
         }

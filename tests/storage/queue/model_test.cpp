@@ -164,7 +164,7 @@ class Schedule {
         if (outcome) messages_.at(send.mapped()).acknowledged = true;
       } else if (const auto receive = receives_.extract(token)) {
         if (outcome) {
-          received(std::get<ReceiveMessageResult>(*outcome).messages, receive.mapped());
+          received(get<ReceiveMessageResult>(*outcome).messages, receive.mapped());
         }
       } else if (const auto removed = deletes_.extract(token)) {
         auto& [known, handle] = removed.mapped();

@@ -238,7 +238,7 @@ TEST(StandardQueue, ALongPollWaitsAtTheInFlightLimit) {
   for (int i = 0; i < 8; ++i) loop.send("q", "m");
   const auto held = loop.receive("q");
   const auto size_of_answer = [&loop](Token token) {
-    return std::get<ReceiveMessageResult>(loop.take(token).value().value()).messages.size();
+    return get<ReceiveMessageResult>(loop.take(token).value().value()).messages.size();
   };
   const Token first = loop.begin(Loop::receiving("q", 10, {}, 5));
   const Token second = loop.begin(Loop::receiving("q", 10, {}, 5));

@@ -6,7 +6,7 @@ namespace canopy::queue {
 namespace {
 
 std::size_t messages_of(std::optional<Outcome> outcome) {
-  return std::get<ReceiveMessageResult>(std::move(outcome->value())).messages.size();
+  return get<ReceiveMessageResult>(std::move(outcome->value())).messages.size();
 }
 
 class LongPoll : public testing::TestWithParam<const char*> {

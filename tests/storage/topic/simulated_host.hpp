@@ -75,7 +75,7 @@ class SimulatedHost final : public Host {
   }
 
   void call_gateway(queue::Caller caller, queue::Action action, OnOutcome done) override {
-    if (std::holds_alternative<queue::ExtensionCall>(action)) {
+    if (holds_alternative<queue::ExtensionCall>(action)) {
       static const std::string key = SigningKey::generate(now());
       return after(1, [done] { done(encode_response({{"Key", key}})); });
     }

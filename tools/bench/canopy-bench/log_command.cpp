@@ -102,7 +102,7 @@ class Raw {
  public:
   Raw(const std::string& directory, std::size_t size)
       : disk_(directory), bytes_(size, 'x'), room_(std::max<std::uint64_t>(64 << 20, size)) {
-    file_ = std::move(disk_.open("raw", true).value());
+    file_ = disk_.open("raw", true).value();
     check(file_->allocate(room_));
     check(file_->sync());
   }

@@ -4,15 +4,14 @@ add_library(fanout_harness STATIC line_pipe.cpp message_source.cpp tally.cpp wor
 target_include_directories(fanout_harness PUBLIC ${PROJECT_SOURCE_DIR}/tools)
 target_link_libraries(fanout_harness PUBLIC fmt::fmt canopy_options canopy_warnings)
 
-canopy_optimise_fully(canopy_worker.cpp line_pipe.cpp message_source.cpp nats_worker.cpp
-  tally.cpp zenoh_worker.cpp)
-
 function(fanout_worker name)
   add_executable(fanout-${name} ${name}_worker.cpp)
   target_link_libraries(fanout-${name} PRIVATE fanout_harness ${ARGN})
 endfunction()
 
 fanout_worker(canopy canopy::node)
+canopy_optimise(fanout_harness fanout-canopy)
+canopy_link_first(fanout-canopy common overlay node)
 add_custom_target(fanout-workers DEPENDS fanout-canopy)
 
 # fanout_optional_worker(<name> <header> <library>): a worker, if its client library is installed.

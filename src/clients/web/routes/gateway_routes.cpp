@@ -105,9 +105,9 @@ void run_storage_command(Exchange& exchange, std::string_view command,
           {command, parameters.empty() ? "{}" : parameters, {}, {}, action_timeout},
           [session = exchange.http](const queue::Outcome& outcome) {
             if (outcome)
-              return session->respond(Response{
-                  200, "application/json",
-                  std::string(std::get<queue::ExtensionResult>(*outcome).bodies.at(0).view())});
+              return session->respond(
+                  Response{200, "application/json",
+                           std::string(get<queue::ExtensionResult>(*outcome).bodies.at(0).view())});
             const queue::Error error = outcome.error();
             switch (error.code) {
               case queue::ErrorCode::service_unavailable:

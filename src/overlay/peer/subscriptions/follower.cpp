@@ -85,7 +85,7 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
     if (!subscription_->has_room()) return;
     report_unissued(*item);
     if (const auto missed = scribe::missed_by(*item, position_)) report(to_gap(*missed));
-    const auto* multicast = std::get_if<wire::Multicast>(item);
+    const auto* multicast = get_if<wire::Multicast>(item);
     const wire::Position position = scribe::position_of(*item);
     const scribe::Withheld withheld = history->withheld(position);
     if (withheld == scribe::Withheld::overtaken) {
@@ -145,7 +145,7 @@ void Follower::report(const Gap& gap) {
 
 // A subscriber may resume beyond the end of an epoch that has been closed.
 void Follower::report_unissued(const scribe::OrderItem& next) {
-  const auto* start = std::get_if<wire::EpochStart>(&next);
+  const auto* start = get_if<wire::EpochStart>(&next);
   if (!start || !start->exact || start->previous.epoch != position_.epoch ||
       position_ <= start->previous)
     return;
@@ -158,7 +158,7 @@ void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistor
   if (!replaying_ || !scribe::follows(item, position_)) return;
   report_unissued(item);
   if (const auto missed = scribe::missed_by(item, position_)) {
-    const bool expired = std::holds_alternative<wire::LostUpTo>(item);
+    const bool expired = holds_alternative<wire::LostUpTo>(item);
     report(to_gap(*missed, expired ? LossCause::not_subscribed : LossCause::root_change));
     // The part of an open gap that lies in the last epoch has a known size.
     if (const wire::Position end = scribe::position_of(item);
@@ -166,7 +166,7 @@ void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistor
       subscription_->push(Gap{end.epoch, 1, end.sequence, LossCause::not_subscribed});
     }
   }
-  const auto* multicast = std::get_if<wire::Multicast>(&item);
+  const auto* multicast = get_if<wire::Multicast>(&item);
   if (multicast && !offer(*multicast, translate)) {
     replaying_ = false;  // the queue has overflowed, so the rest becomes a gap
   } else {

@@ -11,17 +11,16 @@
 namespace canopy::scribe {
 
 wire::Position position_of(const OrderItem& item) noexcept {
-  if (const auto* multicast = std::get_if<wire::Multicast>(&item)) {
+  if (const auto* multicast = get_if<wire::Multicast>(&item)) {
     return {multicast->epoch, multicast->sequence};
   }
-  if (const auto* start = std::get_if<wire::EpochStart>(&item)) return {start->epoch, 0};
-  return std::get<wire::LostUpTo>(item).position;
+  if (const auto* start = get_if<wire::EpochStart>(&item)) return {start->epoch, 0};
+  return get<wire::LostUpTo>(item).position;
 }
 
 wire::Position first_position(const OrderItem& item) noexcept {
   wire::Position position = position_of(item);
-  if (const auto* batch = std::get_if<wire::Multicast>(&item))
-    position.sequence -= batch->count - 1;
+  if (const auto* batch = get_if<wire::Multicast>(&item)) position.sequence -= batch->count - 1;
   return position;
 }
 
@@ -36,46 +35,46 @@ const Id& group_of(const OrderItem& item) noexcept {
 }
 
 wire::Position before(const OrderItem& item) noexcept {
-  if (const auto* start = std::get_if<wire::EpochStart>(&item)) return start->previous;
+  if (const auto* start = get_if<wire::EpochStart>(&item)) return start->previous;
   wire::Position position = position_of(item);
-  if (const auto* batch = std::get_if<wire::Multicast>(&item)) position.sequence -= batch->count;
+  if (const auto* batch = get_if<wire::Multicast>(&item)) position.sequence -= batch->count;
   return position;
 }
 
 bool follows(const OrderItem& item, const wire::Position& last) noexcept {
   const wire::Position position = position_of(item);
   if (position <= last) return false;
-  if (std::holds_alternative<wire::Multicast>(item)) {
+  if (holds_alternative<wire::Multicast>(item)) {
     return position.epoch == last.epoch && before(item) <= last;
   }
-  const auto* start = std::get_if<wire::EpochStart>(&item);
+  const auto* start = get_if<wire::EpochStart>(&item);
   return !start || last >= start->previous;
 }
 
 std::optional<Missed> missed_by(const OrderItem& item, const wire::Position& last) noexcept {
-  if (std::holds_alternative<wire::Multicast>(item)) return std::nullopt;
-  if (const auto* start = std::get_if<wire::EpochStart>(&item)) {
+  if (holds_alternative<wire::Multicast>(item)) return std::nullopt;
+  if (const auto* start = get_if<wire::EpochStart>(&item)) {
     if (start->exact && start->previous.epoch == last.epoch) return std::nullopt;
     return Missed{last.epoch, last.sequence + 1, 0};
   }
   const wire::Position position = position_of(item);
   const bool within = position.epoch == last.epoch;
   return Missed{last.epoch, last.sequence + 1, within ? position.sequence : 0,
-                std::get<wire::LostUpTo>(item).congestion};
+                get<wire::LostUpTo>(item).congestion};
 }
 
 void collect_peers_of(const OrderItem& item, std::vector<PeerRef>& in_use) {
-  const auto* multicast = std::get_if<wire::Multicast>(&item);
+  const auto* multicast = get_if<wire::Multicast>(&item);
   if (multicast && multicast->asking.asker) in_use.push_back(multicast->asking.asker);
 }
 
 std::size_t bytes_of(const OrderItem& item) noexcept {
-  const auto* multicast = std::get_if<wire::Multicast>(&item);
+  const auto* multicast = get_if<wire::Multicast>(&item);
   return sizeof(OrderItem) + (multicast ? multicast->body.size() + multicast->key.size() : 0);
 }
 
 void age(OrderItem& item, Duration by) noexcept {
-  auto* multicast = std::get_if<wire::Multicast>(&item);
+  auto* multicast = get_if<wire::Multicast>(&item);
   if (multicast) multicast->asking.within_ms = left_after(multicast->asking.within_ms, by);
 }
 

@@ -17,8 +17,7 @@ void Upcalls::run(Events& events) {
   std::size_t ahead = 0;
   const auto look_ahead = [&] {
     std::shift_left(upcoming.begin(), upcoming.end(), 1);
-    const auto* message =
-        ahead < told.size() ? std::get_if<wire::Multicast>(&told[ahead++]) : nullptr;
+    const auto* message = ahead < told.size() ? get_if<wire::Multicast>(&told[ahead++]) : nullptr;
     if (message) prefetch_bytes(message->body.data(), 1);
     upcoming.back() = message ? &message->group : nullptr;
     if (message && multicasts < kept_multicasts_max) ++multicasts;
@@ -28,7 +27,7 @@ void Upcalls::run(Events& events) {
   for (std::size_t step = 0; looks_ahead && step < upcoming.size(); ++step) look_ahead();
   for (const auto& upcall : told) {
     if (looks_ahead) look_ahead();
-    if (const auto* message = std::get_if<wire::Multicast>(&upcall)) {
+    if (const auto* message = get_if<wire::Multicast>(&upcall)) {
       events.multicast(*message);
     } else if (const auto* gap = std::get_if<Gap>(&upcall)) {
       events.gap(gap->group, gap->missed);

@@ -195,9 +195,9 @@ void Lender::release_changes() {
         start_anew(*group, change.group);
       if (group->lent || now < roots_.record(change.group)->claims_until) return false;
     }
-    auto* create = std::get_if<wire::GroupCreate>(&change.body);
+    auto* create = get_if<wire::GroupCreate>(&change.body);
     std::uint32_t& within_ms =
-        create ? create->within_ms : std::get<wire::GroupChange>(change.body).within_ms;
+        create ? create->within_ms : get<wire::GroupChange>(change.body).within_ms;
     const bool has_limit = within_ms != 0;
     within_ms = left_after(within_ms, now - change.since);
     if (!has_limit || within_ms != 0) post_.route(change.group, std::move(change.body));

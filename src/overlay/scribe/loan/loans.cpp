@@ -151,8 +151,8 @@ bool Loans::flush() {
   post_.flush();
   while (!post_.to_self().empty()) {
     const wire::Message message = post_.to_self().pop();
-    const auto* call = std::get_if<wire::LoanCall>(&message);
-    call ? on(core_.self, *call) : on(core_.self, std::get<wire::LoanData>(message));
+    const auto* call = get_if<wire::LoanCall>(&message);
+    call ? on(core_.self, *call) : on(core_.self, get<wire::LoanData>(message));
   }
   post_.send_routed();
   return true;

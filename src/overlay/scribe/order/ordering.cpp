@@ -39,14 +39,14 @@ Duration ask_again_after(const Environment& core, const Group& group) {
 
 // Nothing if nobody asks who has it.
 const wire::Multicast* tracked(const OrderItem& item) noexcept {
-  const auto* multicast = std::get_if<wire::Multicast>(&item);
+  const auto* multicast = get_if<wire::Multicast>(&item);
   return multicast && multicast->tracking.within_ms != 0 ? multicast : nullptr;
 }
 
 bool well_formed(const OrderItem& item) {
   const wire::Position position = position_of(item);
   return position.epoch != 0 &&
-         (position.sequence != 0 || !std::holds_alternative<wire::Multicast>(item));
+         (position.sequence != 0 || !holds_alternative<wire::Multicast>(item));
 }
 
 }  // namespace
@@ -204,7 +204,7 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
   GroupOrder& order = *group->order;
   // A new root may lack what the former root's relays are still delivering. If they stop, this
   // node asks again, and then accepts the answer.
-  const auto* lost = std::get_if<wire::LostUpTo>(&item);
+  const auto* lost = get_if<wire::LostUpTo>(&item);
   if (lost && !lost->congestion && group->has_plans && table_.plans->is_draining(id)) return;
   std::vector<OrderStream::Step> steps;
   const auto verdict = order.stream.offer(item, core_.now(), steps);
@@ -282,7 +282,7 @@ void Ordering::deliver(GroupOrder& order, const Id& id, const OrderStream::Step&
     const wire::Position first{step.missed->epoch, step.missed->first};
     miss(id, *step.missed, member && !order.in_former_gap(first));
   }
-  const auto* multicast = std::get_if<wire::Multicast>(&step.item);
+  const auto* multicast = get_if<wire::Multicast>(&step.item);
   if (!multicast) return;
   const wire::Position position = position_of(step.item);
   order.placed.erase(multicast->id);
@@ -328,7 +328,7 @@ void Ordering::forward(Group& group, const OrderItem& item, PeerRef except) {
     if (!child.acknowledged || child.peer == except || order.refills.catching_up(child.peer)) {
       continue;
     }
-    const auto* batch = std::get_if<wire::Multicast>(&item);
+    const auto* batch = get_if<wire::Multicast>(&item);
     if (batch && table_.plan_carries(child.peer, *batch)) continue;
     if (batch && core_.pastry.backlog(child.peer) > core_.config.child_backlog_max &&
         !flow_.is_paced(batch->group, child.peer)) {
@@ -359,7 +359,7 @@ bool Ordering::relay(Group& group, const OrderItem& item) {
     const Child* child = group.children.find(owed.peer);
     if (child && !group.may_get(*child)) continue;
     // From its base on, this node has it itself.
-    const auto* lost = std::get_if<wire::LostUpTo>(&item);
+    const auto* lost = get_if<wire::LostUpTo>(&item);
     const wire::Position position = lost ? std::min(lost->position, base) : position_of(item);
     if (!owed.wants(first_position(item), position) && !lost) continue;
     give(owed, lost ? wire::LostUpTo{lost->group, position, owed.congestion} : item);

@@ -103,7 +103,7 @@ std::optional<wire::Multicast> ChunkStore::assemble(std::uint64_t first, std::si
   message.body = *body;
   OrderItem item = std::move(message);
   age(item, now - start->arrived);
-  return std::get<wire::Multicast>(std::move(item));
+  return get<wire::Multicast>(std::move(item));
 }
 
 }  // namespace canopy::scribe

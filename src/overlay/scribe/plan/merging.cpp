@@ -11,9 +11,9 @@ constexpr std::size_t fetch_chunks_max = 64;
 
 // The last chunk that must be delivered before the message; 0 if it waits for none of this stream.
 std::uint64_t awaited_chunk(const wire::Message& message, const PlanStream& stream) {
-  if (const auto* barrier = std::get_if<wire::ChunkBarrier>(&message))
+  if (const auto* barrier = get_if<wire::ChunkBarrier>(&message))
     return barrier->stream == stream.id ? barrier->last : 0;
-  const auto* multicast = std::get_if<wire::Multicast>(&message);
+  const auto* multicast = get_if<wire::Multicast>(&message);
   return multicast && multicast->chunks.stream == stream.id ? multicast->chunks.first - 1 : 0;
 }
 
@@ -37,9 +37,9 @@ void Merging::on_edge_message(const Id& group, GroupPlans& plans, PeerRef from,
     if (awaited != 0) stream.active_at = now;
   }
   std::deque<GroupPlans::Held>& queue = plans.held[from];
-  if (const auto* request = std::get_if<wire::CreditRequest>(&message); request && !queue.empty()) {
+  if (const auto* request = get_if<wire::CreditRequest>(&message); request && !queue.empty()) {
     // The parent repeats its request to learn whether this node is alive and keeps up.
-    const auto* last = std::get_if<wire::CreditRequest>(&queue.back().message);
+    const auto* last = get_if<wire::CreditRequest>(&queue.back().message);
     const bool repeated = last && last->mark >= request->mark;
     if (repeated || now >= queue.front().since + core_.config.flow.period / 5)
       core_.send(from, wire::Credit{group, 0, 0, receives_slowly(plans)});
@@ -102,7 +102,7 @@ bool Merging::advance_stream(GroupPlans& plans, PlanStream& stream) {
   const wire::ChunkRange range = first->chunk.head->chunks;
   stream.next = range.last() + 1;
   for (const auto& [sender, queue] : plans.held) {
-    const auto* barrier = std::get_if<wire::ChunkBarrier>(&queue.front().message);
+    const auto* barrier = get_if<wire::ChunkBarrier>(&queue.front().message);
     // pass_barrier() delivers it as that parent's message.
     if (barrier && barrier->stream == stream.id && barrier->ack_within_ms != 0 &&
         barrier->tracked == range.first && barrier->last == range.last())
@@ -137,7 +137,7 @@ bool Merging::release(GroupPlans& plans, PeerRef from) {
   if (queue == plans.held.end()) return false;
   const wire::Message& oldest = queue->second.front().message;
   for (PlanStream& stream : plans.streams) {
-    const auto* barrier = std::get_if<wire::ChunkBarrier>(&oldest);
+    const auto* barrier = get_if<wire::ChunkBarrier>(&oldest);
     if (barrier && barrier->stream == stream.id && stream.next == 0)
       stream.next = first_to_deliver(stream, *barrier);
     if (stream.next != 0 && stream.next <= awaited_chunk(oldest, stream)) return false;
@@ -148,9 +148,9 @@ bool Merging::release(GroupPlans& plans, PeerRef from) {
   if (queue->second.empty()) plans.held.erase(queue);
 
   const Duration held_for = core_.now() - held.since;
-  if (const auto* barrier = std::get_if<wire::ChunkBarrier>(&held.message)) {
+  if (const auto* barrier = get_if<wire::ChunkBarrier>(&held.message)) {
     pass_barrier(plans, from, *barrier, held_for);
-  } else if (const auto* multicast = std::get_if<wire::Multicast>(&held.message)) {
+  } else if (const auto* multicast = get_if<wire::Multicast>(&held.message)) {
     PlanStream* stream = plans.find(multicast->chunks.stream);
     if (stream && stream->next != 0) {
       stream->next = std::max(stream->next, multicast->chunks.last() + 1);
@@ -185,7 +185,7 @@ void Merging::pass_barrier(GroupPlans& plans, PeerRef from, const wire::ChunkBar
 }
 
 void Merging::deliver(GroupPlans& plans, PeerRef from, wire::Message message) {
-  if (auto* multicast = std::get_if<wire::Multicast>(&message)) {
+  if (auto* multicast = get_if<wire::Multicast>(&message)) {
     multicast->after_congestion |= std::exchange(plans.after_congestion, false);
     // Its sender was a parent when it arrived, but may have left while it waited for chunks.
     const Group* group = from ? groups_.find(multicast->group) : nullptr;

@@ -68,7 +68,7 @@ void PlanTable::collect_peers(std::vector<PeerRef>& in_use) const {
     for (const auto& [sender, queue] : group.held) {
       in_use.push_back(sender);
       for (const GroupPlans::Held& held : queue) {
-        const auto* multicast = std::get_if<wire::Multicast>(&held.message);
+        const auto* multicast = get_if<wire::Multicast>(&held.message);
         if (multicast && multicast->asking.asker) in_use.push_back(multicast->asking.asker);
       }
     }

@@ -7,7 +7,7 @@ namespace {
 
 template <class... Types>
 bool holds_any_of(const wire::Message& message) {
-  return (std::holds_alternative<Types>(message) || ...);
+  return (holds_alternative<Types>(message) || ...);
 }
 
 }  // namespace
@@ -61,18 +61,18 @@ bool Plans::is_draining(const Id& group) {
 // --- Messages ---
 
 bool Plans::receive(PeerRef from, wire::Message& message) {
-  if (const auto* chunk = std::get_if<wire::Chunk>(&message)) {
+  if (const auto* chunk = get_if<wire::Chunk>(&message)) {
     flow_.on_data(from, chunk->group, chunk->body.size());
     on_chunk(from, *chunk);
-  } else if (const auto* request = std::get_if<wire::ChunkRequest>(&message)) {
+  } else if (const auto* request = get_if<wire::ChunkRequest>(&message)) {
     on_request(from, *request);
-  } else if (const auto* update = std::get_if<wire::PlanUpdate>(&message)) {
+  } else if (const auto* update = get_if<wire::PlanUpdate>(&message)) {
     signalling_.on_update(from, *update);
-  } else if (const auto* report = std::get_if<wire::PlanReport>(&message)) {
+  } else if (const auto* report = get_if<wire::PlanReport>(&message)) {
     signalling_.on_report(from, *report);
-  } else if (std::holds_alternative<wire::ChunkBarrier>(message)) {
+  } else if (holds_alternative<wire::ChunkBarrier>(message)) {
     on_edge_message(from, message);
-  } else if (const auto* data = std::get_if<wire::RecoveryData>(&message)) {
+  } else if (const auto* data = get_if<wire::RecoveryData>(&message)) {
     return !table_.plans.empty() && !data->origin && data->peers.empty() &&
            on_edge_message(from, message);
   } else {
@@ -126,7 +126,7 @@ bool Plans::on_edge_message(PeerRef from, wire::Message& message) {
   const Id id = wire::lane_of(message);
   GroupPlans* plans = table_.find(id);
   if (!plans) return false;
-  auto* barrier = std::get_if<wire::ChunkBarrier>(&message);
+  auto* barrier = get_if<wire::ChunkBarrier>(&message);
   if (groups_.find(id)->judge(from, core_.now()) == SenderVerdict::stray) {
     if (!barrier || barrier->kind != wire::BarrierKind::passed) return false;
     barrier->ack_within_ms = 0;

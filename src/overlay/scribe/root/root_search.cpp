@@ -22,8 +22,8 @@ constexpr int first_pause_share = 20;      // of a search timeout
 // A request or anycast must not reach a member after its sender has given it up.
 bool is_awaited(const wire::RoutedBody& body, Duration held_for) {
   std::uint32_t within_ms = 0;
-  if (const auto* anycast = std::get_if<wire::Anycast>(&body)) within_ms = anycast->within_ms;
-  if (const auto* publish = std::get_if<wire::Publish>(&body)) within_ms = publish->reply_within_ms;
+  if (const auto* anycast = get_if<wire::Anycast>(&body)) within_ms = anycast->within_ms;
+  if (const auto* publish = get_if<wire::Publish>(&body)) within_ms = publish->reply_within_ms;
   return within_ms == 0 || held_for < std::chrono::milliseconds(within_ms);
 }
 

@@ -356,8 +356,8 @@ bool Roots::meet_stranger(const wire::RoutedBody& body) {
   const pastry::LeafSet& leaves = core_.pastry.leaf_set();
   if (core_.pastry.counters().evictions == 0 || leaves.size() >= leaves.capacity() / 2)
     return false;
-  const auto* publish = std::get_if<wire::Publish>(&body);
-  const auto* anycast = std::get_if<wire::Anycast>(&body);
+  const auto* publish = get_if<wire::Publish>(&body);
+  const auto* anycast = get_if<wire::Anycast>(&body);
   const PeerRef origin = publish ? publish->origin : anycast ? anycast->origin : core_.self;
   if (origin == core_.self || leaves.contains(origin)) return false;
   if (!search_.rings_are_merging()) peer_returned(origin);

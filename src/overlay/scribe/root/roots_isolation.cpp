@@ -69,10 +69,10 @@ void Roots::require_root(const Id& id) {
 bool Roots::needs_root(const Id& id, const Search& search) const {
   const Group* group = table_.find(id);
   const auto waits = [&](const wire::RoutedBody& body) {
-    if (const auto* request = std::get_if<wire::TreeRequest>(&body)) return request->nonce != 0;
-    if (std::holds_alternative<wire::RecoveryData>(body) && is_cut_off())
+    if (const auto* request = get_if<wire::TreeRequest>(&body)) return request->nonce != 0;
+    if (holds_alternative<wire::RecoveryData>(body) && is_cut_off())
       return group && group->member && publishes_.kept_beyond(id, group->position()) != 0;
-    const auto* change = std::get_if<wire::GroupChange>(&body);
+    const auto* change = get_if<wire::GroupChange>(&body);
     return !change || change->kind != wire::ChangeKind::look || !is_cut_off() ||
            !registry_.find(id);
   };

@@ -15,7 +15,7 @@ constexpr std::size_t small_body = 1024;
 }  // namespace
 
 OrderItem unshared(OrderItem item) {
-  auto* multicast = std::get_if<wire::Multicast>(&item);
+  auto* multicast = get_if<wire::Multicast>(&item);
   if (multicast && multicast->body.size() < small_body) {
     multicast->body = Buffer::copy_of(multicast->body.view());
   }
@@ -109,7 +109,7 @@ void OrderHistory::split(const wire::Position& position, std::uint32_t count) {
   const auto next = after(position);
   if (next == kept_.begin()) return;
   const auto kept = kept_.begin() + (next - kept_.cbegin() - 1);
-  const auto batch = std::get<wire::Multicast>(kept->item);
+  const auto batch = get<wire::Multicast>(kept->item);
   kept->item = wire::slice(batch, count, batch.count - count);
   kept_.insert(kept, {wire::slice(batch, 0, count), 0, kept->at});  // they share the bytes
 }
@@ -130,7 +130,7 @@ Withheld OrderHistory::withheld(const wire::Position& position) const noexcept {
 
 wire::Position OrderHistory::find(const wire::MessageId& id) const noexcept {
   for (auto kept = kept_.rbegin(); kept != kept_.rend(); ++kept) {
-    const auto* multicast = std::get_if<wire::Multicast>(&kept->item);
+    const auto* multicast = get_if<wire::Multicast>(&kept->item);
     if (multicast && multicast->id == id) return position_of(kept->item);
   }
   return {};

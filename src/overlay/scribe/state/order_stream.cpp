@@ -17,7 +17,7 @@ OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, std::vecto
   CANOPY_ASSERT(started());
   const wire::Position position = position_of(item);
   if (position <= position_) return Verdict::old;
-  if (const auto* lost = std::get_if<wire::LostUpTo>(&item)) {
+  if (const auto* lost = get_if<wire::LostUpTo>(&item)) {
     pass_over(*lost, now, steps);
     return Verdict::in_order;
   }
@@ -35,7 +35,7 @@ OrderStream::Verdict OrderStream::offer(OrderItem item, MonoTime now, std::vecto
 }
 
 void OrderStream::take(OrderItem item, MonoTime now, std::vector<Step>& steps) {
-  if (auto* batch = std::get_if<wire::Multicast>(&item); batch && before(item) < position_)
+  if (auto* batch = get_if<wire::Multicast>(&item); batch && before(item) < position_)
     *batch = rest_after(*batch, position_);
   Step step{std::move(item), {}};
   step.missed = missed_by(step.item, position_);

@@ -20,7 +20,7 @@ std::size_t entry_bytes(const Multicast& multicast) {
 template <class... T>
 const QueueName* queue_if(const Action& action) {
   const QueueName* name = nullptr;
-  ((name = std::holds_alternative<T>(action) ? &std::get<T>(action).queue : name), ...);
+  ((name = holds_alternative<T>(action) ? &get<T>(action).queue : name), ...);
   return name;
 }
 
@@ -28,12 +28,12 @@ const QueueName* queue_if(const Action& action) {
 
 std::size_t payload_bytes(const Action& action) {
   std::size_t bytes = 0;
-  if (const auto* send = std::get_if<SendMessage>(&action)) bytes += entry_bytes(send->entry);
-  if (const auto* batch = std::get_if<SendMessageBatch>(&action))
+  if (const auto* send = get_if<SendMessage>(&action)) bytes += entry_bytes(send->entry);
+  if (const auto* batch = get_if<SendMessageBatch>(&action))
     for (const SendEntry& entry : batch->entries) bytes += entry_bytes(entry);
-  if (const auto* send = std::get_if<SendMulticasts>(&action))
+  if (const auto* send = get_if<SendMulticasts>(&action))
     for (const Multicast& multicast : send->multicasts) bytes += entry_bytes(multicast);
-  if (const auto* call = std::get_if<ExtensionCall>(&action)) bytes += call->body.size();
+  if (const auto* call = get_if<ExtensionCall>(&action)) bytes += call->body.size();
   return bytes;
 }
 

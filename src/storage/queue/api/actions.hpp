@@ -22,7 +22,7 @@
 
 #include "base/buffer.hpp"
 #include "base/id.hpp"
-#include "base/special_members.hpp"
+#include "base/tagged_union.hpp"
 #include "storage/queue/api/error.hpp"
 
 namespace canopy::queue {
@@ -406,24 +406,23 @@ struct ListHiddenQueues {
 struct Done {};
 
 struct Action
-    : std::variant<CreateQueue, DeleteQueue, GetQueueUrl, ListQueues, GetQueueAttributes,
-                   SetQueueAttributes, PurgeQueue, TagQueue, UntagQueue, ListQueueTags,
-                   AddPermission, RemovePermission, SendMessage, SendMessageBatch, ReceiveMessage,
-                   PeekMessage, DeleteMessage, DeleteMessageBatch, ChangeMessageVisibility,
-                   ChangeMessageVisibilityBatch, ListDeadLetterSourceQueues, StartMessageMoveTask,
-                   CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge,
-                   ListBridges, SendMulticasts, ExtensionCall, ReadRecords, WriteRecords,
-                   ListHiddenQueues> {
-  CANOPY_DECLARE_SPECIAL_MEMBERS(Action);
+    : TaggedUnion<CreateQueue, DeleteQueue, GetQueueUrl, ListQueues, GetQueueAttributes,
+                  SetQueueAttributes, PurgeQueue, TagQueue, UntagQueue, ListQueueTags,
+                  AddPermission, RemovePermission, SendMessage, SendMessageBatch, ReceiveMessage,
+                  PeekMessage, DeleteMessage, DeleteMessageBatch, ChangeMessageVisibility,
+                  ChangeMessageVisibilityBatch, ListDeadLetterSourceQueues, StartMessageMoveTask,
+                  CancelMessageMoveTask, ListMessageMoveTasks, AddBridge, RemoveBridge, ListBridges,
+                  SendMulticasts, ExtensionCall, ReadRecords, WriteRecords, ListHiddenQueues> {
+  using TaggedUnion::TaggedUnion;
 };
 
 struct Result
-    : std::variant<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
-                   GetQueueAttributesResult, ListQueueTagsResult, Sent, SendMessageBatchResult,
-                   ReceiveMessageResult, BatchResult, StartMessageMoveTaskResult,
-                   CancelMessageMoveTaskResult, ListMessageMoveTasksResult, Bridge,
-                   ListBridgesResult, ExtensionResult, Records> {
-  CANOPY_DECLARE_SPECIAL_MEMBERS(Result);
+    : TaggedUnion<Done, CreateQueueResult, GetQueueUrlResult, ListQueuesResult,
+                  GetQueueAttributesResult, ListQueueTagsResult, Sent, SendMessageBatchResult,
+                  ReceiveMessageResult, BatchResult, StartMessageMoveTaskResult,
+                  CancelMessageMoveTaskResult, ListMessageMoveTasksResult, Bridge,
+                  ListBridgesResult, ExtensionResult, Records> {
+  using TaggedUnion::TaggedUnion;
 };
 
 // An action that failed as a whole has no result.

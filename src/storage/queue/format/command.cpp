@@ -97,23 +97,15 @@ struct CommandLists {};
 using Encoder = Packer<CommandLists>;
 using Decoder = Unpacker<CommandLists>;
 
-template <std::size_t... Kinds>
-bool decode_body(std::size_t kind, Decoder& decoder, CommandBody& body,
-                 std::index_sequence<Kinds...>) {
-  return ((kind == Kinds && (fields(decoder, body.emplace<Kinds>()), true)) || ...);
-}
-
 }  // namespace
-
-CANOPY_DEFINE_SPECIAL_MEMBERS(CommandBody);
 
 Buffer encode(const Command& command) {
   Encoder encoder;
   std::size_t expected_bytes = 256;
-  if (const auto* send = std::get_if<command::Send>(&command.body))
+  if (const auto* send = get_if<command::Send>(&command.body))
     for (const command::NewMessage& message : send->messages)
       expected_bytes += sizeof message + message.record.size();
-  if (const auto* write = std::get_if<command::WriteRecords>(&command.body))
+  if (const auto* write = get_if<command::WriteRecords>(&command.body))
     for (const RecordChange& change : write->changes)
       expected_bytes +=
           sizeof change + change.key.size() + (change.value ? change.value->size() : 0);
@@ -121,7 +113,7 @@ Buffer encode(const Command& command) {
   encoder(command_version, command.body.index(), command.time);
   encoder.out.u64(command.origin.peer);
   encoder(command.origin.incarnation, command.sequence);
-  std::visit([&encoder](const auto& body) { encoder(body); }, command.body);
+  visit(encoder, command.body);
   return buffer_from(encoder.out.take());
 }
 
@@ -134,8 +126,8 @@ std::optional<Command> decode_command(const Buffer& record) {
   command.origin.peer = decoder.in.u64();
   command.origin.incarnation = decoder.in.varint();
   command.sequence = decoder.in.varint();
-  constexpr auto kinds = std::make_index_sequence<std::variant_size_v<CommandBody::variant>>();
-  if (!decode_body(kind, decoder, command.body, kinds)) return std::nullopt;
+  if (!command.body.emplace_at(kind)) return std::nullopt;
+  visit(decoder, command.body);
   // A later version may have appended fields.
   if (!decoder.in.ok()) return std::nullopt;
   return command;

@@ -259,15 +259,15 @@ struct WriteRecords {
 
 // Appended to only: a kind's number is its place.
 struct CommandBody
-    : std::variant<command::Begin, command::CreateQueue, command::DeleteQueue,
-                   command::SetAttributes, command::SetTags, command::AddPermission,
-                   command::RemovePermission, command::Purge, command::Send, command::Receive,
-                   command::Remove, command::SetVisibility, command::NoteReceives,
-                   command::PlaceGroup, command::MoveOut, command::Deliver, command::Delivered,
-                   command::Housekeeping, command::StartTask, command::EndTask, command::AddBridge,
-                   command::RemoveBridge, command::SendMulticasts, command::PartitionOp,
-                   command::WriteRecords> {
-  CANOPY_DECLARE_SPECIAL_MEMBERS(CommandBody);
+    : TaggedUnion<command::Begin, command::CreateQueue, command::DeleteQueue,
+                  command::SetAttributes, command::SetTags, command::AddPermission,
+                  command::RemovePermission, command::Purge, command::Send, command::Receive,
+                  command::Remove, command::SetVisibility, command::NoteReceives,
+                  command::PlaceGroup, command::MoveOut, command::Deliver, command::Delivered,
+                  command::Housekeeping, command::StartTask, command::EndTask, command::AddBridge,
+                  command::RemoveBridge, command::SendMulticasts, command::PartitionOp,
+                  command::WriteRecords> {
+  using TaggedUnion::TaggedUnion;
 };
 
 struct Origin {

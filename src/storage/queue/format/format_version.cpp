@@ -17,10 +17,10 @@ constexpr KindCounts result_kinds{17, 17};  // a new one may answer only a new k
 constexpr KindCounts operation_kinds{21, 22};
 constexpr KindCounts command_kinds{25, 25};
 
-static_assert(action_kinds.back() == std::variant_size_v<Action::variant> &&
-                  result_kinds.back() == std::variant_size_v<Result::variant> &&
-                  operation_kinds.back() == std::variant_size_v<op::Any::variant> &&
-                  command_kinds.back() == std::variant_size_v<CommandBody::variant>,
+static_assert(action_kinds.back() == Action::alternative_count &&
+                  result_kinds.back() == Result::alternative_count &&
+                  operation_kinds.back() == op::Any::alternative_count &&
+                  command_kinds.back() == CommandBody::alternative_count,
               "a new kind needs a format version that has not been released");
 
 FormatVersion first_to_know(const KindCounts& counts, std::uint64_t kind) {
@@ -35,13 +35,13 @@ FormatVersion format_of_operation(const Buffer& packed) {
 }  // namespace
 
 FormatVersion format_of(const Action& action) {
-  const auto* call = std::get_if<ExtensionCall>(&action);
+  const auto* call = get_if<ExtensionCall>(&action);
   if (call != nullptr && call->extension == op::extension) return format_of_operation(call->body);
   return first_to_know(action_kinds, action.index());
 }
 
 FormatVersion format_of(const Command& command) {
-  if (const auto* logged = std::get_if<command::PartitionOp>(&command.body))
+  if (const auto* logged = get_if<command::PartitionOp>(&command.body))
     return format_of_operation(logged->operation);
   return first_to_know(command_kinds, command.body.index());
 }

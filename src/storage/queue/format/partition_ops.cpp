@@ -2,8 +2,6 @@
 
 namespace canopy::queue::op {
 
-CANOPY_DEFINE_SPECIAL_MEMBERS(Any);  // NOLINT(bugprone-copy-constructor-init)
-
 Action call(const QueueName& queue, const Any& operation) {
   return ExtensionCall{std::string(extension), queue, buffer_from(pack(operation))};
 }

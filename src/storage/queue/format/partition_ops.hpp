@@ -172,10 +172,10 @@ struct Seal {
 };
 
 struct Any
-    : std::variant<Describe, DescribeSources, Learn, LearnSources, ListNames, Poll, ReadExports,
-                   Import, AcknowledgeExports, Mirror, BeginCopy, ReadCopy, Freeze, Commit, Resolve,
-                   BeginArrival, Copy, EndArrival, Vacate, Forget, Seal, Conclude> {
-  CANOPY_DECLARE_SPECIAL_MEMBERS(Any);
+    : TaggedUnion<Describe, DescribeSources, Learn, LearnSources, ListNames, Poll, ReadExports,
+                  Import, AcknowledgeExports, Mirror, BeginCopy, ReadCopy, Freeze, Commit, Resolve,
+                  BeginArrival, Copy, EndArrival, Vacate, Forget, Seal, Conclude> {
+  using TaggedUnion::TaggedUnion;
 };
 
 Action call(const QueueName& queue, const Any& operation);
@@ -190,7 +190,7 @@ Outcome reply(const T& value) {
 // Returns nothing if the call failed.
 template <class T>
 std::optional<T> result(const Outcome& outcome) {
-  const auto* bodies = outcome ? std::get_if<ExtensionResult>(&*outcome) : nullptr;
+  const auto* bodies = outcome ? get_if<ExtensionResult>(&*outcome) : nullptr;
   if (bodies == nullptr || bodies->bodies.size() != 1) return std::nullopt;
   return unpack<T>(bodies->bodies.front());
 }

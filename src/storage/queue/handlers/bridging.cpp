@@ -115,7 +115,7 @@ Outcome Bridging::answer(const ListBridges&) {
   ListBridgesResult result;
   for (const auto& [key, record] : bridges_) {
     const Outcome one = shown(key, record);
-    if (one) result.bridges.push_back(std::get<Bridge>(*one));
+    if (one) result.bridges.push_back(get<Bridge>(*one));
   }
   return result;
 }

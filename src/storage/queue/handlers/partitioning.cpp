@@ -206,24 +206,24 @@ Prepared Partitioning::prepare(ExtensionCall call, const Caller& caller, Token t
     return Outcome(
         Error{ErrorCode::unsupported_operation,
               "This gateway does not support that call of the service '" + call.extension + "'."});
-  if (std::holds_alternative<op::Poll>(*operation)) {
+  if (holds_alternative<op::Poll>(*operation)) {
     poll_ = token;
     next_check_ = 0;
     return Waiting{};
   }
-  if (auto answer = std::visit(Preparer{*this, call.queue}, *operation)) return *std::move(answer);
+  if (auto answer = visit(Preparer{*this, call.queue}, *operation)) return *std::move(answer);
   return state_.command(command::PartitionOp{std::move(call.queue), std::move(call.body)});
 }
 
 Outcome Partitioning::apply(const Command& command, const command::PartitionOp& logged) {
   auto operation = op::decode(logged.operation);
   if (!operation) damaged("partition operation");
-  return std::visit(Applier{*this, logged.queue, command}, *operation);
+  return visit(Applier{*this, logged.queue, command}, *operation);
 }
 
 void Partitioning::abandon(const command::PartitionOp& logged) {
   const op::Any operation = op::decode(logged.operation).value();
-  if (const auto* commit = std::get_if<op::Commit>(&operation)) departures_.end(commit->session);
+  if (const auto* commit = get_if<op::Commit>(&operation)) departures_.end(commit->session);
 }
 
 void Partitioning::erase(const Queue& queue, const Command& command) {

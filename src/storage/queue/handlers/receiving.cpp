@@ -131,7 +131,7 @@ Receiving::Taken Receiving::take_fifo(Queue& queue, const ReceiveMessage& action
                                                     state_.safe_head(queue),
                                                     {},
                                                     action.attempt_id.value_or("")});
-  auto& messages = std::get<command::Receive>(command.body).messages;
+  auto& messages = get<command::Receive>(command.body).messages;
   for (PickedMessage& picked : pick.given) {
     command.received.push_back(answer(queue, picked, state_.term_of(queue), action));
     messages.push_back({std::move(picked.group), picked.at.sequence, picked.receive, picked.count,
@@ -151,7 +151,7 @@ std::optional<Command> Receiving::repeat(Queue& queue, const ReceiveMessage& act
       queue.fifo_messages->attempt(state_.reader, *action.attempt_id, oldest, state_.now);
   if (received.empty()) return std::nullopt;
   Command command = state_.command(command::SetVisibility{queue.number(), {}});
-  auto& changes = std::get<command::SetVisibility>(command.body).messages;
+  auto& changes = get<command::SetVisibility>(command.body).messages;
   for (const PickedMessage& picked : received) {
     command.received.push_back(answer(queue, picked, picked.receive >> receive_bits, action));
     changes.push_back({picked.group, picked.at.sequence, picked.receive, visible_at, false});
@@ -169,7 +169,7 @@ Prepared Receiving::prepare(ReceiveMessage action, const Caller& caller, Token t
   // Before the term has begun there is nothing to make handles with.
   if (state_.term == 0) return wait(**queue, std::move(action), token);
   Taken taken = take(**queue, action);
-  if (auto* result = std::get_if<ReceiveMessageResult>(&taken)) return Outcome(std::move(*result));
+  if (auto* result = get_if<ReceiveMessageResult>(&taken)) return Outcome(std::move(*result));
   if (auto* command = std::get_if<Command>(&taken)) return std::move(*command);
   if (auto* error = std::get_if<Error>(&taken)) {
     ++in_flight_limited_;
@@ -211,7 +211,7 @@ bool Receiving::serve_first(Queue* queue, Waiters::Order order, Host& host) {
   }
   if (!host.present(token)) return state_.waiters.take(order).has_value();
   Taken taken = take(*queue, waiter.action);
-  if (auto* result = std::get_if<ReceiveMessageResult>(&taken)) {
+  if (auto* result = get_if<ReceiveMessageResult>(&taken)) {
     state_.waiters.take(order);
     host.answer(token, std::move(*result));
     return true;

@@ -76,13 +76,13 @@ Outcome Removing::outcome(Command& command) {
 Prepared Removing::finish(Queue& queue, Command command, bool any) {
   if (!any) return outcome(command);
   if (queue.fifo()) {
-    if (auto* remove = std::get_if<command::Remove>(&command.body)) {
+    if (auto* remove = get_if<command::Remove>(&command.body)) {
       reserve_groups(queue, remove->messages);
     } else {
-      reserve_groups(queue, std::get<command::SetVisibility>(command.body).messages);
+      reserve_groups(queue, get<command::SetVisibility>(command.body).messages);
     }
   }
-  if (auto* remove = std::get_if<command::Remove>(&command.body)) {
+  if (auto* remove = get_if<command::Remove>(&command.body)) {
     remove->head = state_.safe_head(queue);
   }
   return command;
@@ -105,7 +105,7 @@ Prepared Removing::prepare(DeleteMessageBatch action, const Caller& caller) {
   }
   Command command = state_.command(command::Remove{(*queue)->number(), {}, {}});
   command.batch = true;
-  auto& remove = std::get<command::Remove>(command.body);
+  auto& remove = get<command::Remove>(command.body);
   for (DeleteEntry& entry : action.entries) {
     const auto logged = begin_removal(**queue, entry.receipt_handle, remove);
     if (!logged) {
@@ -219,7 +219,7 @@ Prepared Removing::prepare(ChangeMessageVisibilityBatch action, const Caller& ca
   }
   Command command = state_.command(command::SetVisibility{(*queue)->number(), {}});
   command.batch = true;
-  auto& messages = std::get<command::SetVisibility>(command.body).messages;
+  auto& messages = get<command::SetVisibility>(command.body).messages;
   for (std::size_t i = 0; i < action.entries.size(); ++i) {
     VisibilityEntry& entry = action.entries[i];
     auto change = begin_change(**queue, entry, i + 1);

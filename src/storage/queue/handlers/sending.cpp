@@ -108,7 +108,7 @@ std::optional<Error> Sending::check_entry(const Queue& queue, const SendEntry& e
 void Sending::add(const Queue& queue, SendEntry entry, const Caller& caller, Command& command,
                   const Md5Digest* body_md5) {
   Sent& sent = command.sent.emplace_back();
-  std::get<command::Send>(command.body)
+  get<command::Send>(command.body)
       .messages.push_back(make(queue, std::move(entry), caller, command.time, &sent, body_md5));
 }
 
@@ -194,7 +194,7 @@ Prepared Sending::prepare(SendMessageBatch action, const Caller& caller) {
   Command command = state_.command(command::Send{(*queue)->number(), {}});
   command.batch = true;
   command.sent.reserve(action.entries.size());
-  std::get<command::Send>(command.body).messages.reserve(action.entries.size());
+  get<command::Send>(command.body).messages.reserve(action.entries.size());
   std::vector<std::string_view> bodies;
   bodies.reserve(action.entries.size());
   for (const SendEntry& entry : action.entries) bodies.push_back(entry.body.view());

@@ -161,7 +161,7 @@ json::object decode_response(std::string_view action, const queue::Outcome& outc
     throw Rejection(std::string(info.query_code), outcome.error().message, info.http_status);
   }
   std::vector<json::object> responses;
-  if (const auto* result = std::get_if<queue::ExtensionResult>(&*outcome))
+  if (const auto* result = get_if<queue::ExtensionResult>(&*outcome))
     for (const Buffer& body : result->bodies) responses.push_back(decode_body(body));
   if (responses.empty()) throw unavailable("no partition has responded");
   return responses.front().contains("List") ? merge_pages(responses) : std::move(responses.front());

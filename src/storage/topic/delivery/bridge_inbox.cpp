@@ -22,7 +22,7 @@ void BridgeInbox::receive() {
   request.visibility_timeout = 0;
   request.message_attribute_names = {"All"};
   topic_.journal.call(std::move(request), [this](queue::Result& result) {
-    accept(std::get<queue::ReceiveMessageResult>(result).messages);
+    accept(get<queue::ReceiveMessageResult>(result).messages);
   });
 }
 

@@ -14,8 +14,7 @@ Attempt failed_attempt(const queue::Error& error) {
 
 std::vector<Attempt> attempts_of(const queue::Outcome& outcome, std::size_t count) {
   std::vector<Attempt> attempts(count, outcome ? Attempt() : failed_attempt(outcome.error()));
-  if (const auto* result =
-          outcome ? std::get_if<queue::SendMessageBatchResult>(&*outcome) : nullptr)
+  if (const auto* result = outcome ? get_if<queue::SendMessageBatchResult>(&*outcome) : nullptr)
     for (const queue::BatchFailure& failure : result->failed)
       attempts.at(std::stoul(failure.id)) = failed_attempt(failure.error);
   return attempts;

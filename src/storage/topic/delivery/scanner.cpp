@@ -35,7 +35,7 @@ void Scanner::refresh(OnOutcome done) {
 void Scanner::read_page(std::string token) {
   host_.call_local({}, queue::ListHiddenQueues{std::move(token)},
                    lifetime_.guard([this](const queue::Outcome& page) {
-                     if (page) return open_all(std::get<queue::ListQueuesResult>(*page));
+                     if (page) return open_all(get<queue::ListQueuesResult>(*page));
                      outcome_ = page;
                      finish();
                    }));

@@ -66,7 +66,7 @@ void Journal::read(queue::ReadRecords request, std::function<void(queue::Records
   request.queue = queue_;
   request.number = queue_number_;
   call(std::move(request), [this, done = std::move(done)](queue::Result& result) {
-    auto& records = std::get<queue::Records>(result);
+    auto& records = get<queue::Records>(result);
     queue_number_ = records.number;
     done(records);
   });

@@ -61,7 +61,7 @@ TEST_F(TlsLinksTest, CarriesMessagesOfAllSizesInBothDirectionsAcrossAKeyUpdate) 
         io_, [&] { return a.inbox.size() == sent.size() && b.inbox.size() == sent.size(); }));
     for (TestPeer* peer : {&a, &b}) {
       for (std::size_t i = 0; i < sent.size(); ++i)
-        ASSERT_TRUE(std::get<wire::Multicast>(peer->inbox[i].message).body.view() == sent[i]);
+        ASSERT_TRUE(get<wire::Multicast>(peer->inbox[i].message).body.view() == sent[i]);
       peer->inbox.clear();
     }
   }

@@ -13,8 +13,8 @@ auto classified(const std::string& name, const JoinOptions& options) {
 
 TEST(JoinKind, APatternWithoutAWildcardJoinsItsGroup) {
   EXPECT_TRUE(std::holds_alternative<PatternJoin>(classified("a.*", {.pattern = true}).value()));
-  EXPECT_TRUE(std::holds_alternative<GroupJoin>(classified("a.b", {.pattern = true}).value()));
-  EXPECT_TRUE(std::holds_alternative<GroupJoin>(classified("a.*", {}).value()));
+  EXPECT_TRUE(holds_alternative<GroupJoin>(classified("a.b", {.pattern = true}).value()));
+  EXPECT_TRUE(holds_alternative<GroupJoin>(classified("a.*", {}).value()));
 }
 
 TEST(JoinKind, AQueueMemberGetsItsFilter) {
@@ -27,7 +27,7 @@ TEST(JoinKind, AQueueMemberGetsItsFilter) {
 
 TEST(JoinKind, OnlyAGroupCanReadALog) {
   const auto of_group = [](const JoinOptions& options) {
-    return std::get<GroupJoin>(classified("a", options).value());
+    return get<GroupJoin>(classified("a", options).value());
   };
   EXPECT_TRUE(of_group({.until_end = true}).needs_log);
   EXPECT_TRUE(of_group({.resume_after = StreamPosition{durable::epoch_min, 1}}).resumes_log);

@@ -143,8 +143,8 @@ TEST_F(AccessTest, AnUpdateThatGetsLostIsMadeGoodByHeartbeats) {
   ASSERT_FALSE(net.create(others[0], prices, closed_to_all_but(others)).first);
   for (std::size_t i = 0; i < 30; ++i) ASSERT_FALSE(net.join(others[i], prices));
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::AccessUpdate>(message) ||
-           std::holds_alternative<wire::JoinRefused>(message);
+    return holds_alternative<wire::AccessUpdate>(message) ||
+           holds_alternative<wire::JoinRefused>(message);
   };
   const std::vector<PeerRef> left(others.begin(), others.begin() + 10);
   ASSERT_FALSE(net.set_access(others[0], prices, closed_to_all_but(left)));
@@ -163,7 +163,7 @@ TEST_F(AccessTest, AnUpdateOfWhoMayPublishThatGetsLostIsMadeGoodByHeartbeats) {
   ASSERT_FALSE(net.create(others[0], prices, list).first);
   for (std::size_t i = 0; i < 30; ++i) ASSERT_FALSE(net.join(others[i], prices));
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::AccessUpdate>(message);
+    return holds_alternative<wire::AccessUpdate>(message);
   };
   list.publish = peers({others[0]});
   ASSERT_FALSE(net.set_access(others[0], prices, list));
@@ -181,8 +181,8 @@ TEST_F(AccessTest, WhoDoesNotAnswerANewListIsPutOutByItsParent) {
   for (std::size_t i = 0; i < 8; ++i) ASSERT_FALSE(net.join(others[i], prices));
   const PeerRef stubborn = others[5];
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == stubborn && (std::holds_alternative<wire::AccessUpdate>(message) ||
-                              std::holds_alternative<wire::TreeHeartbeat>(message));
+    return to == stubborn && (holds_alternative<wire::AccessUpdate>(message) ||
+                              holds_alternative<wire::TreeHeartbeat>(message));
   };
   ASSERT_FALSE(net.set_access(others[0], prices, closed_to_all_but({others[0], others[1]})));
   net.run_for(5s);
@@ -196,7 +196,7 @@ TEST_F(AccessTest, AnAnswerThatGetsLostCostsAHolderOfTheTokenNothing) {
   ASSERT_FALSE(net.create(others[0], prices, list).first);
   for (std::size_t i = 0; i < 10; ++i) ASSERT_FALSE(net.join(others[i], prices, secret));
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::AccessClaim>(message);
+    return holds_alternative<wire::AccessClaim>(message);
   };
   list.join.peers.push_back(net.table().id(others[12]));
   ASSERT_FALSE(net.set_access(others[0], prices, list));
@@ -244,11 +244,11 @@ TEST_F(AccessTest, WhoHasOnlyAskedToJoinAClosedGroupIsGivenNothing) {
   std::size_t overtaking = 0;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
     const bool outsider = std::ranges::find(outsiders, to) != outsiders.end();
-    const bool payload = std::holds_alternative<wire::Multicast>(message) ||
-                         std::holds_alternative<wire::Anycast>(message);
+    const bool payload =
+        holds_alternative<wire::Multicast>(message) || holds_alternative<wire::Anycast>(message);
     given += outsider && payload;
     // Whoever has to ask further for itself does not get the answer yet.
-    return std::holds_alternative<wire::JoinAck>(message);
+    return holds_alternative<wire::JoinAck>(message);
   };
   std::size_t denied = 0;
   for (const PeerRef ref : outsiders) {

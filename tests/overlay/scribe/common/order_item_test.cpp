@@ -45,7 +45,7 @@ TEST(OrderItem, WhatIsKeptOfARequestAges) {
   wire::Multicast request;
   request.asking = {PeerRef{3}, 2000};
   const auto left = [&](Duration age) {
-    return std::get<wire::Multicast>(to_message(request, age)).asking.within_ms;
+    return get<wire::Multicast>(to_message(request, age)).asking.within_ms;
   };
   EXPECT_EQ(left(Duration::zero()), 2000U);
   EXPECT_EQ(left(std::chrono::milliseconds(500)), 1500U);

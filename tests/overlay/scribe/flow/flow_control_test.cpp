@@ -88,7 +88,7 @@ TEST(LossCounters, LeaveOutTheNoticesOfGateways) {
     for (Box* box : net.live()) ASSERT_FALSE(net.join(box->ref, name));
     for (const bool is_dropped : {false, true, false}) {
       net.lost = [is_dropped](PeerRef, PeerRef, const wire::Message& message) {
-        return is_dropped && std::holds_alternative<wire::Multicast>(message);
+        return is_dropped && holds_alternative<wire::Multicast>(message);
       };
       ASSERT_FALSE(net.publish(root, name, "notice").error);
       net.run_for(15s);
@@ -104,7 +104,7 @@ TEST(LossCounters, LeaveOutTheNoticesOfGateways) {
 TEST_P(FlowTest, LostCreditIsRequestedAgain) {
   int seen = 0;
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == leaf && std::holds_alternative<wire::Credit>(message) && ++seen % 3 != 0;
+    return from == leaf && holds_alternative<wire::Credit>(message) && ++seen % 3 != 0;
   };
   publish(healthy, 60);
   net.run_for(30s);
@@ -115,7 +115,7 @@ TEST_P(FlowTest, LostCreditIsRequestedAgain) {
 TEST_P(FlowTest, ACongestedChildLagsAloneAndIsToldTheCause) {
   net[forwarder].backlogs[leaf] = 9 << 20;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == leaf && std::holds_alternative<wire::CreditRequest>(message);
+    return to == leaf && holds_alternative<wire::CreditRequest>(message);
   };
   publish(root, 100);
   ASSERT_TRUE(net.run_until([&] { return completed[root] > 1000; }, 3s));

@@ -88,8 +88,8 @@ class MemberCountsTest : public TreeTest {
     net.lost = nullptr;
     if (!really) return;
     net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-      return std::holds_alternative<wire::MemberWords>(message) ||
-             std::holds_alternative<wire::PresenceUpdate>(message);
+      return holds_alternative<wire::MemberWords>(message) ||
+             holds_alternative<wire::PresenceUpdate>(message);
     };
   }
 

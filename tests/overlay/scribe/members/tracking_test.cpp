@@ -203,7 +203,7 @@ TEST_P(TrackingTest, AMessageThatIsLostIsSentAgain) {
   const PeerRef loser = forwarder();
   int left = 2;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == loser && std::holds_alternative<wire::Multicast>(message) && left-- > 0;
+    return to == loser && holds_alternative<wire::Multicast>(message) && left-- > 0;
   };
   expect_complete();
   EXPECT_GT(counted(&Counters::tracked_repeated), 0u);
@@ -215,7 +215,7 @@ TEST_P(TrackingTest, ALargeMessageIsRepeatedIfItIsLostButNotIfAnswersAreLate) {
   padding.assign(4000, 'x');
   const PeerRef child = leaf();
   net.lag = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == child && std::holds_alternative<wire::MulticastAck>(message) ? 800ms : 0ms;
+    return from == child && holds_alternative<wire::MulticastAck>(message) ? 800ms : 0ms;
   };
   expect_complete();
   EXPECT_EQ(counted(&Counters::tracked_repeated), 0u);
@@ -223,7 +223,7 @@ TEST_P(TrackingTest, ALargeMessageIsRepeatedIfItIsLostButNotIfAnswersAreLate) {
   net.run_for(2s);
   int left = 1;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == child && std::holds_alternative<wire::Multicast>(message) && left-- > 0;
+    return to == child && holds_alternative<wire::Multicast>(message) && left-- > 0;
   };
   expect_complete();
   EXPECT_GT(counted(&Counters::tracked_repeated), 0u);
@@ -234,7 +234,7 @@ TEST_P(TrackingTest, AnAckThatIsLostIsAskedForAndCountsOnce) {
   grow(40);
   std::map<std::pair<PeerRef, PeerRef>, int> lost;
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    return std::holds_alternative<wire::MulticastAck>(message) && lost[{from, to}]++ == 0;
+    return holds_alternative<wire::MulticastAck>(message) && lost[{from, to}]++ == 0;
   };
   expect_complete();
   expect_no_duplicates();
@@ -295,7 +295,7 @@ TEST_P(TrackingTest, WhoseLeaveIsLostIsMissedForThoseItCouldNotReach) {
   });
   if (leaver == refs.end()) return;
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    const auto* leave = std::get_if<wire::Leave>(&message);
+    const auto* leave = get_if<wire::Leave>(&message);
     return leave && from == *leaver && !leave->lost.empty();
   };
   for (const PeerRef child : view(*leaver).children) net.kill(child);
@@ -361,8 +361,8 @@ TEST_P(TrackingTest, ManyThatWaitForARootThatCannotBeReachedAreNoStorm) {
   const PeerRef publisher = outsider();
   int sent = 0;
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    sent += from == publisher && std::holds_alternative<wire::Routed>(message);
-    return to == slow && std::holds_alternative<wire::Multicast>(message);
+    sent += from == publisher && holds_alternative<wire::Routed>(message);
+    return to == slow && holds_alternative<wire::Multicast>(message);
   };
   constexpr int count = 30;
   for (int i = 0; i < count; ++i) track(publisher, 20s);
@@ -416,8 +416,8 @@ TEST_P(TrackingTest, AMemberThatFoundsItsGroupAgainAfterLostHandoversMissesTheOl
   nearest.resize(departures);
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
     return std::ranges::count(nearest, from) != 0 &&
-           (std::holds_alternative<wire::RootStates>(message) ||
-            std::holds_alternative<wire::RootStateReply>(message));
+           (holds_alternative<wire::RootStates>(message) ||
+            holds_alternative<wire::RootStateReply>(message));
   };
   for (const PeerRef ref : nearest) {
     members.erase(ref);
@@ -512,7 +512,7 @@ TEST_P(TrackingTest, AChildThatIsTakenLaterHasMissedWhatIsUnderWay) {
   const PeerRef child = view(leaver).children.front();
   wire::MulticastAck stranger{.group = group, .state = wire::TrackState::stranger};
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    const auto* multicast = std::get_if<wire::Multicast>(&message);
+    const auto* multicast = get_if<wire::Multicast>(&message);
     if (multicast && to == leaver) {
       stranger.id = multicast->id;
       stranger.round = round_of(*multicast);
@@ -545,7 +545,7 @@ TEST_P(TrackingTest, WhoWasNoMemberWhenItCameIsNotCountedUnlessItIsGivenIt) {
   const bool ordered = static_cast<bool>(place);
   std::uint64_t told = 0;
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    const auto* ack = std::get_if<wire::MulticastAck>(&message);
+    const auto* ack = get_if<wire::MulticastAck>(&message);
     if (ack && from == relay && ack->state == wire::TrackState::done) told = ack->reach.members;
     return false;
   };
@@ -577,7 +577,7 @@ TEST_P(TrackingTest, ARootBeginsAboveTheRoundsOfAnother) {
   grow(30);
   wire::Position latest;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* multicast = std::get_if<wire::Multicast>(&message);
+    const auto* multicast = get_if<wire::Multicast>(&message);
     if (multicast) latest = multicast->tracking.round;
     return false;
   };
@@ -619,7 +619,7 @@ TEST_P(TrackingTest, ARootThatDepartsWithAForwarderMissesWhatThatCouldNotReach) 
   }
   if (!below) return;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == below && std::holds_alternative<wire::Multicast>(message);
+    return to == below && holds_alternative<wire::Multicast>(message);
   };
   const Tracked& tracked = track(outsider());
   net.run_for(100ms);
@@ -666,7 +666,7 @@ TEST_P(TrackingTest, ForwardersWithoutRoomMakeItIncomplete) {
   grow(30);
   const PeerRef full = forwarder();
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* ack = std::get_if<wire::MulticastAck>(&message);
+    const auto* ack = get_if<wire::MulticastAck>(&message);
     return ack && ack->id.publisher == Id::hash_of("flood");
   };
   wire::Multicast flood;

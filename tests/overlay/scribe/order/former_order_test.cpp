@@ -31,9 +31,9 @@ class FormerOrderTest : public TreeTest {
   // the member looks in vain for a parent.
   void leave_alone(PeerRef member) {
     net.lost = [member](PeerRef from, PeerRef, const wire::Message& message) {
-      const auto* routed = std::get_if<wire::Routed>(&message);
-      return from == member && (std::holds_alternative<wire::GroupJoin>(message) ||
-                                (routed && std::holds_alternative<wire::GroupJoin>(*routed->body)));
+      const auto* routed = get_if<wire::Routed>(&message);
+      return from == member && (holds_alternative<wire::GroupJoin>(message) ||
+                                (routed && holds_alternative<wire::GroupJoin>(*routed->body)));
     };
     for (unsigned i = 0; i <= net.config.scribe.root_replicas; ++i) net.kill(root());
     for (Box* box : net.live()) {
@@ -77,7 +77,7 @@ TEST_P(FormerOrderTest, AMemberGetsNothingBelowIt) {
   ASSERT_FALSE(net.create(fresh(), prices, wire::GroupMode::ordered));
   bool untold = true;  // the root, of the first order
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    return untold && from == member && std::holds_alternative<wire::RefillRequest>(message);
+    return untold && from == member && holds_alternative<wire::RefillRequest>(message);
   };
   ASSERT_TRUE(comes_to_be(member, wire::GroupMode::ordered));
   const PublishOutcome below = net.publish(fresh(), prices, "below");

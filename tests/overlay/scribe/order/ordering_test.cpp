@@ -109,9 +109,9 @@ class OrderingTest : public TreeTest {
   wire::Publish publish_in_vain(PeerRef publisher, const std::string& text, wire::AckMode ack) {
     std::optional<wire::Publish> copy;
     net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-      const auto* direct = std::get_if<wire::Publish>(&message);
-      const auto* routed = std::get_if<wire::Routed>(&message);
-      const auto* publish = routed ? std::get_if<wire::Publish>(routed->body.get()) : direct;
+      const auto* direct = get_if<wire::Publish>(&message);
+      const auto* routed = get_if<wire::Routed>(&message);
+      const auto* publish = routed ? get_if<wire::Publish>(routed->body.get()) : direct;
       if (!publish || publish->body.view() != text) return false;
       copy = *publish;
       return true;
@@ -131,7 +131,7 @@ class OrderingTest : public TreeTest {
   std::set<PeerRef> others;  // who is cut off from the rest
 
   static bool is_item(const wire::Message& message) {
-    return std::holds_alternative<wire::Multicast>(message);
+    return holds_alternative<wire::Multicast>(message);
   }
 };
 
@@ -312,8 +312,7 @@ TEST_P(OrderingTest, AHandoverThatIsToldTwiceIsTakenOnce) {
   const PeerRef old = root();
   int confirmations = 0;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == old && std::holds_alternative<wire::RootStatesAck>(message) &&
-           confirmations++ == 0;
+    return to == old && holds_alternative<wire::RootStatesAck>(message) && confirmations++ == 0;
   };
   net[old].peer->depart();
   std::erase(joined, old);
@@ -464,7 +463,7 @@ TEST_P(OrderingTest, WhatALostSuccessorAcknowledgedIsTold) {
   std::erase(joined, old);
   PeerRef successor;
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    const bool answers = to == old && std::holds_alternative<wire::RootStatesAck>(message);
+    const bool answers = to == old && holds_alternative<wire::RootStatesAck>(message);
     if (answers) successor = from;
     return answers || (from == successor && is_item(message));
   };
@@ -582,7 +581,7 @@ TEST_P(OrderingTest, WhatComesAgainAfterALongTimeGetsNoOtherPlace) {
   const PeerRef publisher = outsider();
   std::optional<wire::Publish> copy;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    if (const auto* publish = std::get_if<wire::Publish>(&message)) copy = *publish;
+    if (const auto* publish = get_if<wire::Publish>(&message)) copy = *publish;
     return false;
   };
   net.publish(publisher, prices, "first");
@@ -608,7 +607,7 @@ TEST_P(OrderingTest, APatternsMemberPutsAnOvertakenMessageBackInItsPlace) {
   net.run_for(1s);
   std::vector<wire::Multicast> held;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    const auto* multicast = std::get_if<wire::Multicast>(&message);
+    const auto* multicast = get_if<wire::Multicast>(&message);
     if (multicast && to == member.ref) held.push_back(*multicast);
     return to == member.ref;
   };
@@ -638,7 +637,7 @@ TEST_P(OrderingTest, WhatComesBehindALaterOneIsToldAsAGap) {
   Box& newcomer = add_closer_root();
   std::optional<wire::Reach> reach;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    const auto* ack = std::get_if<wire::PublishAck>(&message);
+    const auto* ack = get_if<wire::PublishAck>(&message);
     if (ack && to == publisher && ack->id == late.id && !ack->pending) reach = ack->reach;
     return false;
   };

@@ -128,7 +128,7 @@ TEST_P(PlansTest, AMessageAfterThePlanWaitsForItsDelayedChunks) {
       net.live().front()->ref == root ? net.live().back()->ref : net.live().front()->ref;
   net.lag = [&](PeerRef from, PeerRef to, const wire::Message& message) {
     const bool delayed = to == late && from != net[late].scribe().view(group)->parent;
-    return delayed && std::holds_alternative<wire::Chunk>(message) ? 2900ms : 0ms;
+    return delayed && holds_alternative<wire::Chunk>(message) ? 2900ms : 0ms;
   };
   publish();
   net.run_for(2500ms);
@@ -165,7 +165,7 @@ TEST_P(PlansTest, ASourceOfSeveralLateStripesIsNotReportedWhileItAnswersProbes) 
   stream_for(1s);
   const std::uint64_t places = total(&Counters::plan_places_sent);
   net.lag = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::Chunk>(message) ? 2500ms : 0ms;
+    return holds_alternative<wire::Chunk>(message) ? 2500ms : 0ms;
   };
   publish();
   net.run_for(2500ms);
@@ -181,7 +181,7 @@ TEST_P(PlansTest, TheScribeParentServesWhatNoSourceDelivers) {
   const PeerRef cut_off = relay();
   const PeerRef parent = net[cut_off].scribe().view(group)->parent;
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    return to == cut_off && from != parent && std::holds_alternative<wire::Chunk>(message);
+    return to == cut_off && from != parent && holds_alternative<wire::Chunk>(message);
   };
   stream_for(6s);
   net.run_for(6s);
@@ -220,7 +220,7 @@ TEST_P(PlansTest, APeerThatLosesItsRightGetsNoFurtherChunk) {
   ASSERT_FALSE(net.set_access(root, prices, list));
   std::size_t leaked = 0;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    leaked += to == banned && std::holds_alternative<wire::Chunk>(message) ? 1 : 0;
+    leaked += to == banned && holds_alternative<wire::Chunk>(message) ? 1 : 0;
     return false;
   };
   stream_for(2s);

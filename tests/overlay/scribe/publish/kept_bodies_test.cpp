@@ -33,11 +33,11 @@ class HolderTest : public testing::Test, public Events {
         sent[from] += carrier->body.size();
         received[to] += carrier->body.size();
       };
-      const auto* publish = std::get_if<wire::Publish>(&message);
+      const auto* publish = get_if<wire::Publish>(&message);
       if (publish && from == publisher) second_copies += publish->body.size();
       count(publish);
-      count(std::get_if<wire::Multicast>(&message));
-      count(std::get_if<wire::Chunk>(&message));
+      count(get_if<wire::Multicast>(&message));
+      count(get_if<wire::Chunk>(&message));
       return false;
     };
   }

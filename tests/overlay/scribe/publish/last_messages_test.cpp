@@ -92,7 +92,7 @@ TEST_P(LastMessagesTest, OneWhoHasItIsEnough) {
   const PeerRef dying = root();
   const PeerRef lucky = net[dying].scribe().view(group)->children.back();
   net.lost = [=](PeerRef from, PeerRef to, const wire::Message& message) {
-    return std::holds_alternative<wire::Multicast>(message) && !(from == dying && to == lucky);
+    return holds_alternative<wire::Multicast>(message) && !(from == dying && to == lucky);
   };
   publish("new");
   net.run_for(500ms);
@@ -234,7 +234,7 @@ TEST_P(LastMessagesTest, WithoutAnAnswerNobodySaysThatThereIsNone) {
   grow(30);
   const PeerRef asker = joined[3] == root() ? joined[4] : joined[3];
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::LastReply>(message);
+    return holds_alternative<wire::LastReply>(message);
   };
   std::optional<boost::system::error_code> result;
   net[asker].scribe().last(group, [&](boost::system::error_code error,

@@ -221,7 +221,7 @@ TEST_F(AnycastLineTest, OffersThatQueueOnASlowLinkAreNotRepeated) {
   build(8, 1);
   int offers = 0;
   net.lag = [&](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* offer = std::get_if<wire::AnycastOffer>(&message);
+    const auto* offer = get_if<wire::AnycastOffer>(&message);
     if (offer == nullptr) return Duration::zero();
     EXPECT_FALSE(offer->repeated);
     return Duration(++offers * 300ms);
@@ -235,7 +235,7 @@ TEST_F(AnycastLineTest, OffersThatQueueOnASlowLinkAreNotRepeated) {
 TEST_F(AnycastLineTest, ASearchThatIsReroutedIsTakenOnce) {
   build(40, 20);
   net.lag = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::HopAck>(message) ? Duration(400ms) : Duration::zero();
+    return holds_alternative<wire::HopAck>(message) ? Duration(400ms) : Duration::zero();
   };
   std::uint64_t reroutes = 0;
   for (std::size_t i = 20; i < refs.size(); ++i) {
@@ -269,7 +269,7 @@ TEST_F(AnycastLineTest, ARefusalOfAnOfferThatWasRepeatedDoesNotCount) {
   build(8, 2);
   PeerRef slow;
   net.lag = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    if (!std::holds_alternative<wire::AnycastOffer>(message) || (slow && to != slow))
+    if (!holds_alternative<wire::AnycastOffer>(message) || (slow && to != slow))
       return Duration::zero();
     net[slow = to].willing = false;
     return Duration(1200ms);
@@ -286,7 +286,7 @@ TEST_F(AnycastLineTest, ACopyOfAnOfferThatWasOvertakenIsNotTaken) {
   PeerRef first;
   std::optional<wire::Message> held;
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    if (held || !std::holds_alternative<wire::AnycastOffer>(message)) return false;
+    if (held || !holds_alternative<wire::AnycastOffer>(message)) return false;
     held = message;
     net[first = to].willing = false;
     return true;
@@ -311,7 +311,7 @@ TEST_F(AnycastLineTest, AMemberThatHangsHoldsUpOnlyWhatItWasOffered) {
 TEST_F(AnycastLineTest, OffersToAMemberThatCrashesGoToAnother) {
   build(8, 2);
   net.lost = [&](PeerRef, PeerRef to, const wire::Message& message) {
-    if (to == refs[0] && std::holds_alternative<wire::AnycastOffer>(message)) net.kill(to);
+    if (to == refs[0] && holds_alternative<wire::AnycastOffer>(message)) net.kill(to);
     return false;
   };
   send(refs[5], 100);
@@ -454,7 +454,7 @@ TEST_F(AnycastLineTest, AnOlderRootCausesNoMessageOfANewKind) {
   const PeerRef root = net.closest_live(group);
   std::vector<std::pair<PeerRef, wire::Anycast>> passed_on;
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
-    const auto* search = std::get_if<wire::Anycast>(&message);
+    const auto* search = get_if<wire::Anycast>(&message);
     if (search && from == root) passed_on.emplace_back(to, *search);
     return search && from == root;
   };

@@ -60,7 +60,7 @@ TEST_F(AnycastsTest, AMemberWhoseAnswerGotLostIsAskedAgainAndTakesItOnce) {
   for (int i = 0; i < 10; ++i) {
     int to_lose = 2;
     net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-      return std::holds_alternative<wire::AnycastReceipt>(message) && to_lose-- > 0;
+      return holds_alternative<wire::AnycastReceipt>(message) && to_lose-- > 0;
     };
     const std::string text = "a" + std::to_string(i);
     const auto [error, member] = net.anycast(refs[15], prices, text);
@@ -103,7 +103,7 @@ TEST_F(AnycastsTest, TimeRunsOutIfNothingIsHeard) {
   build(10);
   ASSERT_FALSE(net.join(refs[0], prices));
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::AnycastReceipt>(message);
+    return holds_alternative<wire::AnycastReceipt>(message);
   };
   const PeerRef asker = refs[5] == net.roots(group)[0] ? refs[6] : refs[5];
   const MonoTime begin = net.now();
@@ -143,7 +143,7 @@ TEST_F(AnycastsTest, ALongSearchSaysThatItIsUnderWay) {
     net[refs[i]].willing = false;
   }
   net.lag = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::Anycast>(message) ? Duration(80ms) : Duration::zero();
+    return holds_alternative<wire::Anycast>(message) ? Duration(80ms) : Duration::zero();
   };
   net.anycast(refs[35], prices, "hello", {60s});
   EXPECT_EQ(total(&Counters::anycasts_repeated), 0U);

@@ -26,7 +26,7 @@ class LastMessagesOfAGroup : public testing::TestWithParam<wire::GroupMode> {
 
   void delay_data_to(PeerRef peer, Duration delay) {
     net.lag = [=](PeerRef, PeerRef to, const wire::Message& message) {
-      return to == peer && std::holds_alternative<wire::Multicast>(message) ? delay : 0s;
+      return to == peer && holds_alternative<wire::Multicast>(message) ? delay : 0s;
     };
   }
   void publish_ten() {
@@ -60,7 +60,7 @@ TEST(LateDuplicates, OfACreateOrDeleteChangeNothingAtTheNextRoot) {
       net[net.live().front()->peer->pastry().closest(group, 4).back()].peer->pastry();
   std::shared_ptr<const wire::RoutedBody> last_routed;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    if (const auto* routed = std::get_if<wire::Routed>(&message)) last_routed = routed->body;
+    if (const auto* routed = get_if<wire::Routed>(&message)) last_routed = routed->body;
     return false;
   };
   const auto repeat_at_next_root = [&](const wire::RoutedBody& request) {
@@ -71,9 +71,9 @@ TEST(LateDuplicates, OfACreateOrDeleteChangeNothingAtTheNextRoot) {
     return net.look(asker.self(), prices).first;
   };
   ASSERT_FALSE(net.create(asker.self(), prices));
-  const auto creation = std::get<wire::GroupCreate>(*last_routed);
+  const auto creation = get<wire::GroupCreate>(*last_routed);
   ASSERT_FALSE(net.remove(asker.self(), prices));
-  const auto deletion = std::get<wire::GroupChange>(*last_routed);
+  const auto deletion = get<wire::GroupChange>(*last_routed);
   EXPECT_EQ(repeat_at_next_root(creation), errc::no_such_group);
   ASSERT_FALSE(net.create(asker.self(), prices));
   EXPECT_FALSE(repeat_at_next_root(deletion));
@@ -97,9 +97,9 @@ TEST_P(LastMessagesOfAGroup, AreReportedBelowALinkThatIsTooSlow) {
 
 TEST_P(LastMessagesOfAGroup, AreReportedToAPeerThatWasCutOff) {
   net.lost = [peer = leaf->ref](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == peer && (std::holds_alternative<wire::Multicast>(message) ||
-                          std::holds_alternative<wire::LatestPosition>(message) ||
-                          std::holds_alternative<wire::JoinRefused>(message));
+    return to == peer && (holds_alternative<wire::Multicast>(message) ||
+                          holds_alternative<wire::LatestPosition>(message) ||
+                          holds_alternative<wire::JoinRefused>(message));
   };
   publish_ten();
   EXPECT_FALSE(net.remove(root, prices));

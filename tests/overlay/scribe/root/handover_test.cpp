@@ -98,8 +98,8 @@ class BusyHandover : public testing::TestWithParam<wire::GroupMode> {
   // Only the old root is late, as on a busy host. The holders of replicas answer at once.
   void delay_handovers(Duration lag) {
     net.lag = [lag](PeerRef, PeerRef, const wire::Message& message) {
-      const auto* states = std::get_if<wire::RootStates>(&message);
-      const auto* reply = std::get_if<wire::RootStateReply>(&message);
+      const auto* states = get_if<wire::RootStates>(&message);
+      const auto* reply = get_if<wire::RootStateReply>(&message);
       return (states && states->handover) || (reply && reply->root) ? lag : Duration::zero();
     };
   }
@@ -167,8 +167,8 @@ TEST_P(BusyHandover, AnOldRootStallsBeforeItsHandoverIsConfirmed) {
   net.run_for(1s);
   const MonoTime until = net.now() + 2s;
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    const bool is_answer = std::holds_alternative<wire::RootStatesAck>(message) ||
-                           std::holds_alternative<wire::RootStateReply>(message);
+    const bool is_answer = holds_alternative<wire::RootStatesAck>(message) ||
+                           holds_alternative<wire::RootStateReply>(message);
     return is_answer && net.now() < until && std::ranges::find(refs, from) == refs.end();
   };
   net.add(newcomer_name());
@@ -212,8 +212,8 @@ TEST_P(BusyHandover, APeerLeavesWhileOthersArrive) {
 
 TEST_P(BusyHandover, ANewcomerGivesUpOnARootThatNeverAnswers) {
   net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* states = std::get_if<wire::RootStates>(&message);
-    const auto* reply = std::get_if<wire::RootStateReply>(&message);
+    const auto* states = get_if<wire::RootStates>(&message);
+    const auto* reply = get_if<wire::RootStateReply>(&message);
     return (states && states->handover) || (reply && reply->root);
   };
   Box& newcomer = net.add(newcomer_name());
@@ -249,9 +249,9 @@ TEST(Handover, ARootKeepsItsGroupWhileItsLeafSetIsRepaired) {
   Box& root = net[net.closest_live(id)];
   std::size_t handovers = 0;
   net.lag = [&](PeerRef, PeerRef, const wire::Message& message) {
-    const auto* states = std::get_if<wire::RootStates>(&message);
+    const auto* states = get_if<wire::RootStates>(&message);
     handovers += states && states->handover ? 1 : 0;
-    return std::holds_alternative<wire::LeafProbe>(message) ? 100ms : 0ms;
+    return holds_alternative<wire::LeafProbe>(message) ? 100ms : 0ms;
   };
   net[root.peer->pastry().closest(id, 2).back()].peer->depart();
   ASSERT_TRUE(net.run_until([&] { return root.peer->pastry().next_hop(id) == member.ref; }, 5s));

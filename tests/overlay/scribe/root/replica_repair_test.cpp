@@ -13,7 +13,7 @@ class MissingCopies : public testing::Test {
     for (int n = 0; n < 20; ++n)
       ASSERT_FALSE(net.create(net.live().front()->ref, {"g" + std::to_string(n), "ann"}));
     net.lost = [](PeerRef, PeerRef, const wire::Message& message) {
-      return std::holds_alternative<wire::RootStates>(message);
+      return holds_alternative<wire::RootStates>(message);
     };
     newcomer = &net.add("newcomer");
   }

@@ -35,7 +35,7 @@ TEST(OrderHistory, FindsWhereAMessageLies) {
   OrderHistory history(room, plenty);
   history.begin({2, 0});
   history.append(multicast(2, 1), history_begun);
-  const auto id = std::get<wire::Multicast>(multicast(2, 1)).id;
+  const auto id = get<wire::Multicast>(multicast(2, 1)).id;
   EXPECT_EQ(history.find(id), (wire::Position{2, 1}));
   EXPECT_EQ(history.find({}), wire::Position{});
 }
@@ -58,14 +58,14 @@ TEST(OrderHistory, WithholdsOnlyOnePartOfASplitBatch) {
   HistoryRoom room(plenty);
   OrderHistory history(room, plenty);
   history.begin({2, 0});
-  auto batch = std::get<wire::Multicast>(multicast(2, 5));
+  auto batch = get<wire::Multicast>(multicast(2, 5));
   batch.count = 5;
   batch.body = numbered_batch(1, 5).body;
   history.append(batch, history_begun);
   history.split({2, 5}, 2);
   history.withhold({2, 2}, Withheld::had);
   EXPECT_EQ(position_of(*history.next_after({2, 0})), (wire::Position{2, 2}));
-  EXPECT_EQ(std::get<wire::Multicast>(*history.next_after({2, 2})).body.view(),
+  EXPECT_EQ(get<wire::Multicast>(*history.next_after({2, 2})).body.view(),
             numbered_batch(3, 3).body.view());
   EXPECT_EQ(history.withheld({2, 2}), Withheld::had);
   EXPECT_EQ(history.withheld({2, 5}), Withheld::no);

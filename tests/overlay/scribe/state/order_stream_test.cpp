@@ -120,11 +120,11 @@ TEST_F(OrderStreamTest, TheWordOfALossUpToWhatIsHeldClosesAllHolesBeforeIt) {
 
 TEST_F(OrderStreamTest, TheTimeToReplyRunsWhileARequestIsHeldBack) {
   OrderItem request = multicast(2, 6);
-  std::get<wire::Multicast>(request).asking.within_ms = 5000;
+  get<wire::Multicast>(request).asking.within_ms = 5000;
   offer(request);
   stream.offer(multicast(2, 5), stream_time + std::chrono::seconds(3), steps);
   ASSERT_EQ(steps.size(), 2u);
-  EXPECT_EQ(std::get<wire::Multicast>(steps[1].item).asking.within_ms, 2000u);
+  EXPECT_EQ(get<wire::Multicast>(steps[1].item).asking.within_ms, 2000u);
 }
 
 TEST_F(OrderStreamTest, HoldsBackNoMoreThanThereIsRoomFor) {

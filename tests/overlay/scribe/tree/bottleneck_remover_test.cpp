@@ -144,7 +144,7 @@ TEST_P(RemoverTest, IsOffWithoutALimit) {
 TEST_P(RemoverTest, AChildThatDoesNotGoIsLeftAloneForAWhile) {
   net.config.scribe.children_entries_max = 3;
   loses = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::Relocation>(message);
+    return holds_alternative<wire::Relocation>(message);
   };
   join_many(40);
   net.run_for(100s);
@@ -163,7 +163,7 @@ TEST_P(RemoverTest, OfChildrenThatDoNotGoEachGetsItsTurn) {
   net.config.pastry.b = 8;  // one hop to anybody
   net.config.scribe.children_entries_max = 3;
   loses = [](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::Relocation>(message);
+    return holds_alternative<wire::Relocation>(message);
   };
   join_many(16);
   net.run_for(30min);

@@ -23,9 +23,9 @@ class RelocationTest : public TreeTest {
     net.config.scribe.path_collapse = false;
     net.config.scribe.children_entries_max = 0;
     net.lost = [this](PeerRef from, PeerRef to, const wire::Message& message) {
-      if (const auto* move = std::get_if<wire::Relocation>(&message)) {
+      if (const auto* move = get_if<wire::Relocation>(&message)) {
         told.push_back({from, to, *move});
-      } else if (const auto* join = std::get_if<wire::GroupJoin>(&message)) {
+      } else if (const auto* join = get_if<wire::GroupJoin>(&message)) {
         asked.push_back({from, to, *join});
       }
       return loses && loses(from, to, message);

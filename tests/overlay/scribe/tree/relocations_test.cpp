@@ -102,7 +102,7 @@ TEST_P(RelocationsTest, PassesOverOneThatIsSilent) {
   const PeerRef sibling = sibling_of(child);
   const PeerRef deaf = publisher;
   loses = [deaf](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == deaf && std::holds_alternative<wire::GroupJoin>(message);
+    return to == deaf && holds_alternative<wire::GroupJoin>(message);
   };
   net[child].peer->receive(parent, wire::Relocation{group, 1000, {sibling, deaf}, {900'000, 1}});
   publish_on(5s);
@@ -263,7 +263,7 @@ TEST_P(RelocationsTest, AnAckThatIsLostLeavesNoEdgeBehind) {
   const PeerRef child = child_with_siblings(1);
   const PeerRef parent = view(child).parent;
   loses = [child](PeerRef, PeerRef to, const wire::Message& message) {
-    return to == child && std::holds_alternative<wire::JoinAck>(message);
+    return to == child && holds_alternative<wire::JoinAck>(message);
   };
   tell(parent, child, {sibling_of(child)});
   publish_on(5s);

@@ -76,10 +76,11 @@ TEST_F(RepairTest, AnEntryThatTheChildDoesNotKnowIsStruck) {
   build(30);
   everybody_joins(prices);
   everybody_joins(news);
-  const auto [parent, child] = some_leaf();
+  PeerRef parent, child;
+  std::tie(parent, child) = some_leaf();
   // The child leaves and nobody hears of it.
   net.lost = [leaver = child](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == leaver && std::holds_alternative<wire::Leave>(message);
+    return from == leaver && holds_alternative<wire::Leave>(message);
   };
   net[child].scribe().leave(group);
   net.run_for(100ms);
@@ -97,7 +98,7 @@ TEST_F(RepairTest, AMessageThatWasReportedAsLostIsNotDeliveredAfterwards) {
   net.run_for(1s);
   std::optional<wire::Multicast> delayed;
   net.lost = [&, member = child](PeerRef, PeerRef to, const wire::Message& message) {
-    const auto* multicast = std::get_if<wire::Multicast>(&message);
+    const auto* multicast = get_if<wire::Multicast>(&message);
     if (to != member || multicast == nullptr || delayed) return false;
     delayed = *multicast;
     return true;
@@ -200,7 +201,8 @@ TEST_F(RepairTest, AClosedRingIsBrokenUp) {
 TEST_F(RepairTest, AChildWithoutASignOfLifeExpires) {
   build(30);
   everybody_joins(prices);
-  const auto [parent, child] = some_edge();
+  PeerRef parent, child;
+  std::tie(parent, child) = some_edge();
   const auto neighbours = net[child].scribe().view(group);
   // The child is gone, and nothing but silence tells.
   net.lost = [&](PeerRef from, PeerRef to, const wire::Message& message) {
@@ -265,7 +267,7 @@ TEST_F(RepairTest, ARetriedPublishReachesMembersOnce) {
   // Acks get lost for a while: the publisher asks again and again.
   int losses = 3;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::PublishAck>(message) && losses-- > 0;
+    return holds_alternative<wire::PublishAck>(message) && losses-- > 0;
   };
   const PeerRef publisher = refs[0] == net.closest_live(group) ? refs[1] : refs[0];
   EXPECT_FALSE(net.publish(publisher, prices, "hello").error);
@@ -278,7 +280,7 @@ TEST_F(RepairTest, APublishThatNobodyAcknowledgesTimesOut) {
   build(10);
   everybody_joins(prices);
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::PublishAck>(message);
+    return holds_alternative<wire::PublishAck>(message);
   };
   const PeerRef publisher = refs[0] == net.closest_live(group) ? refs[1] : refs[0];
   const MonoTime then = net.now();
@@ -303,7 +305,7 @@ TEST_F(RepairTest, ALostJoinAckIsAskedForAgain) {
   build(20);
   int losses = 2;
   net.lost = [&](PeerRef, PeerRef, const wire::Message& message) {
-    return std::holds_alternative<wire::JoinAck>(message) && losses-- > 0;
+    return holds_alternative<wire::JoinAck>(message) && losses-- > 0;
   };
   for (const PeerRef ref : refs) EXPECT_FALSE(net.join(ref, prices));
   net.run_for(1s);

@@ -159,7 +159,7 @@ TEST(Command, ComesBackAsItWas) {
   const auto decoded = decode_command(bytes);
   ASSERT_TRUE(decoded);
   EXPECT_EQ(encode(*decoded), bytes);
-  EXPECT_EQ(std::get<command::Send>(decoded->body).messages[0].record.slab(), bytes.slab());
+  EXPECT_EQ(get<command::Send>(decoded->body).messages[0].record.slab(), bytes.slab());
 }
 
 TEST(Command, EveryKindComesBackAsItWas) {
@@ -195,7 +195,7 @@ TEST(Command, EveryKindComesBackAsItWas) {
       command::PartitionOp{{"r", "a", "n"}, Buffer::copy_of("x")},
       command::WriteRecords{1, {{"k", "v"}, {"a", std::nullopt, "b"}}},
   };
-  ASSERT_EQ(bodies.size(), std::variant_size_v<CommandBody::variant>);
+  ASSERT_EQ(bodies.size(), CommandBody::alternative_count);
   for (std::size_t kind = 0; kind < bodies.size(); ++kind) {
     Command command;
     command.body = bodies[kind];
@@ -205,7 +205,7 @@ TEST(Command, EveryKindComesBackAsItWas) {
     EXPECT_EQ(decoded->body.index(), kind);
     EXPECT_EQ(encode(*decoded), bytes);
     // A receive without its attempt's id is one of an earlier version.
-    const std::size_t added = std::holds_alternative<command::Receive>(bodies[kind]) ? 2 : 0;
+    const std::size_t added = holds_alternative<command::Receive>(bodies[kind]) ? 2 : 0;
     for (std::size_t size = 0; size < bytes.size(); ++size) {
       const bool whole = added > 0 && size + added == bytes.size();
       EXPECT_EQ(decode_command(bytes.slice(0, size)).has_value(), whole) << kind;

@@ -342,7 +342,7 @@ TEST(Machine, ReadsAloneDoNotKeepQueuesLoaded) {
     const ListQueues list{named("").region, owner.account, {}, {}, {}, false, true};
     const Outcome listed = loop.take(loop.begin(list, Caller::local_root(owner.account))).value();
     EXPECT_LE(loop.machine->statistics().queues_loaded, 40U);
-    EXPECT_EQ(std::get<ListQueuesResult>(*listed).counts.size(), count);
+    EXPECT_EQ(get<ListQueuesResult>(*listed).counts.size(), count);
     EXPECT_TRUE(loop.ask<ListQueuesResult>(list).counts.empty());
   }
 }

@@ -176,8 +176,8 @@ TEST_F(BridgingTest, AMulticastComesOnceHoweverOftenItIsSent) {
   const Token one = loop.begin(sending("q", {multicast(3, "c")}));
   const Token two = loop.begin(sending("q", {multicast(3, "c")}));
   loop.settle();
-  EXPECT_EQ(std::get<Bridge>(loop.take(one)->value()).counts.sent, 3U);
-  EXPECT_EQ(std::get<Bridge>(loop.take(two)->value()).counts.duplicates, 2U);
+  EXPECT_EQ(get<Bridge>(loop.take(one)->value()).counts.sent, 3U);
+  EXPECT_EQ(get<Bridge>(loop.take(two)->value()).counts.duplicates, 2U);
   loop.advance(24 * 3'600 * 1'000);
   loop.restart();
   const BridgeCounts counts = send("q", {multicast(1, "a"), multicast(4, "d")});

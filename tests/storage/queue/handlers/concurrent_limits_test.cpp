@@ -79,8 +79,8 @@ TEST_F(ConcurrentLimits, CommandsOfTheFirstReleaseAreNotChecked) {
   begin_permissions(22, 100);
   begin_tags(52);
   for (auto& [pending, token] : loop_.pending) {
-    if (auto* add = std::get_if<command::AddPermission>(&pending.body)) add->limits.reset();
-    if (auto* set = std::get_if<command::SetTags>(&pending.body)) set->tags_max.reset();
+    if (auto* add = get_if<command::AddPermission>(&pending.body)) add->limits.reset();
+    if (auto* set = get_if<command::SetTags>(&pending.body)) set->tags_max.reset();
   }
   EXPECT_EQ(errors(), Texts());
   expect_stored(22, 52);
