@@ -62,8 +62,8 @@ endif()
 
 canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_wire canopy_pastry canopy_scribe
   canopy_sim)
-canopy_reuse_precompiled(canopy_asio_headers canopy_proto canopy_io canopy_links canopy_files canopy_node
-  canopy_clients canopy_daemon canopy_connection canopy_client)
+canopy_reuse_precompiled(canopy_asio_headers canopy_proto canopy_io canopy_links canopy_files
+  canopy_node canopy_clients canopy_daemon canopy_connection canopy_client)
 
 canopy_optimise(canopy_sim canopy_simulation_optimised)
 

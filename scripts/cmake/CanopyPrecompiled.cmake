@@ -13,7 +13,7 @@ set(CANOPY_ASIO_HEADERS
   <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/posix/stream_descriptor.hpp>
   <boost/asio/post.hpp> <boost/asio/steady_timer.hpp> <boost/json/value.hpp>)
 
-# canopy_precompile(<owner> HEADERS <header>... [OPTIONS <compiler option>...] [LIBS <target>...])
+# canopy_precompile(<owner> HEADERS <header>... [OPTIONS <option>...] [LIBS <target>...])
 # Precompiles in a target of its own: those that reuse a target's headers wait for all of it.
 function(canopy_precompile owner)
   cmake_parse_arguments(arg "" "" "HEADERS;OPTIONS;LIBS" ${ARGN})

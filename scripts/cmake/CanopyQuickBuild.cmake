@@ -32,7 +32,7 @@ function(canopy_optimise)
   endif()
   foreach(target IN LISTS targets)
     target_compile_options(${target} PRIVATE ${CANOPY_QUICK_OPTIMISATION})
-    set_target_properties(${target} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM canopy_optimised_headers)
+    set_property(TARGET ${target} PROPERTY PRECOMPILE_HEADERS_REUSE_FROM canopy_optimised_headers)
   endforeach()
 endfunction()
 

@@ -9,7 +9,7 @@ from pathlib import Path
 SOURCE = Path(__file__).resolve().parents[2]
 RELEASE_BIN = SOURCE / "build/release/bin"
 # The programs under test. ctest sets the variable.
-BIN = Path(os.environ.get("CANOPY_BIN_DIR", RELEASE_BIN)).resolve()
+BIN = Path(os.environ.get("CANOPY_BIN_DIR", SOURCE / "build/quick/bin")).resolve()
 # Shared by all checkouts, and safe to delete.
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")) / "canopy"
 
