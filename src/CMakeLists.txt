@@ -57,7 +57,7 @@ if(CANOPY_QUICK_BUILD)
   canopy_static_library(canopy_simulation_optimised ${rest})
   target_link_libraries(canopy_simulation_optimised PUBLIC canopy_scribe)
   # As one unit, it would need too much memory.
-  set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 100)
+  set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 120)
 endif()
 
 canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_wire canopy_pastry canopy_scribe

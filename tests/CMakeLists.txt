@@ -95,8 +95,13 @@ canopy_reuse_precompiled(canopy_test_asio_headers io_test links_test node_test s
   gateway_test clients_test tools_test system_test compat_test web_test client_test)
 
 # These compute for minutes.
+if(CANOPY_QUICK_BUILD)
+  set_source_files_properties(overlay/scribe/mini_net.cpp PROPERTIES
+    COMPILE_OPTIONS ${CANOPY_QUICK_OPTIMISATION} SKIP_PRECOMPILE_HEADERS ON)
+endif()
 canopy_link_first(scribe_test common overlay simulation)
 canopy_link_first(sim_test common overlay simulation)
+canopy_link_first(pastry_test common overlay simulation)
 canopy_link_first(queue_test common storage)
 
 if(CANOPY_STYLE_CHECKS)

@@ -87,6 +87,9 @@ endif()
 if(CANOPY_QUICK_BUILD)
   # In merged units, these would report the local names of unrelated files.
   target_compile_options(canopy_warnings INTERFACE -Wno-shadow)
+  # The tests start programs many thousand times, and this saves relocating them.
+  target_link_options(canopy_options INTERFACE
+    $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-no-pie>)
 endif()
 if(CANOPY_WERROR)
   target_compile_options(canopy_warnings INTERFACE -Werror)

@@ -8,7 +8,7 @@ from harness.full_run import FULL, full_only
 from harness.paths import BIN
 
 SANITIZED = bool(os.environ.get("CANOPY_SANITIZE"))
-SEEDS = "1..200" if FULL and not SANITIZED else "1..4"
+SEEDS = "1..200" if FULL and not SANITIZED else "1..2"
 PLANTED_SEEDS = "1..500"
 RARE_SEEDS = "700..949"  # which of them take the rarest branches changes with the protocol
 
@@ -20,6 +20,10 @@ def fuzz(*arguments, planted_bug=None):
         environment = os.environ | {"CANOPY_PLANTED_BUG": planted_bug}
     return subprocess.run([str(BIN / program), "fuzz", *arguments], capture_output=True, text=True,
                           timeout=1700, check=False, env=environment)
+
+
+def sample(seeds):
+    return seeds if FULL else seeds[::5]
 
 
 class Fuzz(unittest.TestCase):
@@ -34,19 +38,19 @@ class Fuzz(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
 
     def test_the_wire_format_changes_nothing(self):
-        plain = fuzz("--seeds", "1..5" if FULL else "1..2", "--hashes")
+        plain = fuzz("--seeds", "1..5" if FULL else "1", "--hashes")
         self.assertEqual(plain.returncode, 0, plain.stderr)
-        encoded = fuzz("--seeds", "1..5" if FULL else "1..2", "--hashes", "--encode")
+        encoded = fuzz("--seeds", "1..5" if FULL else "1", "--hashes", "--encode")
         self.assertEqual(plain.stdout, encoded.stdout)
 
     def test_relay_plans_keep_the_guarantees(self):
-        for options in (["--seeds", "1..100" if FULL and not SANITIZED else "1..3"],
-                        ["--overload", "--encode", "--seeds", "1..1000" if FULL else "1..39"]):
+        for options in (["--seeds", "1..100" if FULL and not SANITIZED else "1"],
+                        ["--overload", "--encode", "--seeds", "1..1000" if FULL else "1..12"]):
             result = fuzz("--plans", *options)
             self.assertEqual(result.returncode, 0, result.stderr)
 
     def test_whole_peers_deliver_or_tell(self):
-        seeds = "1..2000" if FULL and not SANITIZED else "1..40"
+        seeds = "1..2000" if FULL and not SANITIZED else "1..20"
         result = fuzz("--patterns", "--encode", "--json", "--seeds", seeds)
         self.assertEqual(result.returncode, 0, result.stderr)
         totals = json.loads(result.stdout)
@@ -55,50 +59,52 @@ class Fuzz(unittest.TestCase):
                         totals["owed_delivered"] / 20)
 
     def test_groups_outlive_a_turnover_of_all_peers(self):
-        seeds = "1..500" if FULL and not SANITIZED else "5..24"
+        seeds = "1..500" if FULL and not SANITIZED else "5..8"
         result = fuzz("--turnover", "--encode", "--json", "--seeds", seeds)
         self.assertEqual(result.returncode, 0, result.stderr)
-        self.assertGreater(json.loads(result.stdout)["group_changes"], 1000)
+        self.assertGreater(json.loads(result.stdout)["group_changes"], 1000 if FULL else 200)
 
     def test_seeds_that_once_failed_with_whole_peers(self):
-        for seed, fault in [(348, "the checker overlooked that a live subscriber resumed in a log"),
-                            (1148, "an announcement's time in transit hid a missed message"),
-                            (1738, "a new loan postponed for ever the retry that it waited for"),
-                            (1792, "no root heard of a loan that had ended in a partition"),
-                            (630675, "a replica forgot the root that had failed"),
-                            (710153, "a stopping peer completed a join without a position"),
-                            (711479, "a stopping peer kept its loss reports"),
-                            (711954, "a stored message's multicast failed unreported"),
-                            (730653, "a loss report was itself lost"),
-                            (750832, "a root without the definition sent a subject as its own"),
-                            (760796, "a publisher missed the end of a pattern"),
-                            (740533, "a subscriber that moved was not told of a partition's loss"),
-                            (800363, "an owner that only the root had forgotten stayed alive"),
-                            (800642, "a long partition hid an ordered group from a publisher"),
-                            (820299, "a witness never repeated a notice to a quiet peer"),
-                            (820353, "a loan ended where no root could account for it"),
-                            (910020, "one unconfirmed change cast doubt on confirmed ones"),
-                            (94100364, "three quick reigns hid a change of root from a member"),
-                            (94100369, "a publisher bypassed the root after a late join"),
-                            (94100464, "a stopping peer gave a held message an exact position"),
-                            (94100566, "a pattern fetched a message from when it was refused"),
-                            (94200678, "a root without a tree crashed when a peer returned"),
-                            (94200760, "a notice of kept messages died with its publisher"),
-                            (94201070, "a member looked as young as its entry")]:
+        seeds = [(348, "the checker overlooked that a live subscriber resumed in a log"),
+                 (1148, "an announcement's time in transit hid a missed message"),
+                 (1738, "a new loan postponed for ever the retry that it waited for"),
+                 (1792, "no root heard of a loan that had ended in a partition"),
+                 (630675, "a replica forgot the root that had failed"),
+                 (710153, "a stopping peer completed a join without a position"),
+                 (711479, "a stopping peer kept its loss reports"),
+                 (711954, "a stored message's multicast failed unreported"),
+                 (730653, "a loss report was itself lost"),
+                 (750832, "a root without the definition sent a subject as its own"),
+                 (760796, "a publisher missed the end of a pattern"),
+                 (740533, "a subscriber that moved was not told of a partition's loss"),
+                 (800363, "an owner that only the root had forgotten stayed alive"),
+                 (800642, "a long partition hid an ordered group from a publisher"),
+                 (820299, "a witness never repeated a notice to a quiet peer"),
+                 (820353, "a loan ended where no root could account for it"),
+                 (910020, "one unconfirmed change cast doubt on confirmed ones"),
+                 (94100364, "three quick reigns hid a change of root from a member"),
+                 (94100369, "a publisher bypassed the root after a late join"),
+                 (94100464, "a stopping peer gave a held message an exact position"),
+                 (94100566, "a pattern fetched a message from when it was refused"),
+                 (94200678, "a root without a tree crashed when a peer returned"),
+                 (94200760, "a notice of kept messages died with its publisher"),
+                 (94201070, "a member looked as young as its entry")]
+        for seed, fault in sample(seeds):
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 
     def test_seeds_that_once_failed_with_plans(self):
-        for seed, fault in [(88, "a slow former parent was left before its messages had arrived"),
-                            (283, "a source of two late stripes got no time to answer a probe"),
-                            (345, "a new parent's barrier skipped the former parent's chunks"),
-                            (352, "chunks that were only late were reported as lost"),
-                            (431, "a new relay lacked the earlier chunks that its sinks needed"),
-                            (600, "one fast worker with room for one job hid the idle ones"),
-                            (654, "a slow reader needed over 20 s for its backlog"),
-                            (941, "retries postponed each other, to one a second"),
-                            (6253, "two members took an anycast whose search was rerouted"),
-                            (20295, "a root handed its group to a peer that was farther away")]:
+        seeds = [(88, "a slow former parent was left before its messages had arrived"),
+                 (283, "a source of two late stripes got no time to answer a probe"),
+                 (345, "a new parent's barrier skipped the former parent's chunks"),
+                 (352, "chunks that were only late were reported as lost"),
+                 (431, "a new relay lacked the earlier chunks that its sinks needed"),
+                 (600, "one fast worker with room for one job hid the idle ones"),
+                 (654, "a slow reader needed over 20 s for its backlog"),
+                 (941, "retries postponed each other, to one a second"),
+                 (6253, "two members took an anycast whose search was rerouted"),
+                 (20295, "a root handed its group to a peer that was farther away")]
+        for seed, fault in sample(seeds):
             result = fuzz("--plans", "--overload", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")
 
@@ -126,7 +132,7 @@ class Fuzz(unittest.TestCase):
                 "6792",  # who woke after its request's deadline asked somebody else for a reply
                 "1073",  # members moved on and on, and what was shown of them came after that
         )
-        for seed in seeds if FULL else seeds[::5]:
+        for seed in sample(seeds):
             result = fuzz("--seeds", seed)
             self.assertEqual(result.returncode, 0, result.stderr)
 

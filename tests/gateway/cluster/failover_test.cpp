@@ -27,7 +27,7 @@ class Failover : public testing::Test {
 };
 
 TEST_F(Failover, LosesOnlyWhatTheDatabaseLacksAndReportsIt) {
-  const std::uint64_t seeds = seeds_or(full_run() ? 2000 : 200);
+  const std::uint64_t seeds = seeds_or(full_run() ? 2000 : 300);
   FailoverResult total;
   std::uint64_t runs_with_loss = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {

@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -54,7 +55,7 @@ class FailureTest : public TreeTest {
   }
 };
 
-INSTANTIATE_TEST_SUITE_P(Seeds, FailureTest, testing::Values(1, 2, 3, 4, 5, 6));
+INSTANTIATE_TEST_SUITE_P(Seeds, FailureTest, testing::ValuesIn(seeds_up_to(6)));
 
 TEST_P(FailureTest, MembersHearAgainSoonAfterAForwarderIsKilled) {
   grow(40);
@@ -310,7 +311,7 @@ class DepartingRootsTest : public FailureTest {
   }
 };
 
-INSTANTIATE_TEST_SUITE_P(Seeds, DepartingRootsTest, testing::Values(1, 2, 3, 4, 5, 6));
+INSTANTIATE_TEST_SUITE_P(Seeds, DepartingRootsTest, testing::ValuesIn(seeds_up_to(6)));
 
 TEST_P(DepartingRootsTest, LoseNothingWhereTheyAreBehind) {
   grow(40);

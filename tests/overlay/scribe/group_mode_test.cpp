@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -165,7 +166,7 @@ TEST_P(GroupModeTest, AGroupThatTurnsOutToBeOfNoOrderIsServedInNone) {
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, GroupModeTest, testing::Range<std::uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, GroupModeTest, testing::ValuesIn(seeds_up_to(6)));
 
 }  // namespace
 }  // namespace canopy::scribe::test

@@ -1,6 +1,7 @@
 // One link is broken, and both of its ends reach every other peer. The seed decides whether the two
 // are adjacent on the ring.
 #include "sim/cluster/cluster_fixture.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::sim {
 namespace {
@@ -27,7 +28,7 @@ class BrokenLink : public ClusterFixture, public testing::WithParamInterface<int
     expect_all_in_order(reader);
   }
 };
-INSTANTIATE_TEST_SUITE_P(Seeds, BrokenLink, testing::Range(1, 9));
+INSTANTIATE_TEST_SUITE_P(Seeds, BrokenLink, testing::ValuesIn(seeds_up_to<int>(8)));
 
 TEST_P(BrokenLink, ADurableGroupIsReachedThroughARelay) {
   publish_for(1s, 1, "log");

@@ -1,6 +1,7 @@
 // Orderly stops, changes of access lists and short pauses lose and reorder nothing.
 #include "overlay/scribe/common/housekeeping.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::sim {
 namespace {
@@ -9,7 +10,7 @@ class PlannedChanges : public ClusterFixture, public testing::WithParamInterface
  protected:
   void SetUp() override { config.seed = static_cast<std::uint64_t>(GetParam()); }
 };
-INSTANTIATE_TEST_SUITE_P(Seeds, PlannedChanges, testing::Range(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, PlannedChanges, testing::ValuesIn(seeds_up_to<int>(4)));
 
 TEST_P(PlannedChanges, ABusyGroupKeepsItsOrderWhenItsRootStops) {
   start(5);
@@ -47,7 +48,7 @@ class Revocation : public PlannedChanges {
  protected:
   void TearDown() override {}  // the checker expects no refusals
 };
-INSTANTIATE_TEST_SUITE_P(Seeds, Revocation, testing::Range(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, Revocation, testing::ValuesIn(seeds_up_to<int>(4)));
 
 TEST_P(Revocation, APatternGetsWhatWasStoredBeforeItsPublisherWasRevoked) {
   start(4);
@@ -96,7 +97,7 @@ TEST_P(PlannedChanges, AReportOutlivesAPublisherThatIsTheTablesRoot) {
 }
 
 class QuickRestart : public PlannedChanges {};
-INSTANTIATE_TEST_SUITE_P(Seeds, QuickRestart, testing::Range(1, 5));
+INSTANTIATE_TEST_SUITE_P(Seeds, QuickRestart, testing::ValuesIn(seeds_up_to<int>(4)));
 
 TEST_P(QuickRestart, ANewRouteIsKnownToPeersThatHaveYetToRejoinTheTablesTree) {
   start(4);

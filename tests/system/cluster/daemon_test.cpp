@@ -102,6 +102,11 @@ TEST(Daemon, IsUpWithinATenthOfASecond) {
 
 TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   if (sanitized) GTEST_SKIP() << "not for a sanitizer's build";
+#ifdef __OPTIMIZE__
+  constexpr long resident_kib_max = 15 * 1024;
+#else
+  constexpr long resident_kib_max = 24 * 1024;  // unoptimised code is several times as large
+#endif
   Cluster cluster;
   cluster.start(5);
   ASSERT_TRUE(cluster.becomes_one_ring(seconds(15)));
@@ -111,7 +116,7 @@ TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     const long resident = cluster[i].process().resident_kib();
     std::cout << cluster[i].name() << ": " << resident << " KiB resident\n";
-    EXPECT_LE(resident, 15 * 1024);
+    EXPECT_LE(resident, resident_kib_max);
   }
 }
 

@@ -7,6 +7,7 @@
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -486,7 +487,7 @@ TEST_P(MemberCountsTest, WhoLosesItsParentHasNotLeft) {
   EXPECT_EQ(told.more_left, told.more_joined);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, MemberCountsTest, testing::Values(1, 2, 3));
+INSTANTIATE_TEST_SUITE_P(Seeds, MemberCountsTest, testing::ValuesIn(seeds_up_to(3)));
 
 }  // namespace
 }  // namespace canopy::scribe::test

@@ -12,6 +12,7 @@
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -158,7 +159,7 @@ class TrackingTest : public testing::TestWithParam<std::tuple<wire::GroupMode, s
 INSTANTIATE_TEST_SUITE_P(
     Groups, TrackingTest,
     testing::Combine(testing::Values(wire::GroupMode::best_effort, wire::GroupMode::ordered),
-                     testing::Values(1, 2, 3, 4)),
+                     testing::ValuesIn(seeds_up_to(4))),
     [](const auto& parameter) {
       const bool ordered = std::get<0>(parameter.param) == wire::GroupMode::ordered;
       return (ordered ? "ordered_" : "best_effort_") + std::to_string(std::get<1>(parameter.param));

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -95,7 +96,7 @@ TEST_P(FormerOrderTest, AMemberGetsNothingBelowIt) {
   EXPECT_EQ(box.gaps.size(), gaps);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, FormerOrderTest, testing::Range<std::uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, FormerOrderTest, testing::ValuesIn(seeds_up_to(6)));
 
 }  // namespace
 }  // namespace canopy::scribe::test

@@ -10,6 +10,7 @@
 
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -707,7 +708,7 @@ TEST_P(OrderingTest, AGroupThatEverybodyHasForgottenButItsMembersStaysOrdered) {
   expect_one_order();
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, OrderingTest, testing::Range<std::uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(Seeds, OrderingTest, testing::ValuesIn(seeds_up_to(6)));
 
 }  // namespace
 }  // namespace canopy::scribe::test

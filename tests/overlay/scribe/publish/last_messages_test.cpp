@@ -8,6 +8,7 @@
 
 #include "overlay/scribe/state/last_store.hpp"
 #include "overlay/scribe/tree/tree_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -259,7 +260,7 @@ TEST_P(LastMessagesTest, StrangersGetNone) {
   EXPECT_EQ(found->body.view(), "news");
 }
 
-INSTANTIATE_TEST_SUITE_P(Seeds, LastMessagesTest, testing::Values(1, 2, 3));
+INSTANTIATE_TEST_SUITE_P(Seeds, LastMessagesTest, testing::ValuesIn(seeds_up_to(3)));
 
 }  // namespace
 }  // namespace canopy::scribe::test

@@ -2,6 +2,7 @@
 #include <set>
 
 #include "overlay/scribe/tree/relocation_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -30,7 +31,7 @@ class RemoverTest : public RelocationTest {
   std::vector<wire::GroupName> names;
 };
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RemoverTest, testing::Values(1, 2, 3, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, RemoverTest, testing::ValuesIn(seeds_up_to(4)));
 
 TEST_P(RemoverTest, NobodyKeepsMoreChildrenThanAllowedAndNothingIsLost) {
   net.config.scribe.children_entries_max = 3;

@@ -1,5 +1,6 @@
 // Forwarders of one child: that they go, come back when needed, and do not flap.
 #include "overlay/scribe/tree/relocation_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -24,7 +25,7 @@ class CollapseTest : public RelocationTest {
   }
 };
 
-INSTANTIATE_TEST_SUITE_P(Seeds, CollapseTest, testing::Values(1, 2, 3, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, CollapseTest, testing::ValuesIn(seeds_up_to(4)));
 
 TEST_P(CollapseTest, ForwardersOfOneChildGoWithoutLossOrDuplicate) {
   join_few();

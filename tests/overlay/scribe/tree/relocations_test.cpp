@@ -1,5 +1,6 @@
 // What a child does that is told to look for another parent.
 #include "overlay/scribe/tree/relocation_test.hpp"
+#include "support/seeds.hpp"
 
 namespace canopy::scribe::test {
 namespace {
@@ -17,7 +18,7 @@ class RelocationsTest : public RelocationTest {
   PeerRef publisher;
 };
 
-INSTANTIATE_TEST_SUITE_P(Seeds, RelocationsTest, testing::Values(1, 2, 3, 4));
+INSTANTIATE_TEST_SUITE_P(Seeds, RelocationsTest, testing::ValuesIn(seeds_up_to(4)));
 
 TEST_P(RelocationsTest, MovesBelowTheCandidateWithoutLossOrDuplicate) {
   grow_and_publish();
