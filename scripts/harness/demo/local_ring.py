@@ -8,6 +8,7 @@ import argparse
 import json
 import os
 import pathlib
+import shlex
 import shutil
 import signal
 import socket
@@ -98,24 +99,26 @@ def gateway_address(port=GATEWAY_PORT):
         try:
             probe.bind(("127.0.0.1", port))
         except OSError:
+            print(f"port {port} is in use, so the ring takes another one", flush=True)
             return "127.0.0.1:0"
     return f"127.0.0.1:{port}"
 
 
 def explain(ring, program):
-    first, last = ring.daemons[0], ring.daemons[-1]
+    first, last = (shlex.join([program, "--control", str(daemon.control)])
+                   for daemon in (ring.daemons[0], ring.daemons[-1]))
     print(f"""
 A ring of {len(ring.daemons)} peers is up; logs are in {ring.folder}.
 
 Join a group in another terminal, and leave it with Ctrl-C:
-  {program} --control {last.control} join demo
+  {last} join demo
 
 Publish into it from a third:
-  {program} --control {first.control} publish demo 'hello'
+  {first} publish demo 'hello'
 
 Inspect the cluster:
-  {program} --control {first.control} ring
-  {program} --control {first.control} tree demo""")
+  {first} ring
+  {first} tree demo""")
 
 
 def explain_gateway(daemon):

@@ -81,6 +81,13 @@ class LocalRingTest(unittest.TestCase):
         self.assertEqual(status, 0, output + errors)
         self.assertIn("hello from peer-1", output)
 
+    def test_printed_commands_work_with_spaces_in_paths(self):
+        self.rings = self.folder / "two words"
+        self.rings.mkdir()
+        ring = self.start("--peers", "1")
+        command = next(line for line in ring.stdout if line.endswith(" ring\n"))
+        self.assertIn("peer-1", subprocess.check_output(command, shell=True, text=True))
+
     def test_stays_until_interrupted_and_takes_its_daemons_along(self):
         ring = self.start("--peers", "2")
         lines = []
