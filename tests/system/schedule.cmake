@@ -21,6 +21,8 @@ canopy_schedule("Ring.OfFifty|Ring.OfAHundred|Daemon.IsUpWithin" RUN_SERIAL ON)
 
 if(NOT "$ENV{CANOPY_TEST_FULL}" STREQUAL "1")
   canopy_schedule("Ring.OfAHundred" DISABLED ON)
+  # Beside other tests, its 16 partly optimised daemons fall seconds behind the load.
+  canopy_schedule("SlowMemberTest.AClient" RUN_SERIAL ON)
   # tests/sim/cluster has these in virtual time, except for their bound on resident memory.
   canopy_schedule("SlowMemberTest.ALeaf|SlowMemberTest.AForwarder" DISABLED ON)
 endif()
