@@ -7,6 +7,8 @@ namespace canopy::system_test {
 namespace {
 
 constexpr auto answer_time_max = std::chrono::seconds(30);
+// Tests publish at a fixed rate, also while a starved daemon reads nothing for seconds.
+constexpr std::size_t unsent_bytes_max = std::size_t{256} << 20;
 
 }  // namespace
 
@@ -32,7 +34,8 @@ bool Client::connect() {
       [&](boost::system::error_code, std::string_view, std::shared_ptr<net::FrameChannel> channel) {
         channel_ = std::move(channel);
         over = true;
-      });
+      },
+      {.queue_bytes_max = unsent_bytes_max});
   while (!over) {
     io_.restart();
     io_.run_one();
@@ -56,7 +59,7 @@ std::uint64_t Client::send(control::RequestEnvelope request, OnAnswer on_answer)
   auto frame = control::encode(id, std::move(request));
   if (!frame) throw std::runtime_error("a request that cannot be encoded");
   waiting_[id] = std::move(on_answer);
-  channel_->send(std::move(*frame));
+  if (!channel_->send(std::move(*frame))) throw std::runtime_error(path_ + " reads nothing");
   return id;
 }
 
