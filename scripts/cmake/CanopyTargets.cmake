@@ -147,12 +147,13 @@ set(CANOPY_ONLINE_TESTS debian_build_test debian_service_test package_upgrade_te
   release_test wheel_test)
 
 # canopy_tests(<folder> [FOLDERS <glob>...] [DEPENDS <layer>...] [LIBS <target>...]
-#              [PROGRAMS <target>...])
+#              [PROGRAMS <target>...] [CHECKS])
 # Takes FOLDERS of tests/: by default those that mirror the library of this name, or else <folder>.
 # *.cpp -> program <folder>_test, each of its cases a test of ctest. PROGRAMS: what they start.
 # *_test.py -> one test each, named by its path, which finds the programs in CANOPY_BIN_DIR.
+# With CHECKS, these run with the style checks of .ci/run, and not in scripts/test.
 function(canopy_tests folder)
-  cmake_parse_arguments(arg "" "" "FOLDERS;DEPENDS;LIBS;PROGRAMS" ${ARGN})
+  cmake_parse_arguments(arg "CHECKS" "" "FOLDERS;DEPENDS;LIBS;PROGRAMS" ${ARGN})
   if(CANOPY_TEST_FOLDERS AND NOT folder IN_LIST CANOPY_TEST_FOLDERS)
     return()
   endif()
@@ -165,6 +166,11 @@ function(canopy_tests folder)
     # These tests have a low priority, and may get almost no time until the real-time tests end.
     set(CANOPY_CASE_TIMEOUT 1800)
     set(CANOPY_SCRIPT_TIMEOUT 1800)
+  endif()
+  set(configurations "")
+  if(arg_CHECKS)
+    set(label check)
+    set(configurations CONFIGURATIONS Checks)
   endif()
   get_property(folders GLOBAL PROPERTY CANOPY_FOLDERS_${folder})
   if(arg_FOLDERS)
@@ -213,7 +219,7 @@ function(canopy_tests folder)
     if(NOT stem IN_LIST CANOPY_ONLINE_TESTS)
       list(PREPEND command ${launcher})
     endif()
-    add_test(NAME ${prefix}.${stem} COMMAND ${command})
+    add_test(NAME ${prefix}.${stem} ${configurations} COMMAND ${command})
     set(environment
       PYTHONPATH=${PROJECT_SOURCE_DIR}/scripts:${PROJECT_SOURCE_DIR}/tests
       CANOPY_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}

@@ -32,8 +32,8 @@ class Guest(EmbeddingCase):
         # A static object's destructor is named just before the call that registers it.
         relocations = self.run_program(
             "bash", "-o", "pipefail", "-c",
-            'objdump --reloc "$@" | grep -F -B 4 __cxa_atexit | c++filt --no-verbose', "bash",
-            *libraries)
+            'llvm-objdump --reloc "$@" | grep -F -B 4 __cxa_atexit | c++filt --no-verbose',
+            "bash", *libraries)
         destructors = re.findall(r"R_\w+ +(.*::~.*)\n(?:[^~\n]*\n){0,3}?.* __cxa_atexit",
                                  relocations)
         self.assertGreater(len(destructors), 10)

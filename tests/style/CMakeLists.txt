@@ -27,4 +27,4 @@ canopy_check(style check-style)
 canopy_check(public_headers check-headers --public ${header_options})
 canopy_check(headers check-headers --full-run-only ${header_options})
 
-canopy_tests(style)
+canopy_tests(style CHECKS)
