@@ -56,6 +56,12 @@ struct NodeStatus {
   std::size_t groups = 0;  // in whose tree this node is
   std::size_t subscriptions = 0;
   std::vector<Counter> counters;
+  // Neighbours that have failed or not returned, and were neither replaced nor forgotten.
+  std::size_t missing_neighbors = 0;
+  bool in_minority = false;  // more neighbours are missing than present
+  // The node is in a minority, or has not met a majority of its cluster since its start.
+  bool rights_may_be_stale = false;
+  std::chrono::milliseconds stale_for{};  // how long that has been so
 };
 
 // One result of Node::async_diagnose.

@@ -164,6 +164,10 @@ struct NodeOptions {
   std::size_t retention_bytes_max = 64U << 20;
 
   ClientOptions client = {};
+
+  // Up to 64 patterns. A matching name can be used only once it has been created, and not at all
+  // while NodeStatus::rights_may_be_stale. Give all nodes the same.
+  std::vector<std::string> closed_names = {};
 };
 
 // A node or its gateway cannot start: what() says what is wrong and what to do.

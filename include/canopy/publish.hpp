@@ -97,6 +97,9 @@ struct PublishResult {
   // The message went straight to the group's members. With PublishOptions::sender, `root` is then
   // this node.
   bool bypassed_root = false;
+  // With `no_subscribers`: peers are out of reach, so they may have subscribers. The message is
+  // kept for those as long as docs/reference/failures.md says.
+  bool out_of_reach = false;
 };
 
 }  // namespace canopy

@@ -105,6 +105,7 @@ boost::json::object receipt_json(const PublishResult& result) {
                               {"persisted", result.persisted},
                               {"duplicate", result.duplicate},
                               {"no_subscribers", result.no_subscribers}};
+  if (result.out_of_reach) receipt["out_of_reach"] = true;
   if (result.members_reached) receipt["members_reached"] = *result.members_reached;
   return receipt;
 }

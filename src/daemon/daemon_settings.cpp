@@ -152,6 +152,12 @@ void declare_access(OptionTable& table, DaemonSettings& settings) {
            "admin tokens. Give every peer the same value (default: nobody)")
       .value_name("WHO");
   table.check([&settings] { return check_grant("group-operators", settings.group_operators); });
+  table
+      .add("closed-names", settings.closed_names,
+           "names that can be used only once they have been created, and not at all while this "
+           "peer lacks a majority of its cluster; up to 64 patterns, the same on all peers")
+      .value_name("PATTERN");
+  table.check([&settings] { return closed_names_problem(settings.closed_names); });
 }
 
 void declare_cluster(OptionTable& table, DaemonSettings& settings) {
@@ -406,7 +412,7 @@ void declare_options(OptionTable& table, DaemonSettings& settings) {
   declare_limits(table, settings);
   table.refuse_empty_variables({"data", "credentials", "gateway-certificate", "gateway-key",
                                 "group-creators", "http-token-file", "http-certificate", "http-key",
-                                "tls-ca", "tls-certificate", "tls-key", "tls-crl"});
+                                "tls-ca", "tls-certificate", "tls-key", "tls-crl", "closed-names"});
 }
 
 std::string node_name(const DaemonSettings& settings) {
@@ -457,6 +463,7 @@ NodeOptions to_node_options(const DaemonSettings& settings) {
   for (const std::string& creator : settings.group_creators)
     add_creator(options.group_creators, creator);
   for (const std::string& entry : settings.group_operators) add_to(options.group_operators, entry);
+  options.closed_names = settings.closed_names;
   options.groups_joined_max = settings.groups_joined_max;
   options.child_entries_max = overlay.scribe.child_entries_max;
   options.publish_messages_per_second = overlay.scribe.publish_messages_max;

@@ -47,6 +47,7 @@ struct DaemonSettings {
   Duration departure_time_max = std::chrono::seconds(5);
   std::vector<std::string> group_creators;   // empty: anyone
   std::vector<std::string> group_operators;  // empty: nobody
+  std::vector<std::string> closed_names;
   std::size_t groups_joined_max = NodeOptions().groups_joined_max;
 };
 

@@ -29,6 +29,7 @@ std::optional<std::string> lease_problem(const pastry::Config& ring, const Lease
 
 // What is missing among the TLS options, if anything.
 std::optional<std::string> tls_options_problem(const TlsOptions& tls);
+std::optional<std::string> closed_names_problem(const std::vector<std::string>& patterns);
 
 // The peer name in the certificate; empty without TLS. Blocks on the disk, and throws StartError.
 std::string certified_name(const TlsOptions& tls);

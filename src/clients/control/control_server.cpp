@@ -23,6 +23,10 @@ constexpr std::size_t farewells_max = 8;
 
 constexpr Duration drain_poll_interval = std::chrono::milliseconds(10);
 
+constexpr Duration majority_poll_interval = std::chrono::seconds(1);
+// A shorter outage only delays messages, whereas a client that moves breaks their order.
+constexpr Duration minority_notice_delay = std::chrono::seconds(20);
+
 class SocketChannel final : public ControlChannel {
  public:
   explicit SocketChannel(std::shared_ptr<net::FrameChannel> frames) : frames_(std::move(frames)) {}
@@ -61,11 +65,13 @@ ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std
     : host_(std::make_shared<ControlHost>(ControlHost{hub, io, std::move(shutdown), limits})),
       backups_(std::make_unique<ControlBackups>(io)),
       drain_timer_(io),
+      majority_timer_(io),
       listener_(
           io, std::move(path),
           [this](std::shared_ptr<net::FrameChannel> channel) { accept(std::move(channel)); },
           listener_options()) {
   host_->backups = backups_.get();
+  host_->watch_majority = [this] { watch_majority(); };
   hub.control = this;
   hub.counters["--control"] = [this] {
     std::vector<Counter> all;
@@ -76,6 +82,7 @@ ControlServer::ControlServer(boost::asio::io_context& io, clients::Hub& hub, std
 
 ControlServer::~ControlServer() {
   host_->hub.control = nullptr;
+  host_->watch_majority = nullptr;
   host_->hub.counters.erase("--control");
   for (const auto& weak : sessions_)
     if (const auto session = weak.lock()) session->finish();
@@ -97,6 +104,30 @@ void ControlServer::drain(Duration time_max, std::function<void()> done) {
                            done = std::move(done)](boost::system::error_code error) {
     if (!error) drain(until - net::mono_now(), done);
   });
+}
+
+void ControlServer::watch_majority() {
+  if (majority_timer_.expiry() > std::chrono::steady_clock::now()) return;
+  majority_timer_.expires_after(majority_poll_interval);
+  majority_timer_.async_wait([this, host = host_](boost::system::error_code error) {
+    if (!error && host->watch_majority) check_majority();
+  });
+}
+
+// The polling ends with the last session that wants it, so that an idle daemon stays asleep.
+void ControlServer::check_majority() {
+  const auto wants_notices = [](const auto& weak) {
+    const auto session = weak.lock();
+    return session && session->wants_minority_notices();
+  };
+  if (std::ranges::none_of(sessions_, wants_notices)) return;
+  watch_majority();
+  host_->hub.node.async_status(
+      [sessions = sessions_](boost::system::error_code error, const NodeStatus& status) {
+        if (error || status.stale_for < minority_notice_delay) return;
+        for (const auto& weak : sessions)
+          if (const auto session = weak.lock()) session->send_minority_notice();
+      });
 }
 
 ControlCounters ControlServer::counters() const noexcept {

@@ -78,6 +78,8 @@ struct ControlHost {
   ControlLimits limits;
   ControlCounters counters = {};      // what sessions count
   ControlBackups* backups = nullptr;  // the server's
+  // A session has asked for minority notices. Empty once the server has gone.
+  std::function<void()> watch_majority = {};
 };
 
 class ControlServer {
@@ -112,6 +114,8 @@ class ControlServer {
  private:
   void accept(std::shared_ptr<net::FrameChannel> channel);
   net::LocalListenerOptions listener_options();
+  void watch_majority();
+  void check_majority();
   void turn_away(net::FrameChannel& channel, errc error, const std::string& text);
 
   std::shared_ptr<ControlHost> host_;
@@ -120,6 +124,7 @@ class ControlServer {
   net::LogLimit log_;
   std::unique_ptr<ControlBackups> backups_;
   boost::asio::steady_timer drain_timer_;
+  boost::asio::steady_timer majority_timer_;
   net::LocalListener listener_;
 };
 

@@ -228,7 +228,7 @@ void ControlSession::dispatch(RequestId id, const control::RequestEnvelope& requ
   const control::Request& header = request.header;
   switch (header.what_case()) {
     case control::Request::kJoin: return subscriptions_.join(id, header.join());
-    case control::Request::kProgress: return subscriptions_.on_progress(header.progress());
+    case control::Request::kProgress: return on_progress(header.progress());
     case control::Request::kCancel: return on_cancel(id);
     case control::Request::kPublish: return on_publish(id, header.publish(), content_in(request));
     case control::Request::kPublishBatch:
@@ -436,6 +436,20 @@ void ControlSession::on_cancel(RequestId id) {
   if (host_->hub.queues) host_->hub.queues->cancel(found->second.queue_call);
   end(id);
   fail(id, errc::cancelled);
+}
+
+void ControlSession::on_progress(const control::Progress& progress) {
+  subscriptions_.on_progress(progress);
+  if (!progress.wants_minority_notices()) return;
+  wants_minority_notices_ = true;
+  if (host_->watch_majority) host_->watch_majority();
+}
+
+void ControlSession::send_minority_notice() {
+  if (!wants_minority_notices() || !outbox_.empty()) return;
+  control::AnswerEnvelope notice;
+  notice.header.set_minority_notice(true);
+  outbox_.send_event(0, std::move(notice));
 }
 
 // --- Bookkeeping ---

@@ -42,6 +42,9 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   bool is_local() const noexcept { return session_.client().is_local; }
   // Whether a message for a group or queue awaits its acknowledgement.
   bool is_sending() const noexcept;
+  bool wants_minority_notices() const noexcept { return open_ && wants_minority_notices_; }
+  // Does nothing if the client has not asked for them, or is behind with reading.
+  void send_minority_notice();
 
  private:
   using Signal = boost::asio::cancellation_signal;
@@ -73,6 +76,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   void on_create(RequestId id, const control::Create& request);
   void on_call(RequestId id, const control::Call& request);
   void on_cancel(RequestId id);
+  void on_progress(const control::Progress& progress);
   void on_publish(RequestId id, const control::Publish& request, clients::Content content);
   void on_publish_batch(RequestId id, const control::Publish& request, const Buffer& body);
   void on_anycast(RequestId id, const control::Anycast& request, clients::Content content);
@@ -138,6 +142,7 @@ class ControlSession : public std::enable_shared_from_this<ControlSession> {
   clients::Session session_;
   ControlSubscriptions subscriptions_;
   bool open_ = true;
+  bool wants_minority_notices_ = false;
 };
 
 }  // namespace canopy::node

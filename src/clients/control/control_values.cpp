@@ -152,6 +152,8 @@ control::Status to_answer(const NodeStatus& status) {
   for (const PeerInfo& leaf : status.leaves)
     if (listed.insert(to_id(leaf.id)).second) *out.add_leaves() = to_answer(leaf);
   COPY(status, table_entries, neighbors, links, groups, subscriptions);
+  COPY(status, missing_neighbors, in_minority, rights_may_be_stale);
+  out.set_stale_for_ms(static_cast<std::uint64_t>(status.stale_for.count()));
   for (const auto& item : status.counters) *out.add_counters() = to_answer(item);
   return out;
 }
@@ -161,7 +163,7 @@ control::Published to_answer(const PublishResult& result) {
   *out.mutable_id() = to_answer(result.id);
   if (result.root) *out.mutable_root() = to_answer(*result.root);
   COPY(result, epoch, position, persisted, duplicate, stored_in, no_subscribers);
-  COPY(result, without_group, bypassed_root);
+  COPY(result, without_group, bypassed_root, out_of_reach);
   if (result.members_reached) out.set_members(*result.members_reached);
   out.set_complete(result.complete);
   for (const UnreachableSubtree& subtree : result.unreachable)

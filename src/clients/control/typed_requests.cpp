@@ -89,6 +89,7 @@ control::Status reduced_status(const control::Status& whole) {
   status.set_state(whole.state());
   status.set_version(whole.version());
   status.set_cluster(whole.cluster());
+  status.set_rights_may_be_stale(whole.rights_may_be_stale());
   status.set_reduced(true);
   return status;
 }

@@ -8,6 +8,7 @@
 #include "base/text/counter_info.hpp"
 #include "clients/nats/handshake.hpp"
 #include "clients/nats/job_budget.hpp"
+#include "clients/nats/long_outage.hpp"
 #include "clients/nats/native_responders.hpp"
 #include "clients/nats/nats_settings.hpp"
 #include "clients/session/session.hpp"
@@ -64,6 +65,7 @@ struct Context {
   std::size_t unacknowledged_bytes = 0;                   // of all clients' publishes
   std::vector<std::function<void()>> awaiting_room = {};  // called when that has fallen
   JobBudget jobs = {};
+  LongOutage long_outage = {};
   NativeResponders native_responders = {};
   Counts counts = {};
   net::LogLimit log_limit = {};

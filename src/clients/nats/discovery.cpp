@@ -35,8 +35,9 @@ std::optional<CertifiedHosts> read_hosts(std::string_view text) {
 }  // namespace
 
 Discovery::Discovery(Node& node, std::string own_address, CertifiedHosts own_hosts,
-                     std::function<void()> changed)
+                     LongOutage& outage, std::function<void()> changed)
     : node_(node),
+      outage_(outage),
       own_address_(std::move(own_address)),
       own_hosts_(std::move(own_hosts)),
       changed_(std::move(changed)),
@@ -95,7 +96,9 @@ void Discovery::tick(MonoTime now) {
   if (!is_ready() || now < next_review_) return;
   next_review_ = now + review_interval;
   node_.async_status([this, now](boost::system::error_code error, const NodeStatus& status) {
-    if (!error) review(status.leaves, now);
+    if (error) return;
+    outage_.observe(status.missing_neighbors != 0, now);
+    review(status.leaves, now);
   });
 }
 

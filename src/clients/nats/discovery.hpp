@@ -13,15 +13,16 @@
 
 #include "base/time.hpp"
 #include "clients/nats/certified_hosts.hpp"
+#include "clients/nats/long_outage.hpp"
 #include "clients/session/hub.hpp"
 
 namespace canopy::clients::nats {
 
 class Discovery {
  public:
-  // `changed` is called when is_ready() or addresses() has changed. The executor must not run after
-  // the destruction.
-  Discovery(Node& node, std::string own_address, CertifiedHosts own_hosts,
+  // `changed` is called when is_ready() or addresses() has changed. Each review of the leaves also
+  // updates `outage`. The executor must not run after the destruction.
+  Discovery(Node& node, std::string own_address, CertifiedHosts own_hosts, LongOutage& outage,
             std::function<void()> changed);
 
   // Whether the node is in the ring and has its interest table.
@@ -52,6 +53,7 @@ class Discovery {
   void tell_hosts(const Key& peer);
 
   Node& node_;
+  LongOutage& outage_;
   std::string own_address_;
   CertifiedHosts own_hosts_;
   const std::function<void()> changed_;

@@ -62,7 +62,7 @@ Server::Server(boost::asio::io_context& io, const Settings& settings, Hub& hub)
                  settings.no_advertise ? ""
                                        : format_endpoint(advertised_address(
                                              settings, listener_.endpoint().port, hub.node.self())),
-                 certified_hosts(listener_.tls()), [this] { update_info(); }),
+                 certified_hosts(listener_.tls()), context_.long_outage, [this] { update_info(); }),
       bridge_(hub, std::bind_front(&Server::has_subscriber, this)),
       drain_timer_(io) {
   const PeerInfo self = hub.node.self();

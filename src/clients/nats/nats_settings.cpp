@@ -60,8 +60,7 @@ void declare_options(OptionTable& table, Settings& settings, const std::string& 
            "time for a NATS client to send its token, after any TLS handshake")
       .range(Duration(500ms), Duration(10min));
   table.add("nats-disconnect-on-loss", settings.disconnects_on_loss,
-            "disconnect a NATS client when a publisher has dropped messages for it (on by "
-            "default)");
+            "disconnect a NATS client that has lost messages on their way to it (on by default)");
   table
       .add("nats-shutdown-notice", settings.shutdown_notice,
            "how long NATS clients may stay after they were told of a shutdown")

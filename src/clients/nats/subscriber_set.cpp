@@ -82,7 +82,6 @@ class SubscriberSet::Subscriber final : public Sink {
   std::size_t echoes = 0;  // the client's own messages that are on their way to it
   std::uint32_t refused = 0;
   bool joining = true;
-  bool is_in_tree = false;    // only that brings its messages, and counts its losses
   bool may_get_echo = false;  // a queue member that the client has published to
 
  private:
@@ -97,7 +96,6 @@ class SubscriberSet::Subscriber final : public Sink {
     if (error) return end(error);
     joining = false;
     --set_.joining_;
-    is_in_tree = detail::SubscriptionReader::of(subscription).options().positions;
     const detail::KnownTo known_to = detail::SubscriptionReader::of(subscription).known_to;
     if (known_to != detail::KnownTo::all) set_.owner_.on_head_start(known_to);
     set_.owner_.wake();
@@ -367,16 +365,19 @@ void SubscriberSet::finish_delivery(Subscriber& subscriber) {
   if (subscriber.is_exhausted()) drain(subscriber);
 }
 
-// The protocol cannot report a loss, but applications refresh their state when they reconnect. A
-// loss in a tree disconnects nobody, because it would hit a whole subtree at once.
+// The protocol cannot report a loss, but applications refresh their state when they reconnect.
+// A possible loss is usually none, except after an outage that has outlasted the kept messages.
 void SubscriberSet::lose(const Subscriber& subscriber, std::uint64_t count, LossCause cause) {
   if (cause == LossCause::restored) return;  // the storage lost them, not this subscriber
   context_.counts.lost += count;
   if (count == 0) ++context_.counts.unknown_losses;
   if (cause == LossCause::slow_subscriber) return owner_.on_too_slow();
-  if (cause == LossCause::peer_failure && count != 0 && !subscriber.is_in_tree &&
-      context_.settings.disconnects_on_loss)
-    return owner_.on_dropped();
+  const bool is_uncertain = count == 0 || cause == LossCause::root_change;
+  // The other causes concern messages that this client may not or cannot be sent.
+  const bool is_dropped = cause == LossCause::peer_failure || cause == LossCause::congestion ||
+                          cause == LossCause::expired;
+  const bool is_known = is_uncertain ? context_.long_outage.is_recent(net::mono_now()) : is_dropped;
+  if (is_known && context_.settings.disconnects_on_loss) return owner_.on_dropped();
   if (!context_.log_limit.allow()) return;
   log::warn("the NATS client {} {} messages of '{}'", format_endpoint(connection_.client()),
             count == 0 ? "may have missed" : fmt::format("missed {}", count),

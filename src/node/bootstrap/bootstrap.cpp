@@ -45,7 +45,7 @@ Bootstrap::Bootstrap(const Parts& parts, Random random, ClusterRecord::Keep save
       resolver_(parts.loop, parts.timers, options_.join, life_),
       cluster_record_(options_.name, parts.timers, save_cluster_),
       peer_record_(options_.name, parts.timers, std::move(save_peers), [this] {
-        end_wait_if_ring_is_back();
+        standing();
         return nearest_peers();
       }) {
   wire::Hello hello = links_.self();
@@ -227,7 +227,7 @@ void Bootstrap::end_wait_if_ring_is_back() {
     awaits_remembered_until_ = MonoTime::min();
 }
 
-std::size_t Bootstrap::missing_neighbors() {
+std::set<std::string> Bootstrap::missing_names() {
   const MonoTime now = net::mono_now();
   std::set<std::string> missing;
   for (const GonePeer& gone : life_.gone().list(now))
@@ -237,7 +237,53 @@ std::size_t Bootstrap::missing_neighbors() {
     if (peer.holds_copies && now < awaits_remembered_until_) missing.insert(peer.name);
   for (const pastry::Leaf& leaf : pastry_.lasting_leaves().all())
     missing.erase(peers_[leaf.peer].name);
-  return missing.size();
+  return missing;
+}
+
+scribe::RingStanding Bootstrap::standing() {
+  scribe::RingStanding standing{missing_neighbors(), pastry_.lasting_leaves().size()};
+  if (!has_met_majority_ && pastry_.active()) has_met_majority_ = meets_majority(standing);
+  standing.has_met_majority = has_met_majority_;
+  const bool is_stale = pastry_.active() && standing.rights_may_be_stale();
+  stale_since_ = is_stale ? std::min(stale_since_, net::mono_now()) : never;
+  return standing;
+}
+
+Duration Bootstrap::stale_for() const {
+  return stale_since_ == never ? Duration::zero() : net::mono_now() - stale_since_;
+}
+
+// Either the seeds or the former neighbours will do, because the others may have been replaced.
+bool Bootstrap::meets_majority(const scribe::RingStanding& standing) {
+  std::vector<std::string> in_ring;
+  for (const pastry::Leaf& leaf : pastry_.lasting_leaves().all())
+    for (const Endpoint& address : peers_[leaf.peer].addresses)
+      in_ring.push_back(format_endpoint(address));
+  // A founder is a majority of its seeds by itself, which says nothing while it awaits others.
+  const bool awaits_first = standing.present == 0 && standing.missing != 0;
+  if (life_.has_met_seed_majority(in_ring) && !awaits_first) return true;
+  // A node that was alone when it stopped has only its earlier neighbours to go by.
+  const bool was_alone = std::ranges::none_of(remembered_, &KnownPeer::holds_copies);
+  const auto absent = std::ranges::count_if(remembered_, [&](const KnownPeer& peer) {
+    return (peer.holds_copies || was_alone) && std::ranges::count(in_ring, peer.address) == 0;
+  });
+  return !remembered_.empty() && std::cmp_less_equal(absent, standing.present);
+}
+
+bool Bootstrap::forget(const std::string& name) {
+  const MonoTime now = net::mono_now();
+  const bool is_unmet = !has_met_majority_ && !pastry_.leaf_set().find(Id::hash_of(name)) &&
+                        std::ranges::count(remembered_, name, &KnownPeer::name) != 0;
+  const bool is_awaited = is_unmet || missing_names().contains(name);
+  bool had_failed = false;
+  for (const GonePeer& gone : life_.gone().list(now))
+    if (gone.peer.name == name) had_failed = life_.gone().forget(gone.peer.id, now);
+  if (!is_awaited) return had_failed;
+  for (KnownPeer& peer : remembered_)
+    if (peer.name == name) peer.holds_copies = false;
+  // The operator has declared that the remaining peers are the cluster.
+  if (!standing().is_minority()) has_met_majority_ = true;
+  return true;
 }
 
 // Transient peers are unlikely to be there after a restart.

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "node/disk/peer_record.hpp"
 #include "node/links/links.hpp"
 #include "overlay/pastry/pastry.hpp"
+#include "overlay/scribe/common/ring_standing.hpp"
 
 namespace canopy::node {
 
@@ -55,7 +57,14 @@ class Bootstrap final : private LifeCycleHost {
   bool has_always_been_alone() const noexcept { return !has_met_peers_ && options_.join.empty(); }
   // The lasting neighbours that have failed and were not replaced, or have not returned since this
   // node's restart.
-  std::size_t missing_neighbors();
+  std::set<std::string> missing_names();
+  std::size_t missing_neighbors() { return missing_names().size(); }
+  // Also updates stale_for(). Each look of the PeerRecord calls it, so no change goes unnoticed.
+  scribe::RingStanding standing();
+  // How long this node has been active while its rights may be stale.
+  Duration stale_for() const;
+  // Declares a failed or awaited neighbour dead for good. Returns false if there is none.
+  bool forget(const std::string& name);
   bool founded() const noexcept { return founded_; }
   std::uint64_t disk_failures() const {
     return cluster_record_.failures() + peer_record_.failures();
@@ -93,6 +102,7 @@ class Bootstrap final : private LifeCycleHost {
                                           const std::function<bool()>& adopt);
   KnownPeers nearest_peers() const;
   void end_wait_if_ring_is_back();
+  bool meets_majority(const scribe::RingStanding& standing);
 
   const NodeOptions& options_;
   const PeerTable& peers_;
@@ -110,6 +120,8 @@ class Bootstrap final : private LifeCycleHost {
   bool founded_ = false;
   bool has_met_peers_ = false;
   bool join_begun_ = false;
+  bool has_met_majority_ = false;
+  MonoTime stale_since_ = never;
   MonoTime awaits_remembered_until_ = MonoTime::min();
   KnownPeers remembered_;
   TimerQueue::Entry timer_ = TimerQueue::none;

@@ -118,6 +118,12 @@ bool GonePeers::forget(const Id& id, MonoTime declared) {
   return false;
 }
 
+std::optional<MonoTime> GonePeers::outage_start(MonoTime now) const {
+  for (const GonePeer& gone : list(now))
+    if (has_failed(gone) && !gone.ended) return gone.since - config_.detection_time;
+  return std::nullopt;
+}
+
 std::vector<GonePeer> GonePeers::list(MonoTime now) const {
   std::vector<GonePeer> current = peers_;
   const bool is_majority = std::ranges::count_if(peers_, may_be_cut_off) <= std::ssize(neighbors_);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -63,6 +64,8 @@ class GonePeers {
   // whether the peer is now forgotten.
   bool forget(const Id& id, MonoTime declared);
 
+  // When the earliest failure may have happened, among those of peers that may still be running.
+  std::optional<MonoTime> outage_start(MonoTime now) const;
   // Oldest first.
   std::vector<GonePeer> list(MonoTime now) const;
 

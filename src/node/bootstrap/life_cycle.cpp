@@ -329,10 +329,14 @@ bool LifeCycle::await_majority(MonoTime now) {
   return had_majority_;
 }
 
-void LifeCycle::note_company() {
+bool LifeCycle::has_met_seed_majority(std::vector<std::string> in_ring) {
+  note_company(std::move(in_ring));
+  return had_majority_;
+}
+
+void LifeCycle::note_company(std::vector<std::string> in_ring) {
   had_neighbors_ |= settled();
   if (had_majority_ || phase_ != Phase::active) return;
-  std::vector<std::string> in_ring;
   for (const Contact& contact : contacts_)
     if (host_.shares_ring_with(contact.peer)) in_ring.push_back(contact.seed);
   had_majority_ = !facts_.has_seeds || seeds_.are_majority(in_ring);

@@ -117,6 +117,8 @@ class LifeCycle {
   // Whether a majority of the seeds has been in this node's ring since the start. If not, the node
   // keeps dialling the others for a while.
   bool await_majority(MonoTime now);
+  // The same without the dialling. It also counts the seeds among these addresses of neighbours.
+  bool has_met_seed_majority(std::vector<std::string> in_ring);
 
   // --- Other members ---
   GonePeers& gone() noexcept { return gone_; }
@@ -149,7 +151,7 @@ class LifeCycle {
   void patience_over(MonoTime now);
   void begin_alone(FoundingStep step, MonoTime now);
   void look_around(MonoTime now);
-  void note_company();
+  void note_company(std::vector<std::string> in_ring = {});
   void add_contact(const Contact& contact);
 
   FoundingFacts facts_;

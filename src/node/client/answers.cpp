@@ -77,7 +77,7 @@ PublishResult value_of(const control::Published& in) {
   if (in.has_id()) out.id = value_of(in.id());
   if (in.has_root()) out.root = value_of(in.root());
   COPY(epoch, position, persisted, duplicate, stored_in, no_subscribers);
-  COPY(complete, unreachable_more, without_group, bypassed_root);
+  COPY(complete, unreachable_more, without_group, bypassed_root, out_of_reach);
   if (in.has_members()) out.members_reached = in.members();
   for (const control::Peer& peer : in.unreachable()) out.unreachable.push_back({value_of(peer)});
   return out;
@@ -126,6 +126,8 @@ NodeStatus value_of(const control::Status& in) {
   out.state = named(in.state(), NodeState::stopped);
   COPY(cluster, cluster_uuid, digit_bits, leaf_set_size);
   COPY(table_entries, neighbors, links, groups, subscriptions);
+  COPY(missing_neighbors, in_minority, rights_may_be_stale);
+  out.stale_for = std::chrono::milliseconds(in.stale_for_ms());
   out.uptime = std::chrono::milliseconds(in.uptime_ms());
   out.leaves = peers_of(in.leaves());
   for (const auto& counter : in.counters())

@@ -35,6 +35,7 @@ void refuse_peer_options(const NodeOptions& options) {
       {"leaf_set_size", options.leaf_set_size != usual.leaf_set_size},
       {"group_creators", options.group_creators != usual.group_creators},
       {"group_operators", options.group_operators != usual.group_operators},
+      {"closed_names", options.closed_names != usual.closed_names},
       {"leave_cluster", options.leave_cluster != usual.leave_cluster},
       {"relay", options.relay != usual.relay},
       {"publish_messages_per_second",

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "io/clock.hpp"
 #include "io/log.hpp"
 #include "node/client/connection/reconnecting.hpp"
 
@@ -13,6 +14,8 @@ constexpr std::chrono::seconds quick_attempt_time{2};
 constexpr std::chrono::seconds attempt_time_max{10};
 constexpr std::chrono::seconds round_pause_max{1};
 constexpr std::chrono::seconds leaving_time_max{10};
+// After all other daemons have been probed in vain.
+constexpr std::chrono::seconds probe_round_pause{5};
 
 }  // namespace
 
@@ -23,12 +26,16 @@ Uplink::Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, 
       events_(events),
       timers_(io),
       connection_(io, {}, [this] { observe(); }),
-      pauses_(reconnect_interval, round_pause_max) {}
+      probe_(io, {}),
+      pauses_(reconnect_interval, round_pause_max) {
+  connection_.on_minority_notice([this] { probe_next(); });
+}
 
 void Uplink::stop() {
   state_ = State::idle;
   timers_.cancel(timer_);
   connection_.disconnect();
+  probe_.disconnect();
 }
 
 void Uplink::after(Duration time, std::function<void()> call) {
@@ -81,6 +88,10 @@ void Uplink::on_status(const control::Status& status) {
   failed_rounds_ = 0;
   pauses_.reset();
   timers_.cancel(timer_);
+  probed_ = current_;
+  control::Progress wish;
+  wish.set_wants_minority_notices(true);
+  if (daemons_.size() > 1) report(std::move(wish));
   events_.on_online();
 }
 
@@ -90,9 +101,9 @@ void Uplink::attempt_failed(const Failure& problem) {
       !problem.is(errc::not_active) && !(was_quick && problem.is(errc::timed_out));
   round_.code = round_.attempts == 0 || round_.code == problem.code() ? problem.code() : 0;
   round_.text.append(round_.attempts == 0 ? "" : "; ").append(problem.what());
-  if (++round_.attempts < daemons_.size()) return move_on({});
+  if (++round_.attempts < daemons_.size()) return move_to(successor(current_), {});
   ++failed_rounds_;
-  move_on(pauses_.next());
+  move_to(successor(current_), pauses_.next());
   const Round round = std::exchange(round_, {});
   if ((!logged_.empty() || !round.is_conclusive) &&
       std::exchange(logged_, round.text) != round.text)
@@ -100,10 +111,10 @@ void Uplink::attempt_failed(const Failure& problem) {
   if (round.is_conclusive) events_.on_round_failed(Failure(round.text, round.code));
 }
 
-void Uplink::move_on(Duration pause) {
+void Uplink::move_to(std::size_t next, Duration pause) {
   stop();
   daemons_[current_] = connection_.address();
-  current_ = (current_ + 1) % daemons_.size();
+  current_ = next;
   after(pause, [this] { attempt(); });
 }
 
@@ -132,10 +143,37 @@ void Uplink::observe() {
   events_.after_answer();
 }
 
-void Uplink::lose(const std::string& reason) {
+// The notices repeat, so they also drive the retries and end a probe that gets no answer.
+void Uplink::probe_next() {
+  const MonoTime now = net::mono_now();
+  if (!is_online() || now < next_probe_at_) return;
+  probe_.disconnect();
+  probed_ = successor(probed_);
+  next_probe_at_ = now + (probed_ == current_ ? probe_round_pause : quick_attempt_time);
+  if (probed_ == current_) return;
+  probe_.set_address(daemons_[probed_]);
+  probe_.open([this](const std::optional<Failure>& problem, bool) {
+    if (problem) return;
+    probe_.start(control::request(&control::Request::mutable_status),
+                 [this](const control::AnswerEnvelope& answer, bool) {
+                   on_probe_status(answer.header.status());
+                 });
+  });
+}
+
+void Uplink::on_probe_status(const control::Status& status) {
+  probe_.disconnect();
+  const bool has_majority = status.has_rights_may_be_stale() && !status.rights_may_be_stale();
+  if (is_online() && has_majority && is_ready(status, DaemonService::groups) &&
+      status.cluster() == cluster_)
+    leave_for(probed_, fmt::format("the daemon at {} is cut off from most of its cluster",
+                                   connection_.address().name));
+}
+
+void Uplink::leave_for(std::size_t next, const std::string& reason) {
   log::warn("{}; reconnecting", reason);
   logged_ = reason;
-  move_on(reconnect_interval);
+  move_to(next, reconnect_interval);
   events_.on_offline();
 }
 

@@ -1,5 +1,6 @@
 // Keeps a client connected to one of its daemons. It tries them in turn, and leaves one that hangs
-// up, shuts down or falls silent. For the node's thread.
+// up, shuts down or falls silent. It leaves one that lacks a majority only for one that has it,
+// because all daemons can be in minorities together. For the node's thread.
 #pragma once
 
 #include <vector>
@@ -63,8 +64,12 @@ class Uplink {
   void on_status(const control::Status& status);
   void attempt_failed(const Failure& problem);
   void observe();
-  void lose(const std::string& reason);
-  void move_on(Duration pause);
+  void probe_next();
+  void on_probe_status(const control::Status& status);
+  std::size_t successor(std::size_t index) const { return (index + 1) % daemons_.size(); }
+  void lose(const std::string& reason) { leave_for(successor(current_), reason); }
+  void leave_for(std::size_t next, const std::string& reason);
+  void move_to(std::size_t next, Duration pause);
   void after(Duration time, std::function<void()> call);
 
   std::vector<DaemonAddress> daemons_;
@@ -72,9 +77,12 @@ class Uplink {
   Events& events_;
   node::TimerQueue timers_;
   Connection connection_;
+  Connection probe_;  // asks another daemon whether it has a majority
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
   State state_ = State::idle;
   std::size_t current_ = 0;
+  std::size_t probed_ = 0;
+  MonoTime next_probe_at_ = {};
   control::Version version_;
   Round round_;
   std::uint64_t failed_rounds_ = 0;

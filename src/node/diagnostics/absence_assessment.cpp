@@ -57,6 +57,19 @@ void assess_split(const NodeFacts& facts, std::vector<Finding>& findings) {
                    forget_remedy)});
 }
 
+void assess_majority(const NodeFacts& facts, std::vector<Finding>& findings) {
+  if (facts.state != NodeState::active || !facts.standing.rights_may_be_stale()) return;
+  const std::set<std::string>& missing = facts.missing_neighbors;
+  const std::string cause =
+      facts.standing.is_minority()
+          ? "is in a minority without " + list_of_absent({missing.begin(), missing.end()})
+          : "has not met a majority of its seeds or former neighbours since its start";
+  findings.push_back({"majority", Finding::Severity::warning,
+                      "groups and their rights may be out of date, because this peer " + cause,
+                      "Start the missing daemons, or repair the network. If they are gone for "
+                      "good, run `canopy ring --forget NAME...` here, and correct --join."});
+}
+
 }  // namespace
 
 // An error begins with the address that was tried, which is left out if the label names it too.
@@ -85,6 +98,7 @@ bool is_absent(const NodeFacts& facts, const PeerFacts& peer) {
 
 void assess_absences(const NodeFacts& facts, std::vector<Finding>& findings) {
   assess_split(facts, findings);
+  assess_majority(facts, findings);
   std::vector<std::string> names;
   Finding finding{"outbound", Finding::Severity::warning, {}, connection_remedy};
   for (const PeerFacts& peer : facts.peers) {

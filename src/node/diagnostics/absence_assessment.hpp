@@ -1,5 +1,5 @@
 // The findings about former neighbours and seeds that are absent: at most one warning for all of
-// them, and an error if the ring may be split. No I/O.
+// them, an error if the ring may be split, and a warning if they are the majority. No I/O.
 #pragma once
 
 #include <string>

@@ -140,6 +140,7 @@ class NodeOptions(ClientOptions, total=False):
     sole_publisher_routes: Flag
     group_creators: Texts
     group_operators: Texts
+    closed_names: Texts
     digit_bits: Number
     leaf_set: Number
     pastry_heartbeat: Duration

@@ -244,6 +244,18 @@ TEST(LifeCycle, AwaitsAMajorityOfTheSeedsOnlyAtTheStart) {
   EXPECT_TRUE(node.life.await_majority(node.now));
 }
 
+TEST(LifeCycle, CountsASeedThatIsANeighborWithoutDiallingIt) {
+  ScriptedMember node({"n", {"a", "b", "c"}});
+  node.hosts["a"] = {staging};
+  node.run(5s);
+  node.dials = 0;
+  EXPECT_FALSE(node.life.has_met_seed_majority({"a", "x"}));
+  node.run(10s);
+  EXPECT_EQ(node.dials, 0);
+  EXPECT_TRUE(node.life.has_met_seed_majority({"b"}));
+  EXPECT_TRUE(node.life.has_met_seed_majority({}));
+}
+
 TEST(LifeCycle, WaitsWhileItsSeedsDisagreeWhateverTheOrderOfEvents) {
   for (std::uint64_t seed = 0; seed < 500; ++seed) {
     SCOPED_TRACE(seed);

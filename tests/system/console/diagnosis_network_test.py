@@ -1,11 +1,14 @@
 """Splits and firewalls between network namespaces, as doctor, alerts and console report them."""
 
+import time
+
 from diagnosis_case import DiagnosisCase, scrape, slow
 from harness.cluster import network
 from support.namespaces import main_in_namespaces, make_network
 from support.waiting import until
 
 SPLIT = ["split error", "outbound warning"]
+MINORITY = [*SPLIT, "majority warning"]
 
 
 class Network(DiagnosisCase):
@@ -33,12 +36,13 @@ class Network(DiagnosisCase):
         peers = self.ring("abcde")
         self.assert_alerts([scrape(peers)], [], ever=True)
         self.addCleanup(self.split)
+        time.sleep(4)  # peers that joined just before a failure would count as replacements
         self.split({3, 4})
         sides = peers[:3], peers[3:]
         for side in sides:
             self.wait_for_ring(*side)
-        for side, lost in zip(sides, reversed(sides)):
-            self.assert_diagnosis(side[0], SPLIT, f"the ring is split.*'{lost[-1].name}'")
+        for side, lost, expected in zip(sides, reversed(sides), (SPLIT, MINORITY)):
+            self.assert_diagnosis(side[0], expected, f"the ring is split.*'{lost[-1].name}'")
             self.assertEqual(self.gone(side[0]), {peer.name: "failed" for peer in lost})
             # A Prometheus may reach only one side.
             self.assert_alerts([scrape(side)], ["CanopyClusterSplit", "CanopyDoctorWarning"])
@@ -57,7 +61,7 @@ class Network(DiagnosisCase):
         c.log.write_text("")
         c.start()
         c.wait_until_listening()
-        self.assert_diagnosis(c, SPLIT, "this peer is alone")
+        self.assert_diagnosis(c, MINORITY, "this peer is alone")
         self.split()
         self.wait_for_ring(a, b, c)
         self.assert_healthy(a, b, c)

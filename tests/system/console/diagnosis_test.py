@@ -92,8 +92,9 @@ class Peers(DiagnosisCase):
         for peer in others:
             self.kill(peer)
         until(lambda: a.output().count("declared dead") == 3, a.log_tail)
-        self.assertEqual(kinds(a.query("status")["findings"]), {"outbound warning"})
-        self.assert_diagnosis(a, ["outbound warning"], "(?s)'k2'.*'k3'")
+        expected = {"outbound warning", "majority warning"}
+        self.assertEqual(kinds(a.query("status")["findings"]), expected)
+        self.assert_diagnosis(a, expected, "(?s)'k2'.*'k3'")
         self.assert_alerts([scrape([a])], [WARNING])
         self.assertFalse(a.succeeds("ring", "--forget", "k2", "unknown", "k3"))
         self.assert_diagnosis(a, [])

@@ -755,6 +755,10 @@ paths:
           in: query
           description: With majority, most seeds must have been in its ring since it started.
           schema: {type: string, enum: [any, majority]}
+        - name: ring
+          in: query
+          description: With majority, it must have met a majority, and not be in a minority now.
+          schema: {type: string, enum: [any, majority]}
       responses:
         "200": {description: The daemon is in the ring and its queue store works.}
         "503": {description: It is not ready. The JSON field `reason` says why.}
@@ -816,6 +820,9 @@ components:
         duplicate: {type: boolean, description: The log already had a message with this id.}
         stored_in: {type: string, description: The durable group whose subjects match the name.}
         no_subscribers: {type: boolean, description: The group exists but had no subscribers.}
+        out_of_reach:
+          type: boolean
+          description: With `no_subscribers`, the message is kept for any on peers that are out of reach.
     Replies:
       type: object
       properties:

@@ -23,6 +23,11 @@ void collect_node(Exposition& out, const NodeStatus& status) {
   out.gauge("ring_leaves", "Ring neighbours in the leaf set.", status.leaves.size());
   out.gauge("ring_leaves_max", "The size of a full leaf set.", status.leaf_set_size);
   out.gauge("ring_table_entries", "Peers in the routing table.", status.table_entries);
+  out.gauge("ring_minority", "1 if more ring neighbours are missing than present.",
+            status.in_minority ? 1 : 0);
+  out.gauge("rights_may_be_stale",
+            "1 if this peer is in a minority, or has not met a majority since its start.",
+            status.rights_may_be_stale ? 1 : 0);
   out.gauge("links", "Open connections to other peers.", status.links);
   out.gauge("groups", "Groups whose tree includes this peer.", status.groups);
   out.gauge("subscriptions", "Subscriptions at this peer.", status.subscriptions);

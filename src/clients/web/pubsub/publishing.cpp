@@ -19,6 +19,7 @@ json::object receipt_json(const PublishResult& result) {
   if (result.duplicate) receipt["duplicate"] = true;
   if (!result.stored_in.empty()) receipt["stored_in"] = result.stored_in;
   if (result.no_subscribers) receipt["no_subscribers"] = true;
+  if (result.out_of_reach) receipt["out_of_reach"] = true;
   if (result.members_reached) {
     receipt["members_reached"] = *result.members_reached;
     receipt["complete"] = result.complete;

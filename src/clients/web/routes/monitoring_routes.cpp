@@ -62,10 +62,14 @@ void get_health(Exchange& exchange) {
 
 void get_readiness(Exchange& exchange) {
   const bool needs_majority = exchange.query.choice("seeds", {"any", "majority"}) == 1;
+  const bool needs_ring = exchange.query.choice("ring", {"any", "majority"}) == 1;
   assess(
       exchange.backend.hub, node::Effort::none,
-      [session = exchange.http](error_code error, const node::Health& health) {
-        session->respond(probe_result(error ? error.message() : health.assessment.not_ready));
+      [session = exchange.http, needs_ring](error_code error, const node::Health& health) {
+        std::string problem = error ? error.message() : health.assessment.not_ready;
+        if (problem.empty() && needs_ring && health.status.rights_may_be_stale)
+          problem = "this peer is not in touch with a majority of its cluster";
+        session->respond(probe_result(problem));
       },
       needs_majority);
 }

@@ -202,6 +202,7 @@ void Connection::on_frame(const wire::Frame& frame) {
     return;
   }
   answered_ = true;
+  if (decoded->header.minority_notice() && on_notice_) return on_notice_();
   const auto found = handlers_.find(decoded->header.id());
   if (found == handlers_.end()) return;
   const std::shared_ptr<Handler> handler = found->second;

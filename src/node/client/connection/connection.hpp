@@ -41,6 +41,8 @@ class Connection {
   // Its token is the latest that was read from the token file.
   const DaemonAddress& address() const noexcept { return address_; }
   void set_address(DaemonAddress address) { address_ = std::move(address); }
+  // See Progress.wants_minority_notices in control.proto.
+  void on_minority_notice(std::function<void()> handler) { on_notice_ = std::move(handler); }
 
   // Disconnects, and connects again. `opened` is never called within this call.
   void open(Opened opened);
@@ -82,6 +84,7 @@ class Connection {
   boost::asio::io_context& io_;
   DaemonAddress address_;
   const std::function<void()> observer_;
+  std::function<void()> on_notice_;
   std::shared_ptr<Opened> opening_;  // the steps of an attempt hold it weakly
   boost::asio::steady_timer opening_timer_;
   std::optional<Tunnel> tunnel_;

@@ -33,6 +33,11 @@ json::object status_json(const control::Status& status) {
   object["links"] = status.links();
   object["groups"] = status.groups();
   object["subscriptions"] = status.subscriptions();
+  if (status.has_rights_may_be_stale()) {
+    object["missing_neighbors"] = status.missing_neighbors();
+    object["in_minority"] = status.in_minority();
+    object["rights_may_be_stale"] = status.rights_may_be_stale();
+  }
   json::object counters;
   for (const control::Counter& counter : status.counters())
     counters[counter.name()] = counter.value();

@@ -82,10 +82,18 @@ void PublishReport::published(const control::Published& first, std::uint32_t cou
   else if (!command_.lines)
     print_line(text_of(first));
   if (!first.no_subscribers() || command_.allow_empty || json_) return;
-  if (without_subscribers_ == 0 && (!command_.lines || ::isatty(STDERR_FILENO) != 0))
-    complain(fmt::format("{} has no subscribers: nobody {}", name(),
-                         command_.lines ? "is getting the messages" : "got the message"));
-  without_subscribers_ += count;
+  std::uint64_t& total = first.out_of_reach() ? out_of_reach_ : without_subscribers_;
+  if (total == 0 && (!command_.lines || ::isatty(STDERR_FILENO) != 0))
+    complain(absence_text(first));
+  total += count;
+}
+
+std::string PublishReport::absence_text(const control::Published& published) const {
+  if (published.out_of_reach())
+    return fmt::format("{} has no subscribers within reach: {} kept for any that are out of reach",
+                       name(), command_.lines ? "the messages are" : "the message is");
+  return fmt::format("{} has no subscribers: nobody {}", name(),
+                     command_.lines ? "is getting the messages" : "got the message");
 }
 
 void PublishReport::discarded(std::uint32_t count) {
@@ -109,6 +117,9 @@ void PublishReport::finish() const {
   if (without_subscribers_ != 0)
     complain(fmt::format("{}: no subscriber was connected for {} of the messages", name(),
                          without_subscribers_));
+  if (out_of_reach_ != 0)
+    complain(fmt::format("{}: {} of the messages were kept for subscribers that are out of reach",
+                         name(), out_of_reach_));
 }
 
 std::string PublishReport::summary() const {
@@ -194,6 +205,7 @@ json::object PublishReport::to_json(const control::Published& published) const {
   if (published.duplicate()) object["duplicate"] = true;
   if (!published.stored_in().empty()) object["stored_in"] = published.stored_in();
   if (published.no_subscribers()) object["no_subscribers"] = true;
+  if (published.out_of_reach()) object["out_of_reach"] = true;
   object["ack"] = ack_name(command_.ack());
   if (command_.ack() == wire::AckMode::members) put_reach(object, published);
   if (published.has_root())

@@ -24,6 +24,7 @@ class PublishReport {
   std::string name() const;
 
  private:
+  std::string absence_text(const control::Published& published) const;
   std::string summary() const;
   std::string storage_summary() const;
   void print_each(control::Published published, std::uint32_t lines) const;
@@ -36,6 +37,7 @@ class PublishReport {
   std::uint64_t published_ = 0;
   std::uint64_t discarded_ = 0;
   std::uint64_t without_subscribers_ = 0;  // among the published ones
+  std::uint64_t out_of_reach_ = 0;         // like those, but kept for missing peers
   std::uint64_t stored_ = 0;
   std::uint64_t duplicates_ = 0;
   std::uint64_t first_position_ = 0;
