@@ -13,7 +13,7 @@
 #include "storage/dispatch/definition_copies.hpp"
 #include "storage/dispatch/request.hpp"
 #include "storage/partition/blocking_call.hpp"
-#include "storage/partition/command_clock.hpp"
+#include "storage/partition/partition_clock.hpp"
 
 namespace canopy::node {
 
@@ -115,19 +115,21 @@ void sweep_logs(durable::Parts& peer, const std::weak_ptr<ServiceLink>& partitio
 }
 
 durable::Partition to_log_partition(const std::shared_ptr<ServiceLink>& link,
-                                    const QueueBackend& queues, routing::DefinitionCopies* copies) {
+                                    const QueueBackend& queues, routing::DefinitionCopies* copies,
+                                    const std::shared_ptr<PartitionClock>& clock,
+                                    const std::string& owner) {
   durable::Partition partition;
+  partition.owner = owner;
   partition.call = std::bind_front(&ServiceLink::call, link);
   partition.has_room = std::bind_front(&ServiceLink::is_healthy, link);
   partition.is_full = std::bind_front(&ServiceLink::is_full, link);
   partition.epochs_readable = [] { return true; };
   if (copies)
     partition.epochs_readable = std::bind_front(&ServiceLink::are_epochs_readable, link, &queues);
-  // Retention must not erase a log because the machine's clock has jumped.
-  partition.now = [clock = CommandClock({}, net::mono_now(), net::wall_now())]() mutable {
-    const WallTime now = clock.at(net::mono_now(), net::wall_now());
-    return static_cast<std::uint64_t>(now.time_since_epoch().count());
+  partition.now = [clock] {
+    return static_cast<std::uint64_t>(clock->now().time_since_epoch().count());
   };
+  partition.clock_steps = [clock] { return clock->record().steps; };
   static const auto& id_budget = immortal(std::make_shared<durable::IdBudget>());
   partition.id_budget = id_budget;
   std::random_device entropy;
@@ -142,7 +144,8 @@ class DurableExtension final : public Extension {
   DurableExtension(detail::NodeCore& node, const QueueBackend& queues, gateway::Service& local,
                    routing::DefinitionCopies* copies, const QueueBackend::Site& site)
       : link_(std::make_shared<ServiceLink>(node, local)),
-        logs_(std::make_shared<durable::Logs>(to_log_partition(link_, queues, copies))),
+        logs_(std::make_shared<durable::Logs>(
+            to_log_partition(link_, queues, copies, local.clock(), node.self().name))),
         shelf_(std::make_shared<durable::LogShelf>(durable::make_shelf(
             site.pool, std::bind_front(&ServiceLink::call_with_lease, link_, site.has_lease)))) {
     link_->post([link = link_, shelf = shelf_](durable::Parts& peer) {

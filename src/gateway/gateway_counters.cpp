@@ -65,6 +65,11 @@ void add_queues(const CounterSink& add, const node::QueueService::Counters& queu
   add(queues.machine.waiters_refused,
       {"queue.receives_not_waited", "Long polls answered at once because of the limit.",
        warns("limit", "long polls were answered at once", "Raise --limit-receives-waiting.")});
+  add(queues.clock_steps,
+      {"queue.clock_steps", "Times that the storage's clock stepped forward by more than 2 s.",
+       warns("clock", "the system clock was set forward, and the storage has followed it",
+             "Earlier messages keep their timestamps and their full retention. Synchronise the "
+             "clock before the daemon starts.")});
   add(queues.host.restarts, {"queue.recoveries", "Restarts of the store after an error."});
 }
 

@@ -45,6 +45,7 @@ QueueServiceOptions service_options(const detail::NodeCore& node, const GatewayO
 
 void add_totals(QueueService::Counters& sum, const QueueService::Counters& more) {
   sum.log_ends_discarded += more.log_ends_discarded;
+  sum.clock_steps += more.clock_steps;
   sum.host.batches += more.host.batches;
   sum.host.commands += more.host.commands;
   sum.host.refused += more.host.refused;
@@ -159,6 +160,18 @@ std::shared_ptr<gateway::Service> QueueBackend::open_partition(const std::string
             owned_.erase(closing);
             add_totals(closed_, closing->queues().counters());
           }};
+}
+
+GatewayFacts QueueBackend::facts() const {
+  GatewayFacts facts =
+      is_clustered() ? cluster_->facts() : GatewayFacts{.problem = embedded_->problem()};
+  if (embedded_) facts.clock_lag = embedded_->clock()->lag();
+  const std::lock_guard lock(mutex_);
+  for (const Partition* partition : owned_) {
+    const std::chrono::milliseconds lag = partition->clock()->lag();
+    if (std::chrono::abs(lag) > std::chrono::abs(facts.clock_lag)) facts.clock_lag = lag;
+  }
+  return facts;
 }
 
 QueueService::Counters QueueBackend::queue_counters() const {

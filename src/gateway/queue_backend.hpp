@@ -64,9 +64,7 @@ class QueueBackend final : public gateway::Service {
     return is_clustered() ? cluster_->format().load() : queue::current_format;
   }
 
-  GatewayFacts facts() const {
-    return is_clustered() ? cluster_->facts() : GatewayFacts{.problem = embedded_->problem()};
-  }
+  GatewayFacts facts() const;
 
   // Summed over the partitions that this gateway has served.
   QueueService::Counters queue_counters() const;

@@ -69,7 +69,8 @@ void Logs::call(const queue::ExtensionCall& request, const OnOutcome& done) {
     return partition_.call(std::move(read), answer);
   }
   if (call.kind() == durable::Call::CREATE && partition_.is_full())
-    return done(to_outcome(durable::failure(errc::no_storage, ErrorCause::disk_full)));
+    return done(
+        to_outcome(durable::failure(errc::no_storage, ErrorCause::disk_full, partition_.owner)));
   Lane& lane = lanes_[request.queue];
   lane.name = request.queue;
   if (lane.batches.size() > waiting_batches_max)
@@ -133,7 +134,8 @@ void Logs::load(Lane& lane, queue::Result& /*result*/) {
 void Logs::set_aside(Lane& lane) {
   Batch& batch = lane.batches.front();
   if (partition_.now() < no_renaming_until_) {
-    batch.answers.push_back(durable::failure(errc::no_storage, ErrorCause::disk_full));
+    batch.answers.push_back(
+        durable::failure(errc::no_storage, ErrorCause::disk_full, partition_.owner));
     return answer(lane);
   }
   rename_log(partition_, lane.name, batch.calls.front(),
@@ -148,10 +150,12 @@ void Logs::set_aside(Lane& lane) {
 void Logs::on_loaded(Lane& lane, queue::Result& result) {
   auto& loaded = get<queue::Records>(result);
   lane.number = loaded.number;
+  // The time is read before the steps, so that they include every step that precedes it.
+  const std::uint64_t now = partition_.now();
   // A log that has been moved away and back has a new number, and so starts a new epoch too.
   Transaction& transaction = lane.batches.front().transaction.emplace(
-      std::move(loaded.records), partition_.now(), partition_.opening + lane.number,
-      partition_.epochs_readable());
+      std::move(loaded.records), now, partition_.opening + lane.number,
+      partition_.epochs_readable(), partition_.clock_steps());
   for (const durable::Call& call : lane.batches.front().calls) transaction.prepare(call);
   if (!transaction.exceeds_retention()) return prepare_ids(lane);
   queue::ReadRecords read = transaction.oldest_extents();
@@ -263,7 +267,7 @@ void Logs::apply(Lane& lane) {
   const auto cause = !has_room && partition_.is_full() ? ErrorCause::disk_full : ErrorCause::none;
   for (durable::Call& call : batch.calls) {
     const bool refused = !has_room && durable::is_append(call);
-    batch.answers.push_back(refused ? durable::failure(errc::no_storage, cause)
+    batch.answers.push_back(refused ? durable::failure(errc::no_storage, cause, partition_.owner)
                                     : batch.transaction->apply(std::move(call)));
   }
   std::vector<queue::RecordChange> changes = batch.transaction->take_changes();

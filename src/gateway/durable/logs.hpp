@@ -24,6 +24,8 @@ struct Partition {
   std::function<void(const std::string& group, const std::string& definition, const OnOutcome&)>
       copy_definition;
   std::shared_ptr<IdBudget> id_budget = std::make_shared<IdBudget>();
+  std::function<queue::ClockSteps()> clock_steps = [] { return queue::ClockSteps(); };
+  std::string owner = {};  // the name of this gateway, which need not be the one that was called
 };
 
 // The answer in the outcome of Logs::call().

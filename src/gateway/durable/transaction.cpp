@@ -98,8 +98,11 @@ queue::ReadRecords Transaction::records_for(const std::vector<Call>& calls) {
 }
 
 Transaction::Transaction(std::vector<queue::Record> records, std::uint64_t now,
-                         std::uint64_t writer, bool epochs_readable)
-    : now_(now), writer_(writer), epochs_readable_(epochs_readable) {
+                         std::uint64_t writer, bool epochs_readable, queue::ClockSteps clock_steps)
+    : now_(now),
+      clock_steps_(std::move(clock_steps)),
+      writer_(writer),
+      epochs_readable_(epochs_readable) {
   for (queue::Record& record : records) records_[record.key] = std::move(record.value);
   get(head_key, head_);
 }
@@ -120,8 +123,13 @@ bool Transaction::may_purge(const Call& call) const {
   return call.position() == 0 || durable::contains(head_, {call.epoch(), call.position() - 1});
 }
 
+std::uint64_t Transaction::age_of(std::uint64_t time) const {
+  return static_cast<std::uint64_t>(
+      clock_steps_.age(static_cast<queue::Millis>(time), static_cast<queue::Millis>(now_)));
+}
+
 bool Transaction::is_too_old() const {
-  const std::uint64_t age = now_ - std::min(now_, head_.first_time());
+  const std::uint64_t age = age_of(head_.first_time());
   return head_.first_time() < purge_time_ || (head_.age_ms_max() != 0 && age > head_.age_ms_max());
 }
 
@@ -371,7 +379,7 @@ void Transaction::add_new_messages(Call& call, Answer& answer) {
 void Transaction::renew_ids(Answer& answer) {
   durable::IdState& state = *head_.mutable_ids();
   if (state.last_position() == 0) state.set_time(now_);
-  const bool early = now_ < state.time() + PublishIds::window_ms;
+  const bool early = age_of(state.time()) < PublishIds::window_ms;
   if (early && !ids_->is_full(head_.last())) return;
   changes_.push_back({ids_key(0, 0), std::nullopt, ids_key(state.generation(), 0)});
   state.set_generation(state.generation() + 1);
@@ -384,7 +392,7 @@ void Transaction::renew_ids(Answer& answer) {
 
 // A generation takes ids for at most one window.
 bool Transaction::have_ids_expired() const {
-  return head_.has_ids() && now_ >= head_.ids().time() + 2 * PublishIds::window_ms;
+  return head_.has_ids() && age_of(head_.ids().time()) >= 2 * PublishIds::window_ms;
 }
 
 void Transaction::expire_ids() {
@@ -427,7 +435,7 @@ void Transaction::add_chunk(durable::Chunk& chunk) {
 
 // Two tables take turns, and the older one is emptied before it is used again.
 void Transaction::expire_receipts() {
-  if (now_ < head_.receipt_table_time() + receipt_lifetime_ms) return;
+  if (age_of(head_.receipt_table_time()) < receipt_lifetime_ms) return;
   const std::uint32_t table = 1 - head_.receipt_table();
   head_.set_receipt_table(table);
   head_.set_receipt_table_time(now_);

@@ -7,6 +7,7 @@
 #include "gateway/durable/last_positions.hpp"
 #include "gateway/durable/layout.hpp"
 #include "gateway/durable/publish_ids.hpp"
+#include "storage/queue/format/clock_record.hpp"
 
 namespace canopy::durable {
 
@@ -23,7 +24,7 @@ class Transaction {
   // `now` is in Unix milliseconds. For `writer`, see durable::begin_epoch(). Unless
   // `epochs_readable`, a log that has only its original epoch keeps that one.
   Transaction(std::vector<queue::Record> records, std::uint64_t now, std::uint64_t writer,
-              bool epochs_readable);
+              bool epochs_readable, queue::ClockSteps clock_steps = {});
 
   // Retention comes first. Pass each call to prepare(), which takes new limits and purges from it.
   // If retention is then exceeded, read oldest_extents() and pass them to trim(). If a purge ends
@@ -56,6 +57,7 @@ class Transaction {
 
  private:
   bool may_purge(const durable::Call& call) const;
+  std::uint64_t age_of(std::uint64_t time) const;
   bool is_too_old() const;
   bool is_too_large() const;
   void create(const durable::Call& call);
@@ -74,6 +76,7 @@ class Transaction {
   void put(const std::string& key, const std::string& value);
 
   const std::uint64_t now_;
+  const queue::ClockSteps clock_steps_;
   const std::uint64_t writer_;
   const bool epochs_readable_;
   std::map<std::string, std::string> records_;

@@ -4,10 +4,10 @@
 
 #include "base/text/excerpt.hpp"
 #include "gateway/bridges/topic_groups.hpp"
-#include "io/clock.hpp"
 #include "io/entropy.hpp"
 #include "io/handoff.hpp"
 #include "io/log.hpp"
+#include "storage/partition/partition_clock.hpp"
 
 namespace canopy::node {
 
@@ -43,7 +43,9 @@ void TopicHost::call(queue::Caller caller, const queue::ExtensionCall& request,
   if (service_) service_->call(std::move(caller), request, std::move(done));
 }
 
-queue::Millis TopicHost::now() { return net::wall_now().time_since_epoch().count(); }
+queue::Millis TopicHost::now() { return clock_->now().time_since_epoch().count(); }
+
+queue::Millis TopicHost::age(queue::Millis then) { return clock_->age(then); }
 
 std::uint64_t TopicHost::entropy() { return system_entropy(); }
 

@@ -46,7 +46,7 @@ struct TopicResources {
 class TopicHost final : public topic::Host {
  public:
   TopicHost(TopicResources& resources, gateway::Service& local)
-      : resources_(resources), local_(&local) {}
+      : resources_(resources), clock_(local.clock()), local_(&local) {}
 
   void start();
   // Returns true once no delivery or write is under way.
@@ -65,6 +65,7 @@ class TopicHost final : public topic::Host {
 
  private:
   queue::Millis now() override;
+  queue::Millis age(queue::Millis then) override;
   std::uint64_t entropy() override;
   void after(queue::Millis delay, topic::Task task) override;
   void call_local(const queue::AccountId& account, queue::Action action,
@@ -79,6 +80,7 @@ class TopicHost final : public topic::Host {
   void count(topic::Count what, std::uint64_t amount) override;
 
   TopicResources& resources_;
+  const std::shared_ptr<PartitionClock> clock_;
   std::mutex local_mutex_;
   gateway::Service* local_;
   std::size_t writes_ = 0;          // that are under way

@@ -1,6 +1,7 @@
 // What a gateway contributes to the assessment of its daemon.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -54,6 +55,8 @@ struct GatewayFacts {
   std::vector<std::string> lagging_consumers = {};
   std::vector<std::string> overtaken_consumers = {};  // whose unread messages are gone
   std::map<std::string, std::string> affected = {};  // bridges and topics, by the counter of losses
+  // How far the storage's clock is behind the system clock. It is negative if it is ahead.
+  std::chrono::milliseconds clock_lag = {};
 };
 
 // Called on the overlay's thread. No function blocks.

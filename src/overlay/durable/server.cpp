@@ -99,8 +99,6 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
     request_bytes_ -= bytes;
     // A gateway that still waits for its database can neither rule a log out nor create one.
     if (store_ == 0 && error_of(answer) == errc::no_such_group) answer = failure(errc::unavailable);
-    if (cause_of(answer) == ErrorCause::disk_full)
-      answer.set_detail(host_.env.peers()[host_.self].name);
     answer.set_store(store_);
     answer.set_in_application(in_application_);
     done(std::move(answer));

@@ -53,6 +53,7 @@ class Partition final : public gateway::Service {
   }
   std::string problem() const override { return queues_.problem(); }
   bool is_full() const override { return queues_.is_full(); }
+  std::shared_ptr<PartitionClock> clock() const override { return queues_.clock(); }
 
   QueueService& queues() { return queues_; }
 

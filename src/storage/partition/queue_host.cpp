@@ -43,6 +43,11 @@ bool takes_room(const queue::Command& command) {
       command.body);
 }
 
+bool may_start_timer(const queue::Command& command) {
+  return holds_alternative<queue::command::Send>(command.body) ||
+         holds_alternative<queue::command::Receive>(command.body);
+}
+
 }  // namespace
 
 QueueHost::QueueHost(QueueHostOptions options) : options_(std::move(options)) {}
@@ -93,12 +98,30 @@ void QueueHost::replay() {
   if (replayed > 0) log::info("queues: replayed {} commands from the log", replayed);
 }
 
-WallTime QueueHost::time() const { return machine_->now(); }
+WallTime QueueHost::time() const { return machine_ ? machine_->now() : now_; }
 
 void QueueHost::begin(WallTime now) {
   now_ = now;
-  begun_ = guarded([&] { machine_->begin(now, *this); });
+  begun_ = guarded([&] {
+    if (clock_) machine_->set_clock(*clock_, *this);
+    machine_->begin(now, *this);
+  });
   settle_refused();
+}
+
+void QueueHost::set_clock(queue::ClockRecord record) {
+  clock_ = std::move(record);
+  if (!ready()) return;
+  machine_->set_clock(*clock_, *this);
+  settle_refused();
+}
+
+bool QueueHost::may_step_clock(WallTime now) {
+  const auto is_starting = [](const Pending& pending) { return may_start_timer(pending.command); };
+  if (!ready() || !problem().empty() || std::ranges::any_of(pending_, is_starting)) return false;
+  bool is_quiet = false;
+  guarded([&] { is_quiet = !machine_->has_running_timers(now); });
+  return is_quiet;
 }
 
 void QueueHost::join_cluster() {

@@ -76,7 +76,14 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   void start(store::Opened opened, std::function<store::Opened()> reopen = {});
   // The latest command's; the time of turns must not be before it.
   WallTime time() const;
+  const queue::ClockRecord& stored_clock() const { return machine_->clock(); }
   void begin(WallTime now);
+
+  // See Machine::set_clock(). Every later machine gets the record too. A record with a new step may
+  // be given only before begin() or while requests are served.
+  void set_clock(queue::ClockRecord record);
+  // Whether a step of the clock could be logged, and would end no timer early.
+  bool may_step_clock(WallTime now);
 
   // --- What a turn is made of, in this order. ---
 
@@ -176,6 +183,7 @@ class QueueHost final : public store::LogEvents, private queue::Host {
   std::unique_ptr<queue::Machine> machine_;
   bool begun_ = false;
   WallTime now_;
+  std::optional<queue::ClockRecord> clock_;
   bool tick_due_ = false;
 
   std::deque<Pending> pending_;  // in the log, by index

@@ -36,6 +36,15 @@ constexpr std::uint64_t look_interval_bytes = std::uint64_t{2} << 20;
 // Above this much free space, the store is not asked how much it needs.
 constexpr std::uint64_t room_ample = std::uint64_t{16} << 30;
 
+// The clock makes up a smaller difference by running faster.
+constexpr auto clock_step_min = std::chrono::seconds(2);
+// A gateway whose clock differs from its database's has this long to give up the partition, before
+// it takes the partition's clock into the future.
+constexpr Duration remote_clock_patience = std::chrono::minutes(1);
+// After a reboot or a takeover, the time since the last command does not count towards retention.
+// Records of the clock bound that time in an idle partition.
+constexpr Duration clock_record_interval = std::chrono::hours(1);
+
 }  // namespace
 
 QueueService::QueueService(const QueueServiceOptions& options)
@@ -59,8 +68,11 @@ QueueService::QueueService(const QueueServiceOptions& options)
   } catch (const boost::system::system_error& error) {
     throw StartError(options.directory + ": " + host_.explain(error.what()));
   }
-  clock_.emplace(host_.time(), net::mono_now(), net::wall_now());
-  host_.begin(now());
+  clock_ = std::make_shared<PartitionClock>(options.read_time, host_.stored_clock(), host_.time());
+  host_.set_clock(clock_->record());
+  next_clock_record_ = net::mono_now() + clock_record_interval;
+  host_.begin(clock_->now());
+  follow_system_clock();
   host_.on_refusal([this] { publish_problem(); });
   thread_ = std::thread([this] { run(); });
 }
@@ -98,8 +110,6 @@ store::Opened QueueService::open(const QueueServiceOptions& options) {
   if (options.open_remote) return options.open_remote(std::move(store.store), host_, post());
   return store::open(options.directory, std::move(store), host_, post());
 }
-
-WallTime QueueService::now() { return clock_->at(net::mono_now(), net::wall_now()); }
 
 // --- From other threads ---
 
@@ -185,6 +195,7 @@ QueueService::Counters QueueService::counters() const {
   const std::lock_guard lock(mutex_);
   counters.refused = refused_;
   counters.log_ends_discarded = log_ends_discarded_;
+  counters.clock_steps = clock_steps_;
   return counters;
 }
 
@@ -220,18 +231,15 @@ bool QueueService::is_over(MonoTime& deadline) {
 // Until there is something to do.
 void QueueService::wait() {
   const std::optional<WallTime> next = host_.next_turn();
-  Duration left = next ? clock_->when(*next) - net::mono_now() : Duration::max();
+  Duration left = next_clock_record_ - net::mono_now();
+  if (next) left = std::min<Duration>(left, *next - clock_->now());
   std::unique_lock lock(mutex_);
   // An idle partition of a full database must flush too, so that its log can be cut.
   if (!has_room_ || remote_room_problem_) left = std::min(left, look_interval);
   if (stopping_) left = std::min(left, farewell_pause);
   if (incoming_.empty() && left > Duration()) {
     asleep_ = true;
-    const auto awake = [this] { return !asleep_; };
-    if (left == Duration::max())
-      wake_.wait(lock, awake);
-    else
-      wake_.wait_for(lock, left, awake);
+    wake_.wait_for(lock, left, [this] { return !asleep_; });
     asleep_ = false;
   }
   std::swap(batch_, incoming_);
@@ -241,9 +249,16 @@ void QueueService::turn() {
   look_at_room();
   for (const auto& call : batch_.posted) call();
   publish_problem();
-  host_.apply(now());
+  follow_system_clock();
+  const WallTime now = clock_->now();
+  host_.apply(now);
   publish_problem();
-  for (gateway::Ask& request : batch_.requests) host_.take(std::move(request));
+  for (gateway::Ask& request : batch_.requests) {
+    const WallTime before = std::max(now, host_.time());
+    host_.take(std::move(request));
+    // A queue that migrates here brings the time of its former partition with it.
+    if (host_.time() > before + clock_step_min) step_clock(host_.time());
+  }
   for (const auto& call : batch_.cancelled) host_.cancel(call.get());
   for (const GivenBack& given : batch_.given_back) host_.give_back(given.queue, given.handles);
   host_.finish_turn();
@@ -253,6 +268,29 @@ void QueueService::turn() {
   batch_.cancelled.clear();
   batch_.given_back.clear();
   batch_.request_bytes = 0;
+}
+
+void QueueService::follow_system_clock() {
+  const MonoTime mono = net::mono_now();
+  if (mono >= next_clock_record_) {
+    next_clock_record_ = mono + clock_record_interval;
+    if (host_.problem().empty()) host_.set_clock(clock_->record());
+  }
+  const std::chrono::milliseconds lag = clock_->lag();
+  if (lag <= clock_step_min) {
+    next_clock_step_ = remote_room_problem_ ? mono + remote_clock_patience : mono;
+  } else if (mono >= next_clock_step_) {
+    next_clock_step_ = mono + look_interval;
+    if (host_.may_step_clock(clock_->now())) step_clock(clock_->now() + lag);
+  }
+}
+
+void QueueService::step_clock(WallTime time) {
+  log::warn("queues: the storage's clock steps {} s forward, which does not age stored messages",
+            (time - clock_->now()) / std::chrono::seconds(1));
+  clock_->step_to(time);
+  host_.set_clock(clock_->record());
+  ++clock_steps_;
 }
 
 // Messages are refused while there is still room for the deletes that make more.

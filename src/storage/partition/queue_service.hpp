@@ -19,7 +19,7 @@
 #include <thread>
 #include <vector>
 
-#include "storage/partition/command_clock.hpp"
+#include "storage/partition/partition_clock.hpp"
 #include "storage/partition/queue_host.hpp"
 #include "storage/partition/service.hpp"
 #include "storage/store/memory_store.hpp"
@@ -41,6 +41,7 @@ struct QueueServiceOptions {
       {};
   // Why that place takes no new messages; empty if it does. It is called often.
   std::function<std::string()> remote_room_problem = {};
+  std::function<MachineTime()> read_time = read_machine_time;
 };
 
 class QueueService final : public gateway::Service {
@@ -61,6 +62,7 @@ class QueueService final : public gateway::Service {
   void give_back(queue::QueueName queue, std::vector<std::string> receipt_handles) override;
   std::string problem() const override;
   bool is_full() const override { return !has_room_; }
+  std::shared_ptr<PartitionClock> clock() const override { return clock_; }
 
   // Calls `use` on the storage loop, between two batches, with null while the store is closed.
   using UseStore = std::function<void(store::KeyValueStore*)>;
@@ -74,6 +76,7 @@ class QueueService final : public gateway::Service {
     queue::Machine::Statistics machine;
     std::uint64_t refused = 0;  // since the mailbox was full
     std::uint64_t log_ends_discarded = 0;
+    std::uint64_t clock_steps = 0;
   };
   // As of the last turn. Any thread.
   Counters counters() const;
@@ -109,7 +112,8 @@ class QueueService final : public gateway::Service {
   void publish_state();
   void look_at_room();
   std::string room_problem() const;
-  WallTime now();
+  void follow_system_clock();
+  void step_clock(WallTime time);
 
   const std::string directory_;
   const std::function<std::string()> remote_room_problem_;
@@ -130,10 +134,13 @@ class QueueService final : public gateway::Service {
   Counters counters_;
   std::atomic<bool> has_room_ = true;
   std::atomic<std::uint64_t> log_ends_discarded_ = 0;
+  std::atomic<std::uint64_t> clock_steps_ = 0;
+  std::shared_ptr<PartitionClock> clock_;  // set by the constructor
 
   // Of the loop's thread, once it runs.
   QueueHost host_;
-  std::optional<CommandClock> clock_;
+  MonoTime next_clock_step_{};  // not before
+  MonoTime next_clock_record_{};
   Incoming batch_;
   MonoTime room_seen_{};
   std::uint64_t bytes_since_room_seen_ = 0;  // of requests

@@ -8,6 +8,10 @@
 
 #include "storage/queue/api/actions.hpp"
 
+namespace canopy::node {
+class PartitionClock;
+}  // namespace canopy::node
+
 namespace canopy::gateway {
 
 // One action under way, on the side of who asked.
@@ -83,6 +87,8 @@ class Service {
   virtual std::string problem() const { return {}; }
   // Whether the problem is a lack of space. Only the service of one partition knows.
   virtual bool is_full() const { return false; }
+  // Only the service of one partition has a clock.
+  virtual std::shared_ptr<node::PartitionClock> clock() const { return nullptr; }
 
   // Whether a gateway that reads only the oldest format is known to serve the same queues.
   virtual bool has_oldest_gateways() const { return false; }

@@ -266,6 +266,8 @@ void Machine::abandon(const Command& command) {
         } else if constexpr (std::is_same_v<T, command::Begin>) {
           // Without a term nothing is received.
           parts_->state.emit(body);
+        } else if constexpr (std::is_same_v<T, command::WriteRecords>) {
+          if (body.queue == T::of_clock) parts_->state.emit_clock();
         }
       },
       command.body);
@@ -306,6 +308,21 @@ std::optional<WallTime> Machine::next_deadline() const {
 }
 
 WallTime Machine::now() const { return WallTime(std::chrono::milliseconds(parts_->state.now)); }
+
+const ClockRecord& Machine::clock() const { return parts_->state.clock; }
+
+void Machine::set_clock(ClockRecord record, Host& host) {
+  State& state = parts_->state;
+  state.advance(record.time);
+  state.clock = std::move(record);
+  state.emit_clock();
+  hand_out(host);
+}
+
+bool Machine::has_running_timers(WallTime now) {
+  parts_->state.advance(millis(now));
+  return parts_->housekeeping.has_running_timers();
+}
 
 Machine::Statistics Machine::statistics() const {
   return {parts_->state.catalogue.loaded(),

@@ -75,6 +75,12 @@ class Machine {
   // The time as commands know it, which never goes back: no command is older than
   // this, however the machine's clock was set when they were made.
   WallTime now() const;
+  const ClockRecord& clock() const;
+  // Uses the record from now on, and logs it ahead of any command that has its time.
+  void set_clock(ClockRecord record, Host& host);
+  // Whether a delay, a visibility timeout or a deduplication interval is running, which a step of
+  // the clock would end early. It may have to load every queue that is not empty.
+  bool has_running_timers(WallTime now);
 
   struct Statistics {
     std::size_t queues_loaded = 0;

@@ -170,6 +170,76 @@ TEST_F(QueueServiceTest, WakesALongPollAndForgetsACancelledOne) {
   EXPECT_FALSE(gone->wait(seconds(0)));
 }
 
+// Its machine's clocks can be moved. The queue has the default retention of four days.
+class WrongClockTest : public QueueServiceTest {
+ protected:
+  WrongClockTest() {
+    keep();
+    options_.read_time = [this] {
+      const MachineTime real = read_machine_time();
+      return MachineTime{boot_.load(), real.mono + passed_.load(),
+                         real.wall + passed_.load() + error_.load()};
+    };
+    start();
+    create("q");
+  }
+  ~WrongClockTest() override { service_.reset(); }
+
+  void restart() {
+    service_.reset();
+    options_.host.machine.origin.incarnation += 1 << 16;
+    start();
+  }
+  bool follows_system_clock() { return std::chrono::abs(service_->clock()->lag()) < seconds(2); }
+
+  static constexpr seconds day = std::chrono::days(1);
+  std::atomic<const char*> boot_ = "first";
+  std::atomic<seconds> passed_ = seconds(0);
+  std::atomic<seconds> error_ = seconds(0);
+};
+
+TEST_F(WrongClockTest, ACorrectionAndARestartExpireNothing) {
+  EXPECT_TRUE(send("q", "before")->outcome().has_value());
+  error_ = 10 * day;
+  EXPECT_TRUE(send("q", "after")->outcome().has_value());
+  restart();
+  EXPECT_TRUE(follows_system_clock());
+  EXPECT_EQ(count(*receive("q", 0)), 1U);
+  EXPECT_EQ(count(*receive("q", 0)), 1U);
+}
+
+TEST_F(WrongClockTest, MessagesStillExpireAfterARebootWithAClockThatIsAhead) {
+  for (const char* body : {"1", "2"}) EXPECT_TRUE(send("q", body)->outcome().has_value());
+  service_.reset();
+  boot_ = "second";
+  error_ = 10 * day;
+  restart();
+  passed_ = 3 * day;
+  restart();
+  EXPECT_EQ(count(*receive("q", 0)), 1U);
+  passed_ = 5 * day;
+  EXPECT_EQ(count(*receive("q", 0)), 0U);
+}
+
+TEST_F(WrongClockTest, AStepWaitsForDelaysAndVisibilityTimeouts) {
+  queue::SendMessage delayed{named("q"), {}};
+  delayed.entry.body = Buffer::copy_of("m");
+  delayed.entry.delay_seconds = 600;
+  EXPECT_TRUE(ask(std::move(delayed))->outcome().has_value());
+  error_ = 10 * day;
+  restart();
+  EXPECT_EQ(count(*receive("q", 0)), 0U);
+  passed_ = seconds(600);
+  EXPECT_EQ(count(*receive("q", 0)), 1U);
+  restart();
+  EXPECT_EQ(count(*receive("q", 0)), 0U);
+  EXPECT_FALSE(follows_system_clock());
+  passed_ = seconds(700);
+  restart();
+  EXPECT_TRUE(follows_system_clock());
+  EXPECT_EQ(count(*receive("q", 0)), 1U);
+}
+
 TEST_F(QueueServiceTest, EndsALongPollInTime) {
   start();
   create("q");

@@ -238,6 +238,16 @@ TEST(TopicService, ADeadEndpointIsProbedRarelyAndItsBacklogExpires) {
   EXPECT_LT(scene.posts.size(), 63U * 21);
 }
 
+TEST(TopicService, AStepOfTheClockDoesNotExpireABacklog) {
+  Scene scene("t");
+  scene.ask("ConfirmSubscription", scene.subscribe_endpoint(""));
+  scene.endpoint_failure_rate = 1;
+  for (int i = 0; i < 700; ++i) scene.publish("m");
+  scene.host.clock_steps.add(scene.host.now(), scene.host.now() + 60 * minute);
+  scene.host.run_for(63 * minute);
+  EXPECT_GT(scene.stored("dr"), 0U);
+}
+
 // An endpoint that refuses the message "bad" and accepts all others.
 struct SelectiveEndpoint : Scene {
   explicit SelectiveEndpoint(std::uint64_t seed = 1) : Scene("t", seed) {

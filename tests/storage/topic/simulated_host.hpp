@@ -43,9 +43,11 @@ class SimulatedHost final : public Host {
   }
 
   Millis now() override { return queues.time; }
+  Millis age(Millis then) override { return clock_steps.age(then, now()); }
   void after(Millis delay, Task task) override { tasks_.emplace(now() + delay, std::move(task)); }
 
   queue::Loop queues;
+  queue::ClockSteps clock_steps;
   Random random;
   double fault_rate = 0;  // of calls, half of which take effect although they fail
   std::function<Attempt(const HttpPost&)> endpoint;

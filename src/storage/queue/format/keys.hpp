@@ -25,6 +25,7 @@
 //   y account 0 region 0 name            redirect to a queue's new home
 //   Y account 0 region 0 name            queue that is migrating here
 //   K                                    the partition is sealed
+//   T                                    the partition's clock
 #pragma once
 
 #include <string>
@@ -59,6 +60,7 @@ enum Table : char {
   redirect = 'y',
   arrival = 'Y',
   sealed = 'K',
+  clock = 'T',
   bridge = 'b',
   multicasts = 'v',
 };

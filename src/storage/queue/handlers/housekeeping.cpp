@@ -50,8 +50,30 @@ void Housekeeping::tick() {
   check(*cursor);
 }
 
+bool Housekeeping::has_running_timers() const {
+  const Millis now = state_.now;
+  const Millis window = state_.config.limits.deduplication_ms();
+  const auto has_timer = [&](Queue& queue) {
+    return queue.in_flight(now) != 0 || queue.delayed.count(now) != 0 ||
+           queue.counters.deduplicated_at + window > now;
+  };
+  // The loaded queues come first, so that a busy partition is spared the search.
+  bool found = false;
+  state_.catalogue.for_each_loaded([&](Queue& queue) { found = found || has_timer(queue); });
+  // Every queue that holds messages or deduplication ids is scheduled for housekeeping.
+  const std::string first = keys::of(keys::housekeeping);
+  const auto cursor = state_.reader.range(first, keys::after(first));
+  for (; !found && cursor->valid(); cursor->next()) {
+    Queue* queue = state_.find(keys::last_number_of(cursor->key()));
+    found = queue != nullptr && has_timer(*queue);
+    state_.catalogue.shrink([this](QueueNumber number) { return !state_.waiters.any(number); });
+  }
+  check(*cursor);
+  return found;
+}
+
 Housekeeping::Found Housekeeping::look_standard(Queue& queue) const {
-  const Millis limit = state_.now - queue.settings.retention_ms;
+  const Millis limit = state_.expired_until(queue);
   Found found;
   Position from{queue.swept_lane, 0, 0};
   if (from.lane == 0) from = queue.head();
@@ -89,7 +111,7 @@ bool Housekeeping::look_lane(const Queue& queue, Position& from, const std::stri
 }
 
 Housekeeping::Found Housekeeping::look_fifo(Queue& queue) const {
-  const Millis limit = state_.now - queue.settings.retention_ms;
+  const Millis limit = state_.expired_until(queue);
   Found found;
   const auto heads = queue.fifo_messages->heads(state_.reader, queue.swept_upto, messages_max);
   for (const auto& head : heads) {
@@ -129,7 +151,8 @@ void Housekeeping::sweep(Queue& queue) {
   } else if (!found.round_ends) {
     wake(now + interval_min);
   } else if (found.oldest_kept != 0) {
-    Millis at = std::max(found.oldest_kept + queue.settings.retention_ms, now + interval_min);
+    const Millis age = state_.clock.steps.age(found.oldest_kept, now);
+    Millis at = now + std::max(queue.settings.retention_ms - age, interval_min);
     // Groups are looked at by their heads alone.
     if (queue.fifo()) at = std::min(at, now + fifo_interval_max);
     wake(at);

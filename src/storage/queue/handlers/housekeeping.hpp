@@ -15,6 +15,9 @@ class Housekeeping {
   void apply(const Command& command, const command::Housekeeping& done);
   void abandon(const command::Housekeeping& done);
 
+  // See Machine::has_running_timers().
+  bool has_running_timers() const;
+
   // No queue is due before.
   Millis next_deadline() const { return state_.next_housekeeping; }
 

@@ -325,7 +325,7 @@ void MoveTasks::step(QueueNumber number, Running& running) {
   PickRules rules;
   rules.now = state_.now;
   rules.messages_max = std::min<std::uint64_t>(wanted, left);
-  rules.retention = queue->settings.retention_ms;
+  rules.retention = state_.now - state_.expired_until(*queue);
   rules.for_move = true;
   std::uint64_t unused = 0;
   Pick pick = queue->fifo() ? queue->fifo_messages->pick(state_.reader, rules, unused)

@@ -79,7 +79,7 @@ PickRules Receiving::rules_of(Queue& queue, const ReceiveMessage& action) {
   rules.messages_max = static_cast<std::size_t>(action.messages_max.value_or(1));
   rules.bytes_max = action.bytes_max;
   if (moving_.has_target(queue)) rules.receives_max = queue.settings.redrive->receives_max;
-  rules.retention = queue.settings.retention_ms;
+  rules.retention = state_.now - state_.expired_until(queue);
   rules.redeliveries_first = is_hidden(queue.definition.name);
   return rules;
 }

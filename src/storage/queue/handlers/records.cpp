@@ -15,6 +15,16 @@ boost::system::result<QueueNumber, Error> open_records(State& state, const Reque
   return (*queue)->number();
 }
 
+Outcome write_clock(State& state, const std::vector<RecordChange>& changes) {
+  if (changes.empty() || !changes.front().value) return queue_does_not_exist();
+  const std::string& bytes = *changes.front().value;
+  ClockRecord record = decode_clock_record(bytes);
+  // The leader already uses a later record if that is still on its way through the log.
+  if (record.time > state.clock.time) state.clock = std::move(record);
+  state.tx.put_unread(keys::of(keys::clock), bytes);
+  return Done{};
+}
+
 }  // namespace
 
 Outcome read_records(State& state, const ReadRecords& request, const Caller& caller) {
@@ -49,6 +59,7 @@ Prepared prepare_records(State& state, WriteRecords request, const Caller& calle
 }
 
 Outcome write_records(State& state, command::WriteRecords write) {
+  if (write.queue == command::WriteRecords::of_clock) return write_clock(state, write.changes);
   if (state.find(write.queue) == nullptr) return queue_does_not_exist();
   const std::string prefix = keys::of(keys::record, write.queue);
   for (RecordChange& change : write.changes) {

@@ -171,9 +171,9 @@ Outcome survey_queues(State& state, std::string_view prefix) {
   ByteWriter out;
   for (Queue* queue : queues) {
     const QueueName name = unsharded(queue->definition.name);
-    const auto age_ms = static_cast<std::uint64_t>(
-        state.now - oldest_sent_time(state, *queue,
-                                     std::max<std::size_t>(survey_groups_max / queues.size(), 1)));
+    const Millis oldest = oldest_sent_time(
+        state, *queue, std::max<std::size_t>(survey_groups_max / queues.size(), 1));
+    const auto age_ms = static_cast<std::uint64_t>(state.clock.steps.age(oldest, state.now));
     // A record has its own length, so that later versions can append fields.
     out.text(pack(name.region, name.account, name.name, queue->visible(state.now),
                   queue->in_flight(state.now), queue->delayed.count(state.now), age_ms,

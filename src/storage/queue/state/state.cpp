@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/codec/archive.hpp"
 #include "base/codec/bytes.hpp"
 #include "storage/queue/api/arn.hpp"
 #include "storage/queue/api/shard_name.hpp"
@@ -20,6 +21,12 @@ Error invalid_parameter(std::string message) {
   return {ErrorCode::invalid_parameter_value, std::move(message)};
 }
 
+ClockRecord decode_clock_record(std::string_view bytes) {
+  auto record = unpack<ClockRecord>(Buffer::copy_of(bytes));
+  if (!record) damaged("record of the clock");
+  return *std::move(record);
+}
+
 State::State(MachineConfig with, const store::Reader& from)
     : config(std::move(with)),
       reader(from),
@@ -31,6 +38,7 @@ State::State(MachineConfig with, const store::Reader& from)
     if (!decoded) damaged("record of the queue service");
     service = *decoded;
   }
+  if (const auto bytes = read(reader, keys::of(keys::clock))) clock = decode_clock_record(*bytes);
   now = service.time;
   for (const auto& last : service.last_commands) {
     if (last.origin == config.origin) last_sequence = last.sequence;
@@ -87,6 +95,10 @@ Command State::command(CommandBody body) const {
   command.origin = config.origin;
   command.body = std::move(body);
   return command;
+}
+
+void State::emit_clock() {
+  emit(command::WriteRecords{command::WriteRecords::of_clock, {{{}, pack(clock)}}});
 }
 
 std::size_t State::emit_notes(Queue& queue, bool with_holds) {

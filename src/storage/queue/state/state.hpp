@@ -15,6 +15,7 @@
 #include "storage/queue/api/limits.hpp"
 #include "storage/queue/api/md5.hpp"
 #include "storage/queue/api/rate_limit.hpp"
+#include "storage/queue/format/clock_record.hpp"
 #include "storage/queue/format/command.hpp"
 #include "storage/queue/format/service_record.hpp"
 #include "storage/queue/format/transaction.hpp"
@@ -77,6 +78,10 @@ struct State {
 
   // Time as the machine sees it: it never goes back.
   void advance(Millis to) { now = std::max(now, to); }
+  // Messages that were sent at or before this time have outlived the queue's retention period.
+  Millis expired_until(const Queue& queue) const {
+    return clock.steps.time_of_age(queue.settings.retention_ms, now);
+  }
 
   // Without a sequence: that comes when it is handed out.
   Command command(CommandBody body) const;
@@ -86,6 +91,7 @@ struct State {
   }
   // To be handed out before anything else.
   void emit(CommandBody body) { own.push_back(command(std::move(body))); }
+  void emit_clock();
   // Emits one command with notes of a standard queue, if it has any. Returns their number.
   std::size_t emit_notes(Queue& queue, bool with_holds = false);
   // Emits all that the store lacks about a queue's receives, or about `notes_max` notes of it.
@@ -110,6 +116,7 @@ struct State {
   RemoteQueues remote{config.limits, reader};
   std::set<QueueNumber> frozen;  // in the last step of a migration
   ServiceRecord service;
+  ClockRecord clock;
   Waiters waiters;
   Random random;
   Md5 md5;
@@ -125,6 +132,7 @@ struct State {
   RateLimit name_searches{10, second_ms};  // for log hints about missing queues
 };
 
+ClockRecord decode_clock_record(std::string_view bytes);
 Error queue_does_not_exist();
 Error invalid_parameter(std::string message);
 

@@ -50,7 +50,8 @@ void HttpOutbox::attempt(const Backlog::Entry& entry, const DeliveryPolicy& poli
   const Millis now = topic_.host.now();
   if (now < paused_until_) return backlog_.put_back(entry.key);
   // An endpoint that has worked during the retention period gets to see every message once.
-  const bool dead = now - last_response_ > topic_.limits.http_retention.count() * second_ms;
+  const bool dead =
+      topic_.host.age(last_response_) > topic_.limits.http_retention.count() * second_ms;
   if (is_overdue(entry.delivery) && (dead || entry.delivery.failures != 0))
     return settle(entry, {Attempt::failed, "it expired while the endpoint was failing"});
   post(entry, policy, slot, false);
@@ -139,7 +140,7 @@ void HttpOutbox::postpone_probe() {
 
 bool HttpOutbox::is_overdue(const Delivery& delivery) const {
   return failures_ >= topic_.limits.suspension_failures &&
-         topic_.host.now() - delivery.time > topic_.limits.http_retention.count() * second_ms;
+         topic_.host.age(delivery.time) > topic_.limits.http_retention.count() * second_ms;
 }
 
 HttpPost HttpOutbox::request_for(const Delivery& delivery, const DeliveryPolicy& policy) const {

@@ -25,7 +25,7 @@ void OrderedOutbox::finish(const std::vector<Attempt>& attempts) {
   std::size_t retried = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     // Only the first delivery is probed, so age stands in for each one's number of retries.
-    const bool expired = now - entries[i].delivery.time > policy.retries * delay_max;
+    const bool expired = topic_.host.age(entries[i].delivery.time) > policy.retries * delay_max;
     if (attempts[i].verdict != Attempt::retry || expired) {
       settle(entries[i], attempts[i]);
     } else {

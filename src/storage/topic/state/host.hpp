@@ -45,6 +45,8 @@ struct GroupBatch {
 class Host {
  public:
   virtual Millis now() = 0;
+  // The time that is known to have passed since `then`. Steps of the clock do not count.
+  virtual Millis age(Millis then) { return now() - then; }
   virtual std::uint64_t entropy() = 0;  // good enough for secrets
   virtual void after(Millis delay, Task task) = 0;
 
