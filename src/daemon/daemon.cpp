@@ -19,6 +19,7 @@
 
 #include <canopy/node.hpp>
 
+#include "base/options/option_value.hpp"
 #include "clients/control/control_path.hpp"
 #include "clients/control/control_server.hpp"
 #include "clients/session/health.hpp"
@@ -32,6 +33,7 @@
 #include "io/file_limit.hpp"
 #include "io/listen_error.hpp"
 #include "io/log.hpp"
+#include "node/bootstrap/advertise.hpp"
 #include "node/diagnostics/counter_watch.hpp"
 
 namespace canopy::node {
@@ -188,7 +190,25 @@ class Daemon {
           HealthQueries::observe(node_, counters))
         observed_counters_ = std::move(counters);
       watch_counters();
+      watch_address();
     });
+  }
+
+  void watch_address() {
+    if (!options_.advertise.empty()) return;
+    const auto address = replacement_address(
+        node_.self().addresses, *parse_endpoint(node_.listen_address()), options_.join);
+    if (!address) return;
+    // A restart must neither lose what is only in memory nor apply an edit that nobody asked for.
+    if (settings_.data.empty() || config_.finding()) {
+      if (reported_address_ != *address)
+        log::warn("this host's address is now {}: restart the daemon to advertise it", *address);
+      reported_address_ = *address;
+      return;
+    }
+    log::warn("this host's address is now {}: restarting to advertise it", *address);
+    status_after_departure_ = start_again;
+    drain();
   }
 
   void wait_for_signal() {
@@ -204,7 +224,7 @@ class Daemon {
       if (signal == SIGUSR1 ||
           (stopping_ && (signal == SIGUSR2 || std::exchange(lame_duck_, false))))
         return wait_for_signal();
-      if (stopping_) {
+      if (stopping_ && status_after_departure_ != start_again) {
         log::warn("received {} again: stopping immediately", ::strsignal(signal));
         at_once_ = true;
         return finish(1);
@@ -223,9 +243,15 @@ class Daemon {
     finish(1);
   }
 
+  // It also turns a restart that is under way into a stop.
   void stop() {
-    if (std::exchange(stopping_, true)) return;
+    status_after_departure_ = 0;
     notifier_.stopping();
+    drain();
+  }
+
+  void drain() {
+    if (std::exchange(stopping_, true)) return;
     reloader_.stop();
     control_->drain(std::min(settings_.departure_time_max, control_drain_max),
                     [this] { drain_modules(modules_.size()); });
@@ -260,7 +286,7 @@ class Daemon {
     node_.async_stop([this](error_code error) {
       if (error)
         log::warn("stopped before the handover to other peers was complete: {}", error.message());
-      finish(0);
+      finish(status_after_departure_);
     });
   }
 
@@ -270,6 +296,8 @@ class Daemon {
     stopping_ = true;
     reloader_.stop();
     signals_.cancel();
+    // Nobody waits for signals any more, and a restart must not swallow a request to stop.
+    if (status == start_again) signals_.remove(SIGTERM);
     announcement_timer_.cancel();
     recall_timer_.cancel();
     counter_timer_.cancel();
@@ -306,6 +334,8 @@ class Daemon {
   bool stopping_ = false;
   bool lame_duck_ = false;
   bool at_once_ = false;
+  std::string reported_address_;
+  int status_after_departure_ = 0;
   int status_ = 0;
 };
 

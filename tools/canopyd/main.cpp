@@ -1,7 +1,10 @@
 // canopyd: one peer of a Canopy cluster, as a daemon.
+#include <cstdio>
 #include <iostream>
+#include <sys/auxv.h>
 
 #include <malloc.h>
+#include <unistd.h>
 
 #include "common/command_line.hpp"
 #include "common/escaped.hpp"
@@ -127,5 +130,11 @@ int main(int argc, char** argv) {
     canopy::tools::reread_command_line(next.table, argc, argv);
     return ConfigWatch::values_of(next.table);
   });
-  return canopy::node::run_daemon(settings, modules, config);
+  const int status = canopy::node::run_daemon(settings, modules, config);
+  if (status != canopy::node::start_again) return status;
+  // Unlike /proc/self/exe, the original path keeps the name of the process.
+  // NOLINTNEXTLINE(performance-no-int-to-ptr)
+  ::execv(reinterpret_cast<const char*>(::getauxval(AT_EXECFN)), argv);
+  std::perror("canopyd: cannot restart");
+  return 1;
 }

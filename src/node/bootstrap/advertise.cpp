@@ -40,13 +40,15 @@ std::optional<std::string> source_towards(const ip::address& target) {
   return source.to_string();
 }
 
-std::optional<std::string> first_interface_address(int family) {
+// Without loopback and link-local addresses. The interfaces must have all of the `flags`.
+std::vector<std::string> interface_addresses(int family, unsigned flags) {
+  std::vector<std::string> addresses;
   ifaddrs* first = nullptr;
-  if (::getifaddrs(&first) != 0) return std::nullopt;
+  if (::getifaddrs(&first) != 0) return addresses;
   const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owner(first, ::freeifaddrs);
   for (const ifaddrs* entry = first; entry; entry = entry->ifa_next) {
     if (!entry->ifa_addr || entry->ifa_addr->sa_family != family ||
-        !(entry->ifa_flags & IFF_RUNNING))
+        (entry->ifa_flags & flags) != flags)
       continue;
     ip::udp::endpoint endpoint;
     std::memcpy(endpoint.data(), entry->ifa_addr,
@@ -54,9 +56,9 @@ std::optional<std::string> first_interface_address(int family) {
     const ip::address address = endpoint.address();
     const bool link_local = address.is_v6() ? address.to_v6().is_link_local()
                                             : address.to_string().starts_with("169.254.");
-    if (!address.is_loopback() && !link_local) return address.to_string();
+    if (!address.is_loopback() && !link_local) addresses.push_back(address.to_string());
   }
-  return std::nullopt;
+  return addresses;
 }
 
 // Numeric seeds take precedence, so names are looked up only if there are none.
@@ -107,6 +109,28 @@ std::optional<std::string> source_towards_seeds(const std::vector<ip::address>& 
   return std::nullopt;
 }
 
+// A wildcard of IPv6 takes both families.
+std::vector<std::string> usable_addresses(const ip::address& wildcard, unsigned flags) {
+  std::vector<std::string> hosts = interface_addresses(AF_INET, flags);
+  if (wildcard.is_v6())
+    for (std::string& host : interface_addresses(AF_INET6, flags)) hosts.push_back(std::move(host));
+  return hosts;
+}
+
+std::vector<std::string> routed_addresses(const ip::address& wildcard,
+                                          const std::vector<std::string>& seeds) {
+  std::vector<std::string> hosts;
+  const std::vector<ip::address> towards = seed_addresses(seeds);
+  const auto add = [&](bool v6) {
+    auto source = source_towards_seeds(towards, v6);
+    if (!source) source = source_towards(ip::make_address(v6 ? far_v6 : far_v4));
+    if (source) hosts.push_back(*source);
+  };
+  add(false);
+  if (wildcard.is_v6()) add(true);
+  return hosts;
+}
+
 }  // namespace
 
 std::vector<Endpoint> advertised(const std::vector<std::string>& given, const Endpoint& listening,
@@ -118,22 +142,34 @@ std::vector<Endpoint> advertised(const std::vector<std::string>& given, const En
   boost::system::error_code error;
   const ip::address address = ip::make_address(listening.host, error);
   if (error || !address.is_unspecified()) return {listening};
-  const std::vector<ip::address> towards = seed_addresses(seeds);
-  const auto add = [&](bool v6) {
-    auto source = source_towards_seeds(towards, v6);
-    if (!source) source = source_towards(ip::make_address(v6 ? far_v6 : far_v4));
-    if (source) addresses.push_back({*source, listening.port});
-  };
-  add(false);
-  if (address.is_v6()) add(true);  // a wildcard of IPv6 takes both
+  for (const std::string& host : routed_addresses(address, seeds))
+    addresses.push_back({host, listening.port});
   if (addresses.empty()) {
-    auto host = first_interface_address(AF_INET);
-    if (!host && address.is_v6()) host = first_interface_address(AF_INET6);
-    if (host) addresses.push_back({*host, listening.port});
+    const std::vector<std::string> hosts = usable_addresses(address, IFF_RUNNING);
+    if (!hosts.empty()) addresses.push_back({hosts.front(), listening.port});
   }
   if (addresses.empty())
     addresses.push_back({address.is_v6() ? "::1" : "127.0.0.1", listening.port});
   return addresses;
+}
+
+std::optional<std::string> replacement_address(const std::vector<std::string>& current,
+                                               const Endpoint& listening,
+                                               const std::vector<std::string>& seeds) {
+  boost::system::error_code not_numeric;
+  const ip::address wildcard = ip::make_address(listening.host, not_numeric);
+  if (not_numeric || !wildcard.is_unspecified()) return std::nullopt;
+  const auto is_current = [&](const std::string& host) {
+    return std::ranges::count(current, format_endpoint({host, listening.port})) != 0;
+  };
+  // An interface keeps its address while its cable is pulled.
+  const std::vector<std::string> held = usable_addresses(wildcard, 0);
+  if (held.empty() || std::ranges::any_of(held, is_current)) return std::nullopt;
+  std::vector<std::string> hosts = routed_addresses(wildcard, seeds);
+  // A bridge for containers must not stand in for the interface that leads to the seeds.
+  if (hosts.empty() && seeds.empty()) hosts = usable_addresses(wildcard, IFF_RUNNING);
+  if (hosts.empty() || std::ranges::any_of(hosts, is_current)) return std::nullopt;
+  return hosts.front();
 }
 
 Endpoint reachable_address(const Endpoint& listening, const std::vector<std::string>& advertised) {

@@ -1,6 +1,7 @@
 // Under which addresses a node tells others to reach it. Plain functions.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,6 +16,13 @@ namespace canopy::node {
 // Blocks for up to two seconds if it has to resolve the names of seeds.
 std::vector<Endpoint> advertised(const std::vector<std::string>& given, const Endpoint& listening,
                                  const std::vector<std::string>& seeds);
+
+// The address that advertised() would now choose for a wildcard, if the host has none of the
+// `current` ones, or if those stand for the loopback. With seeds, it must lie on a route to them or
+// on the default route. Blocks like advertised(), but only once the host has lost its address.
+std::optional<std::string> replacement_address(const std::vector<std::string>& current,
+                                               const Endpoint& listening,
+                                               const std::vector<std::string>& seeds);
 
 // The address under which clients reach a listener: its own, unless that is a wildcard. The host is
 // then taken from the addresses that the peer advertises.

@@ -63,6 +63,29 @@ class NetworkTest(ClusterCase):
         self.wait_for_log(b, f"advertised as {b.address}\n")
         self.wait_for_ring(a, b)
 
+    def test_a_wildcard_is_chosen_again_when_the_address_changes(self):
+        def set_address(*hosts):
+            run(*b.before, "ip", "-4", "address", "flush", "dev", "eth0", check=True)
+            for host in hosts:
+                run(*b.before, "ip", "address", "add", f"{host}/16", "dev", "eth0", check=True)
+
+        a, b = self.hosts("ab")
+        self.addCleanup(set_address, self.network.address(1))
+        set_address()
+        b.listen = "0.0.0.0:7400"
+        a.launch()
+        b.launch(*b.data_flag, *joins([a]), "--limit-departure", "500ms",
+                 "--nats", "0.0.0.0:4222", "--nats-allow-anonymous")
+        self.wait_for_log(b, "advertised as 127.0.0.1:7400")
+        for host in ("10.77.9.1", "10.77.9.2"):
+            set_address(host)
+            self.wait_for_log(b, f"advertised as {host}:7400")
+            self.wait_for_log(b, f"nats://{host}:4222")
+            self.wait_for_log(a, f"'b' ({host}:7400) joined")
+        self.wait_for_ring(a, b)
+        self.assertNotIn(("inbound", "error"), b.problems())
+        self.assertEqual(b.stop(), 0)
+
     def test_a_peer_on_loopback_warns_when_it_joins_another_host(self):
         a, b = self.hosts("ab")
         b.listen = "127.0.0.1:7400"
