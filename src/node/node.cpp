@@ -40,9 +40,42 @@ auto in(auto part, auto function) {
   };
 }
 
-constexpr auto create_group = [](Overlay& overlay, const auto&... arguments) {
-  overlay.admin().create(arguments...);
+// Passes on the outcome of a change to a group, and adds the reason if it is unconfirmed.
+template <class... Results>
+class ExplainedChange final : public Promise<Results...> {
+ public:
+  ExplainedChange(Overlay& overlay, std::shared_ptr<node::Operation<Results...>> caller)
+      : overlay_(overlay), caller_(std::move(caller)) {}
+
+  void finish(boost::system::error_code error, Results... results) override {
+    if (error != errc::unconfirmed) return caller_->complete(error, std::move(results)...);
+    overlay_.explain_unconfirmed([caller = caller_, results...](boost::system::error_code reason) {
+      caller->complete(reason, results...);
+    });
+  }
+
+ private:
+  Overlay& overlay_;
+  const std::shared_ptr<node::Operation<Results...>> caller_;
 };
+
+template <class... Results>
+std::shared_ptr<Promise<Results...>> explaining(
+    Overlay& overlay, const std::shared_ptr<node::Operation<Results...>>& caller) {
+  return std::make_shared<ExplainedChange<Results...>>(overlay, caller);
+}
+
+constexpr auto create_group = [](Overlay& overlay, const GroupName& group, const auto& settings,
+                                 const auto& operation) {
+  if (operation->commit()) overlay.admin().create(group, settings, explaining(overlay, operation));
+};
+
+void change_access(Overlay& overlay, const GroupName& group, std::uint64_t version,
+                   const AccessList& access, const std::string& secret,
+                   const std::shared_ptr<node::Operation<GroupDefinition>>& operation) {
+  if (!operation->commit()) return;
+  overlay.admin().set_access(group, version, access, secret, explaining(overlay, operation));
+}
 
 }  // namespace
 
@@ -80,8 +113,8 @@ void NodeRef::access(GroupName group, Completion<GroupDefinition> done) const {
 void NodeRef::set_access(GroupName group, std::uint64_t version, AccessList access,
                          std::string secret, Completion<GroupDefinition> done) const {
   start_on(core_, executor_, std::move(done), 0,
-           either(in(&Overlay::admin, &GroupAdmin::set_access), &client::set_access,
-                  std::move(group), version, std::move(access), std::move(secret)));
+           either(change_access, &client::set_access, std::move(group), version, std::move(access),
+                  std::move(secret)));
 }
 
 void NodeRef::delete_group(GroupName group, std::string secret, Completion<> done) const {

@@ -38,6 +38,7 @@ PeerFacts facts_of_answer(const wire::HelloReject& answer, const std::string& ex
             .error = fmt::format("the address leads to '{}' instead", answer.name)};
   facts.software = answer.software;
   facts.settings = answer.settings;
+  facts.disk_full = answer.disk_full;
   facts.clock_offset = answer.time - net::wall_now();
   facts.certificate.expiry = answer.certificate_expiry;
   if (answer.certificate_margin_s != 0)
@@ -55,6 +56,7 @@ TlsFacts tls_facts(const NodeOptions& options, const net::Links& links) {
   facts.required = links.tls().required();
   facts.problem = credentials->own_problem(options.name).value_or(net::TlsProblem{}).text;
   facts.term = credentials->term();
+  facts.authority_expiry = credentials->authority_expiry();
   facts.crl_expiry = credentials->crl_expiry();
   return facts;
 }
@@ -102,7 +104,8 @@ wire::HelloReject Doctor::report(std::string error) const {
           .certificate_expiry = credentials ? credentials->expiry() : WallTime{},
           .settings = settings_,
           .certificate_margin_s =
-              credentials ? static_cast<std::uint32_t>(credentials->term().margin.count()) : 0};
+              credentials ? static_cast<std::uint32_t>(credentials->term().margin.count()) : 0,
+          .disk_full = is_disk_full_()};
 }
 
 void Doctor::answer(const wire::Hello& request, const net::LinkEvents::CheckReply& reply) {

@@ -23,13 +23,15 @@ class Doctor {
   // `suspect` is called if another peer cannot use this node's address, and `dialled` with the
   // result of every check of that address.
   Doctor(const NodeOptions& options, SharedSettings settings, net::Links& links, GonePeers& gone,
-         std::function<void()> suspect, std::function<void(bool)> dialled)
+         std::function<void()> suspect, std::function<void(bool)> dialled,
+         std::function<bool()> is_disk_full)
       : options_(options),
         settings_(std::move(settings)),
         links_(links),
         gone_(gone),
         suspect_(std::move(suspect)),
-        dialled_(std::move(dialled)) {}
+        dialled_(std::move(dialled)),
+        is_disk_full_(std::move(is_disk_full)) {}
 
   const SharedSettings& settings() const noexcept { return settings_; }
   void set_settings(SharedSettings settings) { settings_ = std::move(settings); }
@@ -54,6 +56,7 @@ class Doctor {
   GonePeers& gone_;
   const std::function<void()> suspect_;
   const std::function<void(bool)> dialled_;
+  const std::function<bool()> is_disk_full_;
   std::size_t answering_ = 0;
   bool advertised_verified_ = false;
 };

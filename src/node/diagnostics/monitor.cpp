@@ -222,6 +222,12 @@ void HealthMonitor::add_facts(NodeFacts& facts) {
                                 : counters_.findings(net::mono_now());
 }
 
+std::string HealthMonitor::full_neighbor() const {
+  for (const PeerFacts& peer : peers_)
+    if (peer.disk_full && peer.role == PeerFacts::Role::neighbor) return peer.peer.name;
+  return {};
+}
+
 void HealthMonitor::examine() {
   const auto run = running_ = std::make_shared<Examination>();
   run->waiting = std::exchange(waiting_, {});

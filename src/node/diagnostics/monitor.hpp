@@ -60,6 +60,8 @@ class HealthMonitor {
   bool prepare(Effort effort, Task ready);
   // Fills in the ring's, the peers', the durable groups' and the gateway's facts.
   void add_facts(NodeFacts& facts);
+  // The name of a neighbour whose disk was full at its last check, or an empty string.
+  std::string full_neighbor() const;
   // Takes the current values of some counters.
   void observe(const std::vector<Counter>& counters);
 

@@ -33,14 +33,15 @@ void GroupRecord::write() {
 }
 
 void GroupRecord::tried(boost::system::error_code error) {
+  const bool was_failing = error_.failed();
+  error_ = error;
   if (error) {
     ++failures_;
-    if (!std::exchange(failing_, true))
-      log::error("{}: cannot save groups: {}: retrying", name_, error.message());
+    if (!was_failing) log::error("{}: cannot save groups: {}: retrying", name_, error.message());
     retry_ = timers_.after(backoff_.next(), [this] { write(); });
     return;
   }
-  if (std::exchange(failing_, false)) log::info("{}: saved groups after an earlier failure", name_);
+  if (was_failing) log::info("{}: saved groups after an earlier failure", name_);
   backoff_.reset();
   for (const GroupFiles::Change& change : std::exchange(under_way_, {}))
     if (change.state) written_(*change.state);

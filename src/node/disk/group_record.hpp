@@ -5,6 +5,7 @@
 // On the overlay's thread; the timers must outlive it.
 #pragma once
 
+#include <cerrno>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -39,6 +40,8 @@ class GroupRecord {
   void forget(const Id& id);
 
   std::uint64_t failures() const noexcept { return failures_; }  // tries, since the start
+  // Whether the last try failed for lack of space.
+  bool is_full() const noexcept { return error_.value() == ENOSPC || error_.value() == EDQUOT; }
 
  private:
   static constexpr std::size_t batch_max = 256;
@@ -55,7 +58,7 @@ class GroupRecord {
   std::vector<GroupFiles::Change> under_way_;
   TimerQueue::Entry retry_ = TimerQueue::none;
   store::Backoff backoff_{std::chrono::seconds(1), std::chrono::seconds(60)};
-  bool failing_ = false;
+  boost::system::error_code error_;  // of the last try
   std::uint64_t failures_ = 0;
 };
 

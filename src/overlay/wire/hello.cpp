@@ -186,6 +186,7 @@ EncodedFrame encode(const HelloReject& reject) {
   to.set_certificate_expiry_ms(reject.certificate_expiry.time_since_epoch().count());
   put_settings(to, reject.settings);
   to.set_certificate_margin_s(reject.certificate_margin_s);
+  to.set_disk_full(reject.disk_full);
   return frame_of(frame_kind::hello_reject, to);
 }
 
@@ -242,6 +243,7 @@ Decoded<HelloReject> decode_hello_reject(const Frame& frame) {
   to.certificate_expiry = read_wall_time(from.certificate_expiry_ms());
   to.settings = read_settings(reader, from);
   to.certificate_margin_s = from.certificate_margin_s();
+  to.disk_full = from.disk_full();
   if (!reader.problem().empty()) return malformed("HelloReject", reader.problem());
   return to;
 }

@@ -159,6 +159,20 @@ class LinkTest(TlsCase):
         self.reload(b)
         self.assertIn("peer 'b' expires", a.problems()["certificate", "warning"])
 
+    def test_a_renewal_does_not_hide_that_the_ca_expires(self):
+        self.ca("init", self.pki)
+        self.openssl("req -new -key ca.key -subj /CN=old -out ca.csr -addext "
+                     "basicConstraints=critical,CA:TRUE -addext subjectKeyIdentifier=hash")
+        end = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + 10 * 86400))
+        self.openssl_ca("ca", "-selfsign -notext -in ca.csr -out old.pem "
+                              f"-startdate 20200101000000Z -enddate {end}")
+        (self.pki / "old.pem").replace(self.pki / "ca.pem")
+        self.assertIn("the CA expires at", self.ca("issue", self.pki, "a", "--renew"))
+        a, = self.peers("a")
+        a.launch(*tls_arguments(self.pki, "a"))
+        self.wait_for_ring(a)
+        self.assertIn("CA expires at", a.problems()["certificate", "warning"])
+
     def test_broken_files_leave_the_old_ones_in_force(self):
         (a,) = self.start_ring("a")
         self.certify("a", self.folder / "other")

@@ -81,7 +81,9 @@ TlsCredentials::TlsCredentials(const TlsFiles& files)
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   X509_STORE_set_verify_cb(store, tolerate_list_age);
   if (!files.crl.empty()) use_revocation_lists(files, authorities);
-  term_ = verify_for(X509_PURPOSE_SSL_SERVER, own_chain()).term;
+  const Verification own = verify_for(X509_PURPOSE_SSL_SERVER, own_chain());
+  term_ = own.term;
+  authority_expiry_ = own.authority_expiry;
 }
 
 void TlsCredentials::use_identity(const TlsFiles& files) {
@@ -129,9 +131,12 @@ TlsCredentials::Verification TlsCredentials::verify_for(int purpose,
     const int code = X509_STORE_CTX_get_error(check.get());
     if (valid || code != X509_V_OK) result.code = code;
     const STACK_OF(X509)* path = X509_STORE_CTX_get0_chain(check.get());
-    for (int i = 0; i < sk_X509_num(path); ++i)
-      result.term = std::ranges::min(result.term, term_of(*sk_X509_value(path, i)), {},
-                                     &CertificateTerm::expiry);
+    for (int i = 1; i < sk_X509_num(path); ++i) {
+      const CertificateTerm term = term_of(*sk_X509_value(path, i));
+      if (i == 1 || term.expiry < result.authority_expiry) result.authority_expiry = term.expiry;
+      // A certificate that is cut short by its CA has a shorter margin, which must not count.
+      if (term.expiry <= result.term.expiry) result.term = term;
+    }
   }
   sk_X509_free(untrusted);
   ERR_clear_error();

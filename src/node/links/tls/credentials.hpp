@@ -55,6 +55,8 @@ class TlsCredentials {
   WallTime expiry() const noexcept { return term_.expiry; }
   // The term of the certificate that expires then.
   const CertificateTerm& term() const noexcept { return term_; }
+  // The earliest expiry among the CAs above this peer's certificate; zero if there is none.
+  WallTime authority_expiry() const noexcept { return authority_expiry_; }
   // The first peer name in the certificate, or an empty text.
   std::string name() const;
   // When the first revocation list is due for an update; zero if there is none.
@@ -64,6 +66,7 @@ class TlsCredentials {
   struct Verification {
     int code = 0;
     CertificateTerm term;
+    WallTime authority_expiry = {};
   };
 
   void use_identity(const TlsFiles& files);
@@ -74,6 +77,7 @@ class TlsCredentials {
   OpenSslPtr<SSL_CTX> context_;
   Certificates chain_;
   CertificateTerm term_;
+  WallTime authority_expiry_{};
   WallTime crl_expiry_{};
 };
 

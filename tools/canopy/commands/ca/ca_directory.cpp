@@ -81,8 +81,14 @@ WallTime CaDirectory::issue(const std::string& name, WallTime expiry, bool renew
   if (alt_names.size() > alt_names_max)
     throw UsageError(fmt::format("--alt-name: give at most {}", alt_names_max));
   const std::vector<std::string> earlier = earlier_names(path_of(name + ".pem"));
-  const net::CertifiedKey peer = net::issue_certificate(read_authority(), name, expiry,
-                                                        alt_names.empty() ? earlier : alt_names);
+  const net::CertifiedKey authority = read_authority();
+  const net::CertifiedKey peer =
+      net::issue_certificate(authority, name, expiry, alt_names.empty() ? earlier : alt_names);
+  if (const WallTime end = net::expiry_of(*authority.certificate); end < expiry)
+    complain(
+        fmt::format("warning: the CA expires at {}, and the new certificate with it: replace the "
+                    "CA before then",
+                    net::format_utc(end)));
   for (const std::string& each : earlier)
     if (!net::has_alternative_name(*peer.certificate, each))
       complain(fmt::format("the new certificate is no longer for {}", each));
