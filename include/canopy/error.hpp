@@ -69,6 +69,8 @@ enum class ErrorCause {
   file_transfer = 19,        // an operation of files.hpp has failed; message() says why
   forked = 20,               // shutting_down: the object was inherited through fork()
   bridge_backlog = 21,  // unavailable: the group is not deleted, because a bridge cannot finish
+  // timed_out, unavailable: the group's definition, or most of the cluster, cannot be reached.
+  out_of_reach = 22,
 };
 
 const boost::system::error_category& error_category() noexcept;

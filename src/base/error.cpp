@@ -128,6 +128,10 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
     case ErrorCause::name_in_use:
       return "another peer of the cluster has this node's name: give each node its own";
     case ErrorCause::file_transfer: return detail.empty() ? "the file transfer has failed" : detail;
+    case ErrorCause::out_of_reach:
+      return "the group's definition, or the majority that it needs, is out of reach: `canopy "
+             "doctor` names any missing peers. If none is missing, the definition is lost, and "
+             "`canopy create` replaces it";
     case ErrorCause::bridge_backlog:
       return "a bridge cannot store the rest of the group's messages: make room in its queue, or "
              "delete the queue";
@@ -137,6 +141,10 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
       return "the time is in the future, by the gateway's clock: give an earlier one (the default "
              "time zone is UTC)";
     case ErrorCause::disk_full:
+      if (error == errc::unconfirmed)
+        return fmt::format("{}. The disk of peer '{}' is full: free some space there",
+                           text_of(error), detail);
+      [[fallthrough]];
     case ErrorCause::gateway_away:
     case ErrorCause::log_missing:
       return (error == errc::timed_out ? "timed out, with an unknown outcome; " : "") +
@@ -200,7 +208,7 @@ boost::system::error_code make_error_code(errc error) noexcept {
 
 boost::system::error_code explained(errc error, ErrorCause cause, std::string_view detail) {
   constexpr std::size_t categories_max = 1024;
-  if (cause < ErrorCause::none || cause > ErrorCause::bridge_backlog) cause = ErrorCause::none;
+  if (cause < ErrorCause::none || cause > ErrorCause::out_of_reach) cause = ErrorCause::none;
   if (cause == ErrorCause::none && !detail.starts_with(whole_text_mark)) return error;
   // The list only grows, because error codes point into it. A race may add a harmless duplicate.
   struct Entry {
@@ -260,6 +268,7 @@ const char* to_string(ErrorCause cause) noexcept {
     case ErrorCause::file_transfer: return "file_transfer";
     case ErrorCause::forked: return "forked";
     case ErrorCause::bridge_backlog: return "bridge_backlog";
+    case ErrorCause::out_of_reach: return "out_of_reach";
     case ErrorCause::not_stored: return "not_stored";
     case ErrorCause::wrong_log: return "wrong_log";
     case ErrorCause::wrong_last_position: return "wrong_last_position";

@@ -77,6 +77,8 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
     identity = directory_->identity();
     group_files_.emplace(options.data_directory);
     groups = group_files_->read(net::wall_now());
+    // The deletions of a cluster that this node has left must not reach its next one.
+    if (identity.cluster_uuid.is_nil()) node::NameFile(options.data_directory).remove();
     catalogs = node::read_catalogs(options.data_directory);
     known = node::read_known_peers(options.data_directory, identity.cluster_uuid);
     if (!is_client_) disk_loop_.emplace("canopy-disk");
@@ -100,6 +102,7 @@ NodeCore::NodeCore(boost::asio::any_io_executor executor, NodeOptions options)
                                                   std::move(executor), options);
   overlay_->tls().start(credentials);
   listen_address_ = format_endpoint(overlay_->bound());
+  if (directory_) overlay_->restore_names(node::NameFile(data_directory_));
   overlay_->restore(groups, std::move(catalogs));
   if (!identity_.cluster_uuid.is_nil()) overlay_->returned(known);
   self_ = node::to_peer_info(overlay_->self());
@@ -181,6 +184,10 @@ node::OverlayHooks NodeCore::hooks() {
   hooks.keep_groups = [this](auto changes, Kept kept) {
     keep([this,
           changes = std::move(changes)] { return group_files_->write(changes, net::wall_now()); },
+         std::move(kept));
+  };
+  hooks.keep_names = [this](auto write, Kept kept) {
+    keep([this, write = std::move(write)] { return write(node::NameFile(data_directory_)); },
          std::move(kept));
   };
   hooks.keep_peers = [this](const node::KnownPeers& peers, Kept kept) {

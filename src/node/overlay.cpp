@@ -21,6 +21,9 @@ namespace {
 // A peer with a deadline sooner than this is busy.
 constexpr Duration skipped_wait_min = std::chrono::milliseconds(10);
 
+constexpr Duration names_sync_delay = std::chrono::milliseconds(500);
+constexpr Duration names_retry_pause = std::chrono::seconds(10);
+
 net::LinkOptions link_options(const NodeOptions& options) {
   net::LinkOptions links;
   links.links_max = peer_links_max();
@@ -62,7 +65,8 @@ Overlay::Overlay(boost::asio::io_context& loop, const NodeOptions& options, wire
                  [this](PeerRef found) { peer_.pastry().meet(found); }),
       doctor_(
           options_, shared_settings(options_), links_, neighbors_.gone(),
-          [this] { monitor_.suspect(); }, hooks_.dialled),
+          [this] { monitor_.suspect(); }, hooks_.dialled,
+          [this] { return groups_kept_.is_full(); }),
       monitor_({options_, state_, peers_, peer_.pastry(), peer_.durable().client, neighbors_.gone(),
                 doctor_, timers_, mailbox_, [this] { after_input(); },
                 [this] { return counters(links_.counters()); }}),
@@ -78,6 +82,11 @@ void Overlay::restore(const std::vector<wire::GroupState>& states,
   peer_.catalogs().open(std::move(catalogs), hooks_.keep_catalog,
                         [this] { return bootstrap_.missing_neighbors(); });
   for (const wire::GroupState& state : states) peer_.scribe().restore(state);
+}
+
+void Overlay::restore_names(const NameFile& file) {
+  interest::NameRecords& names = peer_.interest().names();
+  if (!file.read([&names](std::string_view chunk) { names.restore(chunk); })) names.save_all();
 }
 
 void Overlay::returned(const KnownPeers& peers) {
@@ -152,7 +161,10 @@ void Overlay::stop(std::shared_ptr<Operation<>> done) {
     stop_timer_ =
         timers_.after(options_.departure_time_max, [this] { departure_over(errc::timed_out); });
   };
-  peer_.depart(limit_time);
+  peer_.depart([this, limit_time] {
+    warn_of_undelivered();
+    limit_time();
+  });
   if (start_done_) start_done_->fail(errc::shutting_down);
   start_done_.reset();
   bootstrap_.stop();
@@ -194,6 +206,11 @@ NodeStatus Overlay::current_status() {
   status.neighbors = pastry.neighborhood_set().size();
   status.groups = peer_.scribe().group_count();
   status.subscriptions = peer_.subscriptions();
+  const scribe::RingStanding standing = ring_standing();
+  status.missing_neighbors = standing.missing;
+  status.in_minority = standing.is_minority();
+  status.rights_may_be_stale = standing.rights_may_be_stale();
+  status.stale_for = std::chrono::duration_cast<std::chrono::milliseconds>(bootstrap_.stale_for());
   const net::LinkCounters links = links_.counters();
   status.links = links.links;
   status.counters = counters(links);
@@ -209,7 +226,7 @@ std::vector<Counter> Overlay::counters(const net::LinkCounters& links) const {
       {"node.calls_refused", "Operations refused because the mailbox was full.",
        warns("limit", "operations were refused, because the mailbox was full",
              "Keep fewer publishes in flight, or raise --limit-mailbox.")});
-  add(bootstrap_.disk_failures() + groups_kept_.failures(),
+  add(bootstrap_.disk_failures() + groups_kept_.failures() + name_failures_,
       {"node.disk_failures", "Failures to store the identity, peers or groups.",
        warns("disk", "the identity, the known peers or groups could not be saved",
              "The log gives the reason. Repair the data directory before the next restart.")});
@@ -242,6 +259,8 @@ Health Overlay::current_health(NodeFacts facts) {
   monitor_.observe(status.counters);
   monitor_.add_facts(facts);
   facts.awaits_copies = awaits_copies();
+  facts.standing = ring_standing();
+  facts.missing_neighbors = bootstrap_.missing_names();
   facts.groups_under_replicated = peer_.scribe().counters().groups_under_replicated;
   facts.may_lack_groups =
       state_ == NodeState::active && bootstrap_.missing_neighbors() >= config_.scribe.root_replicas;
@@ -263,11 +282,18 @@ bool Overlay::may_lack_groups() {
          bootstrap_.missing_neighbors() >= (is_starting ? 1 : config_.scribe.root_replicas);
 }
 
-bool Overlay::forget_peer(const std::string& name) {
-  const MonoTime at = net::mono_now();
-  for (const GonePeer& gone : neighbors_.gone().list(at))
-    if (gone.peer.name == name) return neighbors_.gone().forget(gone.peer.id, at);
-  return false;
+void Overlay::explain_unconfirmed(std::function<void(boost::system::error_code)> done) {
+  // The caller has used most of its time, so it does not wait for neighbours that are slow.
+  constexpr Duration wait_max = std::chrono::milliseconds(300);
+  const auto finish = [this, waiting = std::make_shared<decltype(done)>(std::move(done))] {
+    const auto caller = std::exchange(*waiting, nullptr);
+    if (!caller) return;
+    const std::string full = groups_kept_.is_full() ? options_.name : monitor_.full_neighbor();
+    const ErrorCause cause = full.empty() ? ErrorCause::none : ErrorCause::disk_full;
+    caller(explained(errc::unconfirmed, cause, full));
+  };
+  timers_.after(wait_max, finish);
+  monitor_.prepare(Effort::fresh, finish);
 }
 
 // --- peer::Host ---
@@ -287,6 +313,29 @@ void Overlay::after(Duration delay, std::function<void()> task) {
   };
   if (delay == Duration::zero()) return mailbox_->post_always(std::move(run));
   timers_.after(delay, std::move(run));
+}
+
+void Overlay::keep_names(const std::vector<std::string>& chunks, bool replaces) {
+  hooks_.keep_names(
+      [chunks, replaces](const NameFile& file) { return file.write(chunks, replaces); },
+      [this](boost::system::error_code error) { names_written(error); });
+}
+
+// Appended records share one sync. After a failure, the file may end in half a chunk.
+void Overlay::names_written(boost::system::error_code error) {
+  if (error && name_failures_ == 0)
+    log::error("{}: cannot save created names: {}: retrying", options_.name, error.message());
+  if (error) ++name_failures_;
+  const NameUpkeep before = name_upkeep_;
+  name_upkeep_ = std::max(before, error ? NameUpkeep::rewrite : NameUpkeep::sync);
+  if (before != NameUpkeep::none) return;
+  timers_.after(error ? names_retry_pause : names_sync_delay, [this] {
+    if (std::exchange(name_upkeep_, NameUpkeep::none) == NameUpkeep::rewrite)
+      return peer_.interest().names().save_all();
+    hooks_.keep_names(&NameFile::sync, [this](boost::system::error_code failure) {
+      if (failure) names_written(failure);
+    });
+  });
 }
 
 void Overlay::tick() {
@@ -401,6 +450,18 @@ void Overlay::give_up(boost::system::error_code error, const std::string& text) 
   neighbors_.stop();
   links_.shutdown([] {});
   stopped(error);
+}
+
+// A publisher does not know who subscribes through a tree, so every message of the outage counts.
+void Overlay::warn_of_undelivered() {
+  std::uint64_t count = peer_.interest().kept_copies();
+  if (const auto since = neighbors_.gone().outage_start(net::mono_now()))
+    count += peer_.scribe().count_retained(*since);
+  if (count == 0) return;
+  log::warn(
+      "{}: stopping with up to {} undelivered message(s), which are lost to subscribers that are "
+      "out of reach",
+      options_.name, count);
 }
 
 void Overlay::departure_over(boost::system::error_code error) {

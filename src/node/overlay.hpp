@@ -38,6 +38,7 @@
 #include "node/diagnostics/monitor.hpp"
 #include "node/disk/cluster_record.hpp"
 #include "node/disk/group_record.hpp"
+#include "node/disk/name_file.hpp"
 #include "node/disk/peer_record.hpp"
 #include "node/health_queries.hpp"
 #include "node/inspector.hpp"
@@ -56,6 +57,9 @@ struct OverlayHooks {
   GroupRecord::Keep keep_groups;
   PeerRecord::Keep keep_peers;
   peer::CatalogStore::Write keep_catalog;
+  std::function<void(std::function<boost::system::error_code(const NameFile&)> write,
+                     std::function<void(boost::system::error_code)> kept)>
+      keep_names;
   // The node ends of itself; why, in words for people.
   std::function<void(const std::string& text)> failed;
   // The node has taken settings from its seed.
@@ -75,6 +79,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   Overlay(const Overlay&) = delete;
   Overlay& operator=(const Overlay&) = delete;
 
+  // Call it before restore().
+  void restore_names(const NameFile& file);
   // What the disk had of groups, before start().
   void restore(const std::vector<wire::GroupState>& states,
                std::vector<durable::CatalogCopy> catalogs);
@@ -125,7 +131,10 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   using Assessed = std::function<void(boost::system::error_code, Health)>;
   void assess(Effort effort, const NodeFacts& facts, const Assessed& done);
   void observe(const std::vector<Counter>& counters) { monitor_.observe(counters); }
-  bool forget_peer(const std::string& name);
+  // Calls `done` once, with errc::unconfirmed. If this peer or a neighbour cannot save groups
+  // because its disk is full, the error names it.
+  void explain_unconfirmed(std::function<void(boost::system::error_code)> done);
+  bool forget_peer(const std::string& name) { return bootstrap_.forget(name); }
   // Whether a group that the ring does not know may be defined on peers that are away.
   bool may_lack_groups();
   const OperationContext& context() const noexcept { return peer_.context(); }
@@ -158,6 +167,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
     return std::make_shared<SharedQueue>(executor_, std::move(group), options);
   }
   bool has_always_been_alone() const override { return bootstrap_.has_always_been_alone(); }
+  scribe::RingStanding ring_standing() override { return bootstrap_.standing(); }
   void activated() override;
   void gateway_data(PeerRef from, const Buffer& data) override {
     if (gateway_receiver_) gateway_receiver_(peers_[from], data);
@@ -165,6 +175,8 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void input_handled() override;
   void keep_state(const wire::GroupState& state) override { groups_kept_.keep(state); }
   void forget_state(const Id& group) override { groups_kept_.forget(group); }
+  void keep_names(const std::vector<std::string>& chunks, bool replaces) override;
+  void names_written(boost::system::error_code error);
   void superseded(PeerRef by) override { name_guard_.superseded(by); }
 
   // net::LinkEvents
@@ -192,6 +204,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   bool awaits_copies();
   void finish_start();
 
+  void warn_of_undelivered();
   void departure_over(boost::system::error_code error);
   void stopped(boost::system::error_code error);
 
@@ -229,6 +242,10 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   Doctor doctor_;
   HealthMonitor monitor_;
   GroupRecord groups_kept_;
+  // What is due for the file of names, in a timer's time.
+  enum class NameUpkeep : std::uint8_t { none, sync, rewrite };
+  NameUpkeep name_upkeep_ = NameUpkeep::none;
+  std::uint64_t name_failures_ = 0;
 
   MonoTime started_at_{};
   TimerQueue::Entry wake_timer_ = TimerQueue::none;

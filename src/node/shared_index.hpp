@@ -33,7 +33,8 @@ class SharedIndex final : public interest::Index {
     if (counts && counts->created != 0 && matches_.size() == 1 && matches_[0]->literal &&
         matches_[0]->size() == matches_[0]->routes.size())
       return NameClass::group;
-    const bool is_open = state() == State::current && (!counts || counts->created == 0);
+    const bool is_open = state() == State::current && (!counts || counts->created == 0) &&
+                         !is_protected(creator, name);
     return is_open ? NameClass::open : NameClass::wanted;
   }
 
@@ -50,6 +51,7 @@ class SharedIndex final : public interest::Index {
     const std::lock_guard lock(mutex_);
     const interest::NameCounts* counts = find_name(interest::hash_name(creator, name));
     if (counts != nullptr && (counts->created != 0 || counts->counted != 0)) return false;
+    if (is_protected(creator, name)) return false;
     match(creator, name, matches_);
     const auto has_only_routes = [](const interest::Targets* targets) {
       return targets->subscribers.size() <= targets->routes.size() &&

@@ -64,6 +64,12 @@ class Fuzz(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertGreater(json.loads(result.stdout)["group_changes"], 1000 if FULL else 200)
 
+    def test_created_names_keep_their_rights_and_modes_in_cuts_and_power_failures(self):
+        seeds = "1..500" if FULL and not SANITIZED else "1..4"
+        result = fuzz("--names", "--encode", "--json", "--seeds", seeds)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertGreater(json.loads(result.stdout)["group_changes"], 40)
+
     def test_seeds_that_once_failed_with_whole_peers(self):
         seeds = [(348, "the checker overlooked that a live subscriber resumed in a log"),
                  (1148, "an announcement's time in transit hid a missed message"),

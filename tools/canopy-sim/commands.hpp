@@ -80,6 +80,7 @@ struct FuzzCommand {
   bool overload = false;
   bool patterns = false;
   bool turnover = false;
+  bool names = false;
   bool plans = false;
   std::string seeds;
   std::string trace;

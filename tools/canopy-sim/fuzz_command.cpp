@@ -41,7 +41,8 @@ bool parse_seeds(const std::string& text, SeedRange& range) {
 std::string command_line(const FuzzCommand& command, std::uint64_t seed) {
   return fmt::format("canopy-sim fuzz --seeds {0}..{0}{1}{2}{3}{4}", seed,
                      command.hard ? " --hard" : "", command.encode ? " --encode" : "",
-                     command.turnover   ? " --turnover"
+                     command.names      ? " --names"
+                     : command.turnover ? " --turnover"
                      : command.patterns ? " --whole"
                      : command.overload ? " --overload"
                                         : "",
@@ -112,7 +113,7 @@ void print_summary(const FuzzCommand& command, const Totals& totals, const std::
           "{} seeds without a finding: {:.1f} virtual hours, {} events, {} messages and {} "
           "gaps in ordered groups, {} of {} tracked publishes complete, {} anycasts taken, {} "
           "replies to requests, {} deliveries under overload, {} by whole peers, {} changes of "
-          "groups during turnover\n",
+          "groups\n",
           totals.seeds, totals.virtual_seconds / 3600, totals.events, totals.ordered_deliveries,
           totals.ordered_gaps, totals.tracked_complete, totals.tracked_answers,
           totals.anycasts_taken, totals.replies, totals.overload_deliveries,
@@ -184,11 +185,11 @@ int run(const FuzzCommand& command) {
     prepare_for_abort(command, seed);
     sim::FuzzOutcome outcome =
         sim::run_fuzz({seed, command.hard, command.encode, trace.stream(), command.overload,
-                       command.plans, command.patterns, command.turnover});
+                       command.plans, command.patterns, command.turnover, command.names});
     if (command.twice && outcome.findings.empty()) {
       const auto again =
           sim::run_fuzz({seed, command.hard, command.encode, nullptr, command.overload,
-                         command.plans, command.patterns, command.turnover});
+                         command.plans, command.patterns, command.turnover, command.names});
       if (again.trace_hash != outcome.trace_hash) {
         outcome.findings.emplace_back("a second run has another trace hash");
       }

@@ -425,6 +425,8 @@ void add_fuzz_command(cli::Command program, int& status) {
               "Run only the part of each seed with whole peers and their subscribers");
   parser.flag("--turnover", command->turnover,
               "Run only the part of each seed that replaces all peers and checks the groups");
+  parser.flag("--names", command->names,
+              "Check instead that groups keep their rights and modes in cuts and power failures");
   parser.flag("--plans", command->plans, "Use relay plans for all traffic, however little");
   parser.flag("--hard", command->hard,
               "Add long partitions and hangs, repeated root failures, message streams, slow\n"

@@ -34,6 +34,10 @@ constexpr std::uintmax_t disk_reserve_max = 256U << 20;  // below the reserve, q
 constexpr const char* renew_remedy =
     "Install a new certificate (canopy ca issue DIR NAME --renew) and send SIGHUP to the daemon.";
 
+constexpr const char* authority_remedy =
+    "No certificate outlasts its CA, so renewing does not help. Create a new CA, append it to "
+    "--tls-ca on every peer, and then give each peer a certificate from it.";
+
 constexpr const char* awaits_copies_text = "this peer is still receiving its copies of the groups";
 
 std::string readiness_problem(const NodeFacts& facts) {
@@ -75,6 +79,11 @@ void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& find
                         fmt::format("{} runs {}, but this peer runs {}", peer.label, peer.software,
                                     facts.software),
                         "Upgrade all peers to the same release."});
+  if (peer.disk_full)
+    findings.push_back({"disk", Severity::warning,
+                        fmt::format("the disk of {} is full, so it cannot save groups", peer.label),
+                        "Free some space on that host. Until then, it cannot confirm `canopy "
+                        "create` and `canopy access`."});
   if (const auto offset = std::chrono::abs(peer.clock_offset); offset > clock_warning)
     findings.push_back(
         {"clock", offset > clock_error ? Severity::error : Severity::warning,
@@ -87,10 +96,12 @@ void assess_answer(const NodeFacts& facts, const PeerFacts& peer, Findings& find
       findings.push_back({"certificate", Severity::warning, peer.label + " does not use TLS",
                           "Restart it with --tls-ca, --tls-certificate and --tls-key."});
   } else if (peer.certificate.is_due(facts.now)) {
-    findings.push_back({"certificate", Severity::warning,
-                        fmt::format("the certificate of {} expires at {}", peer.label,
-                                    net::format_utc(peer.certificate.expiry)),
-                        renew_remedy});
+    const bool ends_with_ca = peer.certificate.expiry == facts.tls.authority_expiry;
+    findings.push_back(
+        {"certificate", Severity::warning,
+         fmt::format("the {} of {} expires at {}", ends_with_ca ? "CA" : "certificate", peer.label,
+                     net::format_utc(peer.certificate.expiry)),
+         ends_with_ca ? authority_remedy : renew_remedy});
   }
 }
 
@@ -120,6 +131,21 @@ void assess_peer(const NodeFacts& facts, const PeerFacts& peer, Findings& findin
            peer.label + " runs an older release, which cannot be checked further",
            "Upgrade that peer."});
   }
+}
+
+void assess_storage_clock(std::chrono::milliseconds lag, Findings& findings) {
+  const auto difference = std::chrono::abs(lag);
+  if (difference <= clock_warning) return;
+  const bool is_behind = lag == difference;
+  findings.push_back(
+      {"clock", Severity::warning,
+       fmt::format("new messages get times that are {} s {} the system clock",
+                   std::chrono::round<std::chrono::seconds>(difference).count(),
+                   is_behind ? "behind" : "ahead of"),
+       is_behind ? "Check the system clock. The storage follows it as soon as no message is "
+                   "delayed, in flight or within its deduplication interval."
+                 : "Check the system clock. Stored times cannot go back, so the difference shrinks "
+                   "by only 3 minutes an hour. No message expires early."});
 }
 
 void assess_peers(const NodeFacts& facts, Findings& findings) {
@@ -202,11 +228,12 @@ void assess_settings(const NodeFacts& facts, Findings& findings) {
 
 void assess_replicas(const NodeFacts& facts, Findings& findings) {
   if (facts.may_lack_groups) {
-    findings.push_back({"replicas", Severity::warning,
-                        "so many daemons are missing that some groups and their access lists may "
-                        "be unknown or out of date",
-                        "Start the missing daemons with their data, or check and create the groups "
-                        "again. With --group-creators, nobody can join a name that is unknown."});
+    findings.push_back(
+        {"replicas", Severity::warning,
+         "so many daemons are missing that some groups and their access lists may "
+         "be unknown or out of date",
+         "Start the missing daemons with their data, or check and create the groups "
+         "again. Restricted, ordered and durable groups wait for their definitions."});
   } else if (facts.repairs_overdue != 0) {
     findings.push_back(
         {"replicas", Severity::warning,
@@ -251,8 +278,16 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
   else if (!tls.enabled)
     add(Severity::warning, "TLS is off, so anyone who can reach the peer port can join the cluster",
         "Create certificates with `canopy ca`, and set --tls-ca, --tls-certificate and --tls-key.");
+  else if (tls.authority_expiry != WallTime{} && tls.authority_expiry < now)
+    add(Severity::error,
+        "other peers will refuse this peer: its CA expired at " +
+            net::format_utc(tls.authority_expiry),
+        authority_remedy);
   else if (!tls.problem.empty())
     add(Severity::error, "other peers will refuse this peer: " + tls.problem, renew_remedy);
+  else if (tls.term.is_due(now) && tls.term.expiry == tls.authority_expiry)
+    add(Severity::warning, "this peer's CA expires at " + net::format_utc(tls.term.expiry),
+        authority_remedy);
   else if (tls.term.is_due(now))
     add(Severity::warning, "this peer's certificate expires at " + net::format_utc(tls.term.expiry),
         renew_remedy);
@@ -271,6 +306,7 @@ Findings assess_certificate(const TlsFacts& tls, WallTime now) {
 Assessment assess(const NodeFacts& facts) {
   Findings findings{assess_ring(facts)};
   assess_absences(facts, findings);
+  if (facts.gateway) assess_storage_clock(facts.gateway->clock_lag, findings);
   assess_peers(facts, findings);
   assess_replicas(facts, findings);
   for (Finding& finding : assess_certificate(facts.tls, facts.now))

@@ -17,14 +17,15 @@
 #include "base/peer.hpp"
 #include "base/time.hpp"
 #include "node/diagnostics/gateway_facts.hpp"
+#include "overlay/scribe/common/ring_standing.hpp"
 
 namespace canopy::node {
 
 // Every value of Finding::check.
 inline constexpr auto check_names = std::to_array<std::string_view>(
-    {"ring", "split", "outbound", "inbound", "version", "clock", "certificate", "disk", "durable",
-     "storage", "bridge", "subscription", "dead-letter", "reload", "settings", "loss", "limit",
-     "backlog", "replicas"});
+    {"ring",     "split",   "outbound", "inbound", "version",      "clock",       "certificate",
+     "disk",     "durable", "storage",  "bridge",  "subscription", "dead-letter", "reload",
+     "settings", "loss",    "limit",    "backlog", "replicas",     "majority"});
 
 // How recent the facts must be that come from connecting to peers and calling the storage.
 enum class Effort : std::uint8_t {
@@ -48,6 +49,7 @@ struct TlsFacts {
   std::string problem = {};    // of the certificate in use
   CertificateTerm term = {};
   WallTime crl_expiry = {};
+  WallTime authority_expiry = {};
 };
 
 struct PeerFacts {
@@ -74,6 +76,7 @@ struct PeerFacts {
   SharedSettings settings = {};  // empty if unknown
   bool is_suspected = false;     // a neighbour that is about to be evicted unless it answers
   bool is_replaced = false;      // see GonePeer
+  bool disk_full = false;        // it cannot save groups
 };
 
 // A durable group that no gateway serves, or that was set aside after a split.
@@ -124,6 +127,8 @@ struct NodeFacts {
   std::uint64_t groups_under_replicated = 0;
   std::uint64_t repairs_overdue = 0;
   bool may_lack_groups = false;  // as many neighbours are missing as a group has copies
+  scribe::RingStanding standing = {};
+  std::set<std::string> missing_neighbors = {};  // the names behind RingStanding::missing
 };
 
 struct Assessment {
@@ -136,7 +141,8 @@ struct Assessment {
 
 inline constexpr const char* inbound_remedy =
     "Set --listen and --advertise to an address that other peers can reach, and open its port in "
-    "the firewall. An application that cannot be dialled, as behind NAT, can use the client mode "
+    "the firewall. If this host's address has changed, restart the peer. An application that "
+    "cannot be dialled, as behind NAT, can use the client mode "
     "(the option `server`) instead.";
 
 std::vector<Finding> assess_certificate(const TlsFacts& tls, WallTime now);

@@ -98,8 +98,10 @@ void Sender::keep(Copy& copy) {
   owner_.on_kept(copy);
 }
 
-bool Sender::has_kept_copies() const {
-  return std::ranges::any_of(receivers_, [](const auto& one) { return one.second.kept != 0; });
+std::size_t Sender::kept_copies() const {
+  std::size_t copies = 0;
+  for (const auto& [peer, receiver] : receivers_) copies += receiver.kept;
+  return copies;
 }
 
 bool Sender::find_movable_job(const std::function<bool(const Copy&)>& visit) const {

@@ -120,7 +120,7 @@ class Sender {
   static void note_loss(Destination& destination, bool is_certain);
   // A copy is kept for it outside the channels.
   static void note_kept(Destination& destination) { destination.receiver.unsettled = true; }
-  bool has_kept_copies() const;
+  std::size_t kept_copies() const;
   // Visits the queue members' copies that may go to another member, in order, until it gets true.
   // Only those of publishes with a sender count.
   bool find_movable_job(const std::function<bool(const Copy&)>& visit) const;

@@ -51,9 +51,12 @@ void AccessGates::look(const wire::GroupName& name) {
       gate.looking = false;
       return look(name);
     }
-    // With a limit on creators, a name without a group may be used only as a log's subject.
-    const bool open = !error || (error == errc::no_such_group &&
-                                 (!host_.config.creators || index_.has_log_for(name)));
+    // With a limit on creators, a name without a group may be used only as a log's subject or
+    // for replies.
+    const bool open =
+        !error ||
+        (error == errc::no_such_group &&
+         (!host_.config.creators || index_.has_log_for(name) || scribe::is_reply_name(name.name)));
     index_.match(name.creator, name.name, matches_);
     for (std::size_t left = count; left > 0; --left, gate.waiting.pop_front()) {
       const auto& [pending, items] = gate.waiting.front();

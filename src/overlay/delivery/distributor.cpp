@@ -260,7 +260,8 @@ void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
     const interest::NameCounts* counts =
         index_.find_name(interest::hash_name(name.creator, name.name));
     const bool is_open =
-        index_.state() == interest::Index::State::current && (!counts || counts->restricted == 0);
+        index_.state() == interest::Index::State::current && (!counts || counts->restricted == 0) &&
+        ((counts && counts->created != 0) || !index_.is_protected(name.creator, name.name));
     if (name.name.size() > max_name_size || (pending.terms.handed_back && is_open)) {
       index_.match(pending.creator, name.name, matches_);
       const interest::Targets* log =

@@ -8,8 +8,15 @@
 
 namespace canopy::delivery {
 
-Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index, OnMissed on_missed)
-    : host_(host), index_(std::move(index)), on_missed_(std::move(on_missed)) {}
+Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index, OnMissed on_missed,
+             interest::NameRecords::Hooks name_hooks)
+    : host_(host),
+      index_(std::move(index)),
+      on_missed_(std::move(on_missed)),
+      names_(host_, *index_, rounds_, std::move(name_hooks),
+             [this](std::vector<interest::Filter> texts) {
+               advertiser_.on_news({.owner = host_.self(), .texts = std::move(texts)});
+             }) {}
 
 void Parts::depart() {
   constexpr std::size_t control_queue_share = std::size_t{1} << 20;
@@ -347,10 +354,10 @@ void Parts::report_overtaken(const Id& group) {
 }
 
 void Parts::tick() {
+  names_.tick();
   replicator_.tick();
   advertiser_.tick();
   rounds_.tick();
-  known_logs_.tick();
   directories_.tick();
   receiver_.tick();
   carried_.tick();
@@ -373,7 +380,10 @@ void Parts::add_counters(const CounterSink& add) const {
   add(missed_reports_ + directories_.missed_reports(),
       {"pattern.missed_reports", "Times that a publisher may have passed a subscriber by.",
        warns("loss", "publishers may have passed subscribers by", remedies::path)});
-  add(index_->filters(),
+  add(names_.size(), {"pattern.created_names", "Created or deleted names that this peer remembers.",
+                      as_gauge("pattern_created_names")});
+  add(0U, {"pattern.logs_forgotten", "Always 0, because peers no longer forget durable groups."});
+  add(index_->filters() - names_.subjects(),
       {"pattern.table_filters", "Patterns and queue members in the interest table.",
        as_gauge("pattern_table_filters")});
   add(table_.names(), {"pattern.table_names", "Entries for groups in the interest table.",

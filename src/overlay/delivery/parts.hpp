@@ -9,7 +9,6 @@
 #include "overlay/delivery/handbacks.hpp"
 #include "overlay/delivery/last_search.hpp"
 #include "overlay/interest/directory/directories.hpp"
-#include "overlay/interest/known_logs.hpp"
 #include "overlay/interest/replicator.hpp"
 
 namespace canopy::delivery {
@@ -25,7 +24,8 @@ class Parts {
   };
 
   // The index is shared so that other threads can keep using it.
-  Parts(const interest::Host& host, std::shared_ptr<interest::Index> index, OnMissed on_missed);
+  Parts(const interest::Host& host, std::shared_ptr<interest::Index> index, OnMissed on_missed,
+        interest::NameRecords::Hooks name_hooks);
   Parts(const Parts&) = delete;
   Parts& operator=(const Parts&) = delete;
 
@@ -109,12 +109,12 @@ class Parts {
   void forget_last(const wire::GroupName& name) {
     last_.names().forget(interest::hash_name(name.creator, name.name));
   }
-  bool has_kept_copies() const { return distributor_.dispatcher().channels().has_kept_copies(); }
+  std::size_t kept_copies() const { return distributor_.dispatcher().channels().kept_copies(); }
   const interest::Index& index() const noexcept { return *index_; }
   interest::Matcher& matcher() noexcept { return directories_.matcher(); }
   Handbacks& handbacks() noexcept { return handbacks_; }
-  interest::KnownLogs& known_logs() noexcept { return known_logs_; }
-  const interest::KnownLogs& known_logs() const noexcept { return known_logs_; }
+  interest::NameRecords& names() noexcept { return names_; }
+  bool is_loaded() const noexcept { return replicator_.is_loaded(); }
 
   // --- scribe::Events, and the transport ---
 
@@ -158,9 +158,7 @@ class Parts {
   const interest::Host host_;
   const std::shared_ptr<interest::Index> index_;
   const OnMissed on_missed_;
-  interest::KnownLogs known_logs_{host_, *index_};
-  interest::Table table_{host_.env.peers(), host_.self(), *index_,
-                         std::bind_front(&interest::KnownLogs::keep_subject, &known_logs_)};
+  interest::Table table_{host_.env.peers(), host_.self(), *index_};
   interest::Rounds rounds_{host_,
                            [this](const interest::pb::Sign& sign) { replicator_.on_sign(sign); }};
   interest::SingleUpdates singles_{host_, table_};
@@ -174,8 +172,9 @@ class Parts {
                           }};
   Distributor distributor_{
       host_, table_, *index_, missed_, notices_, sender(), [this] { flush(); }};
-  interest::Replicator replicator_{host_,   table_,   *index_,           advertiser_,
-                                   rounds_, singles_, replicator_hooks()};
+  interest::NameRecords names_;
+  interest::Replicator replicator_{host_,   table_,   *index_, advertiser_,
+                                   rounds_, singles_, names_,  replicator_hooks()};
   channel::Receiver receiver_{host_, sender()};
   channel::CarriedFrames carried_{host_, receiver_};
   Handbacks handbacks_{host_, handback_hooks()};

@@ -27,11 +27,11 @@ Way choose_path(const interest::Index& index, std::string_view creator, std::str
       index.has_names()
           ? index.find_name(literal ? literal->hash : interest::hash_name(creator, name))
           : nullptr;
-  if (counts && counts->created != 0)
+  if ((counts && counts->created != 0) || index.is_protected(creator, name))
     return {.path = Path::created_group,
             .reason = has_routes ? RouteState::created : unrouted,
             .literal = literal,
-            .deleted = counts->deleted != 0};
+            .deleted = counts && counts->deleted != 0};
   if (index.state() != interest::Index::State::current) return {Path::group, unrouted, literal};
   if (has_routes) {
     // Only the tree can tell which members have not confirmed. A root that is about to waive its

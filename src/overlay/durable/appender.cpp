@@ -142,8 +142,6 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   if (append == lane.appends.end()) return;
   const errc error = error_of(answer);
   const Waiting& first = append->publishes.front();
-  const bool is_gone = !overlapped && (error == errc::unsupported || error == errc::no_such_group);
-  if (observer_ && (error == errc{} || is_gone)) observer_(first.publish, !is_gone);
   if (!first.labels.condition.empty() &&
       (error == errc::conflict || error == errc::version || error == errc::limit))
     return refuse_condition(group, lane, answer);

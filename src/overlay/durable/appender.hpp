@@ -20,10 +20,6 @@ class Appender {
  public:
   explicit Appender(LogCaller& caller) : caller_(caller) {}
 
-  // Learns from the answers whether a group is durable, or was deleted or given another mode.
-  using Observer = std::function<void(const wire::Publish&, bool is_durable)>;
-  void set_observer(Observer observer) { observer_ = std::move(observer); }
-
   // Whether the group has been appended to recently.
   bool knows(const Id& group) const { return lanes_.contains(group); }
   // If a publish fails, so do all that wait behind it. Does not call Scribe.
@@ -89,7 +85,6 @@ class Appender {
   void expire_later();
 
   LogCaller& caller_;
-  Observer observer_;
   std::map<Id, LogLane> lanes_;
   std::uint64_t attempts_ = 0;
   bool expiring_ = false;

@@ -1,7 +1,7 @@
 #include "overlay/durable/client.hpp"
 
 #include "base/boot_mark.hpp"
-#include "overlay/durable/calls.hpp"
+#include "overlay/durable/call_rights.hpp"
 #include "overlay/durable/epochs.hpp"
 
 namespace canopy::durable {
@@ -162,6 +162,10 @@ void Client::await_log(const ExchangePtr& exchange, const wire::GroupState& grou
                        const Location& location) {
   const MonoTime now = host_.env.now();
   exchange->obstacle = absence_of(group, location);
+  const Call::Kind kind = exchange->call.kind();
+  const bool needs_right = kind != Call::PROBE && kind != Call::CREATE;
+  if (needs_right && !allows_call(host_.scribe.access_control(), group, exchange->call, host_.self))
+    return exchange->in_doubt ? give_up(*exchange) : exchange->done(failure(errc::denied));
   const bool missing = cause_of(exchange->obstacle) == ErrorCause::log_missing;
   exchange->missing_since = missing ? std::min(exchange->missing_since, now) : never;
   const Duration grace =

@@ -47,7 +47,8 @@ void Definitions::fetch(const Id& group) {
 }
 
 void Definitions::ask_root(const wire::GroupState& stored) {
-  host_.scribe.look(stored.name, [this, stored](error_code error, const wire::GroupState& known) {
+  host_.scribe.look_before_offer(stored.name, [this, stored](error_code error,
+                                                             const wire::GroupState& known) {
     if (error && error != errc::no_such_group) return finish(stored.group, errc::unavailable);
     if (known.mode == stored.mode && known.life >= stored.life &&
         known.first_store == stored.first_store)

@@ -4,7 +4,7 @@
 
 #include "base/boot_mark.hpp"
 #include "base/text.hpp"
-#include "overlay/durable/calls.hpp"
+#include "overlay/durable/call_rights.hpp"
 #include "overlay/wire/state_codec.hpp"
 
 namespace canopy::durable {
@@ -18,10 +18,6 @@ constexpr std::size_t request_overhead_bytes = std::size_t{32} << 10;
 constexpr std::size_t concurrent_maintenance_max = 32;
 constexpr Duration background_retry_pause = std::chrono::milliseconds(250);
 constexpr Duration ids_warning_pause = std::chrono::minutes(1);
-
-bool is_management(const Call& call) {
-  return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE;
-}
 
 errc check_call(const Call& call) {
   const bool is_offered = (call.kind() >= Call::PROBE && call.kind() <= Call::DESCRIBE) ||
@@ -168,21 +164,8 @@ void Server::create(const std::shared_ptr<Request>& request) {
 }
 
 bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
-  if (state.name != name_of(request.call)) return false;
-  if (request.call.kind() == Call::GET_RETENTION) return true;  // as public as the definition
-  auto right = is_append(request.call) ? wire::Right::publish : wire::Right::join;
-  if (is_management(request.call)) right = wire::Right::manage;
-  // The publisher's peer has not checked its client against this list, so its name does not count.
-  const bool is_captured =
-      !request.call.chunks().empty() && !request.call.chunks(0).names().empty();
-  if (is_captured && state.access && !state.access->publish.everybody) {
-    const wire::Grant tokens{.everybody = false, .keys = state.access->publish.keys};
-    return host_.scribe.access_control().allows(
-        tokens, right, state.group, host_.env.peers().intern(request.from), proof_of(request.call));
-  }
-  return host_.scribe.access_control().allows(state.access, right, state.group,
-                                              host_.env.peers().intern(request.from),
-                                              proof_of(request.call));
+  return allows_call(host_.scribe.access_control(), state, request.call,
+                     host_.env.peers().intern(request.from));
 }
 
 void Server::execute(Request& request, const wire::GroupState& state) {

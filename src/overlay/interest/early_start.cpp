@@ -11,7 +11,7 @@ constexpr std::size_t questions_max = 1024;  // those that two peers leave unans
 
 void EarlyStart::when_not_created(const wire::GroupName& name, Changes::Done done) {
   const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
-  if (counts && counts->created != 0) return;
+  if ((counts && counts->created != 0) || index_.is_protected(name.creator, name.name)) return;
   Matches matches;
   index_.match(name.creator, name.name, matches);
   if ((counts && counts->roots != 0) || std::ranges::any_of(matches, &Targets::skips_groups))

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include <canopy/pattern.hpp>
+
 #include "base/codec/big_endian.hpp"
 #include "base/lazy.hpp"
 #include "base/mix.hpp"
@@ -155,6 +157,24 @@ void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32
 
 void Index::set_root(std::uint64_t hash, PeerRef root) {
   if (const auto found = names_.find(hash); found != names_.end()) found->second.root = root;
+}
+
+bool Index::merge_record(const NameRecord& record) {
+  const Change changing(*this);
+  return records_.merge(record);
+}
+
+bool Index::is_closed(std::string_view creator, std::string_view name) const {
+  if (closed_.empty() || creator.starts_with("$canopy-") || hides(creator, name) ||
+      is_any_inbox(name))
+    return false;
+  return std::ranges::any_of(
+      closed_, [name](const std::string& pattern) { return pattern_matches(pattern, name); });
+}
+
+bool Index::is_protected(std::string_view creator, std::string_view name) const {
+  return (records_.protects_any() && records_.protects(hash_name(creator, name))) ||
+         is_closed(creator, name);
 }
 
 void Index::set_state(State state) {

@@ -14,7 +14,9 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 
+#include "overlay/interest/created_names.hpp"
 #include "overlay/interest/entry.hpp"
+#include "overlay/scribe/common/group_name.hpp"
 
 namespace canopy::interest {
 
@@ -31,7 +33,7 @@ inline std::uint64_t hash_key(std::string_view key) noexcept {
 // Groups with such names are always in the table, so a new inbox needs no search for them.
 inline bool is_inbox(std::string_view name) noexcept { return name.starts_with("_INBOX."); }
 // Peers with routes do the same for inboxes with a prefix such as "_INBOX_shop".
-inline bool is_any_inbox(std::string_view name) noexcept { return name.starts_with("_INBOX"); }
+inline bool is_any_inbox(std::string_view name) noexcept { return scribe::is_reply_name(name); }
 
 // A direct subscription with room for this many messages rarely refuses one, so it shares channels.
 inline constexpr std::size_t ample_room = 65'536;
@@ -101,6 +103,16 @@ class Index {
   void remove(const Entry& entry);
   void change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags, MonoTime now);
   void set_root(std::uint64_t hash, PeerRef root);
+
+  // Returns whether the record was news.
+  bool merge_record(const NameRecord& record);
+  const CreatedNames& created_names() const noexcept { return records_; }
+  // Names that match these patterns need a definition. Call it before another thread uses the
+  // index.
+  void close_names(std::vector<std::string> patterns) { closed_ = std::move(patterns); }
+  bool is_closed(std::string_view creator, std::string_view name) const;
+  // Whether the name's root must see its messages, even if the table has lost the group's entries.
+  bool is_protected(std::string_view creator, std::string_view name) const;
 
   enum class State : std::uint8_t {
     loading,   // publishes wait
@@ -179,6 +191,8 @@ class Index {
   ByText<std::unique_ptr<Space>> spaces_;
   boost::unordered_flat_set<std::unique_ptr<TrieNode>, EdgeTraits, EdgeTraits> nodes_;
   boost::unordered_flat_map<std::uint64_t, NameCounts> names_;
+  CreatedNames records_;
+  std::vector<std::string> closed_;
   wire::GroupName hidden_;
   std::size_t created_ = 0;
   std::size_t restricted_ = 0;

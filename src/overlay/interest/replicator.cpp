@@ -169,6 +169,7 @@ void Replicator::on_round(const wire::MessageId& id, const pb::Round& round) {
 void Replicator::apply_serialized(std::string_view bytes) {
   pb::Update update;
   if (!parse(bytes, update)) return;
+  if (update.has_created()) names_.take(update.created());
   apply(update);
   if (update.asks_owners()) changes_.remind();
 }
@@ -229,6 +230,7 @@ void Replicator::fetch_table() {
     const PeerRef source = candidates[is_awaited_root() ? 0 : fetches_ % candidates.size()];
     pb::Frame frame;
     *frame.mutable_fetch() = table_.versions();
+    names_.describe(*frame.mutable_fetch()->mutable_names());
     sources_.try_emplace(source, 0);
     host_.send(source, frame);
   }
@@ -283,7 +285,10 @@ void Replicator::repair() {
 
 void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
   const auto source = sources_.find(from);
-  if (frame.has_page() && frame.page().pages() != 0) {
+  if (names_.on_frame(from, frame)) {
+    if (source != sources_.end() && frame.has_names())
+      fetch_at_ = host_.env.wake_after(host_.heartbeat());  // many records take their time
+  } else if (frame.has_page() && frame.page().pages() != 0) {
     if (source != sources_.end()) {
       ++source->second;
       fetch_at_ = host_.env.wake_after(host_.heartbeat());  // a large table takes its time
@@ -328,6 +333,7 @@ void Replicator::answer_askers() {
 void Replicator::answer(PeerRef to, const pb::Fetch& fetch) {
   // The answer to an earlier request is still on its way.
   if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
+  if (fetch.has_names()) names_.answer(to, fetch.names());
   std::vector<pb::Update> pages =
       table_.pages_for(fetch, host_.env.now(), liveness_.silent_rounds_max());
   pb::Frame frame;

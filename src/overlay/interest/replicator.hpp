@@ -4,6 +4,7 @@
 
 #include "overlay/interest/advertiser.hpp"
 #include "overlay/interest/liveness.hpp"
+#include "overlay/interest/name_records.hpp"
 #include "overlay/wire/hello.hpp"
 
 namespace canopy::interest {
@@ -19,13 +20,14 @@ class Replicator {
   };
 
   Replicator(const Host& host, Table& table, Index& index, Advertiser& advertiser, Rounds& rounds,
-             SingleUpdates& singles, Hooks hooks)
+             SingleUpdates& singles, NameRecords& names, Hooks hooks)
       : host_(host),
         table_(table),
         index_(index),
         advertiser_(advertiser),
         rounds_(rounds),
         singles_(singles),
+        names_(names),
         hooks_(std::move(hooks)) {}
 
   // Call it once the peer is active in the ring.
@@ -35,6 +37,8 @@ class Replicator {
   // Whether publishes must wait for that. They do again after this process has been paused, because
   // routes would otherwise bypass a group that was created meanwhile.
   bool is_loading();
+  // Whether it has a neighbour's table and records of created names, or has found no neighbour.
+  bool is_loaded() const noexcept { return loaded_; }
   void depart();
   const Id& group() const noexcept { return group_; }
 
@@ -79,6 +83,7 @@ class Replicator {
   Changes& changes_ = advertiser_.changes();
   Rounds& rounds_;
   SingleUpdates& singles_;
+  NameRecords& names_;
   const Hooks hooks_;
   Liveness liveness_{host_, table_, rounds_, changes_, singles_};
   const Id group_ = table_group_id();

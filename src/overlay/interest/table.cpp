@@ -267,7 +267,6 @@ void Table::remove_filter(Owner& owner, std::uint64_t id) {
   const auto found = owner.filters.find(id);
   if (found == owner.filters.end()) return;
   const Entry& entry = found->second;
-  if (subject_ends_ && !entry.log().empty()) subject_ends_(entry);
   if (const auto [text, creator] = entry.targets().name(); entry.active && !is_inbox(text)) {
     const std::string_view key =
         entry.targets().literal ? std::string_view(text) : first_segment(text);

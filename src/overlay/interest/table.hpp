@@ -68,10 +68,7 @@ class Table {
     bool skipped_routes = false;  // the owner has passed over routes of this peer
   };
 
-  // `subject_ends` is called before a subject of a log leaves the index.
-  Table(PeerTable& peers, PeerRef self, Index& index,
-        std::function<void(const Entry&)> subject_ends = nullptr)
-      : peers_(peers), self_(self), index_(index), subject_ends_(std::move(subject_ends)) {}
+  Table(PeerTable& peers, PeerRef self, Index& index) : peers_(peers), self_(self), index_(index) {}
   ~Table();
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
@@ -177,7 +174,6 @@ class Table {
   PeerTable& peers_;
   const PeerRef self_;
   Index& index_;
-  const std::function<void(const Entry&)> subject_ends_;
   std::map<PeerRef, Owner> owners_;
   std::map<std::uint64_t, unsigned> expired_;  // owners that age() has removed, and the calls since
   std::set<PeerRef> behind_;

@@ -61,7 +61,7 @@ void Messaging::join(const GroupName& group, JoinOptions options,
     queue_members_.join(direct->filter, options, std::move(done));
   } else if (std::holds_alternative<peer::PatternJoin>(*kind)) {
     patterns_.join(name, std::move(options), std::move(done));
-  } else {
+  } else if (!node_.refuse_closed(done, name)) {
     memberships_.join(name, get<peer::GroupJoin>(*kind), options, std::move(done));
   }
   node_.after_input();
@@ -162,6 +162,14 @@ void Messaging::when_not_created(const GroupName& group, std::function<void()> d
 
 void Messaging::break_chain(std::uint64_t chain) { node_.scribe().break_chain(chain); }
 
+// The root knows of the subtrees that it has lost, unless the group was founded anew on this side
+// of a partition. Any missing peer may therefore have subscribers.
+bool Messaging::is_kept_for_missing_peers(const scribe::PublishOutcome& outcome) const {
+  const bool is_kept = !outcome.error && (outcome.recoverable || outcome.epoch != 0);
+  return is_kept && (outcome.members_missing || node_.scribe().is_peer_missing() ||
+                     node_.host.ring_standing().missing != 0);
+}
+
 PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ack) const {
   PublishResult result;
   result.id = to_message_id(outcome.id);
@@ -171,6 +179,7 @@ PublishResult Messaging::result_of(const scribe::PublishOutcome& outcome, Ack ac
   result.without_group = outcome.without_group;
   result.bypassed_root = outcome.bypassed_root;
   result.no_subscribers = outcome.no_members && ack != Ack::none;
+  result.out_of_reach = result.no_subscribers && is_kept_for_missing_peers(outcome);
   result.epoch = outcome.epoch;
   result.position = outcome.sequence;
   result.retry_after = std::chrono::duration_cast<std::chrono::milliseconds>(outcome.retry_after);
@@ -189,6 +198,8 @@ void Messaging::anycast(const GroupName& group, wire::Batch batch, std::uint32_t
   const wire::GroupName name = node_.full_name(group);
   if (const errc error = node_.refusal(&name); error != errc{})
     return done->report({offset, batch.count, error});
+  if (node_.is_closed(name))
+    return done->report({offset, batch.count, OperationContext::closed_name_error()});
   for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, batch);
   const auto finish = [this, done, offset](const scribe::AnycastOutcome& outcome) {
     PublishResult first;
@@ -208,7 +219,7 @@ void Messaging::request(const GroupName& group, const Payload& payload,
                         const RequestOptions& options, const std::shared_ptr<wire::MessageId>& id,
                         const std::shared_ptr<Promise<RequestResult>>& done) {
   wire::GroupName name = node_.full_name(group);
-  if (node_.refuse(done, &name)) return;
+  if (node_.refuse(done, &name) || node_.refuse_closed(done, name)) return;
   auto body = content_of(options.headers, payload, node_.options.payload_bytes_max);
   if (!body) return done->fail(body.error());
   for (auto& [survey, meter] : memberships_.traffic()) meter.count(name, {*body, 1});

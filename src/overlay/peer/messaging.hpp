@@ -60,6 +60,7 @@ class Messaging {
             const PublishOptions& options, const BatchObserverRef& done, wire::LabelsRef labels);
   void confirm_when_online(BatchOutcome outcome, Duration timeout, const BatchObserverRef& done);
   std::optional<Duration> explicit_timeout(const PublishOptions& options) const;
+  bool is_kept_for_missing_peers(const scribe::PublishOutcome& outcome) const;
   PublishResult result_of(const scribe::PublishOutcome& outcome, Ack ack) const;
   RequestResult result_of(const scribe::RequestOutcome& outcome) const;
 

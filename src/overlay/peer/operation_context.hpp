@@ -6,6 +6,7 @@
 
 #include <canopy/options.hpp>
 
+#include "base/error_cause.hpp"
 #include "base/process.hpp"
 #include "base/promise.hpp"
 #include "base/text.hpp"
@@ -22,6 +23,8 @@ struct OperationContext {
   scribe::OverlayPeer& peer;
   peer::Host& host;
   std::function<void()> after_input;
+  // As scribe::NameMemory::is_closed().
+  std::function<bool(const wire::GroupName&)> is_closed;
 
   scribe::Scribe& scribe() const { return peer.scribe(); }
 
@@ -50,6 +53,17 @@ struct OperationContext {
     const errc error = refusal(group);
     if (error != errc{}) done->fail(error);
     return error != errc{};
+  }
+
+  // For operations that a tree would serve by its own list, without asking the root.
+  template <class Done>
+  bool refuse_closed(const std::shared_ptr<Done>& done, const wire::GroupName& group) const {
+    if (!is_closed(group)) return false;
+    done->fail(closed_name_error());
+    return true;
+  }
+  static boost::system::error_code closed_name_error() {
+    return explained(errc::unavailable, ErrorCause::out_of_reach);
   }
 
   wire::GroupName full_name(const GroupName& group) const {

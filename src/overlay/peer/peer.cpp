@@ -10,15 +10,19 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
            Host& host, const std::shared_ptr<interest::Index>& index)
     : host_(host),
       overlay_(config, self, host, *this),
-      context_{options, state_, host.peers(), overlay_, host, [this] { after_input(); }},
+      context_{options,
+               state_,
+               host.peers(),
+               overlay_,
+               host,
+               [this] { after_input(); },
+               [this](const wire::GroupName& name) { return is_closed(name); }},
       durable_({scribe(), relaying_, self, [this] { return context_.is_stopping(); }}),
-      interest_({config.scribe, pastry(), scribe(), host}, index, on_missed()) {
-  durable_.appender.set_observer([this](const wire::Publish& publish, bool is_durable) {
-    interest::KnownLogs& logs = interest_.known_logs();
-    is_durable ? logs.confirm(publish.group, publish.name) : logs.forget(publish.group);
-  });
+      interest_({config.scribe, pastry(), scribe(), host}, index, on_missed(),
+                {[&host] { return host.wall_now(); }, std::bind_front(&Host::keep_names, &host)}) {
   durable_.serve_catalog = std::bind_front(&CatalogReplicas::serve, &catalogs_);
   index->hide({std::string(placement_group_name), options.cluster});
+  index->close_names(options.closed_names);
 }
 
 void Peer::depart(const std::function<void()>& leaving) {
@@ -36,7 +40,7 @@ void Peer::depart(const std::function<void()>& leaving) {
 void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
   if (host_.now() < deadline &&
-      (!scribe().are_roots_drained() || scribe().is_resending() || interest_.has_kept_copies() ||
+      (!scribe().are_roots_drained() || scribe().is_resending() || interest_.kept_copies() != 0 ||
        !interest_.carrier().is_drained())) {
     host_.after(std::chrono::milliseconds(5),
                 [this, leaving, deadline] { leave_when_drained(leaving, deadline); });
@@ -132,12 +136,6 @@ void Peer::add_counters(const CounterSink& add) const {
       {"durable.conditions_over_limit", "Conditional publishes refused by a full subject index.",
        warns("limit", "conditional publishes were refused, because the index of subjects is full",
              "Shorten the retention of durable groups, or spread them over more gateways.")});
-  add(interest_.known_logs().evicted(),
-      {"pattern.logs_forgotten", "Durable groups that this peer forgot for lack of room.",
-       warns("limit",
-             "this peer forgot durable groups for lack of room, so while it is cut off it "
-             "may acknowledge their messages without storing them",
-             "Publish with --require-storage.")});
   interest_.add_counters(add);
 }
 
@@ -152,7 +150,41 @@ delivery::Parts::OnMissed Peer::on_missed() {
           [this] { host_.after({}, [this] { patterns_.join_trees(); }); }};
 }
 
+// --- scribe::NameMemory ---
+
+// The host has to count, and a root may ask for each message.
+scribe::RingStanding Peer::ring_standing() {
+  if (host_.now() >= standing_expires_) {
+    standing_ = host_.ring_standing();
+    standing_expires_ = host_.now() + std::chrono::milliseconds(100);
+  }
+  return standing_;
+}
+
+bool Peer::is_closed(const wire::GroupName& name) {
+  return interest_.index().is_closed(name.creator, name.name) &&
+         ring_standing().rights_may_be_stale();
+}
+
+scribe::Validity Peer::validity_of(const wire::GroupState& state) {
+  using enum scribe::Validity;
+  const scribe::Validity by_record = interest_.names().validity_of(state);
+  if (by_record == obsolete || state.deleted() ||
+      !interest_.index().is_closed(state.name.creator, state.name.name))
+    return by_record;
+  if (ring_standing().rights_may_be_stale()) return closed;
+  // The tree of an ordered group that has no access list does not know that it was created.
+  const bool is_defined = state.created || state.mode != wire::GroupMode::best_effort ||
+                          interest_.is_log_subject(state.name);
+  return by_record == valid && !is_defined ? undefined : by_record;
+}
+
 // --- scribe::Events ---
+
+scribe::TokenKey Peer::rights_changed(const Id& group, const wire::Grant& before,
+                                      const wire::Grant& now) {
+  return memberships_.rights_changed(group, context_.peers.id(pastry().self()), before, now);
+}
 
 void Peer::multicast(const wire::Multicast& message) {
   if (interest_.on_multicast(message)) return;

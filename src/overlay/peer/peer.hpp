@@ -87,8 +87,8 @@ class Peer final : private scribe::Events {
   void doubted(const Id& group, std::uint64_t count, LossCause cause) override;
   void request_end_of_turn() override;
   PeerRef log_gateway(const Id& group) override { return durable_.client.gateway_of(group); }
-  bool stores(const Id& group) override {
-    return durable_.appender.knows(group) || interest_.known_logs().contains(group);
+  bool stores(const Id& group, const wire::GroupName& name) override {
+    return durable_.appender.knows(group) || interest_.names().is_durable(group, name);
   }
   bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override {
     durable_.appender.append(publish, std::move(labels), done);
@@ -119,6 +119,8 @@ class Peer final : private scribe::Events {
   void request_over(const wire::MessageId& id, boost::system::error_code reason) override {
     memberships_.requests().over(id, reason);
   }
+  scribe::TokenKey rights_changed(const Id& group, const wire::Grant& before,
+                                  const wire::Grant& now) override;
   void detached(const Id& group, boost::system::error_code reason) override;
   void root_state_lost(const wire::GroupName& group, const std::string& what) override;
   void join_stalled(std::string_view reason) override;
@@ -126,11 +128,28 @@ class Peer final : private scribe::Events {
   void forget_state(const Id& group) override { host_.forget_state(group); }
   void superseded(PeerRef by) override { host_.superseded(by); }
 
+  // scribe::NameMemory
+  bool knows_created_names() override { return interest_.is_loaded(); }
+  scribe::NameHistory history_of(const wire::GroupState& state) override {
+    return interest_.names().history_of(state);
+  }
+  scribe::Validity validity_of(const wire::GroupState& state) override;
+  bool is_closed(const wire::GroupName& name) override;
+  bool is_recorded(const wire::GroupState& state) override {
+    return interest_.names().is_recorded(state);
+  }
+  void record(const wire::GroupState& state, const std::function<void()>& done) override {
+    interest_.names().record(state, done);
+  }
+  scribe::RingStanding ring_standing() override;
+
   delivery::Parts::OnMissed on_missed();
   void leave_when_drained(const std::function<void()>& leaving, MonoTime deadline);
 
   Host& host_;
   NodeState state_ = NodeState::created;
+  scribe::RingStanding standing_;
+  MonoTime standing_expires_ = MonoTime::min();
   scribe::OverlayPeer overlay_;
   RelayingEnv relaying_{host_, pastry()};
   const node::OperationContext context_;

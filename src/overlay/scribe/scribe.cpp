@@ -58,6 +58,10 @@ void Scribe::look(const wire::GroupName& name, StateCompletion done) {
   parts_->operation()->administration.look(name, std::move(done));
 }
 
+void Scribe::look_before_offer(const wire::GroupName& name, StateCompletion done) {
+  parts_->operation()->administration.look_before_offer(name, std::move(done));
+}
+
 void Scribe::offer(const wire::GroupState& kept, StateCompletion done) {
   parts_->operation()->administration.offer(kept, std::move(done));
 }
@@ -247,6 +251,11 @@ bool Scribe::has_unreported_loss(const Id& id) const {
   const Group* group = parts_->table.find(id);
   return group && ((group->losses && !group->losses->is_settled()) || group->in_doubt ||
                    (group->inbox && group->inbox->has_holes()));
+}
+
+std::uint64_t Scribe::count_retained(MonoTime since) const {
+  const MonoTime now = parts_->core.now();
+  return parts_->recoveries->source().history().count(now - since, now);
 }
 
 Scribe::Retained Scribe::retained() const {

@@ -102,6 +102,9 @@ class Scribe final : public pastry::Application {
   // What the root knows of the group, and changes of it for those who may: see
   // administration.hpp.
   void look(const wire::GroupName& name, StateCompletion done);
+  // The same for a caller that has a definition to offer. It gets errc::no_such_group at once if
+  // the root cannot reach one, where look() would wait.
+  void look_before_offer(const wire::GroupName& name, StateCompletion done);
   void set_access(const wire::GroupName& name, std::uint64_t expected, wire::AccessRef rights,
                   const TokenKey& key, StateCompletion done);
   void remove(const wire::GroupName& name, const TokenKey& key, StateCompletion done);
@@ -177,6 +180,8 @@ class Scribe final : public pastry::Application {
     Duration coverage = {};
   };
   Retained retained() const;
+  // How many of them were published since then.
+  std::uint64_t count_retained(MonoTime since) const;
   // Whether this node numbers the group's messages. Such a group has no join or publish list.
   bool holds_loan(const Id& group) const;
   // As far as this node's place in the tree tells; empty if it has none.

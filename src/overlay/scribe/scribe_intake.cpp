@@ -157,6 +157,27 @@ void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   }
 }
 
+// After a search. If the group has to wait, whatever gets no answer is repeated by its sender.
+void Scribe::Parts::answer_held(const wire::RoutedBody& body, Roots::Service service) {
+  using enum Roots::Service;
+  if (service == served || service == unknown) return answer(body, service == served);
+  if (const auto* publish = get_if<wire::Publish>(&body)) {
+    dissemination.refuse_for_now(*publish);
+  } else if (const auto* change = get_if<wire::GroupChange>(&body)) {
+    const bool has_definition = service == needs_majority && roots.record(change->group) != nullptr;
+    if (change->kind == wire::ChangeKind::look && !has_definition) {
+      administration.answer_out_of_reach(*change);
+    } else if (change->kind == wire::ChangeKind::look || change->kind == wire::ChangeKind::offer) {
+      administration.on_change(*change);
+    }
+  } else if (holds_alternative<wire::GroupCreate>(body)) {
+    if (service == needs_creation) answer(body, false);
+  } else if (holds_alternative<wire::LoanCall>(body) ||
+             holds_alternative<wire::RecoveryData>(body)) {
+    answer(body, false);
+  }
+}
+
 // A creation, a deletion or a new access list must not be bypassed by the borrower of a loan.
 bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
   const Id id = *group_of(body);

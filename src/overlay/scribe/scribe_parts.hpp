@@ -74,6 +74,7 @@ struct Scribe::Parts final : Tree::Listener,
   void reached_root(const Id& id) override { roots.become_root_of(id); }
   void root_is_empty(const Id& id, bool left) override { roots.note_empty(id, left); }
   void table_is_full() override { roots.evict_empty_group(never); }
+  bool awaits_majority() override { return roots.awaits_majority(); }
   void stream_ends(Group& group, const wire::JoinRefused& end) override {
     group.order ? ordering.close(group, end) : losses.close(group, end);
     recoveries->receiver().close(group, end.group);
@@ -144,6 +145,7 @@ struct Scribe::Parts final : Tree::Listener,
   void deliver(const wire::RoutedBody& body);
   void deliver_join(const wire::GroupJoin& join);
   void answer(const wire::RoutedBody& body, bool known);
+  void answer_held(const wire::RoutedBody& body, Roots::Service service);
   bool well_formed(const wire::Routed& message);
   std::shared_ptr<const wire::RoutedBody> aged(const wire::Routed& message);
   bool age(wire::RoutedBody& body, std::uint32_t waited_ms);
@@ -305,7 +307,7 @@ struct Scribe::Parts final : Tree::Listener,
               states,
               keeping,
               *this,
-              [this](const wire::RoutedBody& body, bool known) { answer(body, known); }};
+              std::bind_front(&Parts::answer_held, this)};
   RootAdministration changes{core, table, roots, states, keeping};
   Publisher publisher{core, table, recoveries, *this, [this](const wire::Publish& publish) {
                         dissemination.serve(publish, Dissemination::Way::direct);

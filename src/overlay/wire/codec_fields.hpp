@@ -172,7 +172,7 @@ FIELDS_OF(GroupState) {
   OPTIONAL(recovered);
   OPTIONAL(access);
   SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
-  SCALARS(awaits_claims, served_ms, has_ledger);
+  SCALARS(awaits_claims, served_ms, has_ledger, generation, deleted_generation);
   LIST(requests, GroupState::requests_max);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);
@@ -381,7 +381,7 @@ FIELDS_OF(GroupChange) {
 }
 
 FIELDS_OF(GroupChangeReply) {
-  SCALARS(nonce, group, error, deleted);
+  SCALARS(nonce, group, error, deleted, out_of_reach);
   LIST(states, limit::states);
 }
 
@@ -452,7 +452,7 @@ FIELDS_OF(PublishAck) {
   OPTIONAL(root);
   SCALARS(epoch, sequence, ordered, pending);
   count_field(codec, value, proto);
-  SCALARS(window, no_members, deleted);
+  SCALARS(window, no_members, deleted, members_missing);
   OPTIONAL(reach);
   SCALARS(retry_after_ms);
 }

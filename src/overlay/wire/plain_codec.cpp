@@ -108,7 +108,7 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, Is<PublishAck> T>
 void walk(Cursor& cursor, T& value) {
   auto& [id, error, root, epoch, sequence, ordered, pending, reach, retry_after_ms, count, window,
-         no_members, deleted] = value;
+         no_members, deleted, members_missing] = value;
   cursor.require(reach.members == 0 && !reach.complete && reach.unreachable.empty() &&
                  reach.more == 0);
   cursor.part(1, id);
@@ -123,6 +123,7 @@ void walk(Cursor& cursor, T& value) {
   cursor.number(51, window);
   cursor.number(120, no_members);
   cursor.number(121, deleted);
+  cursor.number(122, members_missing);
 }
 
 template <class Cursor, class T>

@@ -114,6 +114,10 @@ struct GroupState {
   bool has_ledger = false;
   // Ordered: the last position of a failed root that its successor has found. Since 0.5.0.
   Position recovered = {};
+  // Since 0.6.0. Unlike `life`, generations outlast tombstones (overlay/interest/README.md). Each
+  // creation has a higher one than the last, or 0 if an older peer has passed the state on.
+  std::uint32_t generation = 0;
+  std::uint32_t deleted_generation = 0;  // the latest deleted one that the creation knew of
 
   bool deleted() const noexcept { return life % 2 == 1; }
 };
@@ -280,6 +284,7 @@ struct GroupChangeReply {
   std::uint16_t error = 0;              // canopy::errc, 0 = done
   std::vector<GroupState> states = {};  // the group as it is now; none if there is none
   bool deleted = false;                 // there is none because it was deleted
+  bool out_of_reach = false;            // or because its definition was not found; since 0.6.0
 };
 
 // How far a best-effort group's multicasts have got, in loss numbers
@@ -579,6 +584,7 @@ struct PublishAck {
   std::uint32_t window = 0;          // unacknowledged bytes allowed; 0 if the root wants no batches
   bool no_members = false;           // the root is alone in the tree, and no member
   bool deleted = false;              // errc::no_such_group: it was deleted, not forgotten
+  bool members_missing = false;      // with no_members: a subtree was lost, and may return
 };
 
 // Tells a publisher who routed, without asking for an ack, where the root is.

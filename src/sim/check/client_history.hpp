@@ -34,6 +34,7 @@ struct SentRecord {
   MonoTime sent_at = {};
   bool waits = true;  // for a member that has room
   std::uint64_t sender = 0;
+  std::string token = {};
   MonoTime completed_at = never;
   unsigned completions = 0;
   boost::system::error_code error = {};
@@ -62,6 +63,7 @@ struct SubscriberRecord {
   NodeIndex node = 0;
   std::string name;  // or pattern
   std::string queue_group = {};
+  std::string token = {};
   bool replays = false;  // it reads a log from the earliest message
   bool responds = false;
   bool takes_to_one = true;

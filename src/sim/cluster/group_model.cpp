@@ -1,6 +1,7 @@
 #include "sim/cluster/group_model.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 #include <boost/endian/conversion.hpp>
 #include <fmt/format.h>
@@ -17,6 +18,8 @@ namespace {
 
 constexpr std::size_t model_findings_max = 10;
 constexpr std::size_t comparisons_at_once = 500;
+// The manual gives a log's gateway this long to apply a changed access list.
+constexpr Duration log_access_delay = 2s;
 
 GroupMode modelled_mode(std::size_t group) {
   return group % 2 == 0 ? GroupMode::ordered : GroupMode::best_effort;
@@ -26,6 +29,12 @@ std::uint32_t revision_in(const std::vector<TokenId>& tokens) {
   return tokens.size() == 1 ? boost::endian::load_big_u32(tokens.front().data()) : UINT32_MAX;
 }
 
+AccessList list_for(const std::string& token) {
+  const Grant grant =
+      token.empty() ? Grant{} : Grant{false, {}, {node::token_key(token)->public_key()}};
+  return {.publish = grant, .join = grant, .manage = {}};
+}
+
 }  // namespace
 
 GroupModel::GroupModel(PeerCluster& cluster, std::size_t groups)
@@ -33,15 +42,23 @@ GroupModel::GroupModel(PeerCluster& cluster, std::size_t groups)
 
 bool GroupModel::begin_change(NodeIndex node, std::size_t group) {
   if (groups_[group].attempted || groups_[group].caller != no_node) return false;
+  if (may_be_outdated(node, group)) return false;
   groups_[group].caller = node;
   return true;
 }
 
 void GroupModel::end_change(std::size_t group, boost::system::error_code error) {
   Group& model = groups_[group];
-  model.caller = no_node;
-  if (error == errc::no_such_group) report(group, "has vanished before a change");
-  if (error) return;
+  const NodeIndex caller = std::exchange(model.caller, no_node);
+  if (error == errc::no_such_group && is_whole_) report(group, "has vanished before a change");
+  if (error || may_be_outdated(caller, group)) return;
+  Change& change = model.changes.back();
+  const bool changes_log = model.acknowledged != 0 && change.version.mode == GroupMode::durable;
+  change.in_force_at = cluster_.now() + (changes_log ? log_access_delay : 0s);
+  for (NodeIndex node = 0; node < together_since_.size(); ++node) {
+    if (together_since_[caller][node] > change.begun_at - learning_time && node != caller)
+      change.missed_by.insert(node);
+  }
   model.acknowledged = *std::exchange(model.attempted, std::nullopt);
   model.was_created = true;
   ++acknowledged_;
@@ -55,18 +72,36 @@ AccessList GroupModel::next_list(NodeIndex node, std::size_t group) {
   return {.join = {false, {node::to_key(cluster_.simulation().id(node))}, {token}}, .manage = {}};
 }
 
-void GroupModel::define(NodeIndex node, std::size_t group) {
+CreateOptions GroupModel::attempt(NodeIndex node, std::size_t group,
+                                  const std::optional<GroupVersion>& wish) {
+  Group& model = groups_[group];
+  const GroupVersion before = version(group);
+  GroupVersion next = wish.value_or(GroupVersion{modelled_mode(group)});
+  next.created_at = cluster_.now();
+  if (model.acknowledged != 0)
+    next = {before.mode, next.token, before.has_subjects, before.created_at};
+  CreateOptions options{.mode = next.mode,
+                        .access = wish ? list_for(next.token) : next_list(node, group)};
+  if (next.has_subjects) options.subjects = {name_of(group) + ".*"};
+  model.mode = next.mode;
+  model.attempted = revision_in(options.access.join.tokens);
+  model.changes.push_back(
+      {.version = next, .begun_at = cluster_.now(), .revokes = !before.token.empty()});
+  return options;
+}
+
+void GroupModel::define(NodeIndex node, std::size_t group,
+                        const std::optional<GroupVersion>& wish) {
   if (!begin_change(node, group)) return;
   const auto done = [this, group](auto error, const auto&) { end_change(group, error); };
   if (groups_[group].acknowledged == 0) {
-    const CreateOptions options{.mode = modelled_mode(group), .access = next_list(node, group)};
-    return cluster_.peer(node).admin().create({name_of(group), {}}, options,
+    return cluster_.peer(node).admin().create({name_of(group), {}}, attempt(node, group, wish),
                                               promise_to<CreateResult>(done));
   }
   look_up(node, group, [=, this](const GroupDefinition& found) {
     if (!cluster_.serves(node) || !begin_change(node, group)) return;
     cluster_.peer(node).admin().set_access({name_of(group), {}}, found.access_version,
-                                           next_list(node, group), {},
+                                           attempt(node, group, wish).access, {},
                                            promise_to<GroupDefinition>(done));
   });
 }
@@ -74,9 +109,22 @@ void GroupModel::define(NodeIndex node, std::size_t group) {
 void GroupModel::remove(NodeIndex node, std::size_t group) {
   if (groups_[group].acknowledged == 0 || !begin_change(node, group)) return;
   groups_[group].attempted = 0;
+  groups_[group].changes.push_back({.begun_at = cluster_.now()});
   cluster_.peer(node).admin().delete_group(
       {name_of(group), {}}, {},
       promise_to<>([this, group](auto error) { end_change(group, error); }));
+}
+
+void GroupModel::create_as_stranger(NodeIndex node, std::size_t group) {
+  if (version(group).token.empty() || !begin_change(node, group)) return;
+  const auto done = [=, this](auto error, const CreateResult& result) {
+    groups_[group].caller = no_node;
+    if (!error && !result.access_differs && !may_be_outdated(node, group))
+      report(group, fmt::format("was opened by a stranger's create on node {}", node));
+  };
+  cluster_.peer(node).admin().create({name_of(group), {}},
+                                     {.mode = groups_[group].mode, .access = list_for({})},
+                                     promise_to<CreateResult>(done));
 }
 
 void GroupModel::join(NodeIndex node, std::size_t group, const SubscriberSetup& setup) {
@@ -91,13 +139,15 @@ void GroupModel::look_up(NodeIndex node, std::size_t group,
     Group& model = groups_[group];
     model.caller = no_node;
     if (error && error != errc::no_such_group) return;
-    const Revision revision = found.access ? revision_in(found.access->join.tokens) : 0;
+    const Grant join = found.access.value_or(AccessList{}).join;
+    const Revision revision = found.created || !join.everybody ? revision_in(join.tokens) : 0;
     if (!model.allows(revision)) {
+      if (!is_whole_) return;
       if (revision == 0) return report(group, "has vanished");
       return report(group, model.acknowledged == 0 ? "has returned after its deletion"
                                                    : "has another access list");
     }
-    if (revision != 0 && found.mode != modelled_mode(group)) report(group, "has another mode");
+    if (revision != 0 && found.mode != model.mode && is_whole_) report(group, "has another mode");
     cluster_.after({}, [then, found] { then(found); });
   };
   cluster_.peer(node).admin().access({name_of(group), {}}, promise_to<GroupDefinition>(check));
@@ -113,6 +163,113 @@ void GroupModel::await_calls() {
     cluster_.run_for(10ms);
   } while (std::ranges::any_of(groups_, is_open));
 }
+
+// --- What each peer must know ---
+
+std::size_t GroupModel::ring_size(NodeIndex node) const {
+  return cluster_.size() -
+         static_cast<std::size_t>(std::ranges::count(together_since_[node], never));
+}
+
+bool GroupModel::surely_exists(std::size_t group) const {
+  return groups_[group].acknowledged != 0 && !groups_[group].attempted;
+}
+
+const GroupVersion& GroupModel::version(std::size_t group, std::size_t age) const {
+  const Group& model = groups_[group];
+  const std::size_t latest = model.changes.size() - (model.attempted ? 2 : 1);
+  return model.changes[latest - std::min(age, latest)].version;
+}
+
+bool GroupModel::Change::binds(NodeIndex node, MonoTime from, MonoTime until) const {
+  const auto excuse = excuses.lower_bound({node, from - observation_interval});
+  const bool is_excused =
+      excuse != excuses.end() && *excuse <= std::pair(node, until + observation_interval);
+  return in_force_at < from && !is_excused;
+}
+
+std::vector<GroupVersion> GroupModel::possible_versions(std::size_t group, NodeIndex node,
+                                                        MonoTime from, MonoTime until) const {
+  const std::vector<Change>& changes = groups_[group].changes;
+  std::vector<GroupVersion> versions;
+  for (std::size_t i = 0; i < changes.size() && changes[i].begun_at <= until; ++i) {
+    if (i + 1 == changes.size() || !changes[i + 1].binds(node, from, until))
+      versions.push_back(changes[i].version);
+  }
+  return versions;
+}
+
+// Only nodes for which this is false change a group, so that its versions form a single line.
+bool GroupModel::may_be_outdated(NodeIndex node, std::size_t group) const {
+  const auto is_near = [&](NodeIndex other) { return together_since_[node][other] != never; };
+  return std::ranges::any_of(groups_[group].changes, [&](const Change& change) {
+    return std::ranges::any_of(change.missed_by, is_near);
+  });
+}
+
+bool GroupModel::holds_latest(NodeIndex node, std::size_t group) {
+  if (!cluster_.serves(node)) return false;
+  const auto* state = cluster_.peer(node).scribe().root_state(PeerCluster::id_of(name_of(group)));
+  return state && state->access && groups_[group].allows(revision_in(state->access->join.keys));
+}
+
+void GroupModel::observe() {
+  observe_rings();
+  for (std::size_t group = 0; group < size(); ++group) {
+    Group& model = groups_[group];
+    if (model.caller != no_node && cluster_.simulation().stopped(model.caller))
+      model.caller = no_node;
+    for (Change& change : model.changes)
+      if (!change.missed_by.empty()) observe_change(group, change);
+  }
+}
+
+// Two peers are in one ring if a chain of leaves with working links connects them.
+void GroupModel::observe_rings() {
+  Simulation& simulation = cluster_.simulation();
+  std::vector<NodeIndex> rings(cluster_.size());
+  std::iota(rings.begin(), rings.end(), 0);
+  for (NodeIndex node = 0; node < rings.size(); ++node) {
+    if (!cluster_.serves(node)) continue;
+    for (const pastry::Leaf& leaf : cluster_.peer(node).pastry().leaf_set().all()) {
+      const NodeIndex other = simulation.node_of(leaf.peer);
+      if (rings[other] != rings[node] && leaf.peer == simulation.ref(other) &&
+          cluster_.reaches(node, other))
+        std::ranges::replace(rings, NodeIndex{rings[other]}, NodeIndex{rings[node]});
+    }
+  }
+  together_since_.resize(rings.size(), std::vector(rings.size(), never));
+  for (NodeIndex node = 0; node < rings.size(); ++node) {
+    for (NodeIndex other = 0; other < rings.size(); ++other) {
+      MonoTime& since = together_since_[node][other];
+      since = rings[node] == rings[other] ? std::min(since, cluster_.now()) : never;
+    }
+  }
+  is_whole_ = std::ranges::max(together_since_.front()) <= cluster_.now() - learning_time;
+}
+
+// Every peer remembers creates, deletions and first restrictions. Only a definition's holders know
+// of a revocation, so the other peers can neither pass it on nor recognise an outdated copy.
+void GroupModel::observe_change(std::size_t group, Change& change) {
+  const MonoTime met_by = cluster_.now() - learning_time;
+  const bool needs_holder = change.revokes && groups_[group].acknowledged != 0;
+  const std::set<NodeIndex> missed_by = change.missed_by;
+  for (NodeIndex node = 0; node < cluster_.size(); ++node) {
+    const std::vector<MonoTime>& since = together_since_[node];
+    if (std::ranges::none_of(missed_by, [&](NodeIndex other) { return since[other] != never; }))
+      continue;
+    change.excuses.emplace(node, cluster_.now());
+    if (needs_holder && !holds_latest(node, group)) change.missed_by.insert(node);
+    bool has_learned = is_whole_;
+    for (NodeIndex other = 0; other < cluster_.size() && !has_learned; ++other) {
+      has_learned = since[other] <= met_by && !missed_by.contains(other) &&
+                    (!needs_holder || holds_latest(other, group));
+    }
+    if (has_learned && change.in_force_at <= met_by) change.missed_by.erase(node);
+  }
+}
+
+// --- Results ---
 
 std::size_t GroupModel::missing_copies() {
   Simulation& simulation = cluster_.simulation();

@@ -52,9 +52,11 @@ SimulationConfig PeerCluster::with_whole_peers(SimulationConfig config) {
     NodeOptions options{.name = std::to_string(node)};
     options.cluster = full_name({}).creator;
     options.flow = simulation_.overlay_config().scribe.flow;
-    auto process =
-        std::make_unique<PeerProcess>(host, simulation_.ref(node), simulation_.overlay_config(),
-                                      options, [this, node] { process_ended(node); });
+    if (!disks_[node] || !simulation_.overlay_config().scribe.keeps_states)
+      disks_[node] = std::make_unique<PeerDisk>();
+    auto process = std::make_unique<PeerProcess>(
+        host, simulation_.ref(node), simulation_.overlay_config(), options, *disks_[node],
+        [this, node] { process_ended(node); });
     processes_[node] = process.get();
     return process;
   };
@@ -67,7 +69,13 @@ void PeerCluster::process_ended(NodeIndex node) {
     if (fault.until == never && fault.nodes.front() == node) fault.until = now();
 }
 
+void PeerCluster::forget(NodeIndex node) {
+  for (const auto& [owner, disk] : disks_) disk->neighbours.erase(simulation_.id(node));
+}
+
 NodeIndex PeerCluster::add_peer(const PeerSetup& setup) {
+  for (NodeIndex other = 0; other < size() && !setup.transient; ++other)
+    if (simulation_.stopped(other)) forget(other);
   const NodeIndex node = plane_.attach(setup.place);
   processes_.emplace_back();
   if (setup.gateway) {
@@ -110,6 +118,10 @@ void PeerCluster::mend_ring() {
     const pastry::LeafSet& leaves = peer.pastry().leaf_set();
     for (const pastry::Leaf& leaf : leaves.all())
       neighbours_[node].insert(simulation_.node_of(leaf.peer));
+    for (const pastry::Leaf& leaf : peer.pastry().lasting_leaves().all()) {
+      const NodeIndex other = simulation_.node_of(leaf.peer);
+      if (serves(other)) disks_[node]->neighbours.insert(simulation_.id(other));
+    }
     for (const NodeIndex other : neighbours_[node]) {
       if (!leaves.contains(simulation_.ref(other)) && leaves.would_take(simulation_.id(other)) &&
           serves(node) && reaches(node, other))
@@ -130,6 +142,9 @@ void PeerCluster::note_fault(FaultKind kind, const std::vector<NodeIndex>& nodes
 void PeerCluster::kill(NodeIndex node) {
   note_fault(FaultKind::kill, {node});
   simulation_.crash(node);
+  after(5min, [this, node, killed = simulation_.ref(node)] {
+    if (simulation_.ref(node) == killed) forget(node);
+  });
 }
 
 void PeerCluster::kill_and_reset(NodeIndex node) {
@@ -142,6 +157,7 @@ void PeerCluster::kill_and_reset(NodeIndex node) {
 
 void PeerCluster::stop(NodeIndex node) {
   note_fault(FaultKind::stop, {node});
+  forget(node);
   simulation_.depart(node);
 }
 
@@ -293,7 +309,8 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
   wire::BatchWriter writer;
   for (const std::string& name : names) {
     const std::size_t number = history_.sent.size();
-    history_.sent.push_back({setup.kind, node, name, now(), setup.waits, setup.sender});
+    history_.sent.push_back(
+        {setup.kind, node, name, now(), setup.waits, setup.sender, setup.token});
     trace(node, "client:sends:" + name, number);
     if (setup.kind >= SendKind::request) {
       request(number, setup);
@@ -316,6 +333,7 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
   const GroupName group{named ? "" : names.front(), {}};
   const PublishOptions options{.ack = setup.ack,
                                .members_time = setup.within,
+                               .token = setup.token,
                                .key = setup.key,
                                .sender = setup.sender,
                                .unhurried = setup.sender > 1};

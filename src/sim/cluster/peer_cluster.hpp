@@ -3,7 +3,8 @@
 // simulation's trace.
 //
 // It stands in for the daemon's bootstrap: once a second, a peer calls the neighbours that it has
-// lost, and one that is still joining tries another seed.
+// lost, and one that is still joining tries another seed. A peer that has stopped no longer
+// counts as missing once it has said goodbye, a lasting peer is added, or five minutes have passed.
 #pragma once
 
 #include <functional>
@@ -24,7 +25,9 @@ namespace canopy::sim {
 
 class MemoryLogs;
 class PeerProcess;
+struct PeerDisk;
 class VirtualSubscriber;
+struct PeerDisk;
 
 struct PeerSetup {
   Point place = {};  // a unit is 100 microseconds
@@ -49,6 +52,7 @@ struct SubscriberSetup {
   bool positions = true;
   bool last = false;
   bool direct = false;
+  std::string token = {};
 };
 
 struct SendSetup {
@@ -61,6 +65,7 @@ struct SendSetup {
   bool cancels = false;      // a request, right after sending it
   std::string id = {};       // the publish id of the first message
   std::uint64_t sender = 0;  // those above 1 are unhurried
+  std::string token = {};    // not for requests
 };
 
 class PeerCluster {
@@ -92,6 +97,8 @@ class PeerCluster {
   bool serves(NodeIndex node) const;
   // It serves, and has received its copies of the groups' states.
   bool is_ready(NodeIndex node) const;
+  // Whether `to` is another peer that serves, and the link to it works.
+  bool reaches(NodeIndex from, NodeIndex to);
   peer::Peer& peer(NodeIndex node);
   bool uses_interest_table(NodeIndex node) const;
   std::uint64_t interest_counter(NodeIndex node, std::string_view name) const;
@@ -127,8 +134,8 @@ class PeerCluster {
 
   SimulationConfig with_whole_peers(SimulationConfig config);
   void process_ended(NodeIndex node);
+  void forget(NodeIndex node);
   void enter_ring(NodeIndex node, NodeIndex seed);
-  bool reaches(NodeIndex from, NodeIndex to);
   NodeIndex seed_for(NodeIndex node, NodeIndex first);
   void mend_ring();
   void note_fault(FaultKind kind, const std::vector<NodeIndex>& nodes, Duration span = {});
@@ -147,6 +154,7 @@ class PeerCluster {
   Plane plane_;
   std::multimap<MonoTime, std::function<void()>> tasks_;
   std::map<NodeIndex, std::unique_ptr<MemoryLogs>> logs_;
+  std::map<NodeIndex, std::unique_ptr<PeerDisk>> disks_;
   std::vector<PeerProcess*> processes_;  // by node; null while it is stopped
   std::vector<std::unique_ptr<VirtualSubscriber>> subscribers_;
   Simulation simulation_;

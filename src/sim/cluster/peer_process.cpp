@@ -1,5 +1,7 @@
 #include "sim/cluster/peer_process.hpp"
 
+#include <algorithm>
+
 #include "sim/cluster/memory_logs.hpp"
 
 namespace canopy::sim {
@@ -7,14 +9,17 @@ namespace canopy::sim {
 using namespace std::chrono_literals;
 
 PeerProcess::PeerProcess(VirtualNode& node, PeerRef self, const scribe::OverlayConfig& config,
-                         NodeOptions options, std::function<void()> ended)
+                         NodeOptions options, PeerDisk& disk, std::function<void()> ended)
     : node_(node),
       options_(std::move(options)),
+      disk_(disk),
       ended_(std::move(ended)),
       handle_(std::make_shared<peer::HostHandle>(
           peer::HostHandle{[this](std::function<void()>&& task) { after({}, std::move(task)); },
                            [](const std::string&) {}})),
       peer_(options_, config, self, *this) {
+  // The peer may rewrite its chunks while it reads them.
+  for (const std::string& chunk : std::vector(disk_.names)) peer_.interest().names().restore(chunk);
   peer_.start();
 }
 
@@ -88,6 +93,26 @@ void PeerProcess::after(Duration delay, std::function<void()> task) {
 std::shared_ptr<detail::SubscriptionState> PeerProcess::make_queue(GroupName group,
                                                                    const JoinOptions& options) {
   return std::make_shared<detail::SubscriptionState>(std::move(group), options);
+}
+
+void PeerProcess::keep_names(const std::vector<std::string>& chunks, bool replaces) {
+  if (!alive_) return;
+  if (replaces) disk_.names.clear();
+  disk_.names.insert(disk_.names.end(), chunks.begin(), chunks.end());
+}
+
+// A former neighbour is missing if it would be a leaf, even though a farther peer has its place.
+scribe::RingStanding PeerProcess::ring_standing() {
+  const pastry::LeafSet& leaves = peer_.pastry().lasting_leaves();
+  scribe::RingStanding standing{.present = leaves.size()};
+  for (const Id& neighbour : disk_.neighbours) {
+    const auto is_it = [&](const pastry::Leaf& leaf) { return peers().id(leaf.peer) == neighbour; };
+    if (std::ranges::none_of(leaves.all(), is_it) && leaves.would_take(neighbour))
+      ++standing.missing;
+  }
+  if (!standing.is_minority()) has_met_majority_ = true;
+  standing.has_met_majority = has_met_majority_;
+  return standing;
 }
 
 void PeerProcess::keep_state(const wire::GroupState& state) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "overlay/peer/peer.hpp"
 #include "sim/engine/virtual_node.hpp"
@@ -23,11 +24,19 @@ std::shared_ptr<Promise<Results...>> promise_to(Done done) {
   return std::make_shared<Callback>(std::move(done));
 }
 
+// What a daemon keeps in its data directory, apart from the groups' states.
+struct PeerDisk {
+  std::vector<std::string> names;
+  // The lasting neighbours that the peer has had, until they are replaced or forgotten.
+  std::set<Id> neighbours;
+};
+
 class PeerProcess final : public Process, public peer::Host {
  public:
-  // `ended` is called when the process ends, while peer() can still be inspected.
+  // `ended` is called when the process ends, while peer() can still be inspected. The disk must
+  // outlive the process.
   PeerProcess(VirtualNode& node, PeerRef self, const scribe::OverlayConfig& config,
-              NodeOptions options, std::function<void()> ended);
+              NodeOptions options, PeerDisk& disk, std::function<void()> ended);
   ~PeerProcess() override;
 
   peer::Peer& peer() { return peer_; }
@@ -61,6 +70,8 @@ class PeerProcess final : public Process, public peer::Host {
   std::shared_ptr<const peer::HostHandle> handle() override { return handle_; }
   std::shared_ptr<detail::SubscriptionState> make_queue(GroupName group,
                                                         const JoinOptions& options) override;
+  void keep_names(const std::vector<std::string>& chunks, bool replaces) override;
+  scribe::RingStanding ring_standing() override;
   void keep_state(const wire::GroupState& state) override;
   void forget_state(const Id& group) override;
 
@@ -69,9 +80,11 @@ class PeerProcess final : public Process, public peer::Host {
 
   VirtualNode& node_;
   const NodeOptions options_;
+  PeerDisk& disk_;
   const std::function<void()> ended_;
   const std::shared_ptr<peer::HostHandle> handle_;
   bool alive_ = true;
+  bool has_met_majority_ = false;
   MonoTime tick_at_ = never;
   std::multimap<MonoTime, std::function<void()>> tasks_;
   peer::Peer peer_;

@@ -28,6 +28,7 @@ VirtualSubscriber::VirtualSubscriber(PeerCluster& cluster, SubscriberSetup setup
       record_(cluster.history_.subscribers.back()),
       label_("subscriber" + std::to_string(cluster.history_.subscribers.size() - 1) + ":") {
   record_.queue_group = setup_.queue_group;
+  record_.token = setup_.token;
   record_.replays = setup_.replays;
   record_.has_positions = setup_.positions;
   record_.responds = setup_.requests != 0;
@@ -43,6 +44,7 @@ void VirtualSubscriber::join() {
   JoinOptions options{.queue_messages_max = setup_.queue_messages_max,
                       .accept_anycast = record_.takes_to_one,
                       .requests = setup_.requests,
+                      .token = setup_.token,
                       .presence = setup_.presence,
                       .flow = setup_.flow,
                       .resume_after = position_,

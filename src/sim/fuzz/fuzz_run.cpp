@@ -13,6 +13,7 @@
 
 #include <canopy/error.hpp>
 
+#include "sim/fuzz/fuzz_names.hpp"
 #include "sim/fuzz/fuzz_overload.hpp"
 #include "sim/fuzz/fuzz_runner.hpp"
 #include "sim/fuzz/fuzz_turnover.hpp"
@@ -599,6 +600,7 @@ void FuzzRunner::end_faults() {
 }
 
 FuzzOutcome run_fuzz(const FuzzOptions& options) {
+  if (options.names_only) return run_names(options);
   if (options.patterns_only || options.turnover_only) {
     FuzzOutcome outcome;
     options.turnover_only ? run_turnover(options, outcome) : run_whole_peers(options, outcome);

@@ -29,6 +29,7 @@ struct FuzzOptions {
   bool plans = false;             // relay plans for all traffic; the overload part has them anyway
   bool patterns_only = false;     // see fuzz_whole.hpp
   bool turnover_only = false;     // see fuzz_turnover.hpp
+  bool names_only = false;        // see fuzz_names.hpp
 };
 
 struct FuzzOutcome {
@@ -44,7 +45,7 @@ struct FuzzOutcome {
   std::uint64_t replies = 0;
   std::uint64_t overload_deliveries = 0;
   std::uint64_t pattern_deliveries = 0;
-  std::uint64_t group_changes = 0;  // acknowledged during a turnover
+  std::uint64_t group_changes = 0;  // acknowledged by the parts that use GroupModel
   DeliveryTally guarantees = {};
 };
 

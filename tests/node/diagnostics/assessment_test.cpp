@@ -46,6 +46,19 @@ TEST_F(AssessmentTest, GradesClockOffsets) {
   EXPECT_EQ(problems(), "clock error: the clock of b is 360 s ahead");
 }
 
+TEST_F(AssessmentTest, WarnsOfStaleRightsButStaysReady) {
+  facts_.standing = {.missing = 1, .present = 1};
+  EXPECT_EQ(problems(), "");
+  facts_.standing.has_met_majority = false;
+  EXPECT_NE(problems().find("has not met a majority"), std::string::npos);
+  facts_.standing = {.missing = 2, .present = 1};
+  facts_.missing_neighbors = {"c", "d"};
+  EXPECT_EQ(problems(),
+            "majority warning: groups and their rights may be out of date, because this peer is in "
+            "a minority without c, d");
+  EXPECT_EQ(assess(facts_).not_ready, "");
+}
+
 TEST_F(AssessmentTest, WarnsOfMissingCopiesOnceTheirRepairIsOverdue) {
   facts_.groups_under_replicated = 7;
   EXPECT_EQ(problems(), "");
@@ -57,6 +70,24 @@ TEST_F(AssessmentTest, WarnsOfMissingCopiesOnceTheirRepairIsOverdue) {
 TEST_F(AssessmentTest, IsNotReadyBeforeItHasItsCopies) {
   facts_.awaits_copies = true;
   EXPECT_EQ(problems(), "ring error: " + assess(facts_).not_ready);
+}
+
+TEST_F(AssessmentTest, ComparesTheStoragesClockWithTheSystems) {
+  facts_.gateway.emplace().clock_lag = std::chrono::seconds(2);
+  EXPECT_EQ(problems(), "");
+  facts_.gateway->clock_lag = std::chrono::hours(1);
+  EXPECT_EQ(problems(),
+            "clock warning: new messages get times that are 3600 s behind the system clock");
+}
+
+TEST_F(AssessmentTest, NamesTheCaIfItEndsTheCertificates) {
+  const WallTime end = facts_.now + std::chrono::days(10);
+  facts_.tls = {.enabled = true, .required = true, .term = {end}, .authority_expiry = end};
+  facts_.peers[0].certificate = {end};
+  EXPECT_NE(problems().find("the CA of b expires"), std::string::npos);
+  EXPECT_NE(problems().find("this peer's CA expires"), std::string::npos);
+  facts_.now += std::chrono::days(11);
+  EXPECT_NE(problems().find("its CA expired"), std::string::npos);
 }
 
 TEST_F(AssessmentTest, NamesBothVersions) {

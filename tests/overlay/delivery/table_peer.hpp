@@ -39,7 +39,8 @@ struct TablePeer final : scribe::test::UpperLayer {
   int missed = 0;
   Parts peer{{box.net.config.scribe, box.peer->pastry(), box.scribe(), box},
              std::make_shared<interest::Index>(),
-             {[this](std::uint64_t) { ++missed; }, [this](const Id&) { ++missed; }}};
+             {[this](std::uint64_t) { ++missed; }, [this](const Id&) { ++missed; }},
+             {[] { return WallTime(); }, [](const auto&, bool) {}}};
 };
 
 }  // namespace canopy::delivery

@@ -62,7 +62,9 @@ class Box final : public wire::Env, public Events {
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return !upper || upper->ready_to_publish(group, name);
   }
-  bool stores(const Id& group) override { return log && log->stores(group); }
+  bool stores(const Id& group, const wire::GroupName& name) override {
+    return log && log->stores(group, name);
+  }
   bool store(const wire::Publish& publish, wire::LogLabels&& labels, const Stored& done) override {
     return log && log->store(publish, std::move(labels), done);
   }

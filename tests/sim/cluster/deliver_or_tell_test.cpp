@@ -209,8 +209,10 @@ TEST_P(LostRival, ARootThatIsKilledAsItsPartitionHealsIsReported) {
   const NodeIndex rival = is_temporary ? second : first;
   ASSERT_FALSE(cluster->create(0, "g", {mode}));
   const VirtualSubscriber& subscriber = join(1, "g");
-  cluster->cut({2, rival}, 12s);
-  cluster->run_for(10s);
+  // An ordered group first waits for the majority.
+  const Duration wait = mode == GroupMode::ordered ? 30s : 0s;
+  cluster->cut({2, rival}, wait + 12s);
+  cluster->run_for(wait + 10s);
   publish_for(1900ms, 2, "g");
   cluster->kill(rival);
   expect_loss_told(subscriber);
@@ -222,8 +224,8 @@ INSTANTIATE_TEST_SUITE_P(Roots, UnorderedSide, testing::Bool());
 
 TEST_P(UnorderedSide, ItsSubscribersAreToldOfTheOrderedMessagesOfTheOtherSide) {
   const NodeIndex root = add_root(PeerCluster::id_of("g"));
-  cluster->cut(GetParam() ? std::vector<NodeIndex>{2, 3, root} : std::vector<NodeIndex>{2, 3}, 20s);
-  cluster->run_for(12s);
+  cluster->cut(GetParam() ? std::vector<NodeIndex>{2, 3, root} : std::vector<NodeIndex>{2, 3}, 50s);
+  cluster->run_for(42s);  // until the minority no longer waits
   ASSERT_FALSE(cluster->create(0, "g", {GroupMode::ordered}));
   const VirtualSubscriber& one = join(2, "g");
   const VirtualSubscriber& other = join(3, "g");

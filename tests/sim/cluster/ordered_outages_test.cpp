@@ -1,6 +1,7 @@
 // Ordered groups while one peer is killed, paused or cut off.
 #include <cstdlib>
 
+#include "overlay/peer/peer.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -164,9 +165,68 @@ TEST_F(OrderedOutage, TwoPeersAreSeparated) {
   for_each_cut({0}, {0}, {root}, only_delays, 2);
 }
 
-TEST_F(OrderedOutage, PeerThatPublishesAndSubscribesKeepsTheOrder) {
-  for_each_cut({3}, {3, 6}, {3, 7}, keeps_order);
-  for_each_cut({root}, {root, 6}, {root, 7}, keeps_order);
+TEST_F(OrderedOutage, PeerThatPublishesAndSubscribesIsCutOff) {
+  for_each_cut({3}, {3, 6}, {3, 7}, only_delays);
+}
+
+TEST_F(OrderedOutage, RackIsCutOffFromThirtyPeers) {
+  for_each_cut({successor, 3, 7, 12, 20, 29}, {3, 6}, {4, 7, 20}, loses_nothing, 30);
+}
+
+TEST_F(OrderedOutage, RootThatIsCutOffLosesOnlyTheSecondsUntilItNotices) {
+  for (const std::vector<NodeIndex>& side : {std::vector{root}, {root, 3, 7}}) {
+    start_ring();
+    start_clients({root, 6}, {root, 4});
+    const MonoTime cut_at = cluster->now();
+    cluster->cut(side, 20s);
+    outlast(25s);
+    expect_one_order();
+    for (const VirtualSubscriber* reader : readers) {
+      const std::vector<std::size_t> received = numbers(*reader);
+      for (std::size_t number = 0; number < sent().size(); ++number) {
+        if (sent()[number].sent_at < cut_at + (side.size() == 1 ? 2s : 6s)) continue;
+        ASSERT_EQ(std::ranges::count(received, number), 1)
+            << (sent()[number].sent_at - cut_at) / 1ms << " ms after a cut of " << side.size();
+      }
+    }
+    TearDown();
+  }
+}
+
+TEST_F(OrderedOutage, LookingAtAGroupInAMinorityChangesNothing) {
+  start_ring();
+  start_clients({6}, {4, 7});
+  cluster->cut({7}, 9s);
+  cluster->after(6s, [this] {
+    scribe::Scribe& scribe = cluster->peer(7).scribe();
+    scribe.members(PeerCluster::full_name(name), [](auto&&...) {});
+    scribe.look(PeerCluster::full_name(name), [](auto&&...) {});
+  });
+  outlast(9s);
+  only_delays();
+}
+
+TEST_F(OrderedOutage, AJoinOutlastsTheWaitForAMajorityThatHasDied) {
+  start_ring(3);
+  cluster->kill(root);
+  cluster->kill(successor);
+  const VirtualSubscriber& reader = cluster->subscribe(0, name);
+  cluster->run_for(40s);
+  stream_from(0);
+  outlast(0s);
+  expect_all_in_order(reader);
+}
+
+TEST_F(OrderedOutage, LoneSurvivorGoesOnAtOnceIfTheOthersRefuseConnections) {
+  start_ring(3);
+  start_clients({}, {0});
+  cluster->kill_and_reset(root);
+  cluster->kill_and_reset(successor);
+  cluster->run_for(5s);
+  stream_from(0);
+  outlast(0s);
+  expect_all_in_order(*readers[0]);
+  EXPECT_LT(longest_delay(*readers[0]), 100ms);
 }
 
 TEST_F(OrderedOutage, TwoSidesKeepTheOrder) {
@@ -214,9 +274,12 @@ TEST_F(OrderedOutage, StreamEndsWhileItsPublisherIsCutOff) {
 TEST_F(OrderedOutage, ALossIsReportedIfThePublisherDiesWhileItResends) {
   config.overlay.scribe.pending_publishes_max = 4;
   start_ring();
-  start_clients({3}, {4, 7});
-  cluster->cut({3}, 20s);
-  for (int count = 0; count < 2000; ++count, cluster->run_for(10ms)) cluster->send(3, {name});
+  start_clients({}, {4, 7});
+  cluster->send(3, {name});
+  cluster->run_for(1s);
+  cluster->cut({3}, 40s);
+  cluster->run_for(35s);  // until it no longer waits for the majority
+  for (int count = 0; count < 500; ++count, cluster->run_for(10ms)) cluster->send(3, {name});
   const std::size_t before = numbers(*readers[0]).size();
   run_until([&] { return numbers(*readers[0]).size() > before; });
   cluster->kill(3);
@@ -257,8 +320,9 @@ TEST_F(OrderedOutage, PublisherBeyondItsBudgetCausesAReport) {
   for (const NodeIndex publisher : {root, successor}) {
     start_ring();
     start_clients({publisher}, {4, 7});
-    cluster->cut({publisher}, 20s);
-    outlast(20s);
+    // It waits for the majority for 30 s, and only then acknowledges its own messages.
+    cluster->cut({publisher}, 40s);
+    outlast(40s);
     expect_one_order();
     EXPECT_GT(missing(*readers[0]), 0U);
     TearDown();

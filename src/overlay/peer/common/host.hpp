@@ -9,6 +9,7 @@
 
 #include <canopy/subscription.hpp>
 
+#include "overlay/scribe/common/ring_standing.hpp"
 #include "overlay/wire/env.hpp"
 
 namespace canopy::peer {
@@ -33,7 +34,11 @@ class Host : public wire::TaskEnv {
   virtual void input_handled() {}
   // Whether the peer has no seeds, and has never met another, also before a restart.
   virtual bool has_always_been_alone() const { return false; }
+  // Appends these chunks to the stored records of created names (interest/name_records.hpp), or
+  // replaces all stored chunks by them.
+  virtual void keep_names(const std::vector<std::string>& /*chunks*/, bool /*replaces*/) {}
   // As in scribe::Events.
+  virtual scribe::RingStanding ring_standing() { return {}; }
   virtual void keep_state(const wire::GroupState& /*state*/) {}
   virtual void forget_state(const Id& /*group*/) {}
   virtual void superseded(PeerRef /*by*/) {}

@@ -14,6 +14,7 @@ class GroupObserver {
   virtual std::span<Follower> followers() = 0;
   // Whether it has a right of its own to the group, whichever token the node has joined with.
   virtual bool may_observe(const Id& group) const = 0;
+  virtual const std::string& token() const = 0;
 
   virtual void joined(const Id& group, boost::system::error_code error) = 0;
   // A run of `count` messages (message_run.hpp).

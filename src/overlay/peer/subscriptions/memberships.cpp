@@ -10,6 +10,7 @@
 #include "base/find.hpp"
 #include "base/text.hpp"
 #include "overlay/peer/common/values.hpp"
+#include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -142,10 +143,44 @@ bool Memberships::try_other_token(const Id& id, Group& group) {
   return true;
 }
 
+// The node shows one token for all of its subscriptions. If none has the right any more, Scribe
+// ends the membership.
+scribe::TokenKey Memberships::rights_changed(const Id& id, const Id& self,
+                                             const wire::Grant& before, const wire::Grant& now) {
+  Group* group = find_mapped(groups_, id);
+  if (!group || !group->joined || scribe::grants(now, self)) return nullptr;
+  const auto admits = [](const wire::Grant& grant, const std::string& token) {
+    const scribe::TokenKey key = token_key(token);
+    return key && scribe::grants(grant, key->public_key());
+  };
+  const std::string* admitted = nullptr;
+  for (const Follower& follower : group->subscriptions) {
+    const std::string& token = follower.subscription().options().token;
+    if (!admitted && admits(now, token)) admitted = &token;
+  }
+  for (const GroupObserver* observer : group->observers)
+    if (!admitted && admits(now, observer->token())) admitted = &observer->token();
+  if (!admitted) return nullptr;
+  group->token = *admitted;
+  subscriptions_ -= std::erase_if(group->subscriptions, [&](Follower& follower) {
+    const std::string& token = follower.subscription().options().token;
+    const bool had_right = scribe::grants(before, self) || admits(before, token);
+    if (!had_right || admits(now, token)) return false;
+    if (follower.reader) follower.reader->stop(errc::denied);
+    follower.detach(errc::denied);
+    return true;
+  });
+  if (group->route) group->route->followers_changed();
+  return token_key(group->token);
+}
+
 void Memberships::joined(const Id& id, boost::system::error_code error) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;  // the node has stopped meanwhile
   if (error == errc::denied && try_other_token(id, position->second)) return;
+  const wire::GroupName& name = position->second.name;
+  if (error == errc::timed_out && interest_.index().is_protected(name.creator, name.name))
+    error = explained(errc::timed_out, ErrorCause::out_of_reach);
   if (error) return detached(id, error);
   Group& group = position->second;
   group.joined = true;

@@ -94,6 +94,9 @@ class Memberships {
   bool anycast(const wire::Anycast& message);
   bool hold_request(const wire::Anycast& request);
   std::optional<std::uint32_t> anycast_batch(const wire::AnycastOffer& batch, std::uint32_t count);
+  // `self` is this peer's id.
+  scribe::TokenKey rights_changed(const Id& id, const Id& self, const wire::Grant& before,
+                                  const wire::Grant& now);
   void detached(const Id& group, boost::system::error_code reason);
 
   peer::CatalogReplicas& catalogs() noexcept { return catalogs_; }

@@ -89,6 +89,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   // --- GroupObserver ---
 
   std::span<Follower> followers() override { return followers_; }
+  const std::string& token() const override { return token_; }
   bool may_observe(const Id& group) const override {
     return owner_.scribe_.may_join(group, key_, token_only_);
   }

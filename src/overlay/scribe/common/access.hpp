@@ -27,6 +27,9 @@ inline std::uint64_t mark_of(const wire::AccessRef& list) noexcept { return list
 inline bool restricts_joining(const wire::AccessRef& list) noexcept {
   return list && !list->join.everybody;
 }
+inline bool is_restricted(const wire::AccessRef& list) noexcept {
+  return list && !(list->join.everybody && list->publish.everybody);
+}
 
 // Of edges in the tree: both ends know the same list.
 std::uint64_t access_hash(const wire::AccessRef& list) noexcept;

@@ -184,6 +184,8 @@ namespace canopy::scribe {
           {"tree.deletions_forgotten", "Deleted names that were forgotten early to make room."})   \
   COUNTER(changes_denied,                                                                          \
           {"tree.changes_denied", "Group creations, changes and deletions that were denied."})     \
+  COUNTER(definitions_missing,                                                                     \
+          {"tree.definitions_missing", "Searches that did not find a definition that is needed."}) \
   COUNTER(access_conflicts,                                                                        \
           {"tree.access_conflicts", "Conflicting access lists that were merged."})                 \
   COUNTER(groups_under_replicated,                                                                 \

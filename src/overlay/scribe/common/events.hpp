@@ -15,6 +15,8 @@
 #include <canopy/error.hpp>
 
 #include "base/id.hpp"
+#include "overlay/scribe/common/access_control.hpp"
+#include "overlay/scribe/common/name_memory.hpp"
 #include "overlay/scribe/common/order_item.hpp"
 #include "overlay/wire/log_labels.hpp"
 #include "overlay/wire/message.hpp"
@@ -47,7 +49,7 @@ struct StoredRun {
   std::uint64_t holder = 0;  // as in wire::Publish
 };
 
-class Events {
+class Events : public NameMemory {
  public:
   // A multicast for a group that this node is a member of. If it has an asker, the
   // host then says how many replies there will be, by Scribe::expect_replies().
@@ -83,7 +85,7 @@ class Events {
   // it later reports the positions of all messages, in the order of the calls, or
   // errc::unsupported if the group is not durable after all. Neither may call Scribe.
   using Stored = std::function<void(boost::system::error_code, std::span<const StoredRun>)>;
-  virtual bool stores(const Id& /*group*/) { return false; }
+  virtual bool stores(const Id& /*group*/, const wire::GroupName& /*name*/) { return false; }
   virtual bool store(const wire::Publish& /*publish*/, wire::LogLabels&& /*labels*/,
                      const Stored& /*done*/) {
     return false;
@@ -128,6 +130,12 @@ class Events {
   virtual bool take_back_request(const wire::MessageId& /*id*/) { return false; }
   // Nobody waits for what has not been replied yet to this request.
   virtual void request_over(const wire::MessageId& /*id*/, boost::system::error_code /*reason*/) {}
+  // This member's group has a new access list. The host ends the subscriptions that have lost their
+  // right, and returns the key by which the others may stay, if any. Must not call Scribe.
+  virtual TokenKey rights_changed(const Id& /*group*/, const wire::Grant& /*before*/,
+                                  const wire::Grant& /*now*/) {
+    return nullptr;
+  }
   // The membership is over although nobody left: denied, no_such_group (it was
   // deleted), name_conflict.
   virtual void detached(const Id& group, boost::system::error_code reason) = 0;

@@ -21,6 +21,9 @@ bool names(const wire::GroupName& name, const Id& group, unsigned id_bits);
 wire::GroupName internal_group(const std::string& name);
 bool is_internal(const wire::GroupName& name) noexcept;
 
+// The replies to NATS requests go to such names, which nobody creates.
+inline bool is_reply_name(std::string_view name) noexcept { return name.starts_with("_INBOX"); }
+
 // The internal group that carries the messages for a pattern. Limits on publish rates apply to it.
 wire::GroupName filter_group(const wire::GroupName& pattern);
 bool is_filter_group(const wire::GroupName& name) noexcept;

@@ -38,6 +38,8 @@ struct PublishOutcome {
   std::string stored_in = {};  // as in PublishResult
   bool only_stored = false;    // the multicast has failed
   bool bypassed_root = false;  // as in PublishResult
+  // As in wire::PublishAck.
+  bool members_missing = false;
 };
 
 // What a publish does while its group is out of reach (publish/publisher_outages.cpp).

@@ -63,6 +63,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   if (!may_publish(publish, way)) return;
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
+  if (!is_retry && roots_.must_wait(*group)) return refuse_for_now(publish);
   if (is_crowded(core_)) loans_.make_loans().lender().offer(*group, publish);
   if (loans_.loans && !is_retry) loans_.loans->lender().on_publish(*group, publish);
   if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&
@@ -279,6 +280,8 @@ void Dissemination::acknowledge(const wire::Publish& publish, boost::system::err
     const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
     ack.no_members = group && !group->member && group->children.empty();
+    ack.members_missing =
+        ack.no_members && group->lost && group->lost->missing_until(core_.now()) > core_.now();
     if (const RootRecord* record = error ? roots_.record(publish.group) : nullptr) {
       ack.deleted = error == errc::no_such_group && record->state.deleted();
       // The two together tell the publisher that subscribers outside the group may have it.
@@ -330,6 +333,11 @@ void Dissemination::refuse_unknown(const wire::Publish& publish) {
   if (!host_is_ready(publish) && admission_.hold(publish, core_.now())) return;
   ++core_.counters.publishes_unknown_group;
   acknowledge(publish, errc::no_such_group, Way::routed);
+}
+
+void Dissemination::refuse_for_now(const wire::Publish& publish) {
+  ++core_.counters.publishes_shed;
+  acknowledge(publish, errc::unavailable, Way::routed);
 }
 
 // Of all near this node; who is no more than the next hop may be far from the root.

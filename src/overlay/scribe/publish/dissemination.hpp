@@ -39,6 +39,8 @@ class Dissemination {
   void report(const TrackedRound& round);
   // This node is the group's root, and nobody knows the group.
   void refuse_unknown(const wire::Publish& publish);
+  // The group waits for its definition or for the majority, and the publisher tries again.
+  void refuse_for_now(const wire::Publish& publish);
   // A publisher took this node for the root.
   void on_direct_publish(PeerRef from, const wire::Publish& publish);
   // Serves the waiting publishes that now have credit. Returns whether there were any.

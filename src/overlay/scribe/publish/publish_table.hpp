@@ -53,8 +53,9 @@ struct PendingPublish {
   wire::LabelsRef labels = nullptr;  // of the batch that was submitted
   bool duplicate = false;
   bool outlasts_outage = false;
-  bool parked = false;    // its group was not found during an outage
-  Duration spare_time{};  // by which an outage may still extend the deadline
+  bool out_of_reach = false;  // the latest answer said that its group has to wait
+  bool parked = false;        // its group was not found during an outage
+  Duration spare_time{};      // by which an outage may still extend the deadline
   MonoTime stored_at{};
   PeerRef via = {};  // the holder through which it is on its way to `sent_to`
   // Of a queued resend: the next batches, which take their places in the queue one at a time.

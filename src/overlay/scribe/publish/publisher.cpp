@@ -123,7 +123,7 @@ wire::MessageId Publisher::publish(const wire::GroupName& name, wire::AckMode ac
   publish.may_leave = terms.may_leave;
   publish.labels = terms.labels;
   allow_for_outage(publish, terms);
-  if (is_storable(publish) && (is_captured(publish) || core_.events.stores(group))) {
+  if (is_storable(publish) && (is_captured(publish) || core_.events.stores(group, name))) {
     // Earlier ones may still wait for the root's refusal. The log takes ids only in their order.
     const auto lane = lanes_.find(group);
     if (lane != lanes_.end() && std::exchange(lane->second.may_be_storable, false))
@@ -560,6 +560,8 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
   PublishOutcome outcome;
   outcome.error = error;
   if (ack.error != 0) outcome.error = static_cast<errc>(ack.error);
+  if (outcome.error == errc::timed_out && pending.out_of_reach)
+    outcome.error = explained(errc::timed_out, ErrorCause::out_of_reach);
   outcome.id = wire::first_id(pending.message);
   outcome.offset = pending.offset;
   outcome.count = pending.message.count;
@@ -583,6 +585,7 @@ void Publisher::tell(PendingPublish& pending, const wire::PublishAck& ack,
   outcome.reach = ack.reach;
   outcome.recoverable = static_cast<bool>(pending.message.chain);
   outcome.no_members = ack.no_members && !outcome.persisted;
+  outcome.members_missing = ack.members_missing;
   outcome.retry_after = std::chrono::milliseconds(ack.retry_after_ms);
   // A root that does not track it says nothing of anybody.
   const bool tracked = pending.message.ack == wire::AckMode::members;

@@ -66,7 +66,7 @@ loan::Borrower::Loan* Publisher::ready_loan(const wire::GroupName& name, wire::A
   loan::Borrower& borrower = loans_.loans->borrower();
   loan::Borrower::Loan* loan = borrower.find(name);
   const bool is_ready = loan && !lanes_.contains(loan->group) &&
-                        !core_.events.stores(loan->group) &&
+                        !core_.events.stores(loan->group, name) &&
                         borrower.way_of(*loan, bytes, false) == loan::Borrower::Way::direct &&
                         (terms.in_filters || core_.events.ready_to_publish(loan->group, name));
   return is_ready ? loan : nullptr;

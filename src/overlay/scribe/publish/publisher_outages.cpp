@@ -31,13 +31,16 @@ void Publisher::extend_timeout(PendingPublish& publish) const {
 
 // Returns whether the answer is to be ignored.
 bool Publisher::park_if_group_is_missing(PendingPublish& pending, const wire::PublishAck& ack) {
-  if (!pending.outlasts_outage || !pending.in_window || pending.message.stored) return false;
+  if (pending.message.stored) return false;
+  pending.out_of_reach = ack.error == static_cast<std::uint16_t>(errc::unavailable);
+  if (!pending.outlasts_outage || !pending.in_window) return pending.out_of_reach;
   const Id& group = pending.message.group;
   if (ack.root && pending.retries != 0) outages().note_returned(ack.root);
   if (ack.error == 0) outages().note_used(group, !pending.message.in_filters && !ack.no_members);
-  if (ack.error == static_cast<std::uint16_t>(errc::no_such_group)) {
-    if (!ack.deleted && outages().is_peer_missing() &&
-        (outages().was_used(group) || outages().may_hide(group, ack.root))) {
+  if (pending.out_of_reach || ack.error == static_cast<std::uint16_t>(errc::no_such_group)) {
+    if (pending.out_of_reach ||
+        (!ack.deleted && outages().is_peer_missing() &&
+         (outages().was_used(group) || outages().may_hide(group, ack.root)))) {
       Lane& lane = lanes_.at(group);
       lane.group_is_missing = true;
       if (!std::exchange(pending.parked, true)) ++lane.parked;

@@ -183,6 +183,16 @@ void SendHistory::expire(MonoTime now) {
   }
 }
 
+std::uint64_t SendHistory::count(Duration age_max, MonoTime now) const {
+  std::uint64_t messages = 0;
+  for (const auto& [group, stream] : streams_) {
+    const Page page = read(stream, 0, stream.newest.index, SIZE_MAX, now);
+    for (const KeptBatch& batch : page.batches)
+      if (std::chrono::milliseconds(batch.age_ms) <= age_max) messages += batch.count;
+  }
+  return messages;
+}
+
 Duration SendHistory::coverage(MonoTime now) const {
   if (config_.retention_bytes_max == 0) return {};
   return now - std::max(dropped_sent_at_, now - config_.retention);

@@ -59,6 +59,8 @@ class SendHistory {
   std::size_t bytes() const noexcept { return block_bytes_ + streams_.size() * stream_cost; }
   // Every message that is younger than this is kept.
   Duration coverage(MonoTime now) const;
+  // Counts the kept messages that are at most this old. It reads all of them.
+  std::uint64_t count(Duration age_max, MonoTime now) const;
 
  private:
   static constexpr std::size_t stream_cost = sizeof(Stream) + 144;  // with its map entries

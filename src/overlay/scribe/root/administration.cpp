@@ -27,6 +27,8 @@ struct Administration::State {
     wire::GroupChange message;
     StateCompletion done;
     MonoTime deadline;
+    Absence absence = Absence::awaited;
+    boost::system::error_code timeout = errc::timed_out;
   };
   PendingCalls<Pending> pending;
   Answers<wire::GroupChangeReply> answers;
@@ -59,6 +61,10 @@ void Administration::look(const wire::GroupName& name, StateCompletion done) {
   ask({}, name, std::move(done));
 }
 
+void Administration::look_before_offer(const wire::GroupName& name, StateCompletion done) {
+  ask({}, name, std::move(done), Absence::reported);
+}
+
 void Administration::offer(const wire::GroupState& kept, StateCompletion done) {
   ask({.kind = wire::ChangeKind::offer, .states = {kept}}, kept.name, std::move(done));
 }
@@ -84,7 +90,7 @@ void Administration::remove(const wire::GroupName& name, const TokenKey& key,
 }
 
 void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
-                         StateCompletion done) {
+                         StateCompletion done, Absence absence) {
   errc error{};
   if (!valid_name(name)) error = errc::bad_name;
   if (change.access && grants_of(*change.access) > wire::grants_max) error = errc::limit;
@@ -101,7 +107,7 @@ void Administration::ask(wire::GroupChange change, const wire::GroupName& name,
   const MonoTime deadline = core_.now() + core_.operation_time(core_.config.change_timeout);
   change.within_ms = time_left(deadline, core_.now());
   change.nonce = state_->pending.new_nonce();
-  state_->pending.add(core_, change.nonce, {change, std::move(done), deadline});
+  state_->pending.add(core_, change.nonce, {change, std::move(done), deadline, absence});
   core_.pastry.route(change.group, change);
 }
 
@@ -114,7 +120,9 @@ void Administration::tick() {
     const wire::GroupChange message = pending.message;  // answered within the call, maybe
     core_.pastry.route(message.group, message);
   };
-  state_->pending.tick(core_, repeat, [this](std::uint32_t nonce) { end(nonce, errc::timed_out); });
+  state_->pending.tick(core_, repeat, [this](std::uint32_t nonce) {
+    end(nonce, state_->pending.find(nonce)->timeout);
+  });
 }
 
 MonoTime Administration::next_deadline() const {
@@ -130,8 +138,12 @@ void Administration::end(std::uint32_t nonce, boost::system::error_code error,
 void Administration::on_reply(const wire::GroupChangeReply& reply) {
   if (reply.nonce == 0) return roots_.on_offered(reply);
   if (!state_) return;
-  const State::Pending* found = state_->pending.find(reply.nonce);
+  State::Pending* found = state_->pending.find(reply.nonce);
   if (!found || found->message.group != reply.group) return;
+  if (reply.out_of_reach && found->absence == Absence::awaited) {
+    found->timeout = explained(errc::timed_out, ErrorCause::out_of_reach);
+    return;
+  }
   boost::system::error_code error;
   if (reply.error != 0) error = static_cast<errc>(reply.error);
   // By a root that has been replaced since, it seems; anyhow it is gone.
@@ -160,9 +172,13 @@ void Administration::shut_down() {
 void Administration::on_change(const wire::GroupChange& change) {
   if (change.kind == wire::ChangeKind::offer) {
     for (const wire::GroupState& offered : change.states) {
-      if (offered.group == change.group) roots_.adopt(offered);
+      if (offered.group != change.group) continue;
+      // Only gateways wait for the answer.
+      change.nonce != 0 ? roots_.adopt_from_gateway(offered) : roots_.adopt(offered);
     }
-    return answer(change, {});
+    const RootRecord* record = roots_.record(change.group);
+    const bool is_valid = !record || core_.events.validity_of(record->state) == Validity::valid;
+    return answer(change, is_valid ? boost::system::error_code() : errc::unavailable);
   }
   if (change.kind == wire::ChangeKind::look) return answer(change, {});
   if (const auto* known = state().answers.find(change.origin, change.nonce)) {
@@ -250,10 +266,22 @@ void Administration::answer(const wire::GroupChange& change, boost::system::erro
       reply.error = static_cast<std::uint16_t>(errc::no_such_group);
   }
   if (change.nonce != 0) state().answers.end(change.origin, change.nonce, reply);
-  if (change.origin == core_.self) {
+  send_reply(change.origin, reply);
+}
+
+// Gateways up to 0.5.0 offer their definitions only after errc::no_such_group.
+void Administration::answer_out_of_reach(const wire::GroupChange& look) {
+  send_reply(look.origin, {.nonce = look.nonce,
+                           .group = look.group,
+                           .error = static_cast<std::uint16_t>(errc::no_such_group),
+                           .out_of_reach = true});
+}
+
+void Administration::send_reply(PeerRef to, const wire::GroupChangeReply& reply) {
+  if (to == core_.self) {
     on_reply(reply);
   } else {
-    core_.send(change.origin, reply);
+    core_.send(to, reply);
   }
 }
 

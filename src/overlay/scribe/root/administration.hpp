@@ -25,6 +25,7 @@ class Administration {
   ~Administration();
 
   void look(const wire::GroupName& name, StateCompletion done);
+  void look_before_offer(const wire::GroupName& name, StateCompletion done);
   // If the list is still the one with this mark.
   void offer(const wire::GroupState& kept, StateCompletion done);
   void set_access(const wire::GroupName& name, std::uint64_t expected, wire::AccessRef rights,
@@ -33,6 +34,7 @@ class Administration {
 
   // --- Messages ---
   void on_change(const wire::GroupChange& change);
+  void answer_out_of_reach(const wire::GroupChange& look);
   void on_reply(const wire::GroupChangeReply& reply);
 
   void shut_down();
@@ -43,7 +45,11 @@ class Administration {
  private:
   struct State;
   State& state();
-  void ask(wire::GroupChange change, const wire::GroupName& name, StateCompletion done);
+  // How a caller takes the answer that the definition is out of reach.
+  enum class Absence : std::uint8_t { awaited, reported };
+  void ask(wire::GroupChange change, const wire::GroupName& name, StateCompletion done,
+           Absence absence = Absence::awaited);
+  void send_reply(PeerRef to, const wire::GroupChangeReply& reply);
   void end(std::uint32_t nonce, boost::system::error_code error,
            const wire::GroupState& state = {});
   void carry_out(const wire::GroupChange& change);

@@ -40,6 +40,9 @@ void Keeping::look_after_kept() {
       if (!record->own) states_.spread(wait.group, *record);
       if (core_.now() < wait.deadline) return false;
       error = errc::unconfirmed;
+    } else if (!core_.events.is_recorded(record->state)) {
+      core_.events.record(record->state, [done = std::move(wait.done)] { done({}); });
+      return true;
     }
     over.emplace_back(std::move(wait.done), error);
     return true;

@@ -16,10 +16,11 @@ class Keeping {
  public:
   Keeping(Environment& core, RootStates& states) : core_(core), states_(states) {}
 
-  // Calls it when this node's disk and the replicas have the state as it is now, or
-  // with errc::unconfirmed after a while.
+  // Calls it when this node's disk and the replicas have the state as it is now, and all peers have
+  // been told its record, or with errc::unconfirmed after a while.
   // `within_ms`: so long the asker waits, or 0.
   void when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Completion done);
+  bool is_kept(const Id& id, const RootRecord& record);
   void look_after_kept();
   void note_change(const Id& id);
   // Tells the host what has changed.
@@ -53,7 +54,6 @@ class Keeping {
   };
 
   Disk& disk() { return get_or_make(disk_); }
-  bool is_kept(const Id& id, const RootRecord& record);
 
   Environment& core_;
   RootStates& states_;

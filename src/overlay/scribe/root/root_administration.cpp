@@ -51,7 +51,18 @@ RootAdministration::Created RootAdministration::create(const wire::GroupCreate& 
     ++core_.counters.changes_denied;
     return {errc::denied};
   }
+  // A definition that replaces a lost one must not make the group weaker by accident.
+  const NameHistory history = existed ? NameHistory{} : core_.events.history_of(wished);
+  const bool is_lost = history.exists() && !(record && record->state.deleted());
+  if (is_lost && history.mode > wished.mode) return {errc::mode_conflict, true, history.mode};
+  if (is_lost && history.restricted && !is_restricted(wished.access)) return {errc::denied};
+  if (!history.has_room) return {errc::limit};
+  const std::uint32_t deleted_generation =
+      std::max(history.deleted_generation, record && !there ? record->state.generation : 0);
   const auto define = [&](wire::GroupState& state) {
+    state.deleted_generation = deleted_generation;
+    if (history.next_generation != 0)
+      state.generation = std::max(history.next_generation, deleted_generation + 1);
     remember_request(state, request);
     state.created = true;
     state.ignore_subscribers = wished.ignore_subscribers;
@@ -115,12 +126,13 @@ boost::system::error_code RootAdministration::remove(const wire::GroupChange& ch
   ++core_.counters.groups_deleted;
   RootRecord& record = *states_.registry().find(change.group);
   remember_request(record.state, request);
+  roots_.assign_generation(record.state);
   ++record.state.life;
   ++record.state.version;
   record.state.created = false;
   // A tombstone with a list, which is then an open one, lets publishers go on using the name.
   const wire::AccessRef list = std::exchange(record.state.access, nullptr);
-  if (!restricts_joining(list) && grant_of(list, wire::Right::publish).everybody)
+  if (!is_restricted(list))
     record.state.access = new_list(nullptr, std::make_shared<const wire::AccessList>());
   record.forget_at = core_.now() + core_.config.deletion_memory;
   states_.replicate(change.group, record);

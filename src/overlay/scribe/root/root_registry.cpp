@@ -9,6 +9,17 @@
 
 namespace canopy::scribe {
 
+namespace {
+
+// Whether `later` was created after the deletion of `earlier`. Their lives do not show that if the
+// tombstone between them had expired.
+bool is_later_generation(const wire::GroupState& later, const wire::GroupState& earlier) {
+  return earlier.generation != 0 && earlier.generation <= later.deleted_generation &&
+         earlier.generation < later.generation;
+}
+
+}  // namespace
+
 void ReplicaSet::add(const wire::GroupState& state) noexcept {
   const std::uint64_t version = state.version ^ mark_of(state.access);
   hash += mix64(state.group.high64() ^ mix64(state.epoch ^ mix64(version)));
@@ -172,6 +183,8 @@ bool adds_to(const wire::GroupState& state, const wire::GroupState& other) {
 }
 
 bool supersedes(const wire::GroupState& a, const wire::GroupState& b) {
+  if (is_later_generation(a, b)) return true;
+  if (is_later_generation(b, a)) return false;
   const auto number = [](const wire::GroupState& state) {
     return std::tie(state.life, state.epoch, state.version);
   };
@@ -184,6 +197,12 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   if (a.name != b.name) return state;
   state.epoch = std::max(a.epoch, b.epoch);
   state.log_removed = std::max(a.log_removed, b.log_removed);
+  if (is_later_generation(a, b) || is_later_generation(b, a)) return state;
+  // A deletion ends every generation that it has met, also if an older peer has carried it out.
+  if (a.life == b.life || state.deleted()) {
+    state.generation = std::max(a.generation, b.generation);
+    state.deleted_generation = std::max(a.deleted_generation, b.deleted_generation);
+  }
   if (a.life != b.life) return state;
   state.mode = std::max(a.mode, b.mode);
   state.created = a.created || b.created;

@@ -60,6 +60,7 @@ class RootSearch {
   std::vector<Id> all() const;
   Search take(const Id& id);
   const Search& at(const Id& id) const { return searches_.at(id); }
+  void forget_answers(const Id& id) { searches_.at(id).best.reset(); }
   // Continues a search that would be over, after a pause.
   void prolong(const Id& id);
   // Returns the updated search, or null if the reply was not expected.

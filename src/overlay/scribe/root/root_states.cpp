@@ -213,6 +213,7 @@ void RootStates::offer(const wire::GroupState& state) {
 void RootStates::offer_list(const Group& group, const Id& id) {
   wire::GroupState state = state_from_tree(group, id);
   state.created = true;
+  state.generation = core_.events.history_of(state).generation;
   offer(state);
 }
 

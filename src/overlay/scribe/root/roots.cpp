@@ -237,7 +237,8 @@ void Roots::learn_from_tree(wire::GroupState& state, const Group& group) {
   const bool later_life = group.life() > state.life;
   const wire::AccessRef list = later_life ? group.list() : merged(state.access, group.list());
   const bool another_list = later_life || mark_of(list) != mark_of(state.access);
-  const wire::GroupMode mode = group.order ? wire::GroupMode::ordered : state.mode;
+  wire::GroupMode mode = group.order ? wire::GroupMode::ordered : state.mode;
+  if (group.durable) mode = wire::GroupMode::durable;
   if (!another_list && mode == state.mode) return;
   rare<"roots: a replica is older than the tree">();
   state.mode = mode;
@@ -288,10 +289,12 @@ void Roots::renew_epoch(const Id& id) {
 
 void Roots::activated() {
   if (!core_.pastry.leaf_set().empty()) search_.arrived();
+  majority_.activated();
   ring_changed();
 }
 
 void Roots::ring_changed() {
+  if (const auto noticed_at = majority_.review()) minority_ended(*noticed_at);
   if (registry_.records().empty()) return;
   repair().ring_changed();
   review_at_ = core_.now();
@@ -322,6 +325,7 @@ void Roots::review() {
   for (const Id& id : ids) {
     if (!registry_.find(id)) continue;  // it has made room for another
     RootRecord& record = *registry_.find(id);
+    if (!review_definition(id, record)) continue;
     const bool inherits = !record.own && core_.pastry.is_root(id) && core_.pastry.may_act(id);
     if (record.own ? !search_.may_trace() : inherits && search_.size() >= review_searches_max)
       return pause_at(id);
@@ -330,7 +334,9 @@ void Roots::review() {
       review_own(id, record);
     } else if (inherits) {
       if (record.state.deleted() && record.offered && !table_.find(id)) continue;
-      if (is_user_ordered(record.state) && (is_cut_off() || is_rejoining(false))) continue;
+      if (is_user_ordered(record.state) &&
+          (is_cut_off() || is_rejoining(false) || majority_.is_lost()))
+        continue;
       start_search(id);
     } else if (record.rootless && !is_persistent(record.state) &&
                !states_.among_closest(id, core_.config.root_replicas)) {
@@ -368,6 +374,7 @@ void Roots::review_own(const Id& id, RootRecord& record) {
 
 // A neighbour this close may have held the same groups as this node.
 void Roots::leaf_failed(PeerRef peer) {
+  majority_.leaf_failed(peer);
   failures().evicted_at = {core_.now(), failures().evicted_at[0]};
   const Id& id = core_.env.peers().id(peer);
   if (states_.among_closest(id, core_.config.root_replicas + 1)) search_.suspect_lost_states();
@@ -389,6 +396,7 @@ void Roots::unreachable(PeerRef peer) {
 // The children of a process that has ended notice it as soon as its neighbours do. Those of one
 // that hangs wait for their heartbeats.
 void Roots::peer_failed(PeerRef peer) {
+  majority_.peer_failed(peer);
   const Duration heartbeat = core_.config.heartbeat_interval;
   std::erase_if(failures().ended_at,
                 [&](const auto& one) { return one.second + 3 * heartbeat < core_.now(); });
@@ -418,7 +426,7 @@ void Roots::continue_search(const Id& id) {
 }
 
 void Roots::finish_search(const Id& id) {
-  if (postpone_takeover(id)) return;
+  if (withhold_service(id) || postpone_takeover(id)) return;
   const Search search = search_.take(id);
   Group* group = table_.find(id);
   const bool wanted = group && (group->member || !group->children.empty());
@@ -434,7 +442,8 @@ void Roots::finish_search(const Id& id) {
       serve(id, *record, Start::takeover);
       if (!search.best && record->root == lost_root) record->replaced_root = lost_root;
     } else if (wanted && core_.config.creators && !group->list() && !group->been_in_tree() &&
-               !is_internal(*group->name()) && !core_.events.is_log_subject(*group->name())) {
+               !is_internal(*group->name()) && !is_reply_name(group->name()->name) &&
+               !core_.events.is_log_subject(*group->name())) {
       ++core_.counters.changes_denied;
       tree_.fail(id, wire::JoinRefusal::no_such_group);
     } else if (wanted && !search.best) {
@@ -461,7 +470,21 @@ void Roots::finish_search(const Id& id) {
   }
   for (const wire::RoutedBody& body : search.held) {
     group = table_.find(id);
-    replay_(body, group && group->serves_as_root());
+    replay_(body, group && group->serves_as_root() ? Service::served : Service::unknown);
+  }
+}
+
+void Roots::give_up_search(const Id& id, Duration retry, Service service) {
+  const Search search = search_.take(id);
+  if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
+    group->step_down();
+    tree_.look_for_parent(id, retry);
+    tree_.prune(id);
+  }
+  for (const wire::RoutedBody& body : search.held) {
+    // One of these messages may have brought the definition.
+    const Group* group = table_.find(id);
+    replay_(body, group && group->serves_as_root() ? Service::served : service);
   }
 }
 
@@ -524,6 +547,8 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
     return finish_search(reply.group);
   }
   const wire::GroupState* state = reply.states.empty() ? nullptr : &reply.states.front();
+  // The root of a deleted group steps down as soon as it has the record.
+  const bool has_root = reply.root && !(state && is_obsolete(*state));
   if (state && (state->group != reply.group || !valid(*state) || state->deleted())) state = nullptr;
   // The reply says where the old root stopped, so members need not be told of a gap.
   if (state && reply.handover && !was_taken(from, *state)) {
@@ -531,7 +556,7 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
     return;
   }
   // A root that names an end has given the group away, and its successor is the one to find.
-  if (!reply.root || (state && ReignEnd::of(*state))) {
+  if (!has_root || (state && ReignEnd::of(*state))) {
     if (search->unanswered.empty()) continue_search(reply.group);
     return;
   }

@@ -17,6 +17,7 @@
 
 #include "base/lazy.hpp"
 #include "overlay/scribe/root/keeping.hpp"
+#include "overlay/scribe/root/majority.hpp"
 #include "overlay/scribe/root/replica_repair.hpp"
 #include "overlay/scribe/root/root_search.hpp"
 #include "overlay/scribe/root/root_states.hpp"
@@ -30,9 +31,16 @@ class Tree;
 
 class Roots {
  public:
-  // Called with each message that waited for a search, once it is over: `known`
-  // tells whether this node serves the group now.
-  using Replay = std::function<void(const wire::RoutedBody& body, bool known)>;
+  // How a search has ended.
+  enum class Service : std::uint8_t {
+    served,
+    unknown,           // there is no such group
+    needs_majority,    // an ordered group waits
+    needs_definition,  // a missing peer may have it
+    needs_creation,    // nobody has it, so a create may define the group
+  };
+  // Called with each message that waited for a search, once it is over.
+  using Replay = std::function<void(const wire::RoutedBody& body, Service service)>;
 
   // This node's own acknowledged messages to ordered groups.
   struct Publishes {
@@ -100,6 +108,14 @@ class Roots {
   // This root is back from an isolation, and does not know yet whether its latest positions count.
   bool may_be_replaced(const Id& id) const;
 
+  // --- Records of created names, and minorities (roots_definitions.cpp) ---
+  // Whether the group's root must take no messages for now.
+  bool must_wait(const Group& group);
+  bool awaits_majority() { return majority_.is_lost(); }
+  void adopt_from_gateway(wire::GroupState state);
+  // Returns whether the state had none, and has one now.
+  bool assign_generation(wire::GroupState& state) const;
+
   // --- Empty groups that nobody has created (roots_eviction.cpp) ---
   // Unless its subscribers have `left`, they are given time to come back.
   void note_empty(const Id& id, bool left);
@@ -156,15 +172,27 @@ class Roots {
   void end_doubt(const Id& id, RootRecord& record, const Search& search);
   void redirect_search(const Id& id, PeerRef root);
 
+  // Ends the search without a root. This node's members ask again after `retry`.
+  void give_up_search(const Id& id, Duration retry, Service service);
+
+  // In roots_definitions.cpp:
+  bool is_obsolete(const wire::GroupState& state) const {
+    return core_.events.validity_of(state) == Validity::obsolete;
+  }
+  wire::GroupState state_found(const Id& id, const Search& search) const;
+  bool withhold_service(const Id& id);
+  bool await_majority(const Id& id, const wire::GroupState& state);
+  bool review_definition(const Id& id, RootRecord& record);
+
   // In roots_isolation.cpp:
   static bool is_user_ordered(const wire::GroupState& state) {
     return state.mode == wire::GroupMode::ordered && is_user_group(state.name);
   }
+  void minority_ended(MonoTime noticed_at);
   bool is_cut_off() const;
   bool is_rejoining(bool root_is_needed) const;
   bool needs_root(const Id& id, const Search& search) const;
   bool postpone_takeover(const Id& id);
-  void wait_for_ring(const Id& id);
   bool was_replaced(const RootRecord& record, const ReignEnd& end) const;
   void succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs);
   void withdraw_epoch(const Id& id, const RootRecord& record);
@@ -235,6 +263,7 @@ class Roots {
   StateTransfers& transfers_;              // of states_
   std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
   Replay replay_;
+  Majority majority_{core_};
   struct Failures {
     // Neighbours that have just failed, and the groups whose root they were.
     std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> roots;

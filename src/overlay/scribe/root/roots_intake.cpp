@@ -18,7 +18,7 @@ constexpr std::size_t states_max = 1024;  // in one message, as the codec carrie
 bool Roots::valid(const wire::GroupState& state) const {
   const bool fits = names(state.name, state.group, core_.pastry.config().id_bits);
   if (!fits) ++core_.counters.malformed;
-  return fits;
+  return fits && !is_obsolete(state);
 }
 
 bool Roots::keep(const wire::GroupState& state) {
@@ -126,6 +126,8 @@ void Roots::on_states(PeerRef from, const wire::RootStates& message) {
   forget_replicas(from, message.forgotten);
   bool all_kept = true;
   for (const wire::GroupState& state : message.states) {
+    // Its sender must end the tree of a deleted group, not attach it here.
+    if (message.handover && is_obsolete(state)) all_kept = false;
     if (!valid(state)) continue;
     const bool handed = message.handover && !state.deleted();
     all_kept &= handed           ? take_over(from, state)
@@ -223,7 +225,9 @@ void Roots::adopt(const wire::GroupState& state) {
   if (removes_log) states_.send_to_closest(state.group);
   if (state.closed && record.own && !record.successor && core_.now() >= record.rival_told_until)
     tell_of_rival(state.group, record);
-  if (!record.own && core_.pastry.is_root(state.group)) {
+  if (!record.own && core_.pastry.is_root(state.group) &&
+      core_.events.validity_of(record.state) == Validity::valid &&
+      (!is_user_ordered(record.state) || majority_.is_confirmed())) {
     serve(state.group, record, Start::takeover);
   }
 }

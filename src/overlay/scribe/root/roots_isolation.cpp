@@ -56,6 +56,15 @@ void Roots::isolation_ended(MonoTime began) {
   }
 }
 
+// The smaller side of a cut returns like a node that was alone. But the members on this side have
+// had a root's last messages, so these must not get later positions.
+void Roots::minority_ended(MonoTime noticed_at) {
+  if (failures().isolated_until >= noticed_at) return;  // it was alone, and has returned already
+  isolation_ended(noticed_at);
+  for (auto& [id, group] : table_.groups)
+    if (has_user_order(&group) && group.standing() == Standing::root) group.order->diverged = true;
+}
+
 // --- Not taking over ---
 
 void Roots::require_root(const Id& id) {
@@ -69,12 +78,12 @@ void Roots::require_root(const Id& id) {
 bool Roots::needs_root(const Id& id, const Search& search) const {
   const Group* group = table_.find(id);
   const auto waits = [&](const wire::RoutedBody& body) {
-    if (const auto* request = get_if<wire::TreeRequest>(&body)) return request->nonce != 0;
+    if (const auto* request = get_if<wire::TreeRequest>(&body))
+      return request->nonce != 0 && !is_cut_off();
     if (holds_alternative<wire::RecoveryData>(body) && is_cut_off())
       return group && group->member && publishes_.kept_beyond(id, group->position()) != 0;
     const auto* change = get_if<wire::GroupChange>(&body);
-    return !change || change->kind != wire::ChangeKind::look || !is_cut_off() ||
-           !registry_.find(id);
+    return !change || change->kind != wire::ChangeKind::look || !is_cut_off();
   };
   if (std::ranges::any_of(search.held, waits)) return true;
   if (!group) return false;
@@ -104,7 +113,8 @@ bool Roots::postpone_takeover(const Id& id) {
     if (!record->doubted || !expects_news || !is_rejoining(true)) return false;
   } else if (is_cut_off()) {
     if (needs_root(id, search)) return false;
-    wait_for_ring(id);
+    const Duration left = core_.pastry.last_heard_at() + core_.config.retention - core_.now();
+    give_up_search(id, std::max(left, core_.config.heartbeat_interval), Service::needs_majority);
     return true;
   } else if (const PeerRef closer = core_.pastry.next_hop(id); closer && is_rejoining(false)) {
     redirect_search(id, closer);
@@ -122,17 +132,6 @@ bool Roots::postpone_takeover(const Id& id) {
   }
   search_.prolong(id);
   return true;
-}
-
-void Roots::wait_for_ring(const Id& id) {
-  const Search search = search_.take(id);
-  if (Group* group = table_.find(id); group && group->standing() == Standing::searching) {
-    group->step_down();
-    const Duration left = core_.pastry.last_heard_at() + core_.config.retention - core_.now();
-    tree_.look_for_parent(id, std::max(left, core_.config.heartbeat_interval));
-    tree_.prune(id);
-  }
-  for (const wire::RoutedBody& body : search.held) replay_(body, false);
 }
 
 // --- A root that was replaced ---

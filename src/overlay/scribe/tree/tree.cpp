@@ -318,6 +318,11 @@ void Tree::send_join(const Id& id) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->standing() == Standing::joining);
   if (core_.departing) return;
+  if (user_joins_.contains(id) && listener_.awaits_majority()) {
+    const MonoTime retried =
+        core_.now() + core_.config.join_retry_max + core_.config.request_timeout;
+    core_.start_timer(user_joins_, id, std::max(user_joins_.deadline_of(id), retried));
+  }
   const bool root = core_.pastry.active() && core_.pastry.is_root(id);
   if (root && core_.pastry.may_act(id)) {
     stop_joining(id);

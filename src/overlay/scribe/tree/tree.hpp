@@ -45,6 +45,8 @@ class Tree {
     // This root has neither a member nor a child. Unless they have `left`, they may come back.
     virtual void root_is_empty(const Id& id, bool left) = 0;
     virtual void table_is_full() = 0;
+    // Whether ordered groups are waiting for the majority, which takes as long as a join may.
+    virtual bool awaits_majority() = 0;
     // The group was deleted. Its member is about to be detached.
     virtual void stream_ends(Group& group, const wire::JoinRefused& end) = 0;
     // This node was given an older access list than the one it has.

@@ -159,6 +159,11 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
   }
   access.list = list;
   group.access->life = life;
+  if (group.member && restricts_joining(list)) {
+    const wire::Grant& before = grant_of(known, wire::Right::join);
+    if (const TokenKey key = core_.events.rights_changed(id, before, list->join))
+      access.proof = core_.access.prove(id, wire::Right::join, key);
+  }
   // Anyone can publish while the list is lost, and later members must not be given that message.
   if (list && table_.last.forget_unchecked(id, list->publish))
     access.open_loans_until = core_.now() + core_.operation_time(core_.config.request_timeout);

@@ -175,6 +175,21 @@ TEST_P(TrackingTest, EveryMemberIsCounted) {
   EXPECT_EQ(counted(&Counters::tracked_repeated), 0u);
 }
 
+TEST_P(TrackingTest, ARootWithoutMembersSaysThatOneIsMissing) {
+  grow(40);
+  const PeerRef last = leaf();
+  for (const PeerRef member : net.members(group))
+    if (member != last) leave(member);
+  net.run_for(5s);
+  EXPECT_FALSE(publish(outsider()).members_missing);
+  net.kill(last);
+  ASSERT_TRUE(net.run_until([&] { return view(root()).children.empty(); }, 90s));
+  EXPECT_TRUE(publish(outsider()).members_missing);
+  net.run_for(2min);
+  const PublishOutcome& later = publish(outsider());
+  EXPECT_TRUE(later.no_members && !later.members_missing);
+}
+
 TEST_P(TrackingTest, ARootThatPublishesIsAnsweredAsOthersAre) {
   grow(30);
   const PublishOutcome& outcome = publish(root());

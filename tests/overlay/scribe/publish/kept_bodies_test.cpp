@@ -45,7 +45,7 @@ class HolderTest : public testing::Test, public Events {
   void multicast(const wire::Multicast&) override {}
   bool anycast(const wire::Anycast&) override { return false; }
   void detached(const Id&, boost::system::error_code) override {}
-  bool stores(const Id&) override { return position != 0; }
+  bool stores(const Id&, const wire::GroupName&) override { return position != 0; }
   PeerRef log_gateway(const Id&) override { return net[gateway].alive ? gateway : PeerRef{}; }
   bool store(const wire::Publish& publish, wire::LogLabels&&, const Stored& done) override {
     appends.emplace_back(publish, done);

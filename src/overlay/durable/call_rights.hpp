@@ -1,0 +1,29 @@
+// Whether a group's access list allows a call to its log. The gateway always checks this. A caller
+// that waits for the gateway does too, because the gateway may return with an older list.
+#pragma once
+
+#include "overlay/durable/calls.hpp"
+#include "overlay/scribe/common/access_control.hpp"
+
+namespace canopy::durable {
+
+inline bool is_management(const Call& call) {
+  return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE;
+}
+
+inline bool allows_call(scribe::AccessControl& access, const wire::GroupState& state,
+                        const Call& call, PeerRef caller) {
+  if (state.name != name_of(call)) return false;
+  if (call.kind() == Call::GET_RETENTION) return true;  // as public as the definition
+  auto right = is_append(call) ? wire::Right::publish : wire::Right::join;
+  if (is_management(call)) right = wire::Right::manage;
+  // The publisher's peer has not checked its client against this list, so its name does not count.
+  const bool is_captured = !call.chunks().empty() && !call.chunks(0).names().empty();
+  if (is_captured && state.access && !state.access->publish.everybody) {
+    const wire::Grant tokens{.everybody = false, .keys = state.access->publish.keys};
+    return access.allows(tokens, right, state.group, caller, proof_of(call));
+  }
+  return access.allows(state.access, right, state.group, caller, proof_of(call));
+}
+
+}  // namespace canopy::durable

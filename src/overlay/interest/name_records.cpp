@@ -1,0 +1,343 @@
+#include "overlay/interest/name_records.hpp"
+
+#include <algorithm>
+#include <numeric>
+
+#include "overlay/interest/table.hpp"
+#include "overlay/scribe/common/access.hpp"
+#include "overlay/wire/durable_messages.hpp"
+
+namespace canopy::interest {
+namespace {
+
+// The disk is rewritten when it has twice the records, and so many more.
+constexpr std::size_t replaced_records_min = 4096;
+// A wrong clock must leave room for later generations.
+constexpr std::int64_t clock_seconds_max = 0xf000'0000;
+
+NameKey key_of(const Id& group, const wire::GroupName& name) {
+  return {hash_name(name.creator, name.name), group.high64()};
+}
+
+NameKey key_of(const wire::GroupState& state) { return key_of(state.group, state.name); }
+
+std::uint32_t short_mark(std::uint64_t mark) { return static_cast<std::uint32_t>(mark); }
+
+std::uint32_t seconds_of(WallTime time) {
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(seconds, 1, clock_seconds_max));
+}
+
+// A definition that a root has rebuilt from its tree has neither a store nor subjects.
+bool is_rebuilt_log(const wire::GroupState& state) {
+  return state.mode == wire::GroupMode::durable && state.first_store == 0;
+}
+
+// Whether the list is the recorded one, or was made from it.
+bool has_recorded_list(const wire::AccessRef& list, const NameRecord& record) {
+  if (!list) return record.list_mark == 0;
+  return record.list_mark == 0 || short_mark(list->mark) == record.list_mark ||
+         std::ranges::count(list->ancestors, record.list_mark, short_mark) != 0;
+}
+
+NameRecord read_record(const pb::NameRecord& entry) {
+  return {{entry.hash(), entry.id()},  entry.generation(), entry.deleted_generation(),
+          entry.list_mark(),           entry.revision(),   entry.mode(),
+          entry.restricted() ? 1U : 0U};
+}
+
+}  // namespace
+
+NameRecords::~NameRecords() {
+  for (const auto& [key, log] : logs_)
+    for (const Entry& entry : log.entries) index_.remove(entry);
+}
+
+// --- Judging and recording states ---
+
+scribe::NameHistory NameRecords::history_of(const wire::GroupState& state) const {
+  const NameKey key = key_of(state);
+  scribe::NameHistory history;
+  if (const NameRecord* record = names().find(key)) {
+    history.generation = record->generation;
+    history.deleted_generation = record->deleted_generation;
+    if (record->exists()) history.mode = static_cast<wire::GroupMode>(record->mode);
+    history.restricted = record->restricted != 0;
+  } else {
+    history.has_room =
+        names().records(CreatedNames::bucket_of(key.hash)).size() < CreatedNames::records_max;
+  }
+  // By the clock, a creation follows even a deletion that this peer has not heard of.
+  history.next_generation = std::max(seconds_of(hooks_.wall_now()), history.generation + 1);
+  return history;
+}
+
+scribe::Validity NameRecords::validity_of(const wire::GroupState& state) const {
+  using enum scribe::Validity;
+  const NameRecord* record = names().size() == 0 ? nullptr : names().find(key_of(state));
+  if (!record) return valid;
+  // An older peer may have created or deleted the group without a record, so its word stands.
+  const bool has_generation = state.generation != 0;
+  if (state.deleted())
+    return has_generation && record->exists() && state.generation < record->generation ? obsolete
+                                                                                       : valid;
+  if (has_generation && state.generation <= record->deleted_generation) return obsolete;
+  if (!record->is_protected()) return valid;
+  if (state.created && (!has_generation || state.generation > record->generation)) return valid;
+  const bool has_mode = static_cast<std::uint32_t>(state.mode) >= record->mode;
+  return has_mode && has_recorded_list(state.access, *record) ? valid : incomplete;
+}
+
+std::string_view NameRecords::subjects_of(const NameKey& key) const {
+  const auto found = logs_.find(key);
+  return found == logs_.end() ? std::string_view() : found->second.subjects;
+}
+
+bool NameRecords::is_recorded(const wire::GroupState& state) const {
+  if (state.generation == 0) return true;
+  const NameRecord* record = names().find(key_of(state));
+  if (record && state.generation <= record->deleted_generation) return true;
+  if (!record || state.deleted() || state.generation > record->generation) return false;
+  return record->mode == static_cast<std::uint32_t>(state.mode) &&
+         record->list_mark == short_mark(scribe::mark_of(state.access)) &&
+         (is_rebuilt_log(state) || state.subjects.view() == subjects_of(record->key));
+}
+
+void NameRecords::record(const wire::GroupState& state, const std::function<void()>& done) {
+  const NameKey key = key_of(state);
+  NameRecord record{key, state.generation, state.deleted_generation};
+  if (state.deleted()) {
+    record.deleted_generation = state.generation;
+    record.revision = seconds_of(hooks_.wall_now()) / 60;
+  } else {
+    const NameRecord* before = names().find(key);
+    record.revision = before && before->exists() ? before->revision + 1 : 1;
+    record.list_mark = short_mark(scribe::mark_of(state.access));
+    record.mode = static_cast<std::uint32_t>(state.mode);
+    record.restricted = scribe::is_restricted(state.access) ? 1 : 0;
+  }
+  pb::Names one;
+  pb::NameRecord& entry = *one.add_records();
+  write(record, entry);
+  if (!state.deleted() && !is_rebuilt_log(state)) {
+    entry.set_name(state.subjects.empty() ? "" : state.name.name);
+    entry.set_creator(state.subjects.empty() ? "" : state.name.creator);
+    entry.set_subjects(std::string(state.subjects.view()));
+  }
+  take(one);
+  if (unsent_.empty() || unsent_.back().bytes >= update_bytes_max) unsent_.emplace_back();
+  Unsent& unsent = unsent_.back();
+  unsent.bytes += entry.ByteSizeLong();
+  *unsent.names.add_records() = std::move(entry);
+  if (done) unsent.waiters.push_back(done);
+  host_.env.wake_after({});
+}
+
+bool NameRecords::is_durable(const Id& group, const wire::GroupName& name) const {
+  const NameRecord* record = names().protects_any() ? names().find(key_of(group, name)) : nullptr;
+  return record && record->exists() &&
+         record->mode == static_cast<std::uint32_t>(wire::GroupMode::durable);
+}
+
+// --- Merging ---
+
+bool NameRecords::merge(const pb::NameRecord& entry) {
+  const NameRecord record = read_record(entry);
+  if (record.generation == 0 || record.generation < record.deleted_generation) return false;
+  const NameRecord* found = names().find(record.key);
+  const NameRecord before = found ? *found : NameRecord{record.key};
+  const bool has_changed = index_.merge_record(record);
+  // The subjects go with the record that gives the mode. Of two equal ones, any fixed rule will do.
+  const NameRecord both = merged(before, record);
+  const bool is_current = record.generation > both.deleted_generation;
+  const bool was_current = before.generation > both.deleted_generation;
+  const bool wins = !was_current || is_later(record, before) ||
+                    (!is_later(before, record) && entry.subjects() > subjects_of(record.key));
+  if (is_current && wins) {
+    set_subjects(record.key, {entry.name(), entry.creator()}, entry.subjects());
+  } else if (!was_current) {
+    set_subjects(record.key, {}, {});
+  }
+  return has_changed;
+}
+
+void NameRecords::set_subjects(const NameKey& key, const wire::GroupName& name,
+                               const std::string& subjects) {
+  if (subjects == subjects_of(key)) return;
+  if (const auto old = logs_.extract(key)) {
+    for (const Entry& entry : old.mapped().entries) index_.remove(entry);
+    subjects_ -= old.mapped().entries.size();
+  }
+  durable::Subjects parsed;
+  if (subjects.empty() || !scribe::valid_name(name) || !durable::parse(subjects, parsed)) return;
+  Log& log = logs_.emplace(key, Log{name, subjects}).first->second;
+  for (const std::string& pattern : parsed.patterns()) {
+    // It is inactive, because the table may lack the groups that it matches.
+    const Filter filter{.name = {pattern, name.creator},
+                        .token_key = parsed.token_key(),
+                        .owner = host_.self(),
+                        .since = host_.env.now(),
+                        .log = name.name};
+    if (index_.add(filter, log.entries.emplace_back())) new_texts_.push_back(filter);
+  }
+  subjects_ += log.entries.size();
+  host_.env.wake_after({});
+}
+
+bool NameRecords::take(const pb::Names& given) {
+  pb::Names news;
+  for (const pb::NameRecord& entry : given.records())
+    if (merge(entry)) *news.add_records() = entry;
+  if (news.records().empty()) return false;
+  if (compare_at_ == never) compare_at_ = host_.env.wake_after(host_.config.child_expiry);
+  if (!host_.config.keeps_states) return true;
+  saved_ += static_cast<std::size_t>(news.records_size());
+  if (saved_ > 2 * size() + replaced_records_min) {
+    save_all();
+  } else {
+    hooks_.keep({news.SerializeAsString()}, false);
+  }
+  return true;
+}
+
+// --- The disk ---
+
+void NameRecords::restore(std::string_view chunk) {
+  pb::Names stored;
+  if (!stored.ParseFromArray(chunk.data(), static_cast<int>(chunk.size()))) return;
+  for (const pb::NameRecord& entry : stored.records()) merge(entry);
+  saved_ += static_cast<std::size_t>(stored.records_size());
+  compare_at_ = host_.env.now() + host_.config.child_expiry;
+}
+
+void NameRecords::save_all() {
+  std::vector<std::size_t> all(CreatedNames::bucket_count);
+  std::iota(all.begin(), all.end(), 0);
+  std::vector<std::string> chunks;
+  for_each_chunk(all, [&](const pb::Names& chunk) { chunks.push_back(chunk.SerializeAsString()); });
+  saved_ = size();
+  hooks_.keep(chunks, true);
+}
+
+void NameRecords::write(const NameRecord& record, pb::NameRecord& to) const {
+  to.set_hash(record.key.hash);
+  to.set_id(record.key.id);
+  to.set_generation(record.generation);
+  to.set_deleted_generation(record.deleted_generation);
+  to.set_list_mark(record.list_mark);
+  to.set_revision(record.revision);
+  to.set_mode(record.mode);
+  to.set_restricted(record.restricted != 0);
+  const auto log = logs_.find(record.key);
+  if (log == logs_.end() || !record.exists()) return;
+  to.set_name(log->second.name.name);
+  to.set_creator(log->second.name.creator);
+  to.set_subjects(log->second.subjects);
+}
+
+void NameRecords::for_each_chunk(const std::vector<std::size_t>& buckets,
+                                 const std::function<void(pb::Names&)>& visit) const {
+  pb::Names chunk;
+  std::size_t bytes = 0;
+  for (const std::size_t bucket : buckets) {
+    for (const NameRecord& record : names().records(bucket)) {
+      pb::NameRecord& entry = *chunk.add_records();
+      write(record, entry);
+      bytes += entry.ByteSizeLong();
+      if (bytes < update_bytes_max) continue;
+      visit(chunk);
+      chunk.Clear();
+      bytes = 0;
+    }
+  }
+  if (bytes != 0) visit(chunk);
+}
+
+// --- Other peers ---
+
+void NameRecords::send_round(Unsent unsent) {
+  pb::Update update;
+  *update.mutable_created() = unsent.names;
+  const auto confirmed = [this, unsent = std::move(unsent)](Rounds::Result result) {
+    // The leaves pass news on to their neighbours in the table's tree.
+    if (result != pb::Outcome::COMPLETE) {
+      pb::Frame frame;
+      *frame.mutable_names() = unsent.names;
+      for (const pastry::Leaf& leaf : host_.pastry.leaf_set().all()) host_.send(leaf.peer, frame);
+    }
+    for (const auto& done : unsent.waiters) done();
+  };
+  rounds_.submit(update.SerializeAsString(), confirmed, nullptr);
+}
+
+void NameRecords::describe(pb::NameBuckets& buckets) const {
+  for (std::size_t bucket = 0; size() != 0 && bucket < CreatedNames::bucket_count; ++bucket)
+    if (const std::uint64_t checksum = names().checksum(bucket)) buckets.add_checksums(checksum);
+}
+
+void NameRecords::send_buckets(PeerRef to, const std::vector<std::size_t>& buckets) const {
+  // The answer to an earlier request is still on its way.
+  if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
+  for_each_chunk(buckets, [&](const pb::Names& chunk) {
+    pb::Frame frame;
+    *frame.mutable_names() = chunk;
+    host_.send(to, frame);
+  });
+}
+
+void NameRecords::answer(PeerRef to, const pb::NameBuckets& theirs) {
+  if (size() == 0 && theirs.checksums().empty()) return;
+  std::vector<std::uint64_t> checksums(CreatedNames::bucket_count);
+  for (const std::uint64_t checksum : theirs.checksums())
+    checksums[CreatedNames::bucket_of(checksum)] = checksum;
+  std::vector<std::size_t> differing;
+  pb::Frame request;
+  for (std::uint32_t bucket = 0; bucket < checksums.size(); ++bucket) {
+    if (checksums[bucket] == names().checksum(bucket)) continue;
+    differing.push_back(bucket);
+    if (checksums[bucket] != 0) request.mutable_names()->add_wanted(bucket);
+  }
+  send_buckets(to, differing);
+  if (request.has_names()) host_.send(to, request);
+}
+
+bool NameRecords::on_frame(PeerRef from, const pb::Frame& frame) {
+  if (frame.has_names_digest()) {
+    if (frame.names_digest() == names().digest()) return true;
+    pb::Frame reply;
+    describe(*reply.mutable_name_buckets());
+    host_.send(from, reply);
+  } else if (frame.has_name_buckets()) {
+    answer(from, frame.name_buckets());
+  } else if (frame.has_names()) {
+    // What no round has brought may be new to the neighbours too. More of it may be arriving.
+    if (take(frame.names())) compare_at_ = host_.env.wake_after(host_.heartbeat() / 10);
+    const auto& wanted = frame.names().wanted();
+    if (!wanted.empty() && std::cmp_less_equal(wanted.size(), CreatedNames::bucket_count))
+      send_buckets(from, std::vector<std::size_t>(wanted.begin(), wanted.end()));
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void NameRecords::compare_with_neighbors() const {
+  const std::optional<scribe::GroupView> tree = host_.scribe.view(table_group_id());
+  if (!tree) return;
+  pb::Frame frame;
+  frame.set_names_digest(names().digest());
+  if (tree->parent) host_.send(tree->parent, frame);
+  for (const PeerRef child : tree->children) host_.send(child, frame);
+}
+
+void NameRecords::tick() {
+  if (!new_texts_.empty()) on_texts_(std::exchange(new_texts_, {}));
+  for (Unsent& unsent : std::exchange(unsent_, {})) send_round(std::move(unsent));
+  if (host_.env.now() >= compare_at_) {
+    compare_at_ = host_.env.now() + host_.config.child_expiry;
+    compare_with_neighbors();
+  }
+  host_.env.wake_at(compare_at_);
+}
+
+}  // namespace canopy::interest

@@ -1,0 +1,98 @@
+// Keeps this peer's CreatedNames equal to the ring's and on its disk, and judges a root's states by
+// them. README.md explains the protocol.
+//
+// A record of a durable group also has its subjects. They stay in the Index while the group exists,
+// so that no publisher passes a log by when the owners of the table's entries are out of reach.
+#pragma once
+
+#include <list>
+#include <map>
+
+#include "overlay/interest/index.hpp"
+#include "overlay/interest/rounds.hpp"
+
+namespace canopy::interest {
+
+class NameRecords {
+ public:
+  struct Hooks {
+    std::function<WallTime()> wall_now;
+    // As peer::Host::keep_names().
+    std::function<void(const std::vector<std::string>&, bool replaces)> keep;
+  };
+  // Gets the subjects whose texts are new in the Index.
+  using OnTexts = std::function<void(std::vector<Filter>)>;
+
+  NameRecords(const Host& host, Index& index, Rounds& rounds, Hooks hooks, OnTexts on_texts)
+      : host_(host),
+        index_(index),
+        rounds_(rounds),
+        hooks_(std::move(hooks)),
+        on_texts_(std::move(on_texts)) {}
+  ~NameRecords();
+  NameRecords(const NameRecords&) = delete;
+  NameRecords& operator=(const NameRecords&) = delete;
+
+  // --- The disk ---
+  // Takes one of the chunks that were given to Hooks::keep, before the peer starts.
+  void restore(std::string_view chunk);
+  // Replaces what the disk has, as after a failure to write.
+  void save_all();
+
+  // --- As in scribe::NameMemory, without the names that an operator has closed ---
+  scribe::NameHistory history_of(const wire::GroupState& state) const;
+  scribe::Validity validity_of(const wire::GroupState& state) const;
+  bool is_recorded(const wire::GroupState& state) const;
+  void record(const wire::GroupState& state, const std::function<void()>& done);
+  bool is_durable(const Id& group, const wire::GroupName& name) const;
+
+  // --- Other peers ---
+  void describe(pb::NameBuckets& buckets) const;
+  // Sends the records that differ from the peer's, and asks for its own.
+  void answer(PeerRef to, const pb::NameBuckets& theirs);
+  // Returns whether any record was new.
+  bool take(const pb::Names& names);
+  // Returns whether the frame was for this class.
+  bool on_frame(PeerRef from, const pb::Frame& frame);
+  void tick();
+
+  std::size_t size() const noexcept { return names().size(); }
+  std::size_t subjects() const noexcept { return subjects_; }
+
+ private:
+  struct Log {
+    wire::GroupName name;
+    std::string subjects;           // an encoded durable::Subjects
+    std::list<Entry> entries = {};  // in the Index
+  };
+  struct Unsent {
+    pb::Names names;
+    std::size_t bytes = 0;
+    std::vector<std::function<void()>> waiters = {};
+  };
+
+  const CreatedNames& names() const noexcept { return index_.created_names(); }
+  std::string_view subjects_of(const NameKey& key) const;
+  bool merge(const pb::NameRecord& entry);
+  void set_subjects(const NameKey& key, const wire::GroupName& name, const std::string& subjects);
+  void write(const NameRecord& record, pb::NameRecord& to) const;
+  void for_each_chunk(const std::vector<std::size_t>& buckets,
+                      const std::function<void(pb::Names&)>& visit) const;
+  void send_buckets(PeerRef to, const std::vector<std::size_t>& buckets) const;
+  void send_round(Unsent unsent);
+  void compare_with_neighbors() const;
+
+  const Host& host_;
+  Index& index_;
+  Rounds& rounds_;
+  const Hooks hooks_;
+  const OnTexts on_texts_;
+  std::map<NameKey, Log> logs_;  // those with subjects
+  std::size_t subjects_ = 0;
+  std::vector<Filter> new_texts_;  // for the next tick, by when the disk's groups are restored
+  std::vector<Unsent> unsent_;
+  std::size_t saved_ = 0;  // records on the disk, including those that later ones have replaced
+  MonoTime compare_at_ = never;
+};
+
+}  // namespace canopy::interest

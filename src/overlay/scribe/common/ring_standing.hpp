@@ -1,0 +1,23 @@
+// What a peer's host knows about the rest of its cluster, also from before a restart.
+#pragma once
+
+#include <cstddef>
+
+namespace canopy::scribe {
+
+struct RingStanding {
+  // Lasting neighbours that have failed or not returned, and were neither replaced nor forgotten.
+  std::size_t missing = 0;
+  // The lasting neighbours in the ring, without this peer.
+  std::size_t present = 0;
+  // Whether the peer has met most of its seeds, or of its former neighbours, since its start.
+  bool has_met_majority = true;
+
+  bool is_minority() const noexcept { return missing > present; }
+  // The rest of the cluster may have changed definitions without this peer's knowledge.
+  bool rights_may_be_stale() const noexcept { return is_minority() || !has_met_majority; }
+  // Only then does a search that finds no definition prove that there is none.
+  bool is_whole() const noexcept { return missing == 0 && has_met_majority; }
+};
+
+}  // namespace canopy::scribe

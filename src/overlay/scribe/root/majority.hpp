@@ -1,0 +1,58 @@
+// Tells whether this node is on the smaller side of a cut, where ordered groups wait.
+//
+// If both sides numbered messages, one order would be discarded when they meet again. A node cannot
+// tell a cut from the death of the others, so it waits for Config::outage_max() and then goes on.
+// It judges by the lasting neighbours that it had at the first failure, because the leaf set
+// refills. Neighbours that said goodbye, or whose machines refuse connections, run no other side
+// and do not count. Equal halves both go on. Not thread-safe.
+#pragma once
+
+#include <vector>
+
+#include "overlay/scribe/common/environment.hpp"
+
+namespace canopy::scribe {
+
+class Majority {
+ public:
+  explicit Majority(Environment& core) : core_(core) {}
+
+  void activated();
+  void leaf_failed(PeerRef peer);
+  void peer_failed(PeerRef peer);
+  // Call it when the leaf set has changed. Returns the time at which a cut was noticed, if this
+  // node was in the minority and its neighbours are now back.
+  std::optional<MonoTime> review();
+  // Whether no neighbour is missing. The host may take one for replaced if the ring has just grown.
+  bool is_ring_whole() const { return !is_judging() && core_.events.ring_standing().is_whole(); }
+
+  // Whether this node is known to be in a minority, so that a root must not continue its order.
+  bool is_lost();
+  // Whether enough neighbours have answered since the latest failure to start an order. If not,
+  // the silent ones are probed.
+  bool is_confirmed();
+
+ private:
+  struct Neighbor {
+    Id id;
+    bool is_missing = false;
+  };
+
+  bool is_judging() const { return core_.now() < judges_until_; }
+  bool has_ended(PeerRef peer) const;
+  bool is_outnumbered(std::size_t with_this_node) const {
+    return neighbors_.size() - with_this_node > with_this_node + 1;
+  }
+  bool misses_most() const;
+  bool has_started_in_minority();
+
+  Environment& core_;
+  std::vector<Neighbor> neighbors_;  // valid while is_judging()
+  MonoTime first_failure_at_{};
+  MonoTime latest_failure_at_{};
+  MonoTime judges_until_ = MonoTime::min();
+  // A node that has just started has no failures to go by, only its host's memory.
+  MonoTime starts_until_ = MonoTime::min();
+};
+
+}  // namespace canopy::scribe

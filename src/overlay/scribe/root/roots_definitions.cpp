@@ -1,0 +1,139 @@
+// The part of Roots that compares states with this node's records of created names.
+//
+// Only a few peers hold a definition, so a search may end without it. The record then keeps the
+// name from being founded as an open, best-effort group: its callers wait and fail instead.
+#include <algorithm>
+
+#include "overlay/scribe/root/roots.hpp"
+#include "overlay/scribe/tree/tree.hpp"
+
+namespace canopy::scribe {
+
+namespace {
+
+const wire::GroupName* name_in(const wire::RoutedBody& body) {
+  if (const auto* publish = get_if<wire::Publish>(&body)) return &publish->name;
+  if (const auto* create = get_if<wire::GroupCreate>(&body)) return &create->state.name;
+  if (const auto* change = get_if<wire::GroupChange>(&body)) return &change->name;
+  return nullptr;
+}
+
+}  // namespace
+
+// The state that this node would serve if the search ended now. Its name is empty if unknown.
+wire::GroupState Roots::state_found(const Id& id, const Search& search) const {
+  const RootRecord* record = registry_.find(id);
+  const Group* group = table_.find(id);
+  wire::GroupState state{.group = id};
+  if (record || search.best) {
+    state = record ? record->state : *search.best;
+    if (record && search.best) state = merged(state, *search.best);
+    if (group && *group->name() == state.name) learn_from_tree(state, *group);
+  } else if (group) {
+    state = state_from_tree(*group, id);
+    // A tree does not know its generation, but it cannot be of a later one than the record.
+    if (state.created) state.generation = core_.events.history_of(state).generation;
+  } else {
+    for (const wire::RoutedBody& body : search.held)
+      if (const wire::GroupName* name = name_in(body)) state.name = *name;
+  }
+  return state;
+}
+
+// Returns whether the search must not end with this node serving the group.
+bool Roots::withhold_service(const Id& id) {
+  if (const Group* group = table_.find(id); group && group->serves_as_root()) return false;
+  const Search& search = search_.at(id);
+  const RootRecord* record = registry_.find(id);
+  if (record && is_obsolete(record->state)) forget(id);
+  if (search.best && is_obsolete(*search.best)) search_.forget_answers(id);
+  wire::GroupState state = state_found(id, search);
+  if (table_.find(id) && is_obsolete(state)) {
+    tree_.fail(id, wire::JoinRefusal::no_such_group);
+    state = state_found(id, search);
+  }
+  if (state.name.name.empty() || !is_user_group(state.name)) return false;
+  const bool has_found_definition = search.best && is_persistent(*search.best);
+  if (!has_found_definition && !core_.events.knows_created_names()) {
+    search_.prolong(id);
+    return true;
+  }
+  const Validity validity = core_.events.validity_of(state);
+  if (validity == Validity::valid) return await_majority(id, state);
+  ++core_.counters.definitions_missing;
+  const bool may_create = validity == Validity::undefined ||
+                          (validity == Validity::incomplete && majority_.is_ring_whole());
+  // A creation must not build on a copy that is known to be out of date.
+  const auto creates = [](const wire::RoutedBody& body) {
+    return holds_alternative<wire::GroupCreate>(body);
+  };
+  if (may_create && std::ranges::any_of(search.held, creates)) forget(id);
+  give_up_search(id, core_.config.heartbeat_interval,
+                 may_create ? Service::needs_creation : Service::needs_definition);
+  return true;
+}
+
+// Returns whether this is an ordered group that must not start an order yet.
+bool Roots::await_majority(const Id& id, const wire::GroupState& state) {
+  if (!is_user_ordered(state) || state.deleted() || majority_.is_confirmed()) return false;
+  if (majority_.is_lost()) {
+    give_up_search(id, core_.config.heartbeat_interval, Service::needs_majority);
+  } else {
+    search_.prolong(id);
+  }
+  return true;
+}
+
+// Returns false if the record has been removed.
+bool Roots::review_definition(const Id& id, RootRecord& record) {
+  if (!is_persistent(record.state)) return true;
+  const Validity validity = core_.events.validity_of(record.state);
+  if (validity == Validity::obsolete) {
+    if (record.own) {
+      // This node has missed the deletion, so it cannot tell its members where the messages ended.
+      ++record.state.life;
+      table_.find(id)->step_down();
+      withdraw_deleted(id, record);
+    }
+    forget(id);
+    return false;
+  }
+  const bool is_serving = record.own && !record.doubted && !record.successor;
+  if (is_serving && assign_generation(record.state)) access_changed(id, record);
+  if (core_.events.is_recorded(record.state)) return true;
+  // A record that is ahead of the holders would close the name if this root failed. A root that is
+  // behind the record replaces it only if no missing peer can have the later definition.
+  const bool is_latest = validity == Validity::valid || majority_.is_ring_whole();
+  // One holder that cannot confirm, as with a full disk, must not leave the name unprotected.
+  const bool has_copy = std::ranges::any_of(record.holders, [&](const RootRecord::Holder& holder) {
+    return RootRegistry::holds(record, holder.peer);
+  });
+  if (record.state.deleted() ||
+      (is_serving && is_latest && (has_copy || keeping_.is_kept(id, record))))
+    core_.events.record(record.state, nullptr);
+  return true;
+}
+
+// For a definition that comes from an older peer or from a tree.
+bool Roots::assign_generation(wire::GroupState& state) const {
+  if (state.generation != 0) return false;
+  const NameHistory history = core_.events.history_of(state);
+  state.generation = history.exists() ? history.generation : history.next_generation;
+  return state.generation != 0;
+}
+
+// A gateway cannot tell a restored log from one whose deletion it has missed. A tombstone decides
+// that. If none is left, the log keeps its messages and its group exists again.
+void Roots::adopt_from_gateway(wire::GroupState state) {
+  const bool is_decidable = registry_.find(state.group) != nullptr || majority_.is_ring_whole();
+  if (is_decidable && !state.deleted() && is_obsolete(state)) state.generation = 0;
+  adopt(state);
+}
+
+bool Roots::must_wait(const Group& group) {
+  const wire::GroupName& name = *group.name();
+  return (group.order && is_user_group(name) && majority_.is_lost()) ||
+         core_.events.is_closed(name);
+}
+
+}  // namespace canopy::scribe
