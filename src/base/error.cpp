@@ -130,8 +130,8 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
     case ErrorCause::file_transfer: return detail.empty() ? "the file transfer has failed" : detail;
     case ErrorCause::out_of_reach:
       return "the group's definition, or the majority that it needs, is out of reach: `canopy "
-             "doctor` names any missing peers. If none is missing, the definition is lost, and "
-             "`canopy create` replaces it";
+             "doctor` names any missing peers. If none is missing, the definition is lost or was "
+             "never created, and `canopy create` supplies it";
     case ErrorCause::bridge_backlog:
       return "a bridge cannot store the rest of the group's messages: make room in its queue, or "
              "delete the queue";

@@ -20,8 +20,7 @@ control::Failure create_failure(const error_code& error, const CreateResult& res
     failure.set_text(
         "access denied: if the group's root restricts group creation (--group-creators), give an "
         "authorised token with --token-file or CANOPY_TOKEN. Otherwise the group was restricted "
-        "and "
-        "has lost its definition, so the new one must restrict joining or publishing too");
+        "and has lost its definition, so the new one must restrict joining or publishing too");
   if (error == errc::version && error_cause(error) == ErrorCause::none)
     failure.set_text(
         "the group was created, but anyone may join and publish, because its root runs an earlier "

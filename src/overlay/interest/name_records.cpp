@@ -21,7 +21,8 @@ NameKey key_of(const Id& group, const wire::GroupName& name) {
 
 NameKey key_of(const wire::GroupState& state) { return key_of(state.group, state.name); }
 
-std::uint32_t short_mark(std::uint64_t mark) { return static_cast<std::uint32_t>(mark); }
+// Of two lists with the same rights, the larger mark survives a merge, and so must its record.
+std::uint32_t short_mark(std::uint64_t mark) { return static_cast<std::uint32_t>(mark >> 32); }
 
 std::uint32_t seconds_of(WallTime time) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();

@@ -1,9 +1,10 @@
 #include "storage/partition/partition_clock.hpp"
 
 #include <algorithm>
-#include <fstream>
+#include <stdexcept>
 
 #include "base/process.hpp"
+#include "base/user_file.hpp"
 #include "io/clock.hpp"
 
 namespace canopy::node {
@@ -15,9 +16,11 @@ queue::Millis to_millis(auto time) {
 }
 
 std::string read_boot_id() {
-  std::string id;
-  std::ifstream("/proc/sys/kernel/random/boot_id") >> id;
-  return id;
+  try {
+    return read_file("/proc/sys/kernel/random/boot_id", 64, FileKind::any);
+  } catch (const std::runtime_error&) {
+    return {};  // every start then counts as a reboot
+  }
 }
 
 }  // namespace

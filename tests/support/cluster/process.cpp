@@ -84,11 +84,11 @@ std::string Process::out() const { return read_file(stem_ + ".out"); }
 
 std::string Process::err() const { return read_file(stem_ + ".err"); }
 
-long Process::resident_kib() const {
+long Process::resident_kib(const std::string& field) const {
   std::ifstream file("/proc/" + std::to_string(pid_) + "/status");
   for (std::string word; file >> word;) {
     long value = 0;
-    if (word == "VmRSS:" && file >> value) return value;
+    if (word == field && file >> value) return value;
   }
   return 0;
 }

@@ -37,7 +37,7 @@ class Process {
   pid_t pid() const noexcept { return pid_; }
 
   // Resident memory, its part that is shared with nobody, in KiB.
-  long resident_kib() const;
+  long resident_kib(const std::string& field = "VmRSS:") const;
 
  private:
   std::vector<std::string> arguments_;

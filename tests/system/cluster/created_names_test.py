@@ -106,7 +106,7 @@ class PowerCuts(RestartCase):
         self.assertFalse(has_records(last, ids))
 
         self.start_again([last], beside=others)
-        self.assertIn("names.log: its end is damaged", last.errors())
+        self.assertIn("names.log, whose end is damaged", last.errors())
         self.wait(lambda: has_records(last, ids), "the repair")
         self.cut_power(hosts)
         self.start_again([last])

@@ -103,9 +103,13 @@ TEST(Daemon, IsUpWithinATenthOfASecond) {
 TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   if (sanitized) GTEST_SKIP() << "not for a sanitizer's build";
 #ifdef __OPTIMIZE__
+  constexpr const char* measure = "VmRSS:";
   constexpr long resident_kib_max = 15 * 1024;
 #else
-  constexpr long resident_kib_max = 24 * 1024;  // unoptimised code is several times as large
+  // Unoptimised code is several times as large, and how much of it is mapped varies by 6 MiB with
+  // the state of the page cache.
+  constexpr const char* measure = "RssAnon:";
+  constexpr long resident_kib_max = 4 * 1024;
 #endif
   Cluster cluster;
   cluster.start(5);
@@ -114,7 +118,8 @@ TEST(Daemon, TakesAtMostFifteenMegabytesWhenIdle) {
   Daemon& youngest = cluster[cluster.size() - 1];
   ASSERT_TRUE(cluster.until(seconds(30), [&] { return youngest.status().uptime_ms() >= 5000; }));
   for (std::size_t i = 0; i < cluster.size(); ++i) {
-    const long resident = cluster[i].process().resident_kib();
+    const long resident = cluster[i].process().resident_kib(measure);
+    EXPECT_GT(resident, 0);
     std::cout << cluster[i].name() << ": " << resident << " KiB resident\n";
     EXPECT_LE(resident, resident_kib_max);
   }

@@ -25,7 +25,7 @@ class Losses(DiagnosisCase):
         names = {each.name for each in declared}
         self.assertEqual(len(names), len(declared))
         watched = [each for each in declared if each.check]
-        self.assertEqual({each.check for each in watched}, {"loss", "limit", "disk"})
+        self.assertEqual({each.check for each in watched}, {"loss", "limit", "disk", "clock"})
         a = self.daemon("all", *GATEWAY, "--queue-scope", "ring", "--nats", "127.0.0.1:0")
         exported = {re.sub(r"(_bucket|_sum|_count)?(\{.*)?$", "", name) for name in a.metrics()}
         self.assertEqual(exported - names, set())

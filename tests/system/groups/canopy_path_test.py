@@ -44,7 +44,10 @@ routes: none, because nobody has joined the name itself
                          ("mixed", "mixed", "tree_and_matches"))
 
     def test_the_daemon_claims_nothing_that_only_the_root_knows(self):
-        self.canopy(self.first, "create", "ledger", "--mode", "ordered")
+        # Every daemon has a record of an ordered group, which keeps publishers off its routes.
+        self.canopy(self.first, "create", "journal", "--mode", "ordered")
+        self.assertEqual(self.ask(self.first, "call", "path", "journal")["routes"], "created")
+        self.canopy(self.first, "create", "ledger")
         self.assertEqual(self.ask(self.first, "call", "path", "ledger")["routes"], "unknown")
         self.assertEqual(self.ask(self.first, "tree", "ledger")["path"]["routes"], "created")
         self.enterContext(self.join(self.last, "ledger", "--queue-group", "w"))

@@ -2,9 +2,7 @@
 
 import concurrent.futures
 import json
-import os
 import pathlib
-import shutil
 import unittest
 
 from support.cluster_case import ClusterCase
@@ -28,8 +26,9 @@ class FullHost(ClusterCase):
         healthy.cli("publish", "g", "first")
         healthy.cli("create", "own")
         disk = pathlib.Path(f"/proc/{full.process.pid}/root{mount}")
-        with (disk / "filler").open("wb") as file:
-            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(disk).free)
+        with self.assertRaisesRegex(OSError, "No space"), (disk / "filler").open("wb", 0) as file:
+            while True:
+                file.write(bytes(1 << 20))
 
         self.wait(lambda: "gateway 'full' is full" in healthy.try_cli("publish", "g", "x").stderr)
         # Each change waits several seconds for its confirmation, so they run side by side.

@@ -63,7 +63,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   if (!may_publish(publish, way)) return;
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
-  if (!is_retry && roots_.must_wait(*group)) return refuse_for_now(publish);
+  if (!is_retry && roots_.must_wait(publish.group)) return refuse_for_now(publish);
   if (is_crowded(core_)) loans_.make_loans().lender().offer(*group, publish);
   if (loans_.loans && !is_retry) loans_.loans->lender().on_publish(*group, publish);
   if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&

@@ -149,6 +149,8 @@ void Administration::on_reply(const wire::GroupChangeReply& reply) {
   // By a root that has been replaced since, it seems; anyhow it is gone.
   const wire::GroupChange& asked = found->message;
   const bool removes = asked.kind == wire::ChangeKind::remove;
+  if (error == errc::unavailable && removes)
+    error = explained(errc::unavailable, ErrorCause::out_of_reach);
   if (error == errc::no_such_group) {
     if (!reply.states.empty()) {
       error = explained(errc::no_such_group, ErrorCause::only_subscribers);
@@ -190,6 +192,10 @@ void Administration::on_change(const wire::GroupChange& change) {
   if (roots_.hold_in_doubt(change.group, change)) return;
   const Group* group = table_.find(change.group);
   if (group && group->standing() == Standing::handing_over) return;  // it asks again
+  // A deletion would also end what the other side of a cut has made of the group meanwhile.
+  if (change.kind == wire::ChangeKind::remove && !changes_.refusal(change) &&
+      core_.events.ring_standing().missing > core_.events.ring_standing().present + 1)
+    return answer(change, errc::unavailable);
   if (!wait_for_drain(change)) carry_out(change);
 }
 

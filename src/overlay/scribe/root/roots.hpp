@@ -110,7 +110,7 @@ class Roots {
 
   // --- Records of created names, and minorities (roots_definitions.cpp) ---
   // Whether the group's root must take no messages for now.
-  bool must_wait(const Group& group);
+  bool must_wait(const Id& id);
   bool awaits_majority() { return majority_.is_lost(); }
   void adopt_from_gateway(wire::GroupState state);
   // Returns whether the state had none, and has one now.
@@ -183,6 +183,7 @@ class Roots {
   bool withhold_service(const Id& id);
   bool await_majority(const Id& id, const wire::GroupState& state);
   bool review_definition(const Id& id, RootRecord& record);
+  void resign(const Id& id, RootRecord& record);
 
   // In roots_isolation.cpp:
   static bool is_user_ordered(const wire::GroupState& state) {

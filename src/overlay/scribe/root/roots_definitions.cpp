@@ -86,7 +86,7 @@ bool Roots::await_majority(const Id& id, const wire::GroupState& state) {
 
 // Returns false if the record has been removed.
 bool Roots::review_definition(const Id& id, RootRecord& record) {
-  if (!is_persistent(record.state)) return true;
+  if (!record.own && !is_persistent(record.state)) return true;
   const Validity validity = core_.events.validity_of(record.state);
   if (validity == Validity::obsolete) {
     if (record.own) {
@@ -99,19 +99,40 @@ bool Roots::review_definition(const Id& id, RootRecord& record) {
     return false;
   }
   const bool is_serving = record.own && !record.doubted && !record.successor;
-  if (is_serving && assign_generation(record.state)) access_changed(id, record);
+  if (is_serving && validity == Validity::incomplete) {
+    // A root that is behind the record replaces it only if no peer can have the later definition,
+    // and if its own is as strict.
+    const NameHistory history = core_.events.history_of(record.state);
+    const bool is_as_strict = record.state.created && record.state.mode >= history.mode &&
+                              (is_restricted(record.state.access) || !history.restricted);
+    if (!is_as_strict || !majority_.is_ring_whole()) {
+      // While rings merge, the later definition is probably on its way.
+      if (!search_.rings_are_merging()) resign(id, record);
+      return true;
+    }
+  }
+  if (is_serving && record.state.created && assign_generation(record.state))
+    access_changed(id, record);
   if (core_.events.is_recorded(record.state)) return true;
-  // A record that is ahead of the holders would close the name if this root failed. A root that is
-  // behind the record replaces it only if no missing peer can have the later definition.
-  const bool is_latest = validity == Validity::valid || majority_.is_ring_whole();
-  // One holder that cannot confirm, as with a full disk, must not leave the name unprotected.
+  // A record that is ahead of the holders would close the name if this root failed. But one holder
+  // that cannot confirm, as with a full disk, must not leave the name unprotected.
   const bool has_copy = std::ranges::any_of(record.holders, [&](const RootRecord::Holder& holder) {
     return RootRegistry::holds(record, holder.peer);
   });
-  if (record.state.deleted() ||
-      (is_serving && is_latest && (has_copy || keeping_.is_kept(id, record))))
+  if (record.state.deleted() || (is_serving && (has_copy || keeping_.is_kept(id, record))))
     core_.events.record(record.state, nullptr);
   return true;
+}
+
+// The state stays as a replica, and the members wait for a root that has the later definition.
+void Roots::resign(const Id& id, RootRecord& record) {
+  Group& group = *table_.find(id);
+  record.own = false;
+  record.offered = false;
+  ordering_.resign(group);
+  group.step_down();
+  tree_.look_for_parent(id, core_.config.heartbeat_interval);
+  tree_.prune(id);
 }
 
 // For a definition that comes from an older peer or from a tree.
@@ -130,10 +151,11 @@ void Roots::adopt_from_gateway(wire::GroupState state) {
   adopt(state);
 }
 
-bool Roots::must_wait(const Group& group) {
-  const wire::GroupName& name = *group.name();
-  return (group.order && is_user_group(name) && majority_.is_lost()) ||
-         core_.events.is_closed(name);
+bool Roots::must_wait(const Id& id) {
+  const wire::GroupState& state = registry_.find(id)->state;
+  if (!is_user_group(state.name)) return false;
+  return (is_user_ordered(state) && majority_.is_lost()) ||
+         core_.events.validity_of(state) != Validity::valid;
 }
 
 }  // namespace canopy::scribe

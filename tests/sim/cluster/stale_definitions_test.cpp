@@ -1,0 +1,68 @@
+// Peers that have missed a change of a group's definition.
+#include "sim/cluster/cluster_fixture.hpp"
+
+namespace canopy::sim {
+namespace {
+
+class StaleDefinition : public ClusterFixture {
+ protected:
+  // Peers 1 to 6 are the closest to the group, in this order. Peer 0 is the gateway.
+  void SetUp() override {
+    config.disks = true;
+    start(1);
+    const Id group = PeerCluster::id_of("g");
+    for (NodeIndex node = 1; node <= 6; ++node)
+      add_root(group.with_digit(8 - node, 8, group.digit(8 - node, 8) ^ 1));
+    add({});
+  }
+
+  static constexpr NodeIndex first_root = 1;
+  static constexpr NodeIndex distant = 7;
+};
+
+TEST_F(StaleDefinition, ARootStopsServingWhenItLearnsOfALaterList) {
+  ASSERT_FALSE(cluster->create(distant, "g", {}));
+  cluster->kill(first_root);
+  cluster->run_for(6s);
+  ASSERT_FALSE(cluster->forbid_publishing(distant, "g"));
+  for (NodeIndex node = 0; node <= distant; ++node)
+    if (node != first_root) cluster->kill(node);
+  cluster->restart(first_root);
+  run_until([&] { return view(first_root, "g").root; });
+  cluster->restart(distant);
+  run_until([&] { return cluster->serves(distant); });
+  cluster->run_for(2s);
+  cluster->send(distant, {"g"});
+  cluster->send(first_root, {"g"});
+  cluster->run_for(10s);
+  EXPECT_FALSE(view(first_root, "g").root);
+  for (NodeIndex node = 2; node < distant; ++node) cluster->restart(node);
+  cluster->run_for(20s);
+  for (const SentRecord& record : sent()) EXPECT_EQ(record.error, errc::denied);
+}
+
+TEST_F(StaleDefinition, AGatewayThatReturnsGetsNoMessageThatTheLatestListForbids) {
+  ASSERT_FALSE(cluster->create(distant, "g", {GroupMode::durable}));
+  cluster->cut({0}, 25s);
+  cluster->run_for(6s);
+  ASSERT_FALSE(cluster->forbid_publishing(distant, "g"));
+  cluster->send(3, {"g"});
+  cluster->run_for(25s);
+  EXPECT_EQ(sent().front().error, errc::denied);
+}
+
+TEST_F(StaleDefinition, AMinorityCannotDeleteAGroupThatTheMajorityHasCreated) {
+  cluster->cut({distant}, 20s);
+  cluster->run_for(8s);
+  ASSERT_FALSE(cluster->create(0, "g", {GroupMode::durable}));
+  ASSERT_FALSE(cluster->create(distant, "g", {}));
+  EXPECT_EQ(cluster->remove(distant, "g"), errc::unavailable);
+  cluster->run_for(30s);
+  cluster->send(distant, {"g"});
+  cluster->run_for(1s);
+  EXPECT_TRUE(sent().front().acknowledged());
+  EXPECT_NE(sent().front().stored_at, 0U);
+}
+
+}  // namespace
+}  // namespace canopy::sim
