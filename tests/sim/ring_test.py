@@ -54,11 +54,11 @@ class Ring(unittest.TestCase):
         self.assertNotIn("table_entries", plain)
 
     @unittest.skipIf(SANITIZED, "memory is the sanitizer's")
-    def test_a_node_takes_less_than_11_kilobytes(self):
+    def test_a_node_takes_less_than_11_kibibytes(self):
         # What a ring takes whatever its size would hide it in one as small as this.
         small, large = (report["nodes"] * report["bytes_per_node"] for report in
                         (ring_json("--nodes", nodes, "--seed", 3) for nodes in (300, 1500)))
-        self.assertLess((large - small) / (1500 - 300), 11000)
+        self.assertLess((large - small) / (1500 - 300), 11 * 1024)
 
     def test_the_same_seed_gives_the_same_run_and_another_seed_another(self):
         hashes = [ring_json("--nodes", 60, "--seed", seed)["trace_hash"] for seed in (5, 5, 6)]

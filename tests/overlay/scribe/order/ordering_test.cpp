@@ -79,7 +79,7 @@ class OrderingTest : public TreeTest {
     net.lost = [this](PeerRef from, PeerRef to, const wire::Message&) {
       return others.contains(from) != others.contains(to);
     };
-    net.run_for(20s);
+    net.run_for(55s);  // a minority waits 30 s after the last failure that it notices
     ASSERT_GE(net.roots(group).size(), 2U);
   }
 
