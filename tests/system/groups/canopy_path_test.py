@@ -47,9 +47,9 @@ routes: none, because nobody has joined the name itself
         # Every daemon has a record of an ordered group, which keeps publishers off its routes.
         self.canopy(self.first, "create", "journal", "--mode", "ordered")
         self.assertEqual(self.ask(self.first, "call", "path", "journal")["routes"], "created")
+        self.assertEqual(self.ask(self.first, "tree", "journal")["path"]["routes"], "created")
         self.canopy(self.first, "create", "ledger")
         self.assertEqual(self.ask(self.first, "call", "path", "ledger")["routes"], "unknown")
-        self.assertEqual(self.ask(self.first, "tree", "ledger")["path"]["routes"], "created")
         self.enterContext(self.join(self.last, "ledger", "--queue-group", "w"))
         path = self.ask(self.first, "call", "path", "ledger")
         self.assertIn("root must accept", path["path_text"])
