@@ -108,7 +108,7 @@ struct HelloReject {
   std::map<std::string, std::string> settings = {};
   // With checked: how long before its expiry the certificate is due. Zero up to version 0.4.0.
   std::uint32_t certificate_margin_s = 0;
-  // With checked: the sender cannot save groups for lack of space. False up to version 0.6.0.
+  // With checked: the sender cannot save groups for lack of space. False up to version 0.5.0.
   bool disk_full = false;
 
   friend bool operator==(const HelloReject&, const HelloReject&) = default;

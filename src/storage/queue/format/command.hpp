@@ -252,7 +252,7 @@ struct PartitionOp {
 
 struct WriteRecords {
   // With this number, which no queue has, the only change holds the partition's ClockRecord. Up to
-  // version 0.6.0, a gateway ignores that command, so it needs no new format version.
+  // version 0.5.0, a gateway ignores that command, so it needs no new format version.
   static constexpr QueueNumber of_clock = 0;
 
   QueueNumber queue = 0;
