@@ -23,7 +23,7 @@ struct OperationContext {
   scribe::OverlayPeer& peer;
   peer::Host& host;
   std::function<void()> after_input;
-  // As scribe::NameMemory::is_closed().
+  // Whether the name's state would be scribe::Validity::closed.
   std::function<bool(const wire::GroupName&)> is_closed;
 
   scribe::Scribe& scribe() const { return peer.scribe(); }

@@ -134,7 +134,7 @@ class Peer final : private scribe::Events {
     return interest_.names().history_of(state);
   }
   scribe::Validity validity_of(const wire::GroupState& state) override;
-  bool is_closed(const wire::GroupName& name) override;
+  bool is_closed(const wire::GroupName& name);
   bool is_recorded(const wire::GroupState& state) override {
     return interest_.names().is_recorded(state);
   }

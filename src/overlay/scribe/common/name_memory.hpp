@@ -36,8 +36,6 @@ class NameMemory {
   virtual bool knows_created_names() { return true; }
   virtual NameHistory history_of(const wire::GroupState& /*state*/) { return {}; }
   virtual Validity validity_of(const wire::GroupState& /*state*/) { return Validity::valid; }
-  // Whether the name's state would be Validity::closed.
-  virtual bool is_closed(const wire::GroupName& /*name*/) { return false; }
   virtual bool is_recorded(const wire::GroupState& /*state*/) { return true; }
   // Tells all peers of a state that is not recorded. `done` may be empty, and is called later.
   virtual void record(const wire::GroupState& /*state*/, const std::function<void()>& /*done*/) {}
