@@ -70,6 +70,11 @@ class Fuzz(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         self.assertGreater(json.loads(result.stdout)["group_changes"], 40)
 
+    def test_a_gateway_that_has_missed_a_revocation_stores_nothing_for_the_revoked_token(self):
+        for seed in (2414, 2491):
+            result = fuzz("--names", "--seeds", f"{seed}..{seed}")
+            self.assertEqual(result.returncode, 0, result.stderr)
+
     def test_seeds_that_once_failed_with_whole_peers(self):
         seeds = [(348, "the checker overlooked that a live subscriber resumed in a log"),
                  (1148, "an announcement's time in transit hid a missed message"),

@@ -77,8 +77,8 @@ Kept from_bytes(const fs::path& file, std::string_view bytes, WallTime now) {
   if (file.stem().string() != state->group.to_hex()) damaged("it belongs to another group");
   Kept kept{std::move(*state)};
   if (!kept.state.deleted()) return kept;
-  kept.over = forget_at <= millis(now);
-  if (!kept.over) {
+  kept.over = forget_at <= millis(now) && !kept.state.awaits_log_removal();
+  if (forget_at > millis(now)) {
     const std::uint64_t left = forget_at - millis(now);
     kept.state.deleted_for_ms = static_cast<std::uint32_t>(std::min<std::uint64_t>(left, ~0U));
   }

@@ -1,14 +1,22 @@
 // Whether a group's access list allows a call to its log. The gateway always checks this. A caller
-// that waits for the gateway does too, because the gateway may return with an older list.
+// that waits for the gateway does too, so that a denied call fails at once.
 #pragma once
 
 #include "overlay/durable/calls.hpp"
+#include "overlay/scribe/common/access.hpp"
 #include "overlay/scribe/common/access_control.hpp"
 
 namespace canopy::durable {
 
 inline bool is_management(const Call& call) {
   return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE;
+}
+
+// Whether the caller knows a later access list, as after a partition in which the gateway has
+// missed a revocation. A state from a root of 0.5.0 or earlier has no generation to compare.
+inline bool is_behind_caller(const wire::GroupState& state, const Call& call) {
+  if (state.generation == 0 || state.generation > call.generation()) return false;
+  return !scribe::is_or_follows(state.access, call.list_mark());
 }
 
 inline bool allows_call(scribe::AccessControl& access, const wire::GroupState& state,

@@ -62,7 +62,15 @@ void Client::call_once(Call call, OnAnswer done) {
   const auto home = homes_.find(group_of(call));
   if (home == homes_.end())
     return after({}, [done = std::move(done)] { done(failure(errc::no_storage)); });
+  add_record(call);
   transport_.call(home->second, std::move(call), attempt_timeout, std::move(done));
+}
+
+void Client::add_record(Call& call) const {
+  const scribe::NameHistory record = host_.scribe.history_of(name_of(call));
+  const bool is_restricted = record.exists() && record.restricted;
+  call.set_generation(is_restricted ? record.generation : 0);
+  call.set_list_mark(is_restricted ? record.list_mark : 0);
 }
 
 PeerRef Client::gateway_of(const Id& group) const {
@@ -110,6 +118,7 @@ void Client::attempt(const ExchangePtr& exchange) {
 
 void Client::send(const ExchangePtr& exchange, const PeerDescriptor& gateway) {
   const Duration timeout = attempt_timeout * (exchange->timeouts + 1);
+  add_record(exchange->call);
   transport_.call(gateway, exchange->call, timeout, [this, exchange, gateway](Answer&& answer) {
     // A restarted gateway answers in place of its former process, which holds no bodies.
     if (answer.holder() != 0 && answer.holder() != boot_mark(gateway.id, gateway.incarnation)) {

@@ -64,6 +64,7 @@ class Client final : public LogCaller {
   };
   using ExchangePtr = std::shared_ptr<Exchange>;
 
+  void add_record(Call& call) const;
   void attempt(const ExchangePtr& exchange);
   void send(const ExchangePtr& exchange, const PeerDescriptor& gateway);
   void explain_absence(const ExchangePtr& exchange, const Location& location);

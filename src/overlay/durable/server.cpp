@@ -144,6 +144,7 @@ void Server::check_afresh(const std::shared_ptr<Request>& request) {
   const Call::Kind kind = request->call.kind();
   definitions_.refresh(group, [this, request, kind](errc error, const wire::GroupState& state) {
     if (error != errc{} || kind == Call::PROBE) return request->done(failure(error));
+    if (is_behind_caller(state, request->call)) return request->done(failure(errc::no_storage));
     if (!is_allowed(*request, state)) return request->done(failure(errc::denied));
     execute(*request, state);
   });
@@ -164,7 +165,8 @@ void Server::create(const std::shared_ptr<Request>& request) {
 }
 
 bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
-  return allows_call(host_.scribe.access_control(), state, request.call,
+  return !is_behind_caller(state, request.call) &&
+         allows_call(host_.scribe.access_control(), state, request.call,
                      host_.env.peers().intern(request.from));
 }
 

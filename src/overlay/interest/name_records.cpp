@@ -21,9 +21,6 @@ NameKey key_of(const Id& group, const wire::GroupName& name) {
 
 NameKey key_of(const wire::GroupState& state) { return key_of(state.group, state.name); }
 
-// Of two lists with the same rights, the larger mark survives a merge, and so must its record.
-std::uint32_t short_mark(std::uint64_t mark) { return static_cast<std::uint32_t>(mark >> 32); }
-
 std::uint32_t seconds_of(WallTime time) {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time.time_since_epoch()).count();
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(seconds, 1, clock_seconds_max));
@@ -32,13 +29,6 @@ std::uint32_t seconds_of(WallTime time) {
 // A definition that a root has rebuilt from its tree has neither a store nor subjects.
 bool is_rebuilt_log(const wire::GroupState& state) {
   return state.mode == wire::GroupMode::durable && state.first_store == 0;
-}
-
-// Whether the list is the recorded one, or was made from it.
-bool has_recorded_list(const wire::AccessRef& list, const NameRecord& record) {
-  if (!list) return record.list_mark == 0;
-  return record.list_mark == 0 || short_mark(list->mark) == record.list_mark ||
-         std::ranges::count(list->ancestors, record.list_mark, short_mark) != 0;
 }
 
 NameRecord read_record(const pb::NameRecord& entry) {
@@ -64,6 +54,7 @@ scribe::NameHistory NameRecords::history_of(const wire::GroupState& state) const
     history.deleted_generation = record->deleted_generation;
     if (record->exists()) history.mode = static_cast<wire::GroupMode>(record->mode);
     history.restricted = record->restricted != 0;
+    history.list_mark = record->list_mark;
   } else {
     history.has_room =
         names().records(CreatedNames::bucket_of(key.hash)).size() < CreatedNames::records_max;
@@ -86,7 +77,7 @@ scribe::Validity NameRecords::validity_of(const wire::GroupState& state) const {
   if (!record->is_protected()) return valid;
   if (state.created && (!has_generation || state.generation > record->generation)) return valid;
   const bool has_mode = static_cast<std::uint32_t>(state.mode) >= record->mode;
-  return has_mode && has_recorded_list(state.access, *record) ? valid : incomplete;
+  return has_mode && scribe::is_or_follows(state.access, record->list_mark) ? valid : incomplete;
 }
 
 std::string_view NameRecords::subjects_of(const NameKey& key) const {
@@ -100,7 +91,7 @@ bool NameRecords::is_recorded(const wire::GroupState& state) const {
   if (record && state.generation <= record->deleted_generation) return true;
   if (!record || state.deleted() || state.generation > record->generation) return false;
   return record->mode == static_cast<std::uint32_t>(state.mode) &&
-         record->list_mark == short_mark(scribe::mark_of(state.access)) &&
+         record->list_mark == scribe::short_mark(scribe::mark_of(state.access)) &&
          (is_rebuilt_log(state) || state.subjects.view() == subjects_of(record->key));
 }
 
@@ -113,7 +104,7 @@ void NameRecords::record(const wire::GroupState& state, const std::function<void
   } else {
     const NameRecord* before = names().find(key);
     record.revision = before && before->exists() ? before->revision + 1 : 1;
-    record.list_mark = short_mark(scribe::mark_of(state.access));
+    record.list_mark = scribe::short_mark(scribe::mark_of(state.access));
     record.mode = static_cast<std::uint32_t>(state.mode);
     record.restricted = scribe::is_restricted(state.access) ? 1 : 0;
   }

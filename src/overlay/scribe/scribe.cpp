@@ -526,6 +526,10 @@ const wire::GroupState* Scribe::root_state(const Id& id) const {
   return record && record->is_authoritative() ? &record->state : nullptr;
 }
 
+NameHistory Scribe::history_of(const wire::GroupName& name) const {
+  return parts_->core.events.history_of({.group = group_id(name, Id::bits), .name = name});
+}
+
 void Scribe::for_each_root_state(const std::function<void(const wire::GroupState&)>& visit) const {
   for (const auto& [id, record] : parts_->states.registry().records())
     if (record.is_authoritative()) visit(record.state);

@@ -243,6 +243,8 @@ class Scribe final : public pastry::Application {
   // The state of a group that this node is the root of, or of a created or deleted group that it
   // keeps a replica of. Otherwise null. It is valid until the next call.
   const wire::GroupState* root_state(const Id& group) const;
+  // What this node's record of created names says of the group.
+  NameHistory history_of(const wire::GroupName& name) const;
   void for_each_root_state(const std::function<void(const wire::GroupState&)>& visit) const;
   AccessControl& access_control();
   const Config& config() const;

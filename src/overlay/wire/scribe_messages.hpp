@@ -120,6 +120,11 @@ struct GroupState {
   std::uint32_t deleted_generation = 0;  // the latest deleted one that the creation knew of
 
   bool deleted() const noexcept { return life % 2 == 1; }
+  // Such a tombstone does not expire, because a gateway takes a log without one for a restored log.
+  // Roots without generations may not have recorded the removal.
+  bool awaits_log_removal() const noexcept {
+    return deleted() && generation != 0 && first_store != 0 && log_removed.life < life;
+  }
 };
 
 // The members in a node's subtree, itself included. The default stands for a

@@ -156,11 +156,9 @@ class CreatedNamesRun {
     if (random_.chance(share)) publish(node, any_group());
   }
 
-  // A gateway that returns after a deletion was forgotten revives its log, as a restore does.
   void change(NodeIndex node, std::size_t group) {
-    const bool may_revive = forgets_deletions_ && model_.version(group).mode == GroupMode::durable;
     const bool exists = model_.surely_exists(group);
-    if (exists && !may_revive && random_.chance(0.5)) return model_.remove(node, group);
+    if (exists && random_.chance(0.5)) return model_.remove(node, group);
     GroupVersion wish{static_cast<GroupMode>(1 + random_.below(3))};
     if (exists || random_.chance(0.6)) wish.token = fmt::format("group-token-{:04}", ++tokens_);
     wish.has_subjects = wish.mode == GroupMode::durable && random_.chance(0.5);

@@ -126,4 +126,10 @@ std::string text_to_sign(const Id& group, wire::Right right, const PeerDescripto
   return text;
 }
 
+bool is_or_follows(const wire::AccessRef& list, std::uint32_t mark) {
+  if (mark == 0) return true;
+  return list && (short_mark(list->mark) == mark ||
+                  std::ranges::count(list->ancestors, mark, short_mark) != 0);
+}
+
 }  // namespace canopy::scribe

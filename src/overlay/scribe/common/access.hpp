@@ -48,4 +48,12 @@ bool is_next(const wire::AccessRef& list, std::uint64_t before, const wire::Acce
 // What is signed to show a right.
 std::string text_to_sign(const Id& group, wire::Right right, const PeerDescriptor& peer);
 
+// The part of a list's mark that a name's record keeps. Of two lists with the same rights, the
+// larger mark survives a merge, and so must its record.
+inline std::uint32_t short_mark(std::uint64_t mark) {
+  return static_cast<std::uint32_t>(mark >> 32);
+}
+// Whether the list is the one with this short mark, or was made from it.
+bool is_or_follows(const wire::AccessRef& list, std::uint32_t mark);
+
 }  // namespace canopy::scribe

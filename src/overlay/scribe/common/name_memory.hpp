@@ -24,6 +24,7 @@ struct NameHistory {
   std::uint32_t deleted_generation = 0;  // the latest that was deleted, or 0
   std::uint32_t next_generation = 0;     // for a creation now; 0 if the host remembers no names
   wire::GroupMode mode = wire::GroupMode::best_effort;
+  std::uint32_t list_mark = 0;  // short_mark() of its latest access list
   bool restricted = false;
   bool has_room = true;
 

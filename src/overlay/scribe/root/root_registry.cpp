@@ -77,7 +77,7 @@ std::vector<Id> RootRegistry::own_groups() const {
 std::vector<Id> RootRegistry::expired(MonoTime untouched_since, MonoTime now) const {
   std::vector<Id> ids;
   for (const auto& [id, record] : records_) {
-    if (record.own || !record.offered) continue;
+    if (record.own || !record.offered || record.state.awaits_log_removal()) continue;
     const bool over =
         record.state.deleted() ? record.forget_at <= now : record.touched < untouched_since;
     if (over) ids.push_back(id);

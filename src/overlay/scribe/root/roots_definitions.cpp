@@ -143,8 +143,8 @@ bool Roots::assign_generation(wire::GroupState& state) const {
   return state.generation != 0;
 }
 
-// A gateway cannot tell a restored log from one whose deletion it has missed. A tombstone decides
-// that. If none is left, the log keeps its messages and its group exists again.
+// A gateway cannot tell a restored log from one whose deletion it has missed. The tombstone stays
+// until the gateway has removed the log. If none is left, the log's group exists again.
 void Roots::adopt_from_gateway(wire::GroupState state) {
   const bool is_decidable = registry_.find(state.group) != nullptr || majority_.is_ring_whole();
   if (is_decidable && !state.deleted() && is_obsolete(state)) state.generation = 0;

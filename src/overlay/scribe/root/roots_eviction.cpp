@@ -67,7 +67,8 @@ void Roots::forget_oldest_deletions(std::size_t kept, std::size_t count_max) {
   if (registry_.records().size() <= kept) return;
   std::vector<std::pair<MonoTime, Id>> deletions;
   for (const auto& [id, record] : registry_.records())
-    if (record.state.deleted() && !record.own) deletions.emplace_back(record.forget_at, id);
+    if (record.state.deleted() && !record.own && !record.state.awaits_log_removal())
+      deletions.emplace_back(record.forget_at, id);
   if (deletions.size() <= kept) return;
   const std::size_t count = std::min(deletions.size() - kept, count_max);
   std::ranges::nth_element(deletions, deletions.begin() + static_cast<std::ptrdiff_t>(count));
