@@ -24,10 +24,16 @@
 
 namespace canopy {
 
-// What a bridge takes as the message group in a FIFO queue or topic.
+// What a bridge takes as the message group. A standard queue gets only keys.
 enum class MessageGroups : std::uint8_t {
   by_publisher,  // the publishing node
   by_key,        // PublishOptions::key, or the publishing node if there is none
+};
+
+// What the removal of a bridge does if messages of its group cannot be stored first.
+enum class UnstoredMessages : std::uint8_t {
+  keep,     // the removal fails
+  discard,  // they never reach the queue
 };
 
 struct BridgeInfo {

@@ -168,15 +168,22 @@ class Gateway {
   // The bridge first stores its backlog. The messages stay in the queue, and the counts are
   // deleted.
   //
-  // Completion: void(error_code). no_such_queue, no_such_bridge.
+  // Completion: void(error_code). no_such_queue, no_such_bridge. unavailable: the backlog cannot be
+  // stored, or the group's log cannot be read.
   template <class Token>
   auto async_remove_bridge(GroupName group, std::string queue, Token&& token) {
     return async_remove_bridge(std::move(group), std::move(queue), {}, std::forward<Token>(token));
   }
   template <class Token>
   auto async_remove_bridge(GroupName group, std::string queue, std::string filter, Token&& token) {
+    return async_remove_bridge(std::move(group), std::move(queue), std::move(filter),
+                               UnstoredMessages::keep, std::forward<Token>(token));
+  }
+  template <class Token>
+  auto async_remove_bridge(GroupName group, std::string queue, std::string filter,
+                           UnstoredMessages unstored, Token&& token) {
     return detail::initiate<>(std::forward<Token>(token), &start_remove, bridges(),
-                              std::move(group), std::move(queue), std::move(filter));
+                              std::move(group), std::move(queue), std::move(filter), unstored);
   }
 
   // All of them. A queue that was deleted has none any more.
@@ -213,7 +220,7 @@ class Gateway {
                         detail::Completion<BridgeInfo> done);
   static void start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                            const std::string& queue, const std::string& filter,
-                           detail::Completion<> done);
+                           UnstoredMessages unstored, detail::Completion<> done);
   static void start_list(const std::shared_ptr<detail::BridgeSet>& bridges,
                          detail::Completion<std::vector<BridgeInfo>> done);
 

@@ -120,6 +120,8 @@ struct JoinOptions {
   // Only for durable groups: the last position, or the first time that is left out. The
   // subscription then ends as with `until_end`.
   std::optional<ReplayStart> until = {};
+  // Internal: how far a daemon's client or a bridge had got. Applications leave it unset.
+  std::optional<std::string> cursor = {};
 };
 
 class Subscription {

@@ -15,7 +15,7 @@ struct TopicLimits {
   std::size_t batch_entries_max = 10;
   std::size_t batch_id_max = 80;
   std::size_t name_max = 256;
-  std::size_t subject_max = 99;
+  std::size_t subject_max = 100;
   std::size_t group_id_max = 128;  // also of a deduplication id
   std::size_t page_size = 100;
   std::size_t tags_max = 50;

@@ -133,8 +133,9 @@ std::string text_of(errc error, ErrorCause cause, const std::string& detail) {
              "doctor` names any missing peers. If none is missing, the definition is lost or was "
              "never created, and `canopy create` supplies it";
     case ErrorCause::bridge_backlog:
-      return "a bridge cannot store the rest of the group's messages: make room in its queue, or "
-             "delete the queue";
+      return "a bridge has not stored the rest of the group's messages: start its gateway, or make "
+             "room in its queue. To discard them, use `canopy bridge remove --force`, or `canopy "
+             "history GROUP --forget CONSUMER` if its gateway is gone";
     case ErrorCause::forked:
       return "this object belongs to the parent process: create a new one after fork()";
     case ErrorCause::future_time:

@@ -119,9 +119,10 @@ void Gateway::start_add(const std::shared_ptr<detail::BridgeSet>& bridges, Group
 
 void Gateway::start_remove(const std::shared_ptr<detail::BridgeSet>& bridges, GroupName group,
                            const std::string& queue, const std::string& filter,
-                           detail::Completion<> done) {
+                           UnstoredMessages unstored, detail::Completion<> done) {
   if (!bridges) return refuse_bridge_call(std::move(done));
-  bridges->remove(detail::bridge_source(std::move(group), filter), queue, std::move(done));
+  bridges->remove(detail::bridge_source(std::move(group), filter), queue, unstored,
+                  std::move(done));
 }
 
 void Gateway::start_list(const std::shared_ptr<detail::BridgeSet>& bridges,

@@ -142,8 +142,7 @@ node::Extensions GatewayCore::make_extensions(gateway::Service& local,
                                               const node::QueueBackend::Site& site) {
   node::Extensions extensions = make_topics_(local);
   if (queues_->is_clustered())
-    extensions[ClusterBridges::extension] =
-        cluster_bridges_->make_extension(local, !site.pool.empty());
+    extensions[ClusterBridges::extension] = cluster_bridges_->make_extension(local);
   else
     extensions[routing::storage_extension] = node::make_local_storage(
         local, node_->self().name, std::bind_front(&GatewayCore::attach_storage, this));
@@ -280,7 +279,7 @@ void GatewayCore::attach_storage(const node::AttachRequest& request) {
     const std::lock_guard lock(bridges_mutex_);
     if (stopping_) bridges->stop({});
     embedded.add_extension(ClusterBridges::extension,
-                           bridges->make_extension(embedded, false, local_bridges_));
+                           bridges->make_extension(embedded, local_bridges_));
     cluster_bridges_ = bridges;
   }
   queues_->attach(std::move(cluster), cluster_hooks());

@@ -49,8 +49,6 @@ class GatewayCore {
   CertificateTerm certificate_term() const;
   const gateway::TlsContext* tls() const;  // null without a certificate
   bool drain(std::chrono::milliseconds time_max);
-  // Whether drain() is waiting for other gateways to continue the bridges, which has its own limit.
-  bool is_handing_over() const { return drain_step_ == DrainStep::handing_over; }
   std::vector<Counter> counters() const;
   // Both complete on another thread, or not at all if the gateway or the node is closing.
   void measure_logs(std::function<void(node::LogUsage)> done) const;
@@ -69,14 +67,6 @@ class GatewayCore {
   const HomeProcess home;
 
  private:
-  enum class DrainStep : std::uint8_t {
-    serving,
-    settling,      // the node's own publishes to bridged groups complete
-    storing,       // the backlog is stored here, because the other gateways may be stopping too
-    handing_over,  // the partitions move, and each bridge listens until its successor does
-    ending,        // the remaining bridges end
-  };
-
   node::Extensions make_extensions(gateway::Service& local, const node::QueueBackend::Site& site);
   void announce_url(std::string url) const;
   void declare(gateway::Service& service) const;
@@ -86,8 +76,7 @@ class GatewayCore {
   std::shared_ptr<ClusterBridges> make_cluster_bridges();
   routing::ClusterHooks cluster_hooks() const;
   void attach_storage(const node::AttachRequest& request);
-  void begin_drain_step(DrainStep step, std::chrono::seconds time_max);
-  bool advance_drain();
+  bool settle_publishes(std::chrono::steady_clock::time_point deadline);
   void stop_bridges();
   void start_health();
   gateway::Place default_place();
@@ -96,9 +85,8 @@ class GatewayCore {
   const boost::asio::any_io_executor executor_;
   const GatewayOptions options_;
   std::atomic<bool> stopping_ = false;
-  std::mutex drain_mutex_;  // for the next three
-  std::atomic<DrainStep> drain_step_ = DrainStep::serving;
-  std::chrono::steady_clock::time_point drain_step_end_;
+  std::mutex drain_mutex_;  // for the next two
+  std::chrono::steady_clock::time_point settling_end_;
   std::future<void> publishes_settled_;
   std::mutex attach_mutex_;                    // held while a database is being attached
   std::shared_ptr<BacklogMark> backlog_mark_;  // null if nothing is stored

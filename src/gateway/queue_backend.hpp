@@ -35,9 +35,6 @@ class QueueBackend final : public gateway::Service {
 
   // Hands the partitions in PostgreSQL over to other gateways.
   void stop();
-  // As in routing::Cluster. resign() requires a successor.
-  void resign() { cluster_->resign(); }
-  bool has_successor() { return is_clustered() && cluster_->has_successor(); }
 
   void call(queue::Caller caller, queue::Action action,
             std::shared_ptr<gateway::Call> call) override;

@@ -40,7 +40,7 @@ int Command::execute(const GlobalOptions& globals) const {
   for (const auto& step : checks_) step();
   if (chosen_) return chosen_->execute(globals);
   if (run_alone_) return run_alone_(globals.json);
-  Client client(globals.daemon_address());
+  Client client(globals.daemon_addresses());
   Context context{client, globals.json, globals.timeout(), Reconnector(client, globals.reconnect)};
   if (prepare_) prepare_(context);
   return run_(context);

@@ -9,6 +9,7 @@
 #include <canopy/pattern.hpp>
 
 #include "clients/control/control_values.hpp"
+#include "io/clock.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 #include "overlay/scribe/common/group_name.hpp"
@@ -18,6 +19,16 @@ namespace canopy::node {
 namespace {
 
 constexpr std::size_t work_window_max = std::size_t{4} << 20;
+
+constexpr std::size_t remote_subscription_bytes_max = std::size_t{32} << 20;
+
+std::string on_this_clock(const control::Join& request) {
+  std::optional<wire::Cursor> cursor = wire::Cursor::decode(request.cursor());
+  const std::uint64_t clock_ms = std::min(request.cursor_clock_ms(), wire::Cursor::time_ms_max);
+  if (!cursor) return {};
+  cursor->shift(net::wall_now() - WallTime(WallClock::duration(clock_ms)));
+  return cursor->encode();
+}
 
 class ControlSink final : public clients::Sink {
  public:
@@ -37,6 +48,8 @@ class ControlSink final : public clients::Sink {
     outbox_.when_empty(std::move(resume));
   }
 
+  void on_mark(const wire::CursorMark& mark) override { mark_ = mark; }
+
   void on_started(boost::system::error_code error, const Subscription& subscription) override {
     if (error) return outbox_.send(id_, control::make_answer(to_answer(error)));
     const GroupName group = subscription.group();
@@ -51,6 +64,7 @@ class ControlSink final : public clients::Sink {
     answer.set_queue_group(queue_group_);
     answer.set_takes_work_back(work_window_ != 0);
     answer.set_can_hold(true);
+    answer.set_jobs_wait(queue_group_);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));
     send(control::make_answer(std::move(answer)), subscription.position());
   }
@@ -122,6 +136,7 @@ class ControlSink final : public clients::Sink {
       event.header.mutable_position()->set_epoch(position.epoch);
       event.header.mutable_position()->set_sequence(position.sequence);
     }
+    control::set_mark(event.header, mark_);
     if (source != nullptr && (pattern_ || source->group.name != name_))
       event.header.set_matched_name(source->group.name);
     outbox_.send_event(id_, std::move(event));
@@ -135,7 +150,8 @@ class ControlSink final : public clients::Sink {
   const bool queue_group_;
   const std::size_t window_;
   const std::size_t work_window_;
-  std::string name_;  // of the group
+  std::string name_;       // of the group
+  wire::CursorMark mark_;  // of the present event
 };
 
 }  // namespace
@@ -187,6 +203,10 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   const bool has_flow =
       request.flow() != 0 && request.flow() <= static_cast<std::uint32_t>(FlowPolicy::drop);
   options.flow = has_flow ? static_cast<FlowPolicy>(request.flow()) : limits_.flow;
+  // While a remote client is out of reach, its messages wait here.
+  if (!session_.client().is_local && options.flow != FlowPolicy::drop)
+    options.queue_bytes_max = lowered(remote_subscription_bytes_max, request.queue_bytes_max());
+  if (request.has_cursor()) options.cursor = on_this_clock(request);
   options.name =
       request.subscriber().empty() ? fmt::format("client {}", client_) : request.subscriber();
   options.consumer = request.consumer();

@@ -167,9 +167,11 @@ bool ControlSession::dispatch_typed(RequestId id, const control::Request& reques
       break;
     case Request::kRemoveBridge:
       if (!has_queues(id)) break;
-      host_->hub.queues->remove_bridge(group_named_by(request.remove_bridge().group()),
-                                       request.remove_bridge().queue(),
-                                       request.remove_bridge().filter(), answers(id, done));
+      host_->hub.queues->remove_bridge(
+          group_named_by(request.remove_bridge().group()), request.remove_bridge().queue(),
+          request.remove_bridge().filter(),
+          request.remove_bridge().force() ? UnstoredMessages::discard : UnstoredMessages::keep,
+          answers(id, done));
       break;
     case Request::kBridges:
       if (has_queues(id)) host_->hub.queues->list_bridges(answers(id, paged));

@@ -202,8 +202,8 @@ void GatewayQueues::add_bridge(GroupName group, std::string queue, std::string f
 }
 
 void GatewayQueues::remove_bridge(GroupName group, std::string queue, std::string filter,
-                                  detail::Completion<> done) {
-  gateway_.async_remove_bridge(std::move(group), std::move(queue), std::move(filter),
+                                  UnstoredMessages unstored, detail::Completion<> done) {
+  gateway_.async_remove_bridge(std::move(group), std::move(queue), std::move(filter), unstored,
                                std::move(done));
 }
 

@@ -49,7 +49,7 @@ class GatewayQueues final : public Queues {
   void add_bridge(GroupName group, std::string queue, std::string filter, MessageGroups groups,
                   detail::Completion<BridgeInfo> done) override;
   void remove_bridge(GroupName group, std::string queue, std::string filter,
-                     detail::Completion<> done) override;
+                     UnstoredMessages unstored, detail::Completion<> done) override;
   void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) override;
 
   std::future<void> checkpoint(const std::string& directory) override;

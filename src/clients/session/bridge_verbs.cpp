@@ -69,9 +69,11 @@ VerbAction add_bridge_verb(Fields& parameters) {
 }
 
 VerbAction remove_bridge_verb(Fields& parameters) {
-  return [target = BridgeTarget(parameters)](const VerbCall& call) {
+  const auto unstored =
+      parameters.flag("force") ? UnstoredMessages::discard : UnstoredMessages::keep;
+  return [target = BridgeTarget(parameters), unstored](const VerbCall& call) {
     if (Queues* queues = gateway_for(call))
-      queues->remove_bridge(call.group, target.queue, target.filter, call.answer());
+      queues->remove_bridge(call.group, target.queue, target.filter, unstored, call.answer());
   };
 }
 

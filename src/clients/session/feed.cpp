@@ -113,8 +113,17 @@ void Feed::joined(error_code error, Subscription subscription) {
   if (error) return end(error);
   subscription_ = std::move(subscription);
   position_ = subscription_.position();
-  if (!std::exchange(started_, true)) sink_->on_started({}, subscription_);
-  if (resumes_pattern_) sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
+  Reader& reader = Reader::of(subscription_);
+  reader.returns = tag_ == 0;  // NATS clients get nothing from before they subscribed
+  if (options_.cursor) sink_->on_mark(reader.first_mark);
+  if (!std::exchange(started_, true)) {
+    sink_->on_started({}, subscription_);
+  } else if (reader.first_mark) {
+    sink_->on_notice(Gap{0, 0, position_.sequence, LossCause::not_subscribed}, position_);
+  }
+  const bool continues = reader.first_mark && reader.first_mark.stream != wire::CursorMark::begins;
+  if (resumes_pattern_ && !continues)
+    sink_->on_notice(Lost{0, true, LossCause::not_subscribed}, position_);
   if (tag_ != 0) session_.merger_->on_started(tag_, *sink_);
   if (draining_) drain();
   pump();
@@ -252,6 +261,7 @@ std::vector<Feed::Reader::Delivery> Feed::take_work() {
 
 void Feed::hand_back(bool may_keep) {
   if (!subscription_ || outlives_group_ || std::exchange(handing_back_, true)) return;
+  expect_no_return();
   withdraw_work();
   // If no other member takes the work, the client also gets what was still queued.
   std::vector<Reader::Delivery> unsent;
@@ -329,6 +339,7 @@ void Feed::check_again(std::uint64_t version) {
 void Feed::deliver(const Reader::Delivery& delivery) {
   if (closed_) return;
   position_ = delivery.position;
+  if (options_.cursor) sink_->on_mark(delivery.mark);
   if (const auto* run = std::get_if<Message>(&delivery.event)) {
     session_.delivered_ += delivery.count;
     if (run->request) {
@@ -338,7 +349,10 @@ void Feed::deliver(const Reader::Delivery& delivery) {
     }
     if (!run->group.name.empty()) return sink_->on_messages(*run, delivery.count, position_);
     if (sink_->on_mixed_run(*run, delivery.count, position_)) return;
-    return node::split_mixed_run(*run, delivery.count, [this](const Message& part, auto count) {
+    std::uint32_t later = delivery.count;
+    return node::split_mixed_run(*run, delivery.count, [&](const Message& part, auto count) {
+      later -= count;
+      if (options_.cursor && !closed_) sink_->on_mark(delivery.mark.before(later));
       if (part.epoch != 0) position_ = {part.epoch, part.position + count - 1};
       if (!closed_) sink_->on_messages(part, count, position_);
     });
@@ -349,6 +363,7 @@ void Feed::deliver(const Reader::Delivery& delivery) {
   if (detached->reason != errc::denied || session_.client().is_local) return end(detached->reason);
   // The daemon may have joined with another client's token, which has now been revoked.
   options_.resume_after = position_;
+  if (options_.cursor) options_.cursor->clear();
   due_until_ = 0;
   subscription_ = {};
   start();
@@ -373,7 +388,23 @@ bool Feed::cancel() {
   return started_;
 }
 
+// A client that leaves a stopping daemon is on its way to another.
+void Feed::expect_no_return() {
+  if (subscription_ && !session_.hub().stopping) Reader::of(subscription_).returns = false;
+}
+
+// A local connection ends only with its process. A remote one may have been cut.
+void Feed::disconnect() {
+  if (session_.client().is_local || !options_.cursor) expect_no_return();
+  remove();
+}
+
 void Feed::close() {
+  expect_no_return();
+  remove();
+}
+
+void Feed::remove() {
   closed_ = true;
   if (subscription_) Reader::of(subscription_).hand_back({take_work()});
   subscription_ = {};

@@ -32,9 +32,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void resume();
   // Ends the feed if the client has lost the right to it.
   void review_rights();
-  // Both remove the feed from its session. See Session::unsubscribe().
+  // Both remove the feed from its session. See Session::unsubscribe() and Session::close().
   bool cancel();
-  void close();
+  void disconnect();
 
   // For FeedMerger: passes on the events up to this one.
   void pass_until(std::uint64_t number);
@@ -58,6 +58,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void check_again(std::uint64_t version);
   void deliver(const Reader::Delivery& delivery);
   void end(error_code reason);
+  void expect_no_return();
+  void close();
+  void remove();
   void track_work(Reader& reader, Reader::Delivery&& run);
   void await_sent_work();
   void withdraw_work();

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/base64.hpp"
 #include "base/options/option_value.hpp"
 
 namespace canopy::clients {
@@ -10,8 +11,9 @@ std::string format_id(const MessageId& id) {
   return fmt::format("{}-{}-{}", id.publisher.to_hex(), id.incarnation, id.sequence);
 }
 
-std::string format_position(const StreamPosition& position) {
-  return fmt::format("{}-{}", position.epoch, position.sequence);
+std::string format_position(const StreamPosition& position, std::string_view cursor) {
+  return fmt::format("{}-{}{}{}", position.epoch, position.sequence, cursor.empty() ? "" : ".",
+                     to_base64url(cursor));
 }
 
 std::optional<StreamPosition> parse_position(std::string_view text) {

@@ -13,8 +13,8 @@ namespace canopy::clients {
 std::string format_id(const MessageId& id);
 std::optional<MessageId> parse_id(std::string_view text);
 
-// "EPOCH-SEQUENCE"
-std::string format_position(const StreamPosition& position);
+// "EPOCH-SEQUENCE", and ".CURSOR" in base64url if there is one.
+std::string format_position(const StreamPosition& position, std::string_view cursor = {});
 std::optional<StreamPosition> parse_position(std::string_view text);
 
 }  // namespace canopy::clients

@@ -44,7 +44,7 @@ class Queues {
   virtual void add_bridge(GroupName group, std::string queue, std::string filter,
                           MessageGroups groups, detail::Completion<BridgeInfo> done) = 0;
   virtual void remove_bridge(GroupName group, std::string queue, std::string filter,
-                             detail::Completion<> done) = 0;
+                             UnstoredMessages unstored, detail::Completion<> done) = 0;
   virtual void list_bridges(detail::Completion<std::vector<BridgeInfo>> done) = 0;
 
   // The result of the verb of this name.

@@ -280,7 +280,7 @@ void Session::tick() {
 void Session::close() {
   if (const auto listing = std::exchange(listing_, std::nullopt))
     listing->sessions->erase(listing->id);
-  while (!feeds_.empty()) std::shared_ptr(feeds_.begin()->second)->close();
+  while (!feeds_.empty()) std::shared_ptr(feeds_.begin()->second)->disconnect();
 }
 
 }  // namespace canopy::clients

@@ -18,6 +18,7 @@
 #include "node/publish_handlers.hpp"
 #include "overlay/peer/subscriptions/client_progress.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/cursor.hpp"
 #include "overlay/wire/log_labels.hpp"
 
 namespace canopy::clients {
@@ -52,6 +53,8 @@ class Sink {
   virtual std::size_t window() const { return 0; }
   std::size_t uncredited_bytes = 0;
 
+  // Precedes on_started() and each event, if JoinOptions::cursor is set. It may be unset.
+  virtual void on_mark(const wire::CursorMark& /*mark*/) {}
   // Called once. Events follow unless there is an error.
   virtual void on_started(error_code error, const Subscription& subscription) = 0;
   // A run of messages (overlay/peer/subscriptions/message_run.hpp), and the position after it.

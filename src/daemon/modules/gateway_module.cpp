@@ -114,9 +114,8 @@ class GatewayModule final : public Module {
     const auto deadline = std::chrono::steady_clock::now() + host_->settings.departure_time_max;
     in_background(
         [this, deadline] {
-          while (
-              !closing_ && !gateway_->drain(std::chrono::milliseconds(100)) &&
-              (std::chrono::steady_clock::now() < deadline || gateway_->core().is_handing_over())) {
+          while (!closing_ && !gateway_->drain(std::chrono::milliseconds(100)) &&
+                 std::chrono::steady_clock::now() < deadline) {
           }
         },
         [this, done] {

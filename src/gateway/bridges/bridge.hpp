@@ -7,7 +7,9 @@
 #include <boost/asio/prefer.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "base/number.hpp"
 #include "gateway/bridges/bridges.hpp"
+#include "io/clock.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 
@@ -35,6 +37,11 @@ inline errc bridge_error(queue::ErrorCode code) {
   }
 }
 
+inline bool is_gone(const queue::Error& error) {
+  const errc code = bridge_error(error.code);
+  return code == errc::no_such_queue || code == errc::no_such_bridge;
+}
+
 struct Bridges::Bridge {
   enum class Stage : std::uint8_t {
     listening,  // or trying to join
@@ -47,7 +54,7 @@ struct Bridges::Bridge {
   enum class Start : std::uint8_t {
     resume,     // after `position`
     now,        // the group has been created again, and the stand-in has the earlier messages
-    log_start,  // the group has been created again as a durable one
+    log_start,  // the group has got a log since the bridge was added
   };
 
   Bridge(queue::BridgeName named, std::string source, const boost::asio::any_io_executor& executor)
@@ -55,13 +62,27 @@ struct Bridges::Bridge {
         group{std::move(source), name.group.creator},
         join_timer(executor),
         send_timer(executor),
-        review_timer(executor),
-        feed_timer(executor) {}
+        commit_timer(executor),
+        review_timer(executor) {}
+
+  // Stored until its first join. If the group may already have had a log, the cursor is then the
+  // Unix time of the bridge's addition, in milliseconds.
+  static constexpr StreamPosition never_joined{0, 1};
 
   // Such a bridge can read its backlog again.
   bool reads_log() const {
     if (joined) return subscription.mode() == GroupMode::durable;
     return !stand_in && start == Start::resume && durable::is_log_epoch(position.epoch);
+  }
+  bool has_position() const { return position != StreamPosition{} && position != never_joined; }
+  ReplayStart start_in_log() const {
+    const auto time = position == never_joined ? read_decimal<std::uint64_t>(cursor) : std::nullopt;
+    return time ? ReplayStart{ReplayStart::Kind::time, *time} : ReplayStart{};
+  }
+  bool has_consumer() const { return durable::is_log_epoch(position.epoch) && !cursor.empty(); }
+  bool owes_commit() const {
+    return has_consumer() && durable::is_log_epoch(stored_position.epoch) &&
+           committed != stored_position && stage < Stage::removing;
   }
   std::size_t queued() const {
     return (joined ? SubscriptionReader::of(subscription).queued_events() : 0) +
@@ -69,27 +90,31 @@ struct Bridges::Bridge {
   }
   std::uint64_t backlog() const {
     const std::uint64_t unread = reads_log() ? log_end - std::min(log_end, position.sequence) : 0;
-    return received.size() + postponed.size() + std::max<std::uint64_t>(queued(), unread);
+    return received.size() + std::max<std::uint64_t>(queued(), unread);
   }
   void complete_part() {
+    if (sending_position != StreamPosition{}) stored_position = sending_position;
     received.erase(received.begin(), received.begin() + static_cast<std::ptrdiff_t>(sending));
     lost -= sending_lost;
     is_sending = false;
     if (sending != 0) progress_at = net::mono_now();
   }
-  void fail_requests(errc error) {
-    for (const auto& operation : std::exchange(additions, {})) operation->fail(error);
-    for (const auto& operation : std::exchange(removals, {})) operation->fail(error);
+  void fail_requests(boost::system::error_code error) {
+    for (const auto& operation : std::exchange(additions, {})) operation->complete(error, {});
+    for (const auto& operation : std::exchange(removals, {})) operation->complete(error);
   }
 
   const queue::BridgeName name;
   const GroupName group;
+  const WallTime added_at = net::wall_now();  // or loaded
   std::string filter;
   std::string shown_group;
   Stage stage = Stage::listening;
   BridgeCounts counts;      // as the queue has them
-  std::uint64_t lost = 0;   // in addition, modulo 2^64, so that a report can be withdrawn
+  std::uint64_t lost = 0;   // in addition
   StreamPosition position;  // after the last event received; stored with that event
+  std::string cursor;       // the same; with a log, the name of the bridge's consumer instead
+  StreamPosition stored_position;
   std::string problem;
   std::string log_problem;          // a subscription waits for a missing log without an event
   std::uint64_t log_check = 0;      // the number of its last one
@@ -115,31 +140,25 @@ struct Bridges::Bridge {
   std::deque<Message> received;
   std::size_t sending = 0;         // the first of them
   std::uint64_t sending_lost = 0;  // are counted with them
-  std::uint64_t attempt = 0;       // the outcomes of earlier ones are ignored
+  StreamPosition sending_position;
+  std::uint64_t attempt = 0;  // the outcomes of earlier ones are ignored
   bool is_sending = false;
   bool has_news = false;                    // a part is due even without messages
   bool may_have_lost_backlog = false;       // in the previous run; until its first events
   std::shared_ptr<BacklogMark::Hold> mark;  // active while anything is not stored
 
+  // Telling a log how far it has got:
+  boost::asio::steady_timer commit_timer;
+  StreamPosition committed;
+  bool is_committing = false;  // or pausing after a commit
+
   // Ending:
   boost::asio::steady_timer review_timer;
   std::vector<std::shared_ptr<node::Operation<>>> removals;
+  UnstoredMessages unstored = UnstoredMessages::keep;  // as the latest removal says
   MonoTime linger_end;
   MonoTime progress_at;  // when it last took or passed on a message
   bool awaits_root = false;
-  bool is_handed_over = false;
-  bool successor_listens = false;
-
-  // While the queue's previous owner may still send what this bridge has missed:
-  bool is_resuming = false;
-  bool is_feed_complete = false;  // the previous owner has listened until this bridge did
-  bool needs_feed = true;
-  std::size_t feeds_pending = 0;
-  boost::asio::steady_timer feed_timer;
-  std::vector<Event> postponed;     // the first events, if they begin with that loss
-  StreamPosition stored;            // at the start
-  std::uint64_t presumed_lost = 0;  // because the feed had not come in time
-  StreamPosition fed;               // how far the previous owner has got
 };
 
 // A call that completes on the executor.

@@ -35,11 +35,6 @@ queue::Multicast to_multicast(const Message& message) {
                  bytes.size())};
 }
 
-// Whether the previous owner has stored this position of an ordered group.
-bool is_fed(const StreamPosition& fed, std::uint64_t epoch, std::uint64_t position) {
-  return epoch != 0 && epoch == fed.epoch && position <= fed.sequence;
-}
-
 std::string place_of(const Message& message) {
   if (message.epoch != 0) return fmt::format("position {}", message.position);
   return fmt::format("id {}-{}", message.id.publisher.to_hex().substr(0, 8), message.id.sequence);
@@ -51,9 +46,7 @@ std::string place_of(const Message& message) {
 void Bridges::advance(const BridgePtr& bridge) {
   if (bridge->is_sending || bridge->stage > Bridge::Stage::flushing) return;
   if (bridge->joined && bridge->stand_in) return;  // whose messages come first
-  while (bridge->joined && bridge->received.empty() && bridge->postponed.empty() && watch(bridge))
-    receive(bridge);
-  if (!bridge->postponed.empty()) return;
+  while (bridge->joined && bridge->received.empty() && watch(bridge)) receive(bridge);
   if (!bridge->received.empty() || bridge->has_news) return send(bridge);
   bridge->from_stand_in.clear();
   if (bridge->stage == Bridge::Stage::flushing) flushed(bridge);
@@ -81,27 +74,39 @@ bool Bridges::watch(const BridgePtr& bridge) {
 
 void Bridges::receive(const BridgePtr& bridge) {
   auto events = SubscriptionReader::of(bridge->subscription).poll(batch_messages_max, {}).events;
-  bridge->position = bridge->subscription.position();
+  const StreamPosition position = bridge->subscription.position();
+  if (!bridge->reads_log() && durable::is_log_epoch(position.epoch)) {
+    // A create has made the group durable. The bridge reads these messages from its log, which may
+    // have earlier ones.
+    std::erase_if(events, [](const Event& event) {
+      const auto* message = std::get_if<Message>(&event);
+      return message && durable::is_log_epoch(message->epoch);
+    });
+    take(*bridge, std::move(events));
+    bridge->subscription.leave();
+    bridge->joined = false;
+    return join(bridge);
+  }
+  bridge->position = position;
+  if (!bridge->reads_log()) bridge->cursor = SubscriptionReader::of(bridge->subscription).cursor();
+  // The mark of an idle group is not worth a write. It is stored when the bridge ends.
+  if (events.empty() && !bridge->reads_log()) return;
   bridge->progress_at = net::mono_now();
   bridge->log_problem.clear();
-  if (!bridge->is_resuming || !awaits_previous_owner(bridge, events))
-    received(bridge, std::move(events));
+  received(bridge, std::move(events));
 }
 
 // Returns the reason if the subscription has ended.
 error_code Bridges::take(Bridge& bridge, std::vector<Event> events) {
   for (Event& event : events) {
     if (auto* message = std::get_if<Message>(&event)) {
-      if (!is_fed(bridge.fed, message->epoch, message->position) &&
-          !bridge.from_stand_in.contains(message->id))
+      if (!bridge.from_stand_in.contains(message->id))
         bridge.received.push_back(std::move(*message));
     } else if (const auto* lost = std::get_if<Lost>(&event)) {
       missed(bridge, lost->count, lost->cause);
     } else if (const auto* gap = std::get_if<Gap>(&event)) {
-      const std::uint64_t first =
-          is_fed(bridge.fed, gap->epoch, gap->first) ? bridge.fed.sequence + 1 : gap->first;
-      if (gap->last < gap->first) missed(bridge, 0, gap->cause);
-      if (gap->last >= first) lose(bridge, gap->last - first + 1);
+      gap->last < gap->first ? missed(bridge, 0, gap->cause)
+                             : lose(bridge, gap->last - gap->first + 1);
     } else if (const auto* detached = std::get_if<Detached>(&event)) {
       return detached->reason;
     }
@@ -115,21 +120,13 @@ void Bridges::received(const BridgePtr& bridge, std::vector<Event> events) {
   if (is_on_client_ && ended == errc::no_such_group && bridge->reads_log())
     missed(*bridge, 0, LossCause::unknown);
   bridge->may_have_lost_backlog = false;
-  bridge->has_news |= !ended || bridge->lost != 0 || bridge->successor_listens;
+  bridge->has_news |= !ended || bridge->lost != 0 || (is_closed_ && !bridge->cursor.empty());
   if (ended) bridge->joined = false;
-  if (bridge->stage >= Bridge::Stage::flushing) return;
-  if (ended) {
-    bridge->fed = {};
-    if (log_.allow())
-      log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
-                bridge->name.queue.name, ended.message());
-    join_failed(bridge, ended);
-  } else if (!bridge->reads_log() && durable::is_log_epoch(bridge->position.epoch)) {
-    // A create has made the group durable. A new subscription reads its log, and so misses nothing.
-    bridge->subscription.leave();
-    bridge->joined = false;
-    join(bridge);
-  }
+  if (!ended || bridge->stage >= Bridge::Stage::flushing) return;
+  if (log_.allow())
+    log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
+              bridge->name.queue.name, ended.message());
+  join_failed(bridge, ended);
 }
 
 // A loss of unknown size counts as one, except after the restart of a lone daemon: its root changes
@@ -169,7 +166,11 @@ queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
   }
   bridge.sending = action.multicasts.size();
   bridge.sending_lost = bridge.lost;
-  if (bridge.sending == bridge.received.size()) action.position = bridge.position;
+  if (bridge.sending == bridge.received.size()) {
+    action.position = bridge.position;
+    action.cursor = bridge.cursor;
+  }
+  bridge.sending_position = action.position;
   bridge.is_sending = true;
   bridge.has_news = false;
   ++bridge.attempt;
@@ -179,7 +180,6 @@ queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
 void Bridges::send(const BridgePtr& bridge) {
   if (bridge->stage > Bridge::Stage::flushing) return;
   queue::SendMulticasts action = next_part(*bridge);
-  if (bridge->is_handed_over) return forward(bridge, std::move(action));
   ask(std::move(action), [weak = std::weak_ptr(bridge), attempt = bridge->attempt](
                              Bridges& self, const queue::Outcome& outcome) {
     const BridgePtr one = weak.lock();
@@ -191,9 +191,7 @@ void Bridges::send(const BridgePtr& bridge) {
 void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
   if (outcome.has_error()) {
     const queue::Error& error = outcome.error();
-    const errc code = bridge_error(error.code);
-    if (!error.redirect.empty() || code == errc::no_such_queue || code == errc::no_such_bridge)
-      return hand_over(bridge);
+    if (!error.redirect.empty() || is_gone(error)) return queue_has_gone(bridge);
     if (bridge->joined) bridge->problem = error.message;
     if (passes(error.code)) return later(bridge, bridge->send_timer, send_pause, &Bridges::send);
     if (log_.allow())
@@ -201,6 +199,7 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
                  bridge->shown_group, error.message);
     lose(*bridge, bridge->sending);
     bridge->sending_lost = 0;
+    bridge->sending_position = {};
   } else {
     const BridgeCounts& counts = get<queue::Bridge>(*outcome).counts;
     if (counts.refused > bridge->counts.refused)
@@ -209,6 +208,7 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
     if (bridge->joined) bridge->problem.clear();
   }
   bridge->complete_part();
+  commit(bridge);
   advance(bridge);
 }
 

@@ -1,10 +1,12 @@
-// The part of Bridges that ends a bridge. A removal, a stop and a handover take the same path:
+// The part of Bridges that ends a bridge. A removal and a stop take the same path:
 //
 //   finish() -> lingering -> stop_listening() -> flushing -> flushed() -> end()
 //
-// They differ only in where the backlog goes, and in whether the bridge's record is erased.
+// They differ only in whether the bridge's record is erased. A bridge whose queue moves ends at
+// once, because the queue's next owner resumes after the last message that was stored.
 #include <future>
 
+#include "base/error_cause.hpp"
 #include "gateway/bridges/bridge.hpp"
 #include "io/log.hpp"
 
@@ -19,8 +21,6 @@ constexpr std::chrono::milliseconds review_interval{50};
 constexpr std::chrono::seconds linger_time_max{1};
 // After so long without progress, a removal fails.
 constexpr std::chrono::seconds removal_patience{5};
-// After so long without progress, a backlog is given up and counted as lost.
-constexpr std::chrono::minutes handover_patience{10};
 constexpr std::chrono::seconds stop_patience{2};
 
 }  // namespace
@@ -36,6 +36,7 @@ void Bridges::finish(const BridgePtr& bridge) {
   if (bridge->reads_log()) {
     Completion<GroupHistory> found = bound(
         bridge, [](Bridges&, const BridgePtr& one, error_code error, const GroupHistory& log) {
+          if (error && error != errc::no_such_group) return;  // so the removal fails
           one->awaits_root = false;
           if (!error) one->log_end = log.last;
         });
@@ -52,29 +53,24 @@ void Bridges::finish(const BridgePtr& bridge) {
   later(bridge, bridge->review_timer, review_interval, &Bridges::review);
 }
 
-// Runs at intervals while a bridge is ending or being handed over.
+// Runs at intervals while a bridge is ending.
 void Bridges::review(const BridgePtr& bridge) {
   using enum Bridge::Stage;
-  if (bridge->stage == removing || (bridge->stage == listening && !bridge->is_handed_over)) return;
+  if (bridge->stage == removing || bridge->stage == listening) return;
   const MonoTime now = net::mono_now();
   const auto idle = now - bridge->progress_at;
-  if (bridge->is_handed_over ? idle > handover_patience
-                             : !bridge->removals.empty() && idle > removal_patience) {
-    return flushed(bridge);
-  }
+  if (!bridge->removals.empty() && idle > removal_patience) return flushed(bridge);
   later(bridge, bridge->review_timer, review_interval, &Bridges::review);
-  // The answer to an empty part tells whether the successor listens.
-  if (bridge->stage == listening) bridge->has_news = true;
-  if (bridge->stage == lingering && bridge->postponed.empty()) {
+  if (bridge->stage == lingering) {
     const bool is_quiet =
         !bridge->awaits_root && bridge->queued() == 0 && idle >= review_interval / 2;
     const bool has_read_log = !bridge->awaits_root && bridge->position.sequence >= bridge->log_end;
     const bool removal_may_fail =
         !bridge->removals.empty() && !bridge->received.empty() && idle > linger_time_max / 2;
     // What still waits at the daemon would be dropped uncounted.
-    const bool daemon_has_more = is_on_client_ && !bridge->removals.empty() &&
-                                 !bridge->reads_log() &&
-                                 (bridge->awaits_root || bridge->queued() != 0);
+    const bool daemon_has_more =
+        is_on_client_ && !bridge->removals.empty() && bridge->unstored == UnstoredMessages::keep &&
+        !bridge->reads_log() && (bridge->awaits_root || bridge->queued() != 0);
     if (daemon_has_more && now >= bridge->linger_end + removal_patience / 2) {
       bridge->fail_requests(errc::unavailable);
       bridge->stage = listening;
@@ -104,11 +100,11 @@ void Bridges::flushed(const BridgePtr& bridge) {
     if (!bridge->joined) self.join(bridge);
     bridge->is_sending ? self.send(bridge) : self.advance(bridge);
   };
-  // A log that cannot be read does not prevent the removal.
-  if (bridge->reads_log() ? !bridge->received.empty() : bridge->backlog() != 0) {
-    log::warn("the bridge from {} to {} was not removed, because it cannot store {} messages",
-              bridge->shown_group, bridge->name.queue.name, bridge->backlog());
-    return go_on(*this, errc::unavailable);
+  const bool has_unstored = bridge->backlog() != 0 || (bridge->reads_log() && bridge->awaits_root);
+  if (has_unstored && bridge->unstored == UnstoredMessages::keep) {
+    log::warn("the bridge from {} to {} was not removed, because it cannot store its backlog",
+              bridge->shown_group, bridge->name.queue.name);
+    return go_on(*this, explained(errc::unavailable, ErrorCause::bridge_backlog));
   }
   bridge->stage = Bridge::Stage::removing;
   ask(queue::RemoveBridge{bridge->name},
@@ -116,6 +112,7 @@ void Bridges::flushed(const BridgePtr& bridge) {
         if (bridge->stage != Bridge::Stage::removing) return;
         if (outcome) {
           for (const auto& operation : std::exchange(bridge->removals, {})) operation->complete({});
+          self.forget_consumer(*bridge);
           self.give_up(*bridge);
           bridge->lost = 0;
           return self.end(bridge);
@@ -136,7 +133,6 @@ void Bridges::give_up(Bridge& bridge) {
     counted_.lost += count;
   }
   bridge.received.clear();
-  bridge.postponed.clear();
   bridge.subscription.leave();
   bridge.stand_in = {};
   bridge.joined = bridge.is_sending = false;
@@ -147,15 +143,66 @@ void Bridges::end(const BridgePtr& bridge) {
   // A loss that has not been stored must be reported by the next run.
   if (mark_ && is_closed_ && (bridge->may_have_lost_backlog || bridge->lost != 0))
     mark_->keep_set();
+  if (is_closed_ && bridge->owes_commit())
+    tell_log(*bridge, bridge->stored_position, [](error_code) {});
   bridge->stage = Bridge::Stage::over;
   bridge->mark.reset();
   bridge->pause.reset();
   bridge->subscription.leave();
   bridge->stand_in = {};
   bridge->fail_requests(is_closed_ ? errc::shutting_down : errc::no_such_bridge);
-  handed_over_.erase(bridge);
   std::erase_if(bridges_, [&](const auto& entry) { return entry.second == bridge; });
   progress_.notify_all();
+}
+
+// --- When a queue moves ---
+
+void Bridges::join_cluster() {
+  const std::lock_guard lock(mutex_);
+  is_in_cluster_ = true;
+}
+
+void Bridges::retire() {
+  const std::lock_guard lock(mutex_);
+  service_ = nullptr;
+  pause_.reset();
+  for (const BridgePtr& bridge : all()) queue_has_gone(bridge);
+}
+
+bool Bridges::is_over() const {
+  const std::lock_guard lock(mutex_);
+  return service_ == nullptr;
+}
+
+void Bridges::queue_has_gone(const BridgePtr& bridge) {
+  if (service_ != nullptr)
+    log::info("the bridge from {} ends here: the queue {} was deleted or has moved",
+              bridge->shown_group, bridge->name.queue.name);
+  // The outcome of an empty part tells a deletion from a move.
+  if (service_ != nullptr && bridge->has_consumer()) {
+    ask(queue::SendMulticasts{bridge->name, {}, {}, 0}, [bridge](Bridges& self, const queue::Outcome& sent) {
+      if (sent.has_error() && sent.error().redirect.empty() && is_gone(sent.error()))
+        self.forget_consumer(*bridge);
+    });
+  }
+  if (is_in_cluster_) bridge->fail_requests(errc::shutting_down);  // so the router repeats them
+  end(bridge);
+}
+
+void Bridges::store_forwarded(queue::SendMulticasts action,
+                              const std::function<void(errc, bool has_joined)>& done) {
+  const std::lock_guard lock(mutex_);
+  if (service_ == nullptr) return done(errc::unavailable, false);
+  const queue::BridgeName name = action.bridge;
+  action.position = {};  // this bridge's own is further
+  ask(std::move(action), [name, done](Bridges& self, const queue::Outcome& outcome) {
+    if (!outcome) {
+      const bool is_gone = bridge_error(outcome.error().code) == errc::no_such_bridge;
+      return done(is_gone ? errc::conflict : errc::unavailable, false);
+    }
+    const BridgePtr bridge = self.find(name);
+    done({}, bridge && (bridge->joined || bridge->stand_in));
+  });
 }
 
 // --- When the gateway stops ---
@@ -167,22 +214,6 @@ std::set<GroupName> Bridges::close() {
   for (const BridgePtr& bridge : all())
     if (!bridge->reads_log()) groups.insert(bridge->group);
   return groups;
-}
-
-BridgeWork Bridges::work() const {
-  const std::lock_guard lock(mutex_);
-  BridgeWork left;
-  for (const BridgePtr& bridge : all()) {
-    if (bridge->reads_log()) continue;
-    left.backlog += bridge->backlog();
-    left.movable += is_movable_ || bridge->is_handed_over ? 1 : 0;
-  }
-  return left;
-}
-
-void Bridges::wait_for_progress(std::chrono::steady_clock::time_point deadline) {
-  std::unique_lock lock(mutex_);
-  progress_.wait_for(lock, deadline - std::chrono::steady_clock::now());
 }
 
 bool Bridges::drain(std::chrono::steady_clock::time_point deadline) {
@@ -222,10 +253,9 @@ void Bridges::store_rest(const BridgePtr& bridge, std::unique_lock<std::mutex>& 
   using Clock = std::chrono::steady_clock;
   bridge->stage = Bridge::Stage::over;
   stop_listening(*bridge);
-  bridge->is_resuming = false;
-  if (!bridge->postponed.empty()) received(bridge, std::exchange(bridge->postponed, {}));
   while (bridge->queued() != 0) receive(bridge);
-  while (!bridge->received.empty() && service_ != nullptr && Clock::now() < deadline) {
+  while ((!bridge->received.empty() || bridge->has_news) && service_ != nullptr &&
+         Clock::now() < deadline) {
     const auto stored = std::make_shared<std::promise<bool>>();
     std::future<bool> answer = stored->get_future();
     service_->call(queue::Caller::local_root(bridge->name.queue.account), next_part(*bridge),

@@ -63,9 +63,12 @@ JoinOptions Bridges::join_options(const Bridge& bridge) const {
 void Bridges::join(const BridgePtr& bridge) {
   if (is_closed_ || bridge->stage >= Bridge::Stage::flushing) return;
   JoinOptions options = join_options(*bridge);
-  if (bridge->start == Bridge::Start::log_start) options.from = ReplayStart{};
-  if (bridge->start == Bridge::Start::resume && bridge->position != StreamPosition{})
+  if (bridge->start == Bridge::Start::log_start) options.from = bridge->start_in_log();
+  options.cursor.emplace();
+  if (bridge->start == Bridge::Start::resume && bridge->has_position()) {
     options.resume_after = bridge->position;
+    if (!bridge->reads_log()) options.cursor = bridge->cursor;
+  }
   bridge->before_join = bridge->queued();
   node_.join(relative_name(bridge->group, cluster_), options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
@@ -88,6 +91,13 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
   }
   bridge->retries_join = error != errc::shutting_down;  // otherwise the node is gone
   bridge->problem = problem_of(error);
+  if (bridge->position == StreamPosition{}) {
+    bridge->position = Bridge::never_joined;
+    if (error != errc::unsupported && error != errc::no_such_group)
+      bridge->cursor = std::to_string(bridge->added_at.time_since_epoch().count());
+    bridge->has_news = true;
+    advance(bridge);
+  }
   answer_additions(*bridge);
   if (error == errc::not_active)
     return later(bridge, bridge->join_timer, activation_pause, &Bridges::join);
@@ -108,7 +118,9 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   using enum Bridge::Start;
   if (subscription.mode() == GroupMode::durable) {
     node_.run(node::BridgeAnnouncement{}, Completion<>([](error_code) {}));
-    if (bridge->start == now) {
+    const bool predates_log = bridge->start == resume && bridge->position != StreamPosition{} &&
+                              !durable::is_log_epoch(bridge->position.epoch);
+    if (bridge->start == now || predates_log) {
       bridge->start = log_start;
       return join(bridge);
     }
@@ -120,23 +132,32 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
     return join(bridge);
   }
   // It cannot know what the former group got between its previous run and the deletion.
-  if (bridge->start != resume && !bridge->subscription && bridge->position != StreamPosition{} &&
+  if (bridge->start != resume && !bridge->subscription && bridge->has_position() &&
       !(bridge->stand_in && SubscriptionReader::of(bridge->stand_in).options().resume_after))
     missed(*bridge, 0, LossCause::unknown);
   bridge->subscription = std::move(subscription);
-  SubscriptionReader::of(bridge->subscription).feeds_bridge = true;
+  SubscriptionReader& reader = SubscriptionReader::of(bridge->subscription);
+  reader.feeds_bridge = true;
+  reader.returns = is_in_cluster_;
+  reader.keep_cursor();
   bridge->joined = true;
   bridge->retries_join = false;
   bridge->problem.clear();
   bridge->joined_first = bridge->pause && !bridge->pause->has_leaked();
   bridge->pause.reset();
   // The starting position is stored, so that a restart before the first message resumes too.
-  if (std::exchange(bridge->start, resume) != resume || bridge->position == StreamPosition{}) {
+  if (std::exchange(bridge->start, resume) != resume || !bridge->has_position()) {
     bridge->position = bridge->subscription.position();
-    bridge->fed = {};
+    bridge->cursor = bridge->reads_log() ? "" : reader.cursor();
     bridge->log_end = 0;
     bridge->has_news = true;
   }
+  if (bridge->reads_log() && bridge->cursor.empty()) {
+    bridge->cursor = new_consumer(*bridge);
+    bridge->stored_position = {};  // the name must be stored before the log learns it
+    bridge->has_news = true;
+  }
+  commit(bridge);
   answer_additions(*bridge);
   if (bridge->stand_in) later(bridge, bridge->join_timer, stand_in_overlap, &Bridges::end_stand_in);
   advance(bridge);

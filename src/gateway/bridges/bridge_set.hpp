@@ -24,26 +24,18 @@ inline GroupName bridge_source(GroupName group, const std::string& filter,
   return group;
 }
 
-// What a stopping gateway waits for. Bridges that read a log need nothing, and do not count.
-struct BridgeWork {
-  std::size_t backlog = 0;  // messages
-  std::size_t movable = 0;  // bridges that another gateway could continue, or is taking over
-};
-
 class BridgeSet {
  public:
   virtual ~BridgeSet() = default;
 
   virtual void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) = 0;
-  virtual void remove(GroupName group, const std::string& queue, Completion<> done) = 0;
+  virtual void remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
+                      Completion<> done) = 0;
   virtual void list(Completion<std::vector<BridgeInfo>> done) = 0;
 
   // These concern the bridges that run in this process.
   virtual void set_tokens(node::BridgeTokens tokens) = 0;
   virtual BridgeCounts counted() const = 0;
-  virtual BridgeWork work() const = 0;
-  // Waits until a movable bridge has ended. It may return earlier.
-  virtual void wait_for_progress(std::chrono::steady_clock::time_point deadline) = 0;
   // No bridge joins from now on. Returns the groups whose messages could not be read again later.
   virtual std::set<GroupName> close() = 0;
   // Takes no further messages. Blocks until those that were taken are stored, or returns false.

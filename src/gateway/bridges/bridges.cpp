@@ -124,24 +124,27 @@ void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operatio
   });
 }
 
-void Bridges::remove(GroupName group, const std::string& queue, Completion<> done) {
+void Bridges::remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
+                     Completion<> done) {
   auto operation = node::Operation<>::start(executor_, std::move(done));
   const std::lock_guard lock(mutex_);
   if (service_ == nullptr) return operation->fail(errc::shutting_down);
   const auto name = name_of(group, queue);
   if (!name) return operation->fail(errc::no_such_queue);
-  ask(queue::ListBridges{}, [operation, name](Bridges& self, const queue::Outcome& listed) {
-    if (listed.has_error()) return operation->fail(bridge_error(listed.error().code));
-    self.reconcile(get<queue::ListBridgesResult>(*listed).bridges);
-    if (const BridgePtr bridge = self.find(*name)) {
-      bridge->removals.push_back(operation);
-      return self.finish(bridge);
-    }
-    // The store says whether the queue or only the bridge is missing.
-    self.ask(queue::RemoveBridge{*name}, [operation](Bridges&, const queue::Outcome& outcome) {
-      outcome ? operation->complete({}) : operation->fail(bridge_error(outcome.error().code));
-    });
-  });
+  ask(queue::ListBridges{},
+      [operation, name, unstored](Bridges& self, const queue::Outcome& listed) {
+        if (listed.has_error()) return operation->fail(bridge_error(listed.error().code));
+        self.reconcile(get<queue::ListBridgesResult>(*listed).bridges);
+        if (const BridgePtr bridge = self.find(*name)) {
+          bridge->removals.push_back(operation);
+          bridge->unstored = unstored;
+          return self.finish(bridge);
+        }
+        // The store says whether the queue or only the bridge is missing.
+        self.ask(queue::RemoveBridge{*name}, [operation](Bridges&, const queue::Outcome& outcome) {
+          outcome ? operation->complete({}) : operation->fail(bridge_error(outcome.error().code));
+        });
+      });
 }
 
 void Bridges::list(Completion<std::vector<BridgeInfo>> done) {
@@ -199,7 +202,7 @@ Bridges::BridgePtr Bridges::find(queue::BridgeName name) const {
 }
 
 std::vector<Bridges::BridgePtr> Bridges::all() const {
-  std::vector<BridgePtr> every(handed_over_.begin(), handed_over_.end());
+  std::vector<BridgePtr> every;
   for (const auto& [name, bridge] : bridges_) every.push_back(bridge);
   return every;
 }
@@ -211,10 +214,11 @@ Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   bridge->shown_group = shown_name(bridge->group, cluster_);
   bridge->filter = filter_in(known.name.group.name);
   bridge->counts = known.counts;
-  bridge->position = bridge->stored = known.position;
-  bridge->is_resuming = forward_ && known.position != StreamPosition{} && !bridge->reads_log();
+  bridge->position = known.position;
+  bridge->cursor = known.cursor;
+  bridge->stored_position = known.position;
   if (!bridge->reads_log()) bridge->pause = pause_;
-  bridge->may_have_lost_backlog = mark_ && mark_->was_set() && known.position != StreamPosition{};
+  bridge->may_have_lost_backlog = mark_ && mark_->was_set() && bridge->has_position();
   // The mark stays set until the loss has been stored.
   if (bridge->may_have_lost_backlog) {
     bridge->mark = std::make_shared<BacklogMark::Hold>(mark_);
@@ -231,7 +235,7 @@ void Bridges::reconcile(const std::vector<queue::Bridge>& known) {
     ensure(bridge);
     gone.erase(bridge.name);
   }
-  for (const auto& [name, bridge] : gone) hand_over(bridge);
+  for (const auto& [name, bridge] : gone) queue_has_gone(bridge);
   pause_.reset();
 }
 

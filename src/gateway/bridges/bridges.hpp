@@ -63,39 +63,29 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void start(std::shared_ptr<PublishPause> pause, const std::vector<queue::Bridge>& known);
 
   void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
-  void remove(GroupName group, const std::string& queue, Completion<> done) override;
+  void remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
+              Completion<> done) override;
   void list(Completion<std::vector<BridgeInfo>> done) override;
 
   // By all, since construction.
   BridgeCounts counted() const override;
 
-  BridgeWork work() const override;
-  void wait_for_progress(std::chrono::steady_clock::time_point deadline) override;
   std::set<GroupName> close() override;
   bool drain(std::chrono::steady_clock::time_point deadline) override;
   void stop(std::chrono::steady_clock::time_point deadline) override;
 
-  // --- When a queue or its partition moves (bridge_handover.cpp) ---
+  // --- When a queue or its partition moves. The next owner resumes its bridges. ---
 
-  // The successor's answer to a part.
-  enum class Fed : std::uint8_t {
-    taken,      // it is stored
-    listening,  // it is stored, and the successor has joined the group
-    enough,     // the successor needs neither this part nor any other
-    later,      // send it again
-  };
-  // It must not call the handler within the call.
-  using Forward =
-      std::function<void(queue::SendMulticasts, bool is_last, std::function<void(Fed)>)>;
-
-  // From now on, queues may come and go with their bridges. With `is_movable`, so may the
-  // partition.
-  void join_cluster(Forward forward, bool is_movable);
-  // The partition is closing, so all bridges are handed over.
+  // From now on, queues may come and go with their bridges.
+  void join_cluster();
+  // The partition is closing, so all bridges end.
   void retire();
-  // Whether it has retired or stopped, and no bridge is left.
+  // Whether it has retired or stopped.
   bool is_over() const;
-  void feed(queue::SendMulticasts action, bool is_last, const std::function<void(Fed)>& done);
+  // A gateway of 0.4.0 or 0.5.0 stores no cursor. Instead it passes on what it receives, until it
+  // is told that this bridge has joined its group. `done` gets errc::conflict if no more is needed.
+  void store_forwarded(queue::SendMulticasts action,
+                       const std::function<void(errc, bool has_joined)>& done);
 
  private:
   struct Bridge;
@@ -148,6 +138,13 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void update_counts(Bridge& bridge, const BridgeCounts& counts);
   void log_refused(const Bridge& bridge, std::size_t count);
 
+  // bridge_consumer.cpp
+  std::string new_consumer(const Bridge& bridge) const;
+  void commit(const BridgePtr& bridge);
+  void commit_again(const BridgePtr& bridge);
+  void tell_log(const Bridge& bridge, std::optional<StreamPosition> position, Completion<> done);
+  void forget_consumer(Bridge& bridge);
+
   // bridge_ending.cpp
   void finish(const BridgePtr& bridge);
   void review(const BridgePtr& bridge);
@@ -156,15 +153,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void give_up(Bridge& bridge);
   void store_rest(const BridgePtr& bridge, std::unique_lock<std::mutex>& lock,
                   std::chrono::steady_clock::time_point deadline);
+  void queue_has_gone(const BridgePtr& bridge);
   void end(const BridgePtr& bridge);
-
-  // bridge_handover.cpp
-  void hand_over(const BridgePtr& bridge);
-  void forward(const BridgePtr& bridge, queue::SendMulticasts action);
-  bool awaits_previous_owner(const BridgePtr& bridge, std::vector<Event>& events);
-  void withdraw_loss(const BridgePtr& bridge);
-  void review_feed(const BridgePtr& bridge);
-  void end_resuming(const BridgePtr& bridge);
 
   const NodeRef node_;
   const boost::asio::any_io_executor executor_;
@@ -176,14 +166,12 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
 
   mutable std::mutex mutex_;
   gateway::Service* service_;  // none: stopped
-  Forward forward_;            // in a cluster
-  bool is_movable_ = false;
+  bool is_in_cluster_ = false;
   bool is_closed_ = false;
   std::shared_ptr<PublishPause> pause_;  // until the stored bridges are known
   std::condition_variable progress_;     // for drain()
   node::BridgeTokens tokens_;
   std::map<queue::BridgeName, BridgePtr> bridges_;
-  std::set<BridgePtr> handed_over_;
   std::weak_ptr<const std::uint64_t> log_checks_;  // alive while a round runs
   std::uint64_t log_check_rounds_ = 0;
   BridgeCounts counted_;

@@ -25,12 +25,11 @@ void ignore_list(error_code /*error*/, const std::vector<BridgeInfo>& /*bridges*
 }  // namespace
 
 struct ClusterBridges::Order {
-  // Releases up to 0.3.0 take `feed` for `list`.
-  enum class Verb : std::uint8_t { list, add, remove, feed };
+  // Only gateways of 0.4.0 and 0.5.0 send `feed`. They take `discard` for `list`.
+  enum class Verb : std::uint8_t { list, add, remove, feed, discard };
   Verb verb = Verb::list;
   GroupName group;
-  std::string queue;     // with `feed`, the packed SendMulticasts instead
-  bool is_last = false;  // of a feed; releases up to 0.4.0 ignore it
+  std::string queue;  // with `feed`, the packed SendMulticasts instead
 };
 
 class ClusterBridges::OfPartition final : public node::Extension {
@@ -70,16 +69,17 @@ class ClusterBridges::OfPartition final : public node::Extension {
     if (order.verb == Order::Verb::feed) {
       auto action = queue::unpack<queue::SendMulticasts>(queue::buffer_from(order.queue));
       if (!action) return report(errc::protocol, {});
-      bridges.feed(std::move(*action), order.is_last, [report](Bridges::Fed result) {
-        if (result == Bridges::Fed::listening) return report({}, {BridgeInfo()});
-        if (result == Bridges::Fed::taken) return report({}, {});
-        report(result == Bridges::Fed::later ? errc::unavailable : errc::conflict, {});
+      bridges.store_forwarded(std::move(*action), [report](errc error, bool has_joined) {
+        report(error == errc{} ? error_code() : error, std::vector<BridgeInfo>(has_joined ? 1 : 0));
       });
     } else if (order.verb == Order::Verb::add)
       bridges.add(order.group, order.queue,
                   [report](error_code error, const BridgeInfo& info) { report(error, {info}); });
-    else if (order.verb == Order::Verb::remove)
-      bridges.remove(order.group, order.queue, [report](error_code error) { report(error, {}); });
+    else if (order.verb == Order::Verb::remove || order.verb == Order::Verb::discard)
+      bridges.remove(
+          order.group, order.queue,
+          order.verb == Order::Verb::remove ? UnstoredMessages::keep : UnstoredMessages::discard,
+          [report](error_code error) { report(error, {}); });
     else
       bridges.list(report);
   }
@@ -90,18 +90,10 @@ class ClusterBridges::OfPartition final : public node::Extension {
 };
 
 std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service& local,
-                                                                bool is_movable,
                                                                 std::shared_ptr<Bridges> running) {
   if (!running)
     running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
-  const auto to_successor = [all = weak_from_this(), executor = executor_](
-                                queue::SendMulticasts action, bool is_last,
-                                std::function<void(Bridges::Fed)> done) {
-    boost::asio::post(executor, [all, action = std::move(action), is_last, done = std::move(done)] {
-      if (const auto alive = all.lock()) alive->forward(action, is_last, done);
-    });
-  };
-  running->join_cluster(to_successor, is_movable);
+  running->join_cluster();
   return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
 
@@ -131,20 +123,6 @@ void ClusterBridges::send(const std::optional<queue::QueueName>& queue, const Or
                 }));
 }
 
-// The answer is posted, because it may come while a lock of either class is held.
-void ClusterBridges::forward(const queue::SendMulticasts& action, bool is_last,
-                             const std::function<void(Bridges::Fed)>& done) {
-  send(action.bridge.queue, {Order::Verb::feed, {}, queue::pack(action), is_last},
-       [done, executor = executor_](error_code error, const auto& listening) {
-         const auto stored = listening.empty() ? Bridges::Fed::taken : Bridges::Fed::listening;
-         const Bridges::Fed result = !error ? stored
-                                     : error == errc::unavailable || error == errc::shutting_down
-                                         ? Bridges::Fed::later
-                                         : Bridges::Fed::enough;
-         boost::asio::post(executor, [done, result] { done(result); });
-       });
-}
-
 void ClusterBridges::add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) {
   send(bridged_queue(queue, place_), {Order::Verb::add, std::move(group), queue},
        [operation = node::Operation<BridgeInfo>::start(executor_, std::move(done))](
@@ -153,10 +131,15 @@ void ClusterBridges::add(GroupName group, const std::string& queue, Completion<B
        });
 }
 
-void ClusterBridges::remove(GroupName group, const std::string& queue, Completion<> done) {
-  send(bridged_queue(queue, place_), {Order::Verb::remove, std::move(group), queue},
-       [operation = node::Operation<>::start(executor_, std::move(done))](
-           error_code error, const auto&) { operation->complete(error); });
+void ClusterBridges::remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
+                            Completion<> done) {
+  const auto verb = unstored == UnstoredMessages::keep ? Order::Verb::remove : Order::Verb::discard;
+  send(bridged_queue(queue, place_), {verb, std::move(group), queue},
+       [operation = node::Operation<>::start(executor_, std::move(done))](error_code error,
+                                                                          const auto& listed) {
+         if (!listed.empty()) error = errc::unsupported;
+         operation->complete(error);
+       });
 }
 
 void ClusterBridges::list(Completion<std::vector<BridgeInfo>> done) {
@@ -191,31 +174,12 @@ BridgeCounts ClusterBridges::counted() const {
   return sum;
 }
 
-BridgeWork ClusterBridges::work() const {
-  const std::lock_guard lock(mutex_);
-  BridgeWork sum;
-  for (const auto& bridges : running_) {
-    const BridgeWork one = bridges->work();
-    sum.backlog += one.backlog;
-    sum.movable += one.movable;
-  }
-  return sum;
-}
-
 std::set<GroupName> ClusterBridges::close() {
   const std::lock_guard lock(mutex_);
   is_closed_ = true;
   std::set<GroupName> groups;
   for (const auto& bridges : running_) groups.merge(bridges->close());
   return groups;
-}
-
-void ClusterBridges::wait_for_progress(std::chrono::steady_clock::time_point deadline) {
-  std::unique_lock lock(mutex_);
-  const auto all = running_;
-  lock.unlock();
-  for (const auto& bridges : all)
-    if (bridges->work().movable != 0) return bridges->wait_for_progress(deadline);
 }
 
 bool ClusterBridges::drain(std::chrono::steady_clock::time_point deadline) {

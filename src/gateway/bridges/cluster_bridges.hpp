@@ -24,7 +24,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
 
   // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
   // that the partition already has, which go on without interruption.
-  std::unique_ptr<node::Extension> make_extension(gateway::Service& local, bool is_movable,
+  std::unique_ptr<node::Extension> make_extension(gateway::Service& local,
                                                   std::shared_ptr<Bridges> running = nullptr);
   // The bridges of partitions that open while `pause` exists keep it until they listen.
   void share(const std::shared_ptr<PublishPause>& pause) { pause_ = pause; }
@@ -33,12 +33,11 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   void reconcile_at(const queue::QueueName& queue);
 
   void add(GroupName group, const std::string& queue, Completion<BridgeInfo> done) override;
-  void remove(GroupName group, const std::string& queue, Completion<> done) override;
+  void remove(GroupName group, const std::string& queue, UnstoredMessages unstored,
+              Completion<> done) override;
   void list(Completion<std::vector<BridgeInfo>> done) override;
   void set_tokens(node::BridgeTokens tokens) override;
   BridgeCounts counted() const override;
-  BridgeWork work() const override;
-  void wait_for_progress(std::chrono::steady_clock::time_point deadline) override;
   std::set<GroupName> close() override;
   bool drain(std::chrono::steady_clock::time_point deadline) override;
   void stop(std::chrono::steady_clock::time_point deadline) override;
@@ -50,9 +49,6 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
 
   void send(const std::optional<queue::QueueName>& queue, const Order& order, const Done& done);
 
-  void forward(const queue::SendMulticasts& action, bool is_last,
-               const std::function<void(Bridges::Fed)>& done);
-
   const NodeRef node_;
   const boost::asio::any_io_executor executor_;
   const gateway::Place place_;
@@ -62,7 +58,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   mutable std::mutex mutex_;
   gateway::Service* router_;  // null once stopped
   node::BridgeTokens tokens_;
-  std::set<std::shared_ptr<Bridges>> running_;  // including those that are being handed over
+  std::set<std::shared_ptr<Bridges>> running_;
   std::weak_ptr<PublishPause> pause_;
   bool is_closed_ = false;
   BridgeCounts counted_before_;  // in partitions that are closed

@@ -30,6 +30,10 @@ Payload group_content(const topic::Delivery& delivery, Headers& headers) {
     }
     headers.emplace_back(name, attribute.value);
   }
+  // A bridge with --by-key turns this into the message group again.
+  const auto& group = delivery.content.group_id;
+  if (group && !delivery.content.attributes.contains(std::string(key_header)))
+    headers.emplace_back(key_header, *group);
   return Payload(decoded ? std::string_view(*decoded) : delivery.content.body.view());
 }
 

@@ -81,7 +81,6 @@ class Cluster::Assembly : ClusterParts {
 
   void start(ClusterHooks hooks);
   void stop();
-  void for_each_pool(const std::function<void(postgres::Pool&)>& use);
   std::vector<Counter> counters() const;
   node::GatewayFacts facts() const;
 
@@ -253,13 +252,6 @@ void Cluster::Assembly::stop() {
   // Gives the last answers time to reach the link.
   if (started) loop.run([this] { forwarder->channel().flush(loop.now()); });
   loop.stop();
-}
-
-void Cluster::Assembly::for_each_pool(const std::function<void(postgres::Pool&)>& use) {
-  loop.run([&] {
-    if (!pools) return;
-    for (const auto& [name, member] : pools->members()) use(*member.pool);
-  });
 }
 
 void Cluster::Assembly::finish_startup() {
@@ -501,13 +493,6 @@ Cluster::~Cluster() { stop(); }
 
 void Cluster::start(ClusterHooks hooks) { assembly_->start(std::move(hooks)); }
 void Cluster::stop() { assembly_->stop(); }
-void Cluster::resign() { assembly_->for_each_pool(&postgres::Pool::resign); }
-
-bool Cluster::has_successor() {
-  bool found = false;
-  assembly_->for_each_pool([&](const postgres::Pool& pool) { found |= pool.has_successor(); });
-  return found;
-}
 
 void Cluster::call(queue::Caller caller, queue::Action action,
                    std::shared_ptr<gateway::Call> call) {

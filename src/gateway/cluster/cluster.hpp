@@ -59,9 +59,6 @@ class Cluster final : public gateway::Service {
   ~Cluster() override;
 
   void start(ClusterHooks hooks);
-  // Gives the partitions to other gateways, and goes on routing calls. Both block briefly.
-  void resign();
-  bool has_successor();
   // Hands the partitions over. Later calls are accepted, but never answered.
   void stop();
 

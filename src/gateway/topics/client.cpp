@@ -15,16 +15,15 @@ class Client::Loop {
  public:
   explicit Loop(ClientOptions options) : options_(std::move(options)) {
     CANOPY_ASSERT(curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK);
-    multi_ = curl_multi_init();
-    CANOPY_ASSERT(multi_ != nullptr);
-    for (const CURLMoption limit : {CURLMOPT_MAXCONNECTS, CURLMOPT_MAX_TOTAL_CONNECTIONS})
-      curl_multi_setopt(multi_, limit, static_cast<long>(options_.requests_max));
+    replace_multi();
     thread_ = std::thread([this] { run(); });
   }
 
   ~Loop() {
     stopping_ = true;
+    std::unique_lock lock(mutex_);
     curl_multi_wakeup(multi_);
+    lock.unlock();
     thread_.join();
     for (const auto& [handle, transfer] : running_) curl_multi_remove_handle(multi_, handle);
     running_.clear();
@@ -51,8 +50,23 @@ class Client::Loop {
     }
   }
 
+  // Open connections and TLS sessions belong to the multi handle, and end with it.
+  void replace_multi() {
+    if (multi_ != nullptr) curl_multi_cleanup(multi_);
+    multi_ = curl_multi_init();
+    CANOPY_ASSERT(multi_ != nullptr);
+    for (const CURLMoption limit : {CURLMOPT_MAXCONNECTS, CURLMOPT_MAX_TOTAL_CONNECTIONS})
+      curl_multi_setopt(multi_, limit, static_cast<long>(options_.requests_max));
+    cas_version_ = options_.cas ? options_.cas->version() : 0;
+  }
+
+  // After a reload of the certificates, new requests wait until the running ones have ended.
   void start_waiting() {
     const std::lock_guard lock(mutex_);
+    if (options_.cas && options_.cas->version() != cas_version_) {
+      if (!running_.empty()) return;
+      replace_multi();
+    }
     for (; !waiting_.empty() && running_.size() < options_.requests_max; waiting_.pop_front()) {
       auto& [request, done] = waiting_.front();
       start(std::make_unique<Transfer>(options_, request, std::move(done)));
@@ -81,7 +95,8 @@ class Client::Loop {
   }
 
   const ClientOptions options_;
-  CURLM* multi_ = nullptr;
+  CURLM* multi_ = nullptr;  // replaced only with the mutex
+  std::uint64_t cas_version_ = 0;
   std::map<CURL*, std::unique_ptr<Transfer>> running_;
   std::mutex mutex_;
   std::deque<std::pair<topic::HttpPost, topic::OnAttempt>> waiting_;

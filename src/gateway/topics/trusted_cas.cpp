@@ -31,6 +31,7 @@ void TrustedCas::reload() {
     X509_STORE_set_flags(store.get(), X509_V_FLAG_PARTIAL_CHAIN);
     const std::lock_guard lock(mutex_);
     store_ = store;
+    ++version_;
   } catch (const std::runtime_error& error) {
     throw std::runtime_error("--sns-http-ca: cannot read PEM certificates from " + path_ + ": " +
                              error.what());

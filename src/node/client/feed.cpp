@@ -1,6 +1,7 @@
 #include "node/client/feed.hpp"
 
 #include "base/error_text.hpp"
+#include "io/clock.hpp"
 #include "io/log.hpp"
 #include "node/client/connection/reconnecting.hpp"
 #include "node/client/join_terms.hpp"
@@ -78,7 +79,7 @@ void Feed::subscribe() {
     return end(too_old_for(option));
   auto request = control::request(&control::Request::mutable_join, join_);
   control::Join& join = *request.header.mutable_join();
-  resume_.prepare(join);
+  resume_.prepare(join, net::wall_now());
   if (log_end_ != 0 && has_windows) {
     join.set_until_end(false);
     join.set_until_kind(static_cast<std::uint32_t>(ReplayStart::Kind::position));
@@ -96,6 +97,10 @@ void Feed::on_joined(const control::Answer& answer) {
   set_state(State::joined);
   uplink_.timers().cancel(timer_);
   replies_ = std::make_shared<OwedReplies>(uplink_, id_, weakly(&Feed::end_if_due));
+  // A daemon that does not continue the cursor ends it.
+  if (queue_ && options_.cursor)
+    queue_->skip_to(
+        {}, mark() ? mark() : wire::CursorMark{wire::CursorMark::begins, 0, net::wall_now()});
   if (queue_) return;
   if (options_.until_end && !options_.until)
     uplink_.connection().start(
@@ -114,6 +119,7 @@ void Feed::on_joined(const control::Answer& answer) {
   queue_ = std::make_shared<FeedQueue>(
       context_.executor, value_of(answer.joined().group()), options_, join_.window(),
       FeedQueue::Hooks{posting(&Feed::on_progress), posting(&Feed::drain), abandoned});
+  queue_->first_mark = mark();
   queue_->set_mode(mode_of(answer.joined().mode()));
   queue_->set_has_subjects(answer.joined().pattern() && !options_.pattern);
   queue_->set_new_consumer_at(answer.joined().new_consumer_at());
@@ -148,7 +154,7 @@ void Feed::on_offline() {
 
 void Feed::on_answer(const control::AnswerEnvelope& answer, bool /*more*/) {
   const control::Answer& header = answer.header;
-  const bool may_have_missed = resume_.note(header);
+  const bool may_have_missed = resume_.note(header, net::wall_now());
   work_.note(header);
   if (header.has_failure()) return on_failure(header.failure());
   if (header.has_joined()) {
@@ -183,7 +189,7 @@ void Feed::on_messages(const control::AnswerEnvelope& answer) {
     set_aside_.push_back({std::move(run), count});
   else
     queue_->push(std::move(run), count,
-                 header.position().epoch() == 0 ? header.position().sequence() : 0);
+                 header.position().epoch() == 0 ? header.position().sequence() : 0, mark());
   if (!uplink_.version().library_options() && queue_->charged_bytes() > join_.window())
     set_overfull(true);
 }
@@ -193,7 +199,8 @@ void Feed::on_notice(const control::Answer& answer) {
   if (answer.has_lost()) {
     const control::Lost& lost = answer.lost();
     if (!lost.on_the_way()) queue_->count_lost(lost.count());
-    queue_->push(Lost{lost.count(), lost.on_the_way(), control::cause_of(lost.cause())}, position);
+    queue_->push(Lost{lost.count(), lost.on_the_way(), control::cause_of(lost.cause())}, position,
+                 mark());
   } else if (answer.has_gap()) {
     const Gap gap{answer.gap().epoch(), answer.gap().first(), answer.gap().last(),
                   control::cause_of(answer.gap().cause())};
@@ -209,6 +216,8 @@ void Feed::on_notice(const control::Answer& answer) {
     end_if_due();
   } else if (position.epoch != 0 && position.sequence != 0) {
     queue_->skip_to(position);
+  } else if (mark()) {
+    queue_->skip_to(position, mark());
   }
 }
 

@@ -53,6 +53,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   template <class Member>
   auto posting(Member member);
   void set_state(State state);
+  // Of the present answer. Only a subscriber that stores its cursor needs the marks.
+  wire::CursorMark mark() const { return options_.cursor ? resume_.mark() : wire::CursorMark{}; }
   void set_timer(Duration time, void (Feed::*member)());
 
   void on_answer(const control::AnswerEnvelope& answer, bool more);

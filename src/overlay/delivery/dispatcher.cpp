@@ -19,6 +19,8 @@ constexpr std::uint64_t near = 5;
 
 // How long jobs wait for a new member after the last has left.
 constexpr int vacancy_heartbeats = 10;
+// The same while the table lists a member that is away, or whose peer has ended.
+constexpr Duration absence_max = std::chrono::seconds(25);
 
 bool has_queue(Dispatcher::MatchSpan matches, const std::string& queue) {
   return std::ranges::any_of(matches, [&](const interest::Targets* targets) {
@@ -113,8 +115,7 @@ void Dispatcher::dispatch_stored(channel::PendingBatch& pending, std::uint32_t i
 
 bool Dispatcher::has_live_member(MatchSpan matches, const std::string& queue) {
   const auto is_live = [this](const interest::Entry* member) {
-    const Destination& destination = channels_.destination_of(*member);
-    return !destination.gone && !destination.is_down();
+    return !is_absent(*member) && !channels_.destination_of(*member).is_down();
   };
   return std::ranges::any_of(matches, [&](const interest::Targets* targets) {
     const auto found = std::ranges::find(targets->queues(), queue, &interest::Targets::Queue::name);
@@ -143,6 +144,10 @@ void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
   // Besides this copy, the item has one for its routing.
   const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
   if (item.accepted || item.copies > 2) keep_for_silent_members(copy);
+  if (awaits_new_member(copy)) {
+    if (item.wanted || (!item.accepted && item.copies > 2)) keep_for_absent_members(copy);
+    room_changed_ = true;  // which starts the time limit
+  }
   wait(copy, queue_group);
 }
 
@@ -158,9 +163,8 @@ Dispatcher::Destination* Dispatcher::silent_member(const Copy& copy) {
   if (terms.outage != scribe::OutagePolicy::extend_timeout || terms.expects_reply) return nullptr;
   Destination* silent = nullptr;
   for (const interest::Entry* member : members_) {
-    if (!admits(copy, *member)) continue;
+    if (!admits(copy, *member) || is_absent(*member)) continue;
     Destination& destination = channels_.destination_of(*member);
-    if (!destination.may_return()) continue;
     if (!destination.is_down()) return nullptr;
     silent = &destination;
   }
@@ -175,6 +179,13 @@ void Dispatcher::keep_for_silent_members(Copy& copy) {
   copy.destination = silent;
   channel::Sender::note_kept(*silent);
   on_kept(copy);
+}
+
+// The same for a queue group whose members are away. No peer needs a notice of that.
+void Dispatcher::keep_for_absent_members(Copy& copy) {
+  if (copy.kept || !may_keep_) return;
+  copy.kept = true;
+  acknowledge_early(copy);
 }
 
 void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {
@@ -269,7 +280,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   for (std::size_t left = members_.size(); left > 0; --left, ++turn) {
     if (turn >= members_.size()) turn %= members_.size();
     const interest::Entry& member = *members_[turn];
-    if (!admits(copy, member)) continue;
+    if (member.away || !admits(copy, member)) continue;
     std::uint64_t points = key != 0 ? interest::key_score(member, key) : 0;
     if (key != 0 && best && points <= best_score &&
         (points < best_score || !interest::wins_tie(member, best->member, key)))
@@ -288,15 +299,12 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   }
 
   if (!best) {
-    if (silent_member(copy)) return false;
+    const auto is_admitted = [&](const interest::Entry* member) { return admits(copy, *member); };
+    if (silent_member(copy) ||
+        (awaits_new_member(copy) && std::ranges::any_of(members_, is_admitted)))
+      return false;
     copy.pending->offered_by_name.erase({copy.item, queue_group.queue});
-    for (const interest::Entry* member : members_) {
-      if (!admits(copy, *member)) continue;
-      Destination& destination = channels_.destination_of(*member);
-      if (!destination.is_down() || destination.gone) continue;
-      copy.owed = true;
-      note_loss(copy, destination);
-    }
+    note_loss_for_members(copy);
     if (copy.owed) copy.pending->mark_unassigned(copy.item);
     finish(copy, copy.in_doubt ? errc::timed_out : errc::no_such_group);
     return true;
@@ -316,28 +324,47 @@ void Dispatcher::assign_waiting(QueueGroup& queue_group) {
       break;
     }
     const MonoTime now = host_.env.now();
+    const Duration patience = vacancy_heartbeats * host_.heartbeat();
     queue_group.vacant_until =
-        std::min(queue_group.vacant_until, now + vacancy_heartbeats * host_.heartbeat());
+        std::min(queue_group.vacant_until,
+                 now + (members_.empty() ? patience : std::max(patience, absence_max)));
     if (now < queue_group.vacant_until) {
       seeks_members_at_ = std::min(seeks_members_at_, now + host_.heartbeat() / 10);
       return host_.env.wake_at(seeks_members_at_);
     }
     copy.pending->offered_by_name.erase({copy.item, queue_group.queue});
+    note_loss_for_members(copy);
     give_up(copy);
   }
   queue_group.vacant_until = never;
   queue_group.has_waiting_keys &= !queue_group.waiting.empty();
 }
 
-// Whether all members have left, and the copy's publisher is waiting for its outcome. Handbacks
-// have their own wait, and NATS clients and requests expect none.
+bool Dispatcher::is_absent(const interest::Entry& member) {
+  return member.away || !channels_.destination_of(member).may_return();
+}
+
+// Whether all members are absent, and the copy is to wait for one. Handbacks have their own wait,
+// and NATS clients and requests expect none.
 bool Dispatcher::awaits_new_member(const Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
-  if (copy.kept || copy.in_doubt || terms.handed_back || terms.expects_reply || terms.sender != 0)
-    return false;
-  return std::ranges::all_of(members_, [this](const interest::Entry* member) -> bool {
-    return channels_.destination_of(*member).gone;
+  if (terms.handed_back || terms.expects_reply || terms.sender != 0) return false;
+  return std::ranges::all_of(members_, [&](const interest::Entry* member) {
+    return is_absent(*member) || !admits(copy, *member);
   });
+}
+
+// No member takes the copy. Those whose peers are down are told when they answer again.
+void Dispatcher::note_loss_for_members(Copy& copy) {
+  for (const interest::Entry* member : members_) {
+    if (!admits(copy, *member)) continue;
+    copy.owed |= member->away;
+    if (member->away) continue;
+    Destination& destination = channels_.destination_of(*member);
+    if (!destination.is_down() || destination.gone) continue;
+    copy.owed = true;
+    note_loss(copy, destination);
+  }
 }
 
 // --- Outcomes ---
@@ -347,6 +374,7 @@ void Dispatcher::give_up(const Copy& copy) {
   const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
   const bool is_lost = item.accepted && !item.wanted && !copy.pending->is_persisted(item);
   copy.pending->mark_unassigned(copy.item);
+  if (copy.in_doubt) return finish(copy, errc::timed_out);
   finish(copy, is_lost && item.copies == 1 ? errc::no_member : errc::no_such_group);
 }
 
@@ -359,12 +387,16 @@ void Dispatcher::finish(const Copy& copy, errc error) {
   copy.pending->touch(touched_);
 }
 
-void Dispatcher::on_kept(const Copy& copy) {
+void Dispatcher::acknowledge_early(const Copy& copy) {
   channel::PendingBatch& pending = *copy.pending;
   if (!pending.tallies.empty()) pending.tallies[copy.item].complete = false;
   ++pending.kept;
   pending.finish(copy.item, {}, true);
   pending.touch(touched_);
+}
+
+void Dispatcher::on_kept(const Copy& copy) {
+  acknowledge_early(copy);
   notices_.note(copy.destination->peer(), copy.destination->route, false);
 }
 
@@ -437,6 +469,8 @@ void Dispatcher::tick() {
       if (copy.kept || !copy.pending->items[copy.item].accepted) continue;
       queue_group_again(copy, queue_group.queue);
       keep_for_silent_members(copy);
+      if (copy.pending->items[copy.item].wanted && awaits_new_member(copy))
+        keep_for_absent_members(copy);
       if (!copy.kept) break;
     }
   }
@@ -455,7 +489,8 @@ bool Dispatcher::find_waiting_job(
     return true;
   for (const auto& [key, queue_group] : queue_groups_) {
     for (const Copy& copy : queue_group.waiting)
-      if (copy.pending->terms.sender != 0 && visit(copy, queue_group.queue)) return true;
+      if ((copy.kept || copy.pending->terms.sender != 0) && visit(copy, queue_group.queue))
+        return true;
   }
   return false;
 }

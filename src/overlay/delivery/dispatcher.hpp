@@ -53,8 +53,8 @@ class Dispatcher final : private channel::Sender::Owner {
   void set_may_keep(bool may_keep) noexcept { may_keep_ = may_keep; }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
-  // The jobs that wait for a member, of publishes with a sender. Those come from NATS clients,
-  // which cannot be told of a failure. Other publishers send their jobs again.
+  // The jobs that wait for a member, and that their publishers will not send again. These have been
+  // acknowledged, or come from NATS clients, which cannot be told of a failure.
   struct Jobs {
     wire::GroupName name;              // of the first
     std::vector<wire::Batch> batches;  // named
@@ -101,7 +101,11 @@ class Dispatcher final : private channel::Sender::Owner {
   bool assign(Copy& copy, QueueGroup& queue_group);
   void wait(const Copy& copy, QueueGroup& queue_group);
   void assign_waiting(QueueGroup& queue_group);
+  bool is_absent(const interest::Entry& member);
   bool awaits_new_member(const Copy& copy);
+  void keep_for_absent_members(Copy& copy);
+  void acknowledge_early(const Copy& copy);
+  void note_loss_for_members(Copy& copy);
   void give_up(const Copy& copy);
   bool has_live_member(MatchSpan matches, const std::string& queue);
   Destination* silent_member(const Copy& copy);

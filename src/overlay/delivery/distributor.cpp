@@ -288,7 +288,7 @@ void Distributor::expect_members(channel::PendingBatch& pending, std::uint32_t i
   for (const interest::Targets* targets : matches_) {
     std::set<PeerRef> peers;
     for (const interest::Entry* filter : targets->subscribers)
-      if (!filter->treeless) peers.insert(filter->owner);
+      if (!filter->treeless && !filter->away) peers.insert(filter->owner);
     std::ranges::for_each(peers, add);
   }
 }
@@ -476,7 +476,7 @@ void Distributor::note_absent_subscribers(const channel::PendingBatch& pending, 
     if (!every_pattern && (targets->subscribers.empty() || targets->tree().name != part.tree))
       continue;
     for (const interest::Entry* filter : targets->subscribers)
-      if (filter->since <= pending.started && (every_pattern || !filter->treeless))
+      if (filter->since <= pending.started && !filter->away && (every_pattern || !filter->treeless))
         missed_.skipped(*filter);
     for (const auto& queue : targets->queues())
       for (const interest::Entry* member : queue.members)

@@ -12,7 +12,7 @@ namespace {
 // Of one backlog. It leaves most of the peer's limits for publishing to its clients.
 constexpr std::size_t handback_batches_max = 16;
 constexpr Duration handback_anycast_wait = std::chrono::minutes(5);
-constexpr int handback_retry_heartbeats = 10;
+constexpr int handback_retry_heartbeats = 25;
 constexpr std::size_t large_handback_bytes = std::size_t{256} << 10;
 constexpr int departure_stretch_max = 20;
 // Each byte that leaves earns a departing peer this much time, so 16 KB/s keep it from giving up.

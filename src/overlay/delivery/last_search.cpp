@@ -24,6 +24,12 @@ std::optional<LastSearch::Found> found_in(const interest::pb::Frame& frame, cons
   return LastSearch::Found{std::move(*message), frame.last_age_ms() == 0, frame.last_age_ms()};
 }
 
+interest::pb::Frame last_of_route(const wire::GroupName& name) {
+  interest::pb::Frame frame;
+  frame.set_last_of_route(scribe::group_id(name, Id::bits).to_bytes().data(), Id::byte_count);
+  return frame;
+}
+
 }  // namespace
 
 // The oldest subscriptions have seen the most. A route keeps its message when its group is created.
@@ -50,7 +56,7 @@ void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) 
   request.set_name(name.name);
   calls_[last_call_] = {
       host_.env.wake_after(host_.heartbeat() + host_.pastry.round_trips().for_answer()),
-      std::move(done), peers.size()};
+      std::move(done), peers.size(), from_routes ? std::optional(name) : std::nullopt};
   for (const PeerRef peer : peers) send_(peer, frame, {});
 }
 
@@ -83,43 +89,48 @@ void LastSearch::forget_if_stale(const wire::GroupName& name) {
   names_.forget(hash);
 }
 
+// The table does not tell a created group's root from its replicas.
+PeerRef LastSearch::root_of(const wire::GroupName& name) const {
+  const interest::NameCounts* counts =
+      index_.find_name(interest::hash_name(name.creator, name.name));
+  if (!counts || !counts->root) return {};
+  const PeerRef root = host_.scribe.root_of(scribe::group_id(name, Id::bits));
+  return root ? root : counts->root;
+}
+
 void LastSearch::leave_to_root(const wire::GroupName& name) {
   forget_if_stale(name);
   const std::uint64_t hash = interest::hash_name(name.creator, name.name);
-  const interest::NameCounts* counts = index_.find_name(hash);
-  if (!names_.find(hash).empty() && counts && counts->root) {
-    interest::pb::Frame frame;
-    frame.set_last_of_route(scribe::group_id(name, Id::bits).to_bytes().data(), Id::byte_count);
-    // The table does not tell a created group's root from its replicas.
-    const PeerRef root = host_.scribe.root_of(scribe::group_id(name, Id::bits));
-    send_message(root ? root : counts->root, frame, hash);
-  }
+  if (const PeerRef root = root_of(name); root && !names_.find(hash).empty())
+    send_message(root, last_of_route(name), hash);
   names_.forget(hash);
 }
 
 // A root that counts the messages again may have a later one. Anybody can send this, so a group
-// with an access list does not take it.
-void LastSearch::keep(std::string_view group, Found found) {
+// with an access list does not take it. Without a message, a route has failed.
+void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   Id::Bytes bytes{};
   if (group.size() != bytes.size()) return;
   std::ranges::copy(group, bytes.begin());
-  wire::Multicast& message = found.message;
-  message.group = Id::from_bytes(bytes);
-  const wire::GroupState* state = host_.scribe.root_state(message.group);
+  const Id id = Id::from_bytes(bytes);
+  const wire::GroupState* state = host_.scribe.root_state(id);
   if (!state || state->access || state->deleted() || state->mode != wire::GroupMode::best_effort)
     return;
+  if (!found) return host_.scribe.doubt_last(id);
+  wire::Multicast& message = found->message;
+  message.group = id;
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(state->name.creator, state->name.name));
   const std::optional<wire::Multicast> known = host_.scribe.kept_last(message.group);
   const bool replaces = !known || (has_same_publisher(*known, message)
                                        ? known->id.sequence < message.id.sequence
-                                       : counts && counts->waived != 0 && !found.may_be_late);
+                                       : counts && counts->waived != 0 && !found->may_be_late);
   if (replaces) host_.scribe.keep_last(std::move(message));
 }
 
 bool LastSearch::on_frame(PeerRef from, const interest::pb::Frame& frame, const Buffer& body) {
   if (frame.has_last_of_route()) {
-    if (auto found = found_in(frame, body)) keep(frame.last_of_route(), std::move(*found));
+    keep(frame.last_of_route(), found_in(frame, body));
   } else if (frame.has_last_request()) {
     const interest::pb::LastRequest& request = frame.last_request();
     forget_if_stale({request.name(), request.creator()});
@@ -140,11 +151,18 @@ bool LastSearch::on_frame(PeerRef from, const interest::pb::Frame& frame, const 
   return true;
 }
 
-void LastSearch::tick() {
-  while (!calls_.empty() && calls_.begin()->second.deadline <= host_.env.now()) {
-    const auto ended = calls_.extract(calls_.begin());
-    ended.mapped().done(ended.mapped().best);
+// A silent route may have had a later message than the root, which the caller asks next.
+void LastSearch::give_up(const Call& call) {
+  if (const PeerRef root = call.routed && !call.best ? root_of(*call.routed) : PeerRef{}) {
+    const interest::pb::Frame frame = last_of_route(*call.routed);
+    root == host_.self() ? keep(frame.last_of_route(), std::nullopt) : send_(root, frame, {});
   }
+  call.done(call.best);
+}
+
+void LastSearch::tick() {
+  while (!calls_.empty() && calls_.begin()->second.deadline <= host_.env.now())
+    give_up(calls_.extract(calls_.begin()).mapped());
   if (!calls_.empty()) host_.env.wake_at(calls_.begin()->second.deadline);
 }
 

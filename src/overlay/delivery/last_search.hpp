@@ -37,12 +37,15 @@ class LastSearch {
     MonoTime deadline;
     Done done;
     std::size_t unanswered = 0;
+    std::optional<wire::GroupName> routed = {};  // if routes were asked
     std::optional<Found> best = {};
   };
 
   void send_message(PeerRef to, interest::pb::Frame frame, std::uint64_t name_hash);
   void forget_if_stale(const wire::GroupName& name);
-  void keep(std::string_view group, Found found);
+  PeerRef root_of(const wire::GroupName& name) const;
+  void keep(std::string_view group, std::optional<Found> found);
+  void give_up(const Call& call);
 
   const interest::Host& host_;
   const interest::Index& index_;

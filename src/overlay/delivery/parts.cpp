@@ -163,6 +163,16 @@ void Parts::remove_filter(std::uint64_t id) {
   flush();
 }
 
+bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
+                           Duration uncertainty) const {
+  const interest::Targets* targets = index_->find(pattern, false);
+  if (!targets || index_->state() != interest::Index::State::current) return false;
+  return std::ranges::any_of(targets->subscribers, [&](const interest::Entry* entry) {
+    return !entry->route &&
+           entry->since <= time + (entry->away ? uncertainty : host_.heartbeat() / 4);
+  });
+}
+
 void Parts::room_changed(std::uint64_t member) {
   receiver_.room_changed(member);
   flush();
@@ -190,7 +200,7 @@ void Parts::group_changed(const wire::GroupName& name, bool restricted,
 }
 
 wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& batch,
-                           std::uint64_t creator_hash) {
+                           std::uint64_t creator_hash, bool is_live) {
   // A publisher that was cut off when the access list was made has not heard of it.
   const auto is_restricted = [&](std::uint64_t hash) {
     const interest::NameCounts* counts =
@@ -206,7 +216,7 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
     id.sequence = entry.number;
     if (is_restricted(hash)) {
       whole = false;
-    } else {
+    } else if (is_live) {
       last_.names().record(hash, id, entry.content, now);
     }
   };
@@ -246,19 +256,27 @@ bool Parts::is_route_in_use(std::uint64_t id, MonoTime diverted_at) const {
 
 // --- Events ---
 
+bool Parts::has_patterns_in(interest::Scope scope) const {
+  return std::ranges::any_of(matches_, [&](const interest::Targets* targets) {
+    return !targets->subscribers.empty() &&
+           targets->starts_with_wildcard == (scope == interest::Scope::all_names);
+  });
+}
+
+void Parts::published_at_root(const Id& group, const wire::GroupName& name) {
+  if (index_->filters() == 0 || index_->hides(name.creator, name.name)) return;
+  index_->match(name.creator, name.name, matches_);
+  for (const interest::Scope scope : {interest::Scope::first_segment, interest::Scope::all_names})
+    if (has_patterns_in(scope)) directories_.published_at_root(group, name, scope);
+}
+
 bool Parts::ready_to_publish(const Id& group, const wire::GroupName& name) {
   const bool bypassed = index_->state() != interest::Index::State::current;
   if ((!bypassed && index_->filters() == 0) || scribe::is_internal(name)) return true;
   if (index_->hides(name.creator, name.name)) return true;
   index_->match(name.creator, name.name, matches_);
-  const auto is_wanted = [&](interest::Scope scope) {
-    return std::ranges::any_of(matches_, [&](const interest::Targets* targets) {
-      return !targets->subscribers.empty() &&
-             targets->starts_with_wildcard == (scope == interest::Scope::all_names);
-    });
-  };
-  const bool narrow = bypassed || is_wanted(interest::Scope::first_segment);
-  const bool wide = is_wanted(interest::Scope::all_names);
+  const bool narrow = bypassed || has_patterns_in(interest::Scope::first_segment);
+  const bool wide = has_patterns_in(interest::Scope::all_names);
   const bool ready =
       !narrow || directories_.ready_to_publish(group, name, interest::Scope::first_segment);
   return (!wide || directories_.ready_to_publish(group, name, interest::Scope::all_names)) && ready;

@@ -61,6 +61,11 @@ class Parts {
   // Whether the ring is small enough, and the table has room, for a route to another group.
   bool admits_route();
   void remove_filter(std::uint64_t id);
+  // Call it before remove_filter() if the subscriber is expected to return.
+  void await_return(std::uint64_t id) { advertiser_.add_away_copy(id); }
+  // Whether publishers have been sending into the pattern's tree since a subscriber lost its peer,
+  // which was at most `uncertainty` after this time.
+  bool has_tree_since(const wire::GroupName& pattern, MonoTime time, Duration uncertainty) const;
   // Fails, and counts that, if the table has no room for a filter with this text.
   boost::system::error_code admit_filter(std::string_view text);
   // False while a peer of the ring is too old to use the table.
@@ -92,8 +97,9 @@ class Parts {
     advertiser_.introduce_log(name, subjects, std::move(done));
   }
   // Checks and notes a named batch of a pattern's tree or a route. Returns the messages to deliver.
+  // Only a live batch has the last messages of its names.
   wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
-                      std::uint64_t creator_hash);
+                      std::uint64_t creator_hash, bool is_live = true);
   // Whether all publishers have been sending along this peer's route, and not through its tree.
   bool is_route_in_use(std::uint64_t id, MonoTime diverted_at) const;
   // These two are as in LastSearch.
@@ -120,6 +126,7 @@ class Parts {
 
   channel::Carrier& carrier() noexcept { return distributor_.dispatcher().channels().carrier(); }
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  void published_at_root(const Id& group, const wire::GroupName& name);
   void announce_again(const Id& group) { directories_.announce_again(group); }
   bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }
   bool defers_ack(const wire::Multicast& message) const { return replicator_.defers_ack(message); }
@@ -150,6 +157,7 @@ class Parts {
   Handbacks::Hooks handback_hooks();
   interest::Replicator::Hooks replicator_hooks();
   void handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
+  bool has_patterns_in(interest::Scope scope) const;  // among matches_
   void flush();
   void on_missed(PeerRef from, const interest::pb::Missed& missed);
   void report_missed(const Id& group);

@@ -12,13 +12,24 @@ constexpr Duration bridge_stall_max = std::chrono::seconds(5);
 
 struct BridgeWait {
   void ask() const {
-    host->scribe.request(gateways_group(), question,
-                         {.to_all = true, .within = bridge_answer_timeout, .reachable_only = true},
-                         std::bind_front(&BridgeWait::on_answers, *this));
+    if (!describe) return on_log({});
+    logs->call(*describe, std::bind_front(&BridgeWait::on_log, *this));
   }
 
-  void on_answers(const scribe::RequestOutcome& outcome) {
-    BridgeProgress slowest;
+  void on_log(const Answer& log) const {
+    BridgeProgress registered;
+    for (const Consumer& consumer : log.consumers()) {
+      // What has expired is lost in any case.
+      const std::uint64_t unread = std::max(consumer.position() + 1, log.head().first());
+      if (consumer.name().starts_with(bridge_consumer_prefix))
+        registered.add({unread, log.head().last(), true});
+    }
+    host->scribe.request(gateways_group(), question,
+                         {.to_all = true, .within = bridge_answer_timeout, .reachable_only = true},
+                         std::bind_front(&BridgeWait::on_answers, *this, registered));
+  }
+
+  void on_answers(BridgeProgress slowest, const scribe::RequestOutcome& outcome) {
     for (const auto& reply : outcome.replies) {
       if (Answer answer; parse(reply.body.view(), answer) && answer.has_head())
         slowest.add({answer.position(), answer.head().last(), answer.more()});
@@ -34,6 +45,8 @@ struct BridgeWait {
   }
 
   Host* host;
+  Client* logs;
+  std::optional<Call> describe;  // nothing if no gateway serves the log
   Buffer question;
   scribe::Completion done;
   MonoTime progress_at;
@@ -60,9 +73,17 @@ Buffer answer_bridge_question(const Buffer& question, const FindBridgeProgress& 
   return to_buffer(answer);
 }
 
-void await_bridges(Host& host, const wire::GroupName& group, scribe::Completion done) {
-  BridgeWait{&host, to_buffer(make_call(Call::PROBE, group)), std::move(done), host.env.now()}
-      .ask();
+void await_bridges(Client& logs, const wire::GroupState& group, const wire::ProofRef& to_manage,
+                   const scribe::Completion& done) {
+  logs.check(group, [&logs, name = group.name, to_manage, done](boost::system::error_code absence) {
+    BridgeWait wait{&logs.host(), &logs,     {}, to_buffer(make_call(Call::PROBE, name)),
+                    done,         logs.now()};
+    if (!absence) {
+      wait.describe = make_call(Call::DESCRIBE, name, to_manage);
+      wait.describe->set_as_manager(true);
+    }
+    wait.ask();
+  });
 }
 
 }  // namespace canopy::durable

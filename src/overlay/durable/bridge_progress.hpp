@@ -1,10 +1,13 @@
 // Lets the bridges of a durable group read its log before the group is deleted. Each gateway is
-// asked for its slowest bridge. Those of version 0.4.0 and earlier answer as if they had none.
+// asked for its slowest bridge. Those of version 0.4.0 and earlier answer as if they had none. The
+// log's consumers stand in for the bridges of gateways that are away, unless those run 0.5.0.
 #pragma once
 
-#include "overlay/durable/host.hpp"
+#include "overlay/durable/client.hpp"
 
 namespace canopy::durable {
+
+inline constexpr std::string_view bridge_consumer_prefix = "bridge:";
 
 struct BridgeProgress {
   std::uint64_t next = UINT64_MAX;  // the first position that some bridge has not read
@@ -21,6 +24,7 @@ Buffer answer_bridge_question(const Buffer& question, const FindBridgeProgress& 
 
 // Waits until the bridges have read what the log has now. After 5 s without progress it fails,
 // unless the log itself cannot be read.
-void await_bridges(Host& host, const wire::GroupName& group, scribe::Completion done);
+void await_bridges(Client& logs, const wire::GroupState& group, const wire::ProofRef& to_manage,
+                   const scribe::Completion& done);
 
 }  // namespace canopy::durable

@@ -9,7 +9,8 @@
 namespace canopy::durable {
 
 inline bool is_management(const Call& call) {
-  return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE;
+  return call.kind() == Call::SET_RETENTION || call.kind() == Call::PURGE ||
+         (call.kind() == Call::DESCRIBE && call.as_manager());
 }
 
 // Whether the caller knows a later access list, as after a partition in which the gateway has

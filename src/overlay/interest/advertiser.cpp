@@ -91,6 +91,19 @@ void Advertiser::remove_filter(std::uint64_t id) {
   changes_.remove_filter(filter);
 }
 
+// The copy has an id of its own, because a member with an identity returns under the former one.
+void Advertiser::add_away_copy(std::uint64_t id) {
+  const Filter* found = find_filter(id);
+  if (!found || !found->active) return;
+  Filter copy = *found;
+  copy.id = ++last_filter_;
+  copy.identity = 0;
+  copy.away = true;
+  changes_.set_filter(copy, false);
+  away_.emplace_back(host_.env.wake_after(host_.config.outage_max()), copy.id);
+  filters_.emplace(away_.back().second, std::pair(std::move(copy), Done()));
+}
+
 std::vector<wire::GroupName> Advertiser::routed_names() const {
   std::vector<wire::GroupName> names;
   for (const auto& [id, own] : filters_)
@@ -372,7 +385,10 @@ void Advertiser::start() {
 }
 
 void Advertiser::depart() {
-  while (!filters_.empty()) remove_filter(filters_.begin()->first);
+  for (auto next = filters_.begin(); next != filters_.end();) {
+    const auto& [id, own] = *next++;
+    if (!own.first.away) remove_filter(std::uint64_t{id});
+  }
   changes_.depart();
 }
 
@@ -381,6 +397,9 @@ void Advertiser::tick() {
   while (!postponed_.empty() && postponed_.begin()->first <= now)
     announce(postponed_.extract(postponed_.begin()).mapped());
   if (!postponed_.empty()) host_.env.wake_at(postponed_.begin()->first);
+  for (; !away_.empty() && away_.front().first <= now; away_.pop_front())
+    remove_filter(away_.front().second);
+  if (!away_.empty()) host_.env.wake_at(away_.front().first);
   for (const Id& id : std::exchange(changed_states_, {})) {
     review(id);
     review_log(id);

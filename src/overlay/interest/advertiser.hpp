@@ -41,6 +41,9 @@ class Advertiser final : public Changes::Owner {
   // The owner of a treeless route has joined the tree.
   void set_in_tree(std::uint64_t id);
   void remove_filter(std::uint64_t id);
+  // Adds a copy of an active filter that says that its subscriber is away. The copy stays for the
+  // length of an outage, or until this peer's entries expire if it departs meanwhile.
+  void add_away_copy(std::uint64_t id);
   std::vector<wire::GroupName> routed_names() const;
   std::size_t filters() const noexcept { return filters_.size() - literal_routes_; }
   std::size_t literal_routes() const noexcept { return literal_routes_; }
@@ -76,7 +79,8 @@ class Advertiser final : public Changes::Owner {
 
   // Nothing is sent before start().
   void start();
-  // Withdraws the filters. The groups expire later, when others have taken them over.
+  // Withdraws the filters that are not away. The groups expire later, when others have taken them
+  // over.
   void depart();
   void tick();
 
@@ -122,7 +126,8 @@ class Advertiser final : public Changes::Owner {
 
   std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
   std::uint64_t last_filter_ = 0;
-  std::multimap<MonoTime, std::uint64_t> postponed_;  // filters, by when they are announced
+  std::multimap<MonoTime, std::uint64_t> postponed_;     // filters, by when they are announced
+  std::deque<std::pair<MonoTime, std::uint64_t>> away_;  // filters, by when they are removed
   std::map<Id, Group> groups_;
   // The groups without an entry, by creator and name, and some that are gone. It is built for a new
   // pattern, and dropped when it has doubled.

@@ -41,6 +41,7 @@ void Entry::assign(const Filter& filter) {
   provisional = filter.provisional && !filter.active;
   treeless = filter.treeless && filter.route && !filter.literal;
   at_most_once = filter.at_most_once;
+  away = filter.away;
   details_.reset();
   if (!filter.queue.empty() || !filter.token_key.empty() || !filter.log.empty())
     get_or_make(details_) = {filter.queue, filter.token_key, filter.log, filter.identity};
@@ -63,7 +64,8 @@ Filter Entry::describe() const {
           .shares_channel = shares_channel,
           .provisional = provisional,
           .treeless = treeless,
-          .at_most_once = at_most_once};
+          .at_most_once = at_most_once,
+          .away = away};
 }
 
 const wire::GroupName& Targets::tree() const {

@@ -34,6 +34,7 @@ struct Filter {
   bool provisional = false;
   bool treeless = false;
   bool at_most_once = false;
+  bool away = false;
 };
 
 class Targets;
@@ -65,6 +66,7 @@ class Entry {
   bool provisional : 1 = false;
   bool treeless : 1 = false;
   bool at_most_once : 1 = false;
+  bool away : 1 = false;
 
  private:
   friend class Index;

@@ -75,8 +75,12 @@ void Liveness::tick() {
     digest_at_ = is_needed ? now + sign_interval * host_.heartbeat() : never;
     sign_at_ = is_needed ? digest_at_ - sign_lead * host_.heartbeat() : never;
   }
-  if (now >= age_at_)
-    age_at_ = table_.age(silent_rounds_max()) ? now + age_interval * host_.heartbeat() : never;
+  if (now >= age_at_) {
+    const bool has_owners = table_.age(silent_rounds_max(), [this](const wire::GroupName& name) {
+      host_.scribe.doubt_last(scribe::group_id(name, Id::bits));
+    });
+    age_at_ = has_owners ? now + age_interval * host_.heartbeat() : never;
+  }
   host_.env.wake_at(std::min({sign_at_, digest_at_, age_at_}));
 }
 

@@ -125,6 +125,17 @@ void NameRecords::record(const wire::GroupState& state, const std::function<void
   host_.env.wake_after({});
 }
 
+MonoTime NameRecords::sealed_at(const Id& group) const {
+  const MonoTime time = sealed_.deadline_of(group.high64());
+  return time == never ? MonoTime::min() : time;
+}
+
+// A publisher keeps its messages for at most twice the retention time.
+void NameRecords::seal(const NameKey& key) {
+  sealed_.take_due(host_.env.now() - 3 * host_.config.retention);
+  sealed_.schedule(key.id, host_.env.now());
+}
+
 bool NameRecords::is_durable(const Id& group, const wire::GroupName& name) const {
   const NameRecord* record = names().protects_any() ? names().find(key_of(group, name)) : nullptr;
   return record && record->exists() &&
@@ -141,6 +152,9 @@ bool NameRecords::merge(const pb::NameRecord& entry) {
   const bool has_changed = index_.merge_record(record);
   // The subjects go with the record that gives the mode. Of two equal ones, any fixed rule will do.
   const NameRecord both = merged(before, record);
+  if (before.exists() && (both.deleted_generation != before.deleted_generation ||
+                          (before.restricted != 0 && both.list_mark != before.list_mark)))
+    seal(record.key);
   const bool is_current = record.generation > both.deleted_generation;
   const bool was_current = before.generation > both.deleted_generation;
   const bool wins = !was_current || is_later(record, before) ||

@@ -10,6 +10,7 @@
 
 #include "overlay/interest/index.hpp"
 #include "overlay/interest/rounds.hpp"
+#include "overlay/scribe/common/deadline_set.hpp"
 
 namespace canopy::interest {
 
@@ -44,6 +45,7 @@ class NameRecords {
   scribe::Validity validity_of(const wire::GroupState& state) const;
   bool is_recorded(const wire::GroupState& state) const;
   void record(const wire::GroupState& state, const std::function<void()>& done);
+  MonoTime sealed_at(const Id& group) const;
   bool is_durable(const Id& group, const wire::GroupName& name) const;
 
   // --- Other peers ---
@@ -74,6 +76,7 @@ class NameRecords {
   const CreatedNames& names() const noexcept { return index_.created_names(); }
   std::string_view subjects_of(const NameKey& key) const;
   bool merge(const pb::NameRecord& entry);
+  void seal(const NameKey& key);
   void set_subjects(const NameKey& key, const wire::GroupName& name, const std::string& subjects);
   void write(const NameRecord& record, pb::NameRecord& to) const;
   void for_each_chunk(const std::vector<std::size_t>& buckets,
@@ -89,6 +92,7 @@ class NameRecords {
   const OnTexts on_texts_;
   std::map<NameKey, Log> logs_;  // those with subjects
   std::size_t subjects_ = 0;
+  scribe::DeadlineSet<std::uint64_t> sealed_;  // the times of sealed_at(), by NameKey::id
   std::vector<Filter> new_texts_;  // for the next tick, by when the disk's groups are restored
   std::vector<Unsent> unsent_;
   std::size_t saved_ = 0;  // records on the disk, including those that later ones have replaced

@@ -82,6 +82,8 @@ void write_filter(const Filter& filter, pb::Filter& to) {
   to.set_provisional(filter.provisional);
   to.set_treeless(filter.treeless);
   to.set_at_most_once(filter.at_most_once);
+  to.set_away(filter.away);
+  if (filter.away && filter.direct) to.set_active(false);
 }
 
 Table::~Table() {
@@ -218,7 +220,7 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   if (entry.text().empty() || entry.text().size() > wire::long_name_bytes_max) return;
   const auto known = owner.filters.find(entry.id());
   const bool is_new = known == owner.filters.end();
-  const bool active = entry.active() || entry.route_active();
+  const bool active = entry.active() || entry.route_active() || entry.away();
   // Updates may come in any order, and a filter only ever gains these properties. A member with an
   // identity returns under the same id, possibly with another token.
   const Entry* const old = is_new ? nullptr : &known->second;
@@ -249,7 +251,8 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
       .shares_channel = entry.shares_channel(),
       .provisional = entry.provisional(),
       .treeless = entry.treeless() && (!old || old->treeless),
-      .at_most_once = entry.at_most_once()};
+      .at_most_once = entry.at_most_once(),
+      .away = entry.away()};
   Entry& stored = owner.filters[filter.id];
   if (!is_new) {
     index_.replace(filter, stored);
@@ -259,7 +262,7 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   const PeerDescriptor& peer = peers_[news.owner];
   stored.rank = filter.identity != 0 ? filter.identity : rank_of(peer, filter.id);
   stored.near = peer.zone == peers_[self_].zone;
-  if (active && advances)
+  if (active && advances && !filter.away)
     (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
 }
 
@@ -339,13 +342,15 @@ void Table::mark(bool& flag, bool value) noexcept {
 
 // --- Signs of life ---
 
-bool Table::age(unsigned rounds) {
+bool Table::age(unsigned rounds, const std::function<void(const wire::GroupName&)>& abandoned) {
   for (auto next = expired_.begin(); next != expired_.end();)
     next = ++next->second > rounds ? expired_.erase(next) : std::next(next);
   for (auto next = owners_.begin(); next != owners_.end();) {
     const auto owner = next++;
     if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
     if (owner->second.has_entries()) expired_[owner->second.mark] = 0;
+    for (const auto& [id, filter] : owner->second.filters)
+      if (abandoned && filter.route && filter.targets().literal) abandoned(filter.targets().name());
     keep_only(owner->second, {});
     forbid_routes(owner->second, false);
     behind_.erase(owner->first);

@@ -84,8 +84,8 @@ class Table {
   // --- Signs of life. Sets of owners hold their boot marks. ---
 
   // Forgets other owners that have been silent for more than `rounds` calls. Returns whether any
-  // are left.
-  bool age(unsigned rounds);
+  // are left. `abandoned` gets the names of their routes.
+  bool age(unsigned rounds, const std::function<void(const wire::GroupName&)>& abandoned = {});
   // The owners that lack a sign among these versions, or have one that this table is behind.
   std::set<std::uint64_t> silent_owners(std::map<std::uint64_t, std::uint64_t> signs) const;
   std::uint64_t hash(const std::set<std::uint64_t>& silent) const;

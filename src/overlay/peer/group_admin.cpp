@@ -198,10 +198,12 @@ void GroupAdmin::delete_group(const GroupName& group, const std::string& secret,
     node_.scribe().remove(name, token_key(secret),
                           [before, finish](auto error, const auto&) { finish(error, before); });
   };
-  node_.scribe().look(name, [this, remove](auto error, const wire::GroupState& state) {
+  node_.scribe().look(name, [this, remove, secret](auto error, const wire::GroupState& state) {
     if (error == errc::no_such_group) return remove(state, {});  // which gives the cause
     if (error || state.mode != wire::GroupMode::durable) return remove(state, error);
-    durable::await_bridges(logs_.host(), state.name, std::bind_front(remove, state));
+    const wire::ProofRef proof =
+        node_.scribe().access_control().prove(state.group, wire::Right::manage, token_key(secret));
+    durable::await_bridges(logs_, state, proof, std::bind_front(remove, state));
   });
   node_.after_input();
 }

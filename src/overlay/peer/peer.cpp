@@ -29,10 +29,48 @@ void Peer::depart(const std::function<void()>& leaving) {
   if (std::exchange(state_, NodeState::departing) != NodeState::active) return;
   offline_.shut_down();
   const Duration time_max = context_.options.departure_time_max * 3 / 5;
-  memberships_.work().depart(time_max, [this, leaving, deadline = host_.now() + time_max] {
+  const MonoTime began = host_.now();
+  const auto leave = [this, leaving](MonoTime deadline) {
+    if (state_ != NodeState::departing) return;
     scribe().drain_roots();
     leave_when_drained(leaving, deadline);
+  };
+  const auto serve_resumers = [this, leave, began, time_max] {
+    const Duration wait =
+        std::min(std::max(resumers_expected_until(began), host_.now()) - host_.now(), time_max);
+    const MonoTime deadline = began + time_max + wait;
+    if (wait == Duration::zero()) return leave(deadline);
+    host_.after(wait, [leave, deadline] { leave(deadline); });
+  };
+  memberships_.work().depart(time_max, [this, serve_resumers, time_max] {
+    interrupt_subscribers(serve_resumers, host_.now() + time_max / 6);
   });
+}
+
+// A subscriber that returns to this peer's next process could not fetch this one's messages.
+void Peer::interrupt_subscribers(const std::function<void()>& then, MonoTime deadline) {
+  if (state_ != NodeState::departing) return;
+  if (host_.now() < deadline && scribe().awaits_own_messages()) {
+    return host_.after(std::chrono::milliseconds(5),
+                       [this, then, deadline] { interrupt_subscribers(then, deadline); });
+  }
+  memberships_.interrupt();
+  patterns_.interrupt();
+  queue_members_.interrupt();
+  then();
+}
+
+// The kept messages end with this process. They may be needed by its own subscribers, which resume
+// elsewhere, and by those of a peer that has just restarted. In a large ring, a peer does not see
+// every restart.
+MonoTime Peer::resumers_expected_until(MonoTime stopping_since) {
+  if (scribe().retained().bytes == 0 || pastry().leaf_set().empty()) return MonoTime::min();
+  const Duration heartbeat = scribe().config().heartbeat_interval;
+  const bool misses_restarts =
+      pastry().leaf_set().full() && !is_transient(context_.peers[pastry().self()]);
+  return std::max({memberships_.interrupted_at() + 2 * heartbeat,
+                   scribe().neighbor_returned_at() + 3 * heartbeat,
+                   misses_restarts ? stopping_since + 2 * heartbeat : MonoTime::min()});
 }
 
 // A new root's messages would overtake those that are still on their way from this peer, and its

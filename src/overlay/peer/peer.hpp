@@ -68,6 +68,15 @@ class Peer final : private scribe::Events {
   }
   void lost(const Id& group, std::uint64_t count, LossCause cause) override;
   void replayed(const scribe::OrderItem& item) override { memberships_.replayed(item); }
+  void surveyed(const Id& group, const scribe::recovery::SurveyReply& reply) override {
+    memberships_.surveyed(group, reply);
+  }
+  void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at) override {
+    memberships_.fetched(group, page, made_at);
+  }
+  void published_at_root(const Id& group, const wire::GroupName& name) override {
+    interest_.published_at_root(group, name);
+  }
   bool ready_to_publish(const Id& group, const wire::GroupName& name) override {
     return interest_.ready_to_publish(group, name);
   }
@@ -141,9 +150,12 @@ class Peer final : private scribe::Events {
   void record(const wire::GroupState& state, const std::function<void()>& done) override {
     interest_.names().record(state, done);
   }
+  MonoTime sealed_at(const Id& group) override { return interest_.names().sealed_at(group); }
   scribe::RingStanding ring_standing() override;
 
   delivery::Parts::OnMissed on_missed();
+  void interrupt_subscribers(const std::function<void()>& then, MonoTime deadline);
+  MonoTime resumers_expected_until(MonoTime stopping_since);
   void leave_when_drained(const std::function<void()>& leaving, MonoTime deadline);
 
   Host& host_;

@@ -211,6 +211,7 @@ wire::Position Scribe::position(const Id& id) const {
 void Scribe::expire_positions(const Id& id) {
   Group* group = parts_->table.find(id);
   if (!group || group->standing() != Standing::root) return;
+  parts_->recoveries->ledgers().note_gap(*group, id);
   if (group->lent) return parts_->loans->lender().expire_positions_afterwards(*group, id);
   parts_->losses.expire_positions(*group, id);
 }
@@ -239,6 +240,13 @@ void Scribe::keep_last(wire::Multicast message) {
   message.sequence = group->last_number;
   parts_->table.last.forget(message.group);
   parts_->table.passed(message);
+}
+
+void Scribe::doubt_last(const Id& id) {
+  const Group* group = parts_->table.find(id);
+  if (group && group->standing() == Standing::root && !group->order &&
+      count_of(group->last_number) == 0)
+    parts_->table.last.forget(id);
 }
 
 wire::StreamState Scribe::stream(const Id& id) const {
@@ -276,6 +284,28 @@ void Scribe::mark_start(const Id& id) {
     return parts_->operation()->loans->enrolments().survey_start(*group, id);
   parts_->operation()->recoveries->receiver().survey_start(*group, id);
 }
+
+bool Scribe::recovers(const Id& id) const {
+  const Group* group = parts_->table.find(id);
+  return group && group->member && group->recovers();
+}
+
+void Scribe::survey(const Id& id, std::uint64_t number) {
+  if (Group* group = parts_->table.find(id))
+    parts_->operation()->recoveries->surveys().on_survey(*group, recovery::resumers, {id},
+                                                         {number});
+}
+
+void Scribe::fetch(const recovery::Fetch& fetch) {
+  if (Group* group = parts_->table.find(fetch.group))
+    parts_->operation()->recoveries->fetches().on_fetch(*group, recovery::resumers, fetch);
+}
+
+bool Scribe::awaits_own_messages() {
+  return parts_->recoveries.exists() && parts_->recoveries->source().is_awaited_by_member();
+}
+
+MonoTime Scribe::neighbor_returned_at() const { return parts_->core.ring_changes.returned_at(); }
 
 bool Scribe::is_resending() const {
   return parts_->publisher.is_resending() || parts_->replier.has_unacknowledged_replies() ||
@@ -570,7 +600,12 @@ void Scribe::deliver(PeerRef from, const wire::Routed& message) {
   }
 }
 
-void Scribe::leaf_set_changed() { parts_->roots.ring_changed(); }
+void Scribe::leaf_set_changed() {
+  Environment& core = parts_->core;
+  core.ring_changes.count_neighbors(core.pastry.leaf_set().all().size(), core.config.outage_max(),
+                                    core.now());
+  parts_->roots.ring_changed();
+}
 
 void Scribe::leaf_failed(PeerRef peer) { parts_->roots.leaf_failed(peer); }
 void Scribe::peer_returned(PeerRef peer) {
@@ -583,6 +618,7 @@ void Scribe::isolation_ended(MonoTime began) { parts_->roots.isolation_ended(beg
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;
+  parts.core.ring_changes.peer_ended(parts.core.boot_mark_of(peer), parts.core.now());
   parts.for_each([&]<class Part>(Part& part) {
     // Roots tells RootSearch, and Tracking must come after the tree.
     if constexpr (!part_is<Part, RootSearch, Tracking> && requires { part.peer_failed(peer); })
@@ -602,6 +638,7 @@ void Scribe::measured(PeerRef peer, Duration round_trip) {
 }
 
 void Scribe::activated() {
+  parts_->core.ring_changes.joined(parts_->core.now());
   parts_->catch_up.activated();
   parts_->tree.activated();
   parts_->roots.activated();

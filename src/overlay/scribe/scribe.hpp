@@ -30,6 +30,9 @@
 namespace canopy::scribe {
 
 class Crowding;
+namespace recovery {
+struct Fetch;
+}
 
 // This node's place in one group's tree.
 struct GroupView {
@@ -138,6 +141,9 @@ class Scribe final : public pastry::Application {
   bool was_left(const Id& group) const;
   // At the root: this message has bypassed the tree, and is the group's last one.
   void keep_last(wire::Multicast message);
+  // A route may have taken a later message with it. Nothing happens if the tree has had one since
+  // retire_positions().
+  void doubt_last(const Id& id);
   // Whether a best-effort group has a hole or a change of root that is still to be reported.
   bool has_unreported_loss(const Id& group) const;
   // Identifies the access list that this peer has for the group; 0 if it has none.
@@ -172,6 +178,15 @@ class Scribe final : public pastry::Application {
   bool backdate_join(const Id& group, MonoTime since);
   // Just after a join that resumes: keeps a later recovery from bringing earlier messages again.
   void mark_start(const Id& group);
+  // Whether this node is a member of a group whose publishers keep their messages for it.
+  bool recovers(const Id& group) const;
+  // For subscribers that resume. Events::surveyed and Events::fetched bring the answers, if any.
+  void survey(const Id& group, std::uint64_t number);
+  void fetch(const recovery::Fetch& fetch);
+  // Whether this node's member has yet to get a message that the node has just published.
+  bool awaits_own_messages();
+  // When a neighbour last came back after it had left or failed.
+  MonoTime neighbor_returned_at() const;
   // Whether members are fetching messages that this node has published, or askers lack replies.
   bool is_resending() const;
   // The memory for such messages, and the age up to which all are kept.

@@ -67,4 +67,17 @@ LossCause cause_of(std::uint32_t cause) {
   return known ? static_cast<LossCause>(cause) : LossCause::unknown;
 }
 
+void set_mark(Answer& answer, const wire::CursorMark& mark) {
+  answer.set_mark_stream(mark.stream);
+  answer.set_mark_index(mark.index);
+  answer.set_mark_time_ms(static_cast<std::uint64_t>(mark.time.time_since_epoch().count()));
+  answer.set_mark_is_current(mark.is_current);
+}
+
+wire::CursorMark mark_of(const Answer& answer) {
+  const std::uint64_t time_ms = std::min(answer.mark_time_ms(), wire::Cursor::time_ms_max);
+  return {answer.mark_stream(), answer.mark_index(), WallTime(WallClock::duration(time_ms)),
+          answer.mark_is_current()};
+}
+
 }  // namespace canopy::control

@@ -12,6 +12,7 @@
 #include "control.pb.h"
 #include "overlay/wire/batch.hpp"
 #include "overlay/wire/content.hpp"
+#include "overlay/wire/cursor.hpp"
 #include "overlay/wire/frame.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
@@ -95,6 +96,8 @@ std::string to_proto(const Id& id);
 GroupName to_proto(const wire::GroupName& group);
 MessageId to_proto(const wire::MessageId& id);
 Grant to_proto(const wire::Grant& grant);
+void set_mark(Answer& answer, const wire::CursorMark& mark);
+wire::CursorMark mark_of(const Answer& answer);
 
 // These require valid fields, which every decoded message has (control_codec.hpp).
 Id id_of(const std::string& bytes);

@@ -52,6 +52,8 @@ void VirtualSubscriber::join() {
                       .queue_group = setup_.queue_group,
                       .positions = setup_.positions};
   options.last = setup_.last;
+  if (setup_.resumes && setup_.has_cursor) options.cursor = cursor_;
+  if (options.pattern || !options.queue_group.empty()) options.resume_after.reset();
   options.direct = setup_.direct;
   if (setup_.replays) options.from = ReplayStart{};
   const auto joined = [this](boost::system::error_code error, Subscription subscription) {
@@ -60,6 +62,12 @@ void VirtualSubscriber::join() {
     record_.joined_at = std::min(record_.joined_at, cluster_.now());
     record_.is_live_only |= subscription.mode() != GroupMode::durable;
     session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
+    session_->queue().returns = setup_.resumes;
+    session_->queue().keep_cursor();
+    // A client reports this itself (node/client/connection/resume_point.hpp).
+    if (position_ && looks_like_pattern(record_.name) && setup_.queue_group.empty() &&
+        cursor_.empty())
+      note_loss({0, cluster_.now(), LossCause::not_subscribed});
     receive_after({});
   };
   cluster_.trace(record_.node, label_ + "joins:" + record_.name + ":" + setup_.queue_group,
@@ -81,6 +89,7 @@ void VirtualSubscriber::leave() {
   std::uint64_t unread = record_.queue_group.empty() ? 0 : session_->subscription.lost();
   for (const LossRecord& loss : record_.losses) unread -= std::min(unread, loss.count);
   if (unread != 0) note_loss({unread, cluster_.now(), LossCause::slow_subscriber});
+  cursor_ = session_->queue().cursor();
   position_ = std::exchange(session_, nullptr)->subscription.position();
 }
 

@@ -45,6 +45,7 @@ class VirtualSubscriber {
   const std::string label_;           // in the trace
   std::shared_ptr<Session> session_;  // from a join's completion to the last event
   std::optional<StreamPosition> position_;
+  std::string cursor_;
   MonoTime stalled_until_ = {};
   Presence presence_;
 };

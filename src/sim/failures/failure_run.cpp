@@ -115,8 +115,8 @@ class FailureRun {
     const SubscriberSetup setup{
         .queue_group = is(Subscriber::queue) ? "workers" : "",
         .requests = is(Subscriber::responder) ? 1024U : 0U,
-        .resumes = !shares_work() && !is(Subscriber::pattern) && !is(Subscriber::no_positions) &&
-                   !is(Subscriber::last),
+        .resumes =
+            !is(Subscriber::responder) && !is(Subscriber::no_positions) && !is(Subscriber::last),
         .positions = !is(Subscriber::no_positions) && !is(Subscriber::last)};
     const auto join = [this](NodeIndex node, const SubscriberSetup& options) {
       const char* name = is(Subscriber::pattern) ? stream_pattern : stream_name;
@@ -140,6 +140,8 @@ class FailureRun {
   void keep_subscribed() {
     const NodeIndex node = is(Subscriber::bridge) ? spare_ : home_;
     if (subscriber_->can_resume() && cluster_.serves(node)) subscriber_->resume(node);
+    if (other_subscriber_ && other_subscriber_->can_resume() && cluster_.serves(other_))
+      other_subscriber_->resume(other_);
     cluster_.after(250ms, [this] { keep_subscribed(); });
   }
 

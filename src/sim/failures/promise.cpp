@@ -17,10 +17,6 @@ bool is_death(const Combination& run) {
   return run.event == Event::kill || (run.is_outage() && run.length == Duration::zero());
 }
 
-bool ends_subscribers_peer(const Combination& run) {
-  return run.target == Target::subscriber && (!run.is_outage() || is_death(run));
-}
-
 // A planned change elsewhere, or the failure of a peer that the messages do not pass.
 bool is_unnoticeable(const Combination& run) {
   if (run.target == Target::subscriber || run.hits_several()) return false;
@@ -34,20 +30,19 @@ bool may_lose(const Combination& run) {
   if (is_too_long(run)) return true;
   if (run.subscriber == Subscriber::ordered)
     return run.event == Event::split || (run.hits_several() && run.publishers > 1);
-  return ends_subscribers_peer(run) &&
-         (run.subscriber == Subscriber::plain || run.subscriber == Subscriber::bridge);
+  return false;
 }
 
 bool may_repeat(const Combination& run) {
-  if (run.shares_work()) return run.is_outage() && !is_unnoticeable(run);
-  return run.subscriber == Subscriber::bridge && ends_subscribers_peer(run);
+  return run.shares_work() && run.is_outage() && !is_unnoticeable(run);
 }
 
 bool may_report(const Combination& run) {
   if (run.subscriber == Subscriber::durable || is_unnoticeable(run)) return false;
-  if (may_lose(run) || ends_subscribers_peer(run) || run.shares_work()) return true;
+  if (may_lose(run) || run.shares_work()) return true;
   if (run.subscriber == Subscriber::ordered && run.hits_root()) return true;
-  return is_death(run) && (run.hits_root() || run.target == Target::publisher);
+  if (run.subscriber == Subscriber::no_positions && is_death(run) && run.hits_root()) return true;
+  return is_death(run) && run.target == Target::publisher;
 }
 
 // Requests keep their deadlines.

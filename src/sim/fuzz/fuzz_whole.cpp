@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <canopy/pattern.hpp>
+
 #include "overlay/delivery/parts.hpp"
 #include "sim/cluster/peer_cluster.hpp"
 #include "sim/cluster/virtual_subscriber.hpp"
@@ -221,6 +223,9 @@ class WholeRun {
       name = names.at(route_random_.below(joined_names));
       setup.requests = 0;
     }
+    // Half of the patterns and workers reconnect too.
+    if (setup.positions && (looks_like_pattern(name) || !setup.queue_group.empty()))
+      setup.resumes = subscribers_.size() % 2 == 0;
     subscribers_.push_back(&cluster_.subscribe(node, name, setup));
   }
 

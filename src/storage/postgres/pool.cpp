@@ -138,7 +138,6 @@ void Pool::wait_for_admission() {
 
 void Pool::fail(const Error& error) {
   ++counters_.errors;
-  has_successor_ = false;
   connection_.reset();
   view_.has_wrong_clock = false;
   writer_.doubt_all("the connection failed");
@@ -163,9 +162,8 @@ std::vector<placement::GatewayAddress> Pool::exchange_presence() {
            (extract(epoch FROM expires) * 1000)::bigint, current_setting('canopy.session', true)
     FROM (TABLE own UNION ALL SELECT * FROM canopy.gateway WHERE id <> $1 AND expires > now()) live
     ORDER BY expires)",
-      {options_.self.id, Bytes{address},
-       !options_.forward_only && !leaving_ && !resigned_ && clock_is_right_, options_.has_store,
-       options_.lease / milliseconds(1)});
+      {options_.self.id, Bytes{address}, !options_.forward_only && !leaving_ && clock_is_right_,
+       options_.has_store, options_.lease / milliseconds(1)});
   if (rows.view(0, 5) != connection_->session()) database_.servers()->set_shares_sessions(true);
   const WallTime server{milliseconds(rows.number(0, 3))};
   clock_is_right_ = server > before - clock_error_max && server < net::wall_now() + clock_error_max;
@@ -198,9 +196,6 @@ void Pool::poll() {
   auto plan = ownership_.plan(view_.partitions, candidates, zone_, net::mono_now());
   std::erase_if(plan.hand_over,
                 [this](const auto& move) { return !reachable_.contains(move.second); });
-  has_successor_ = std::ranges::any_of(candidates, [this](const auto& other) {
-    return other.id != options_.self.id && reachable_.contains(other.id);
-  });
   lock.unlock();
 
   for (const auto& [index, ownership] : writer_.ownerships())

@@ -42,10 +42,6 @@ class Pool {
 
   // Starts to hand all partitions over.
   void leave();
-  // Gives the partitions to other gateways, if there are any, and goes on following their owners.
-  void resign() { resigned_ = true; }
-  // Whether a reachable gateway could take the partitions.
-  bool has_successor() const { return has_successor_; }
   void set_zone(const std::string& zone);
   // Partitions are rebalanced only to gateways that calls can be forwarded to.
   void set_reachable(std::set<placement::GatewayId> gateways);
@@ -72,8 +68,6 @@ class Pool {
   Database database_;
   SpaceKeeper space_keeper_{options_.name, database_};
   std::atomic<bool> leaving_ = false;
-  std::atomic<bool> resigned_ = false;
-  std::atomic<bool> has_successor_ = false;
 
   std::mutex mutex_;
   std::condition_variable woken_;

@@ -99,9 +99,10 @@ class LedgerTest(unittest.TestCase):
 
 
 class PromisesTest(unittest.TestCase):
-    def test_a_bridge_is_excused_only_if_it_can_neither_listen_nor_replay(self):
+    def test_a_bridge_is_excused_only_if_all_memory_of_its_messages_ends(self):
         for mode, daemons, stopped, database, excused in (
-                ("joined", 1, 1, False, False), ("joined", 2, 1, False, True),
+                ("joined", 1, 1, False, False), ("joined", 2, 1, False, False),
+                ("joined", 2, 2, False, True),
                 ("joined", 2, 1, True, False), ("ordered", 2, 1, False, False),
                 ("ordered", 2, 2, True, True), ("durable", 2, 2, False, False)):
             hosts = [Host(each, True) for each in range(daemons)]

@@ -38,26 +38,41 @@ class ReconnectTest(RestartCase):
         self.assertEqual(process.wait(DEADLINE_S), status, process.err.read_text())
         return process.out.read_text()
 
-    def test_subscribers_resume_or_report_what_they_missed(self):
+    def test_subscribers_resume(self):
         groups = [self.group_rooted_at(self.first, mode) for mode in ("ordered", "best-effort")]
         self.subscribe(self.first, groups[0], group=groups[1])
-        ordered = self.subscribe(self.last, "--count", 400, *PATIENT, group=groups[0])
-        lossy = self.subscribe(self.last, "--json", *PATIENT, group=groups[1])
-        strict = self.subscribe(self.last, "--fail-on-loss", *PATIENT, group=groups[1])
+        readers = [self.subscribe(self.last, "--count", 400, "--fail-on-loss", *PATIENT, group=group)
+                   for group in groups]
+        watcher = self.subscribe(self.last, "--json", *PATIENT, group=groups[1])
         lines = self.lines(100)
         for restarts, how in enumerate((signal.SIGTERM, signal.SIGKILL), 1):
             self.stop_last(how)
             for group in groups:
                 self.finish(self.publish(self.first, lines, group=group))
             self.start_last()
-            shows(lossy.out, '"reconnected":true', restarts)
+            shows(watcher.out, '"reconnected":true', restarts)
             for group in groups:
                 self.finish(self.publish(self.first, lines, group=group))
-            shows(lossy.out, '"message"', 100 * restarts)
-        self.assertEqual(self.ends(ordered), lines.read_text() * 4)
-        self.assertEqual([(lost["count"], lost["cause"]) for lost in self.events(lossy, "lost")],
-                         [(100, "not_subscribed")] * 2)
-        self.assertEqual(self.ends(strict, 1), "")
+            shows(watcher.out, '"message"', 200 * restarts)
+        for reader in readers:
+            self.assertEqual(self.ends(reader), lines.read_text() * 4)
+
+    def test_a_running_feed_outlives_its_subscribers(self):
+        for number, kind in enumerate((["--pattern", "feed0.*"], ["feed1.x", "--queue-group", "q"])):
+            def subscribe():
+                reader = self.launch("join", *kind, "--count", 1, daemon=self.first)
+                shows(reader.err, "joined")
+                return reader
+
+            reader = subscribe()
+            publisher = self.launch("publish", f"feed{number}.x", "--lines", "--reconnect", "1")
+            feed(publisher, "first\n")
+            self.assertIn("first", self.ends(reader))
+            until(lambda: feed(publisher, "unwanted\n") or "going on" in publisher.err.read_text())
+            reader = subscribe()
+            until(lambda: feed(publisher, "wanted\n") or reader.poll() is not None)
+            publisher.stdin.close()
+            self.ends(publisher, 1)
 
     def test_every_idle_command_continues(self):
         self.canopy(self.last, "queue", "create", "idle")

@@ -12,10 +12,10 @@ class RestartTest(RestartCase):
                      if bridge["group"] == group)
         return found["sent"], found["lost"]
 
-    def test_bridge_resumes_or_counts_what_it_missed(self):
+    def test_bridges_resume(self):
         expected = {self.group_rooted_at(self.first, "ordered"): (100, 0),
                     self.group_rooted_at(self.last, "ordered"): (100, 0),
-                    self.group_rooted_at(self.first, "best-effort"): (0, 100)}
+                    self.group_rooted_at(self.first, "best-effort"): (100, 0)}
         for group in expected:
             self.subscribe(self.ring.daemons[1], group=group)
             self.canopy(self.last, "queue", "create", group)

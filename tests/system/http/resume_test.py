@@ -48,6 +48,21 @@ class Resume(WebCase):
         self.a.publish("prices", "live")
         self.assertEqual(stream.next()["payload"], "live")
 
+    def test_a_cursor_resumes_a_best_effort_group_or_a_pattern_at_any_daemon(self):
+        for name, query in ("live.x", "?cursor=true"), ("live.*", "?cursor=true&pattern=true"):
+            stream = self.events(self.a, name, query)
+            self.b.publish("live.x", "seen")
+            self.assertEqual(stream.next()["payload"], "seen")
+            stream.close()
+            for peer, text in (self.a, "1"), (self.b, "2"):
+                peer.publish("live.x", text)
+            stream = self.resume(self.b, name, stream.last_id, query)
+            self.b.publish("live.x", "3")
+            self.assertCountEqual([stream.next().get("payload") for _ in range(3)], "123")
+            stream.close()
+        damaged = self.b.call(group_path("live.x", "events?after=0-1.x"))
+        self.assert_refused(damaged, 400, "damaged cursor")
+
     def test_last_event_id_as_a_parameter_overrides_after(self):
         self.a.cli("create", "polyfill", "--mode", "durable")
         epoch = [self.a.publish("polyfill", text) for text in "1234"][0]["epoch"]

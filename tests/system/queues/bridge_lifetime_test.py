@@ -31,6 +31,95 @@ class Embedded(BridgeCase):
     def test_restarts_of_a_lone_gateway(self):
         restart_lone_gateway(self, *((20, 5000) if FULL else (2, 50)))
 
+    def test_restarts_of_a_gateway_among_peers(self):
+        self.start("p", *LISTENERS, data=True, arguments=[])
+        a = self.start("a", data=True, arguments=[])
+        self.start("q", data=True, arguments=[])
+        groups = []
+        for mode in MODES[:2]:
+            for root in "apq":
+                group = next(name for name in (f"{mode}{number}" for number in range(1000))
+                             if a.query("route", "--group", name)["root"]["name"] == root)
+                bridge(a, group, mode)
+                groups.append(group)
+        streams = [self.stream("p", group) for group in groups]
+        for _ in range(10 if FULL else 1):
+            self.let_flow(streams, 50)
+            self.assertEqual(a.stop(), 0)
+            a.start()
+            self.wait(lambda: a.succeeds("bridge", "list") and all(column(a, "joined")))
+        self.let_flow(streams, 50)
+        self.assert_arrived(a, streams)
+
+    def test_a_bridge_is_older_than_its_log(self):
+        a = self.start("a", data=True)
+        for group, restarts in ("sales", False), ("stock", True):
+            for queue, options in ((group, []), (f"{group}-eu", ["--filter", f"{group}.eu.>"])):
+                a.create(queue)
+                a.cli("bridge", "add", group, queue, *options)
+            if restarts:
+                self.assertEqual(a.stop(), 0)
+                a.start()
+            a.cli("create", group, "--mode", "durable", "--subjects", f"{group}.>")
+            bodies = publish_numbers(a, f"{group}.eu.x", 1000)
+            for queue in group, f"{group}-eu":
+                self.wait(lambda: a.depth(queue) >= 1000, queue)
+                self.assertEqual(a.take_all(queue), bodies)
+        self.assertEqual(set(column(a, "lost")), {0})
+
+    def test_a_log_knows_its_bridges(self):
+        b = self.start("b", data=True, arguments=[])
+        b.cli("create", "g", "--mode", "durable")
+        a = self.start("a", data=True, arguments=[])
+        bridge(a, "g")
+
+        def consumers():
+            return b.query("history", "g")["consumers"]
+
+        self.wait(consumers)
+        self.assertEqual(a.stop(), 0)
+        publish_numbers(b, "g", 100)
+        self.assertRegex(b.cli("history", "g"), r"bridge:g:.*100")
+        self.assertIn("a bridge has not stored", b.cli("delete", "g", status=1))
+        self.assertEqual(b.stop(), 0)
+        a.start()
+        a.cli("bridge", "remove", "g", "g", status=1)
+        b.command += ["--join", a.peer_address()]
+        b.start()
+        self.wait(lambda: a.succeeds("bridge", "remove", "g", "g"))
+        self.assertEqual(a.depth("g"), 100)
+        self.wait(lambda: not consumers())
+        bridge(a, "g")
+        self.wait(consumers)
+        a.cli("queue", "remove", "g")
+        self.wait(lambda: a.succeeds("bridge", "list") and not consumers())
+        bridge(a, "g")
+        self.wait(consumers)
+        self.assertEqual(b.stop(), 0)
+        a.cli("bridge", "remove", "g", "g", "--force")
+        self.assertEqual(column(a, "lost"), [])
+
+    def test_keys_become_message_groups(self):
+        a = self.start("a")
+        a.create("standard")
+        a.cli("bridge", "add", "g", "standard", "--by-key")
+        a.cli("publish", "g", "--lines", "--key", "busy", input="x\n" * 200)
+        a.cli("publish", "g", "rare", "--key", "quiet")
+        self.wait(lambda: a.depth("standard") == 201)
+        first = [message for _ in range(3) for message in a.receive(
+            "standard", MaxNumberOfMessages=10, AttributeNames=["MessageGroupId"])]
+        self.assertEqual({message["Attributes"]["MessageGroupId"] for message in first},
+                         {"busy", "quiet"})
+        a.create("out.fifo")
+        a.cli("bridge", "add", "fed", "out.fifo", "--by-key")
+        a.cli("topic", "create", "in.fifo")
+        a.cli("topic", "subscribe", "in.fifo", "canopy", "fed")
+        for group in "xy":
+            a.cli("topic", "publish", "in.fifo", group, "--group", group, "--dedup", group)
+        self.wait(lambda: a.depth("out.fifo") == 2)
+        self.assertEqual({message["Attributes"]["MessageGroupId"] for message in a.receive(
+            "out.fifo", MaxNumberOfMessages=10, AttributeNames=["MessageGroupId"])}, {"x", "y"})
+
     def test_a_removal_stores_the_backlog(self):
         a, b = self.start("a", data=True), self.start("b")
         for mode in MODES:
@@ -155,22 +244,35 @@ class OnPostgres(PostgresCase, BridgeCase):
         self.let_flow(streams, 50)
         self.assert_arrived(self.gateways["a"], streams)
 
-    def test_the_previous_owner_passes_its_messages_on_late(self):
-        p = self.start("p", arguments=[])
-        a = self.start("a")
-        groups = [f"g{each}" for each in range(6)]
+    def disturb_a_gateway(self, disturb):
+        self.start("p", *LISTENERS, arguments=[])
+        a, b = self.start("a"), self.start("b")
+        groups = [f"g{each}.fifo" for each in range(6)]
         for group in groups:
-            bridge(a, group, "best-effort")
-        b = self.start("b")
-        a.process.send_signal(signal.SIGSTOP)
-        try:
-            for group in groups:
-                publish_numbers(p, group, 10)
-            self.wait(lambda: b.succeeds("bridge", "list") and any(column(b, "lost")))
-        finally:
-            a.process.send_signal(signal.SIGCONT)
-        self.wait(lambda: all(b.depth(group) == 10 for group in groups))
-        self.wait(lambda: column(b, "lost") == [0] * len(groups))
+            bridge(b, group, "best-effort")
+        streams = [self.stream("p", group) for group in groups]
+        self.let_flow(streams, 50)
+        disturb(a, b)
+        self.let_flow(streams, 50)
+        self.assert_arrived(b, streams)
+
+    def test_a_gateway_is_killed(self):
+        def kill(a, b):
+            a.kill()
+            self.wait(lambda: b.succeeds("bridge", "list"))
+
+        self.disturb_a_gateway(kill)
+
+    def test_a_gateway_pauses(self):
+        def pause(a, b):
+            a.signal(signal.SIGSTOP)
+            try:
+                time.sleep(8 if FULL else 0)
+                self.wait_for_owners(b, "bbbb")
+            finally:
+                a.signal(signal.SIGCONT)
+
+        self.disturb_a_gateway(pause)
 
     def test_an_outage_of_the_database(self):
         a = self.start("a", *LISTENERS)

@@ -284,10 +284,10 @@ class Publishing(TopicCase):
     def test_invalid_messages(self):
         self.start()
         self.invalid("Empty message", self.publish, "")
-        self.publish("x" * 262136, Subject="é" * 99, MessageAttributes={"a": attribute("b")})
+        self.publish("x" * 262136, Subject="é" * 100, MessageAttributes={"a": attribute("b")})
         self.invalid("Message too long", self.publish, "x" * 262137,
                      MessageAttributes={"a": attribute("b")})
-        for subject in ("", "s" * 100, "a\nb"):
+        for subject in ("", "s" * 101, "a\nb"):
             self.invalid("Subject", self.publish, Subject=subject)
         for message, text in (("{", "JSON message body failed to parse"),
                               ('{"sqs": "m"}', "No default entry in JSON message body"),

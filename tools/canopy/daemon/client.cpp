@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <fmt/format.h>
+
 namespace canopy::tools {
 
 Buffer content_body(const wire::Headers& headers, std::string_view payload) {
@@ -15,11 +17,32 @@ void throw_if_failure(const control::AnswerEnvelope& answer) {
     throw Failure(failure->text(), failure->error(), failure->cause());
 }
 
-Client::Client(DaemonAddress address) : Connection(loop, std::move(address)) {
-  if (const auto problem = connect()) throw Failure(*problem);
+Client::Client(std::vector<DaemonAddress> daemons)
+    : Connection(loop, daemons.front()), others_(daemons.begin() + 1, daemons.end()) {
+  std::optional<Failure> problem = open_present();
+  for (std::size_t left = others_.size(); problem && left > 0; --left) {
+    const Failure earlier = *problem;
+    problem = connect();
+    if (problem)
+      problem = Failure(fmt::format("{}; {}", earlier.what(), problem->what()), *problem);
+  }
+  if (problem) throw Failure(*problem);
+}
+
+std::vector<DaemonAddress> Client::addresses() const {
+  std::vector all{address()};
+  all.insert(all.end(), others_.begin(), others_.end());
+  return all;
 }
 
 std::optional<Failure> Client::connect() {
+  others_.push_back(address());
+  set_address(others_.front());
+  others_.pop_front();
+  return open_present();
+}
+
+std::optional<Failure> Client::open_present() {
   version_.reset();
   std::optional<Failure> problem;
   bool done = false;

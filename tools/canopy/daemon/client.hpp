@@ -33,13 +33,17 @@ class Client : private ClientLoop, public client::Connection {
  public:
   using Deadline = std::optional<std::chrono::steady_clock::time_point>;
 
-  // Connects. Throws Failure that says how to get a daemon.
-  explicit Client(DaemonAddress address);
+  // Connects to the first daemon that answers. Throws Failure that says how to get one.
+  explicit Client(std::vector<DaemonAddress> daemons);
+  explicit Client(DaemonAddress address) : Client(std::vector{std::move(address)}) {}
+
+  // The present one comes first.
+  std::vector<DaemonAddress> addresses() const;
 
   boost::asio::io_context& io() noexcept { return loop; }
 
-  // Closes the connection and forgets its requests, then tries to open a new one. Returns the
-  // problem if that fails. Not from within a handler.
+  // Closes the connection and forgets its requests, then tries to open a new one, to the next
+  // daemon if there are several. Returns the problem if that fails. Not from within a handler.
   std::optional<Failure> connect();
 
   // Asks the daemon once per connection.
@@ -60,6 +64,9 @@ class Client : private ClientLoop, public client::Connection {
   void expect_hangup() noexcept { hangup_expected_ = true; }
 
  private:
+  std::optional<Failure> open_present();
+
+  std::deque<DaemonAddress> others_;  // in the order in which they are tried
   bool hangup_expected_ = false;
   std::optional<control::Version> version_;
 };

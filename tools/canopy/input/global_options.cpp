@@ -31,6 +31,22 @@ std::string variable_or_empty(const char* name) {
   return value == nullptr ? "" : value;
 }
 
+// A comma elsewhere is part of a URL's path.
+std::vector<std::string> split_urls(const std::string& list) {
+  std::vector<std::string> urls;
+  std::size_t begin = 0;
+  for (std::size_t comma = list.find(','); comma != std::string::npos;
+       comma = list.find(',', comma + 1)) {
+    const std::size_t next = std::min(list.find_first_not_of(' ', comma + 1), list.size());
+    const std::string_view rest = std::string_view(list).substr(next);
+    if (!rest.starts_with("http://") && !rest.starts_with("https://")) continue;
+    urls.push_back(list.substr(begin, comma - begin));
+    begin = next;
+  }
+  urls.push_back(list.substr(begin));
+  return urls;
+}
+
 std::string control_socket(const std::string& given) {
   try {
     return resolve_user_path(given, std::getenv("HOME"));
@@ -47,8 +63,9 @@ void GlobalOptions::declare(cli::Command program) {
               "Socket of the daemon (default CANOPY_CONTROL, or " + node::find_control_path() + ")")
       .value_name("SOCKET");
   program
-      .option("--server", url_, "URL of a remote daemon's --http listener (default CANOPY_SERVER)")
-      .value_name("URL");
+      .option("--server", url_,
+              "URLs of remote daemons' --http listeners, tried in turn (default CANOPY_SERVER)")
+      .value_name("URL[,URL...]");
   program
       .option("--server-token-file", token_file_,
               "File with the token for --server (default: the token in CANOPY_SERVER_TOKEN)")
@@ -78,7 +95,7 @@ std::optional<Duration> GlobalOptions::timeout() const {
   return Duration(static_cast<std::int64_t>(timeout_ * 1'000'000));
 }
 
-DaemonAddress GlobalOptions::daemon_address() const {
+std::vector<DaemonAddress> GlobalOptions::daemon_addresses() const {
   std::string control = control_;
   if (url_ && !control.empty()) throw UsageError("give either --server or --control");
   std::string url = url_.value_or("");
@@ -93,14 +110,26 @@ DaemonAddress GlobalOptions::daemon_address() const {
   if (!url_ && url.empty()) {
     if (!token_file_.empty() || !ca_file_.empty())
       throw UsageError("--server-token-file and --server-ca need --server or CANOPY_SERVER");
-    return {control_socket(control.empty() ? node::find_control_path() : control)};
+    return {DaemonAddress{control_socket(control.empty() ? node::find_control_path() : control)}};
   }
-  client::ServerAddress server = client::parse_server_url(url, url_ ? "--server" : "CANOPY_SERVER");
-  if (!server.tls && !ca_file_.empty()) throw UsageError("--server-ca needs an https:// URL");
-  server.ca_file = ca_file_.empty() ? variable_or_empty("CANOPY_SERVER_CA") : ca_file_;
-  server.token = client::read_server_token(token_file_);
-  server.token_file = token_file_;
-  return {server.url, server, timeout().value_or(std::chrono::seconds(10))};
+  std::vector<client::ServerAddress> servers;
+  for (const std::string& one : split_urls(url))
+    servers.push_back(client::parse_server_url(one, url_ ? "--server" : "CANOPY_SERVER"));
+  if (!ca_file_.empty() && std::ranges::none_of(servers, &client::ServerAddress::tls))
+    throw UsageError("--server-ca needs an https:// URL");
+  const std::string token = client::read_server_token(token_file_);
+  // A silent daemon must leave time for the others.
+  const Duration patience = std::chrono::seconds(servers.size() == 1 ? 10 : 3);
+  std::vector<DaemonAddress> daemons;
+  for (client::ServerAddress& server : servers) {
+    server.ca_file = ca_file_.empty() ? variable_or_empty("CANOPY_SERVER_CA") : ca_file_;
+    server.token = token;
+    server.token_file = token_file_;
+    const Duration time_max = timeout().value_or(patience);
+    daemons.push_back(
+        {server.url, server, servers.size() == 1 ? time_max : std::min(time_max, patience)});
+  }
+  return daemons;
 }
 
 }  // namespace canopy::tools

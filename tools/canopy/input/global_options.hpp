@@ -14,7 +14,7 @@ class GlobalOptions {
   void declare(cli::Command program);
   std::optional<Duration> timeout() const;
   // An option overrides both CANOPY_SERVER and CANOPY_CONTROL. Throws Failure or UsageError.
-  DaemonAddress daemon_address() const;
+  std::vector<DaemonAddress> daemon_addresses() const;
 
   bool json = false;
   Duration reconnect = std::chrono::seconds(10);

@@ -200,6 +200,7 @@ def start_nats_servers(run: Deployment, hosts: Sequence[int]) -> list[str]:
     for host in hosts:
         cluster = (f'cluster {{ name: bench, listen: "{endpoint(host, NATS_ROUTE_PORT)}", '
                    f"routes: [{routes}] }}\n") if len(hosts) > 1 else ""
+        cluster += 'lame_duck_grace_period: "1s"\n'
         folder = run.logs / host_name(host) if host else run.logs
         folder.mkdir(exist_ok=True)
         server = run.add(host, Nats(folder, RAISED_LIMITS + cluster, Network.address(host)))

@@ -1,4 +1,4 @@
-"""Slow streams across an outage, a pause, or the death of other daemons.
+"""Slow streams across an outage, a pause, restarts, or the death of other daemons.
 
 In a ring of eight, hosts 0 and 1 publish to 24 names, and hosts 2 to 4 subscribe. The clients are
 `canopy publish` and `join` (canopy), NATS clients of the daemons (libnats), or clients of a
@@ -11,7 +11,7 @@ import signal
 import time
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
 from harness.bench.benchmark import Benchmark, Case, Figures
@@ -34,10 +34,13 @@ ROWS = {"cut-subscriber": "the switch drops the packets of host 2",
         "halves": "the switch separates the even hosts from the odd ones",
         "switch": "the switch drops all packets",
         "unplug": "all links lose their carrier, which also empties the ARP tables",
+        "kill-subscriber": "the server of host 2 is killed, and is started again",
+        "rolling": "each server in turn shuts down cleanly, and is started again",
         "kill-one": "a server without clients is killed",
         "kill-tenth": "one subject has subscribers on 100 hosts, and a tenth of them are killed"}
 HOSTS = dict.fromkeys(ROWS, 8) | {"kill-tenth": 100}
 DEATHS = ("kill-one", "kill-tenth")
+RESTARTS = ("kill-subscriber", "rolling")
 PUBLISHERS = (0, 1)
 SUBSCRIBERS = (2, 3, 4)
 HOSTS_MIN = 6
@@ -50,7 +53,7 @@ DRAIN_S = 10
 LINGER_S = 1  # for late repeats and reports
 # In these rows an ordered group may have a reported gap: several daemons are cut off, or its root
 # may die.
-ORDERED_GAPS = ("halves", "switch", "unplug", "kill-one")
+ORDERED_GAPS = ("halves", "switch", "unplug", "kill-one", "kill-subscriber")
 
 
 def make_ledger(row: str, hosts: int, seed: int) -> Ledger:
@@ -107,17 +110,19 @@ class Trial:
         self.outage_s = 0 if case.row in DEATHS else case.options.seconds
         self.hosts = range(run.row.hosts)
         self.ledger = make_ledger(self.row, len(self.hosts), self.seed)
-        if self.outage_s:
+        if self.outage_s and self.row not in RESTARTS:
             for host in self.hosts:  # ARP has to fail and recover too
                 batch("ip", "-n", host_name(host), lines=["neighbour flush dev eth0 nud permanent"])
         if run.system == "nats":
             urls = start_nats_servers(run, self.hosts)
+            for server, url in zip(run.processes, urls):  # it keeps its port when it restarts
+                server.command[-1] = url.rpartition(":")[2]
         else:
             form_ring(run, case.options.settle)
             urls = [LOCAL_URL] * len(self.hosts)
         self.clients: CommandClients | NatsClients = (
             CommandClients(run, self.ledger, case.cleanup) if run.system == "canopy"
-            else NatsClients(urls, self.ledger, case.cleanup, TIMEOUT_S))
+            else NatsClients(urls, self.ledger, case.cleanup, TIMEOUT_S, self.row in RESTARTS))
         self.merged_at = 0.0
 
     def stream(self, seconds: float, is_done: Callable[[], bool] = lambda: False,
@@ -130,6 +135,32 @@ class Trial:
                     self.clients.publish(source, source.next_payload(probes))
             due += INTERVAL_S
             self.clients.serve_until(min(due, end))
+
+    def restart(self, host: int, how: int, absence_s: float) -> None:
+        server = self.run.processes[host]  # the servers were started first
+        ready = "Server is ready" if self.run.system == "nats" else "active in the ring"
+        starts = server.output().count(ready)
+        server.signal(how)
+        self.stream(TIMEOUT_S, lambda: not server.is_running())
+        self.stream(absence_s)
+        server.options.pop("stdin", None)  # the gate is open by now
+        server.start()
+        self.stream(TIMEOUT_S, lambda: server.output().count(ready) > starts)
+
+    def disturb(self) -> list[int]:
+        """Returns how many connections each host has tried to open meanwhile."""
+        before = list(map(count_dials, self.hosts))
+        with nullcontext() if self.row in RESTARTS else fault(self.row, self.run, self.ledger,
+                                                              self.seed):
+            if self.row == "rolling":  # SIGUSR2 starts the lame duck mode of nats-server
+                for host in self.hosts:
+                    self.restart(host, signal.SIGUSR2 if self.run.system == "nats"
+                                 else signal.SIGTERM, 0)
+            elif self.row == "kill-subscriber":
+                self.restart(SUBSCRIBERS[0], signal.SIGKILL, self.outage_s)
+            else:
+                self.stream(self.outage_s)
+            return [count_dials(host) - before[host] for host in self.hosts]
 
     def neighbours_joined(self) -> int:
         return sum(daemon.output().count(") joined") for daemon in self.run.daemons.values())
@@ -158,10 +189,7 @@ class Trial:
         if not ledger.all_have_probes():
             raise Failure(f"{system} did not reach every subscriber before the fault")
         self.stream(LEAD_S)
-        before = list(map(count_dials, self.hosts))
-        with fault(self.row, self.run, ledger, self.seed):
-            self.stream(self.outage_s)
-            dials = [count_dials(host) - before[host] for host in self.hosts]
+        dials = self.disturb()
         returned_at = time.monotonic()
         self.recover()
         kinds = list(dict.fromkeys(source.kind for source in ledger.sources))
@@ -180,12 +208,14 @@ class Trial:
 
     def breaks_promise(self, kind: str, figures: Figures) -> bool:
         has_reports = self.run.system == "canopy"
+        if self.row in RESTARTS and not has_reports:
+            return False  # NATS clients cannot resume
         if self.outage_s > PROMISED_OUTAGE_S:
             return has_reports and figures["unreported"] > 0
         forbidden = ["unreported", "repeated", "reordered", "publishers_exited"]
         if kind != "ordered" or self.row not in ORDERED_GAPS:
             forbidden.append("lost")
-        if kind != "ordered" and self.row not in DEATHS:
+        if kind != "ordered" and self.row != "kill-tenth":
             forbidden.append("reports")
         return any(figures[name] for name in forbidden)
 
@@ -199,7 +229,12 @@ def check(options: Namespace) -> None:
     check_neighbour_limit(options.hosts or max(HOSTS[row] for row in options.rows))
 
 
+def systems_of(row: str) -> list[str]:
+    if row == "kill-tenth":
+        return ["libnats"]
+    return ["canopy", "libnats", "nats"] if row in RESTARTS else ["canopy", "nats"]
+
+
 BENCHMARK = Benchmark(
     __doc__, ROWS, lambda case: Trial(case).measure(), add_options,
-    systems=lambda row: ["libnats"] if row == "kill-tenth" else ["canopy", "nats"],
-    faults=("promise_failed",), uses_test_bed=True, check=check)
+    systems=systems_of, faults=("promise_failed",), uses_test_bed=True, check=check)

@@ -8,7 +8,7 @@ from contextlib import ExitStack, closing, suppress
 
 from harness.bench.links.rows import host_name
 from harness.bench.links.systems import Deployment
-from harness.bench.ring.clients import Clients
+from harness.bench.ring.clients import Client, Clients
 from harness.bench.ring.ledger import Ledger, Source
 from harness.clients.nats import pub
 from harness.process import Process
@@ -16,6 +16,7 @@ from harness.waiting import poll, wait_until
 
 READ_INTERVAL_S = 0.05
 EXIT_TIMEOUT_S = 15
+PATIENT = "--reconnect=forever"
 
 
 def subscription_of(source: Source) -> str:
@@ -37,14 +38,14 @@ class CommandClients:
                         for host, join in self.joins]
         self.publishers = {(source.name, source.host): run.spawn(
             source.host, f"{host_name(source.host)}.publish.{source.name}",
-            run.daemons[source.host].client("publish", source.name, "--lines"),
+            run.daemons[source.host].client("publish", source.name, "--lines", PATIENT),
             stdin=subprocess.PIPE, bufsize=0) for source in ledger.sources}
 
     def join(self, host: int, patterns: bool) -> Process:
         names = [name for name in self.names if name.endswith("*") == patterns]
         flags = ["--pattern"] if patterns else []
-        join = self.run.spawn(host, "".join([host_name(host), ".join", *flags]),
-                              self.run.daemons[host].client("--json", "join", *flags, *names))
+        join = self.run.spawn(host, "".join([host_name(host), ".join", *flags]), self.run.daemons[
+            host].client("--json", "join", *flags, *names, PATIENT))
 
         def has_joined() -> bool:
             join.check_running()
@@ -74,6 +75,8 @@ class CommandClients:
 
     def record(self, host: int, line: str) -> None:
         event = json.loads(line)
+        if event["event"] == "disconnected":
+            return
         name = self.names[event.get("pattern", event["group"])]
         if event["event"] == "message":
             self.ledger.receive(host, name, event["payload"].encode())
@@ -95,25 +98,41 @@ class CommandClients:
 
 
 class NatsClients:
-    """One connection on each host that publishes or subscribes. It gets no loss reports."""
+    """One connection on each host that publishes or subscribes. It gets no loss reports.
 
-    def __init__(self, urls: list[str], ledger: Ledger, cleanup: ExitStack,
-                 timeout_s: float) -> None:
-        self.ledger = ledger
+    With `reconnects`, a client whose connection ends moves to the next host's server at once.
+    """
+
+    def __init__(self, urls: list[str], ledger: Ledger, cleanup: ExitStack, timeout_s: float,
+                 reconnects: bool) -> None:
+        self.ledger, self.urls, self.reconnects = ledger, urls, reconnects
         hosts = {*ledger.subscribers, *(source.host for source in ledger.sources)}
         self.clients = cleanup.enter_context(closing(
             Clients({host: urls[host] for host in hosts}, timeout_s)))
         for host, client in self.clients.by_host.items():
             client.on_message = functools.partial(ledger.receive, host)
-        subjects = sorted(set(map(subscription_of, ledger.sources)))
-        self.clients.subscribe(lambda host: subjects if host in ledger.subscribers else [],
-                               timeout_s)
+        self.clients.subscribe(self.subjects_of, timeout_s)
+
+    def subjects_of(self, host: int) -> list[str]:
+        subjects = sorted(set(map(subscription_of, self.ledger.sources)))
+        return subjects if host in self.ledger.subscribers else []
+
+    def reconnect(self) -> bool:
+        for host, former in self.clients.by_host.items():
+            if former.problem and self.reconnects:
+                server = (former.host + 1) % len(self.urls)
+                client = Client(server, self.urls[server], self.clients.selector)
+                client.on_message = former.on_message
+                client.flush(f"SUB {subject} {sid}"
+                             for sid, subject in enumerate(self.subjects_of(host)))
+                self.clients.by_host[host] = client
+        return False
 
     def publish(self, source: Source, payload: bytes) -> None:
         self.clients.by_host[source.host].send(pub(source.name, payload))
 
     def serve_until(self, moment: float) -> None:
-        self.clients.serve_until(lambda: False, max(0.001, moment - time.monotonic()))
+        self.clients.serve_until(self.reconnect, max(0.001, moment - time.monotonic()))
 
     def finish(self) -> None:
         for source in self.ledger.sources:

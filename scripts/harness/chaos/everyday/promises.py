@@ -30,26 +30,31 @@ def set_for_reader(subscription: Subscription, kind: str, stage: Stage) -> None:
         subscription.common_order_in = ("ordered",)
 
 
-def can_replay(group: Stage, all_stop: bool) -> bool:
-    """groups.md: an ordered group's history is in the memory of the peers."""
-    return group.mode == "durable" or (group.mode == "ordered" and not all_stop)
+def can_resume(group: Stage, all_stop: bool) -> bool:
+    """groups.md: only a durable group's messages outlast all daemons."""
+    return group.mode == "durable" or not all_stop
 
 
 def reader_is_away(reader: Reader, period: Period, all_stop: bool, has_colleague: bool) -> None:
-    """failures.md, "The subscriber's daemon ends"."""
-    if reader.kind == "worker":  # workers.md: a job that is handed back may run twice
+    """failures.md: a subscriber that is back within 20 s misses nothing, if it has positions."""
+    stage, kind = reader.stage, reader.kind
+    if kind == "worker":  # workers.md: a job that is handed back may run twice
         reader.subscription.repeats.append(period)
-    if not has_colleague and not (reader.kind in MEMBERS and can_replay(reader.stage, all_stop)):
+    is_numbered = stage.mode in ("ordered", "durable")
+    if kind in MEMBERS:
+        resumes = can_resume(stage, all_stop) and (is_numbered or kind != "no-positions")
+    else:
+        resumes = not all_stop and (kind == "worker" or (kind == "pattern" and not is_numbered))
+    if not resumes and not has_colleague:
         # nats.md: the protocol cannot report a loss.
-        reader.subscription.excuses.append(Excuse(period, not reader.kind.startswith("nats")))
+        reader.subscription.excuses.append(Excuse(period, not kind.startswith("nats")))
 
 
 def hosts_stop_under_bridge(stage: Stage, period: Period, stopped: list[Host],
                             testbed: Testbed) -> None:
-    """reference/queues.md: a bridge misses what others publish while no gateway can run it."""
+    """reference/queues.md: a bridge resumes like any subscriber."""
     assert stage.parent
-    able = testbed.gateways if testbed.database else [stage.host]
-    if set(able) <= set(stopped) and not can_replay(stage.parent, stopped == testbed.hosts):
+    if not can_resume(stage.parent, stopped == testbed.hosts):
         stage.bridge_may_warn = True
         if len(testbed.hosts) > 1:
             stage.path[-1].excuses.append(Excuse(period))

@@ -176,7 +176,8 @@ class EventStreamReader(ConnectedReader):
     event_id = ""
 
     def read(self) -> None:
-        query = "announce=true&flow=wait" + (f"&after={self.event_id}" if self.event_id else "")
+        query = "announce=true&flow=wait&cursor=true"
+        query += f"&after={self.event_id}" if self.event_id else ""
         with contextlib.closing(http.client.HTTPConnection(self.host.http,
                                                            timeout=PATIENCE_S)) as connection:
             connection.request("GET", f"/v1/groups/{self.stage.name}/events?{query}")

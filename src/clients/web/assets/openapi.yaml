@@ -104,6 +104,10 @@ paths:
         - {name: Last-Event-ID, in: header, description: Resume here., schema: {type: string}}
         - {name: after, in: query, description: Same as Last-Event-ID., schema: {type: string}}
         - {name: lastEventId, in: query, description: Overrides `after`., schema: {type: string}}
+        - name: cursor
+          in: query
+          description: Use longer event ids, with which a best-effort group resumes without a loss.
+          schema: {type: boolean}
         - name: announce
           in: query
           description: Start with a `subscribed` event, which shows a page the first event id.

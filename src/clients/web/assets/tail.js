@@ -14,7 +14,8 @@ const WILDCARD = /(^|\.)[*>](\.|@|$)/;
 
 // Reconnects until the signal aborts. Throws if the subscription is refused.
 async function follow(name, options, showState, showEvents) {
-  const [headers, query] = [{}, { name: 'web console', pattern: WILDCARD.test(name) }];
+  const headers = {};
+  const query = { name: 'web console', pattern: WILDCARD.test(name), cursor: true };
   for (; !options.signal.aborted; await pause(1000)) {
     try {
       const response = await open(`${groupPath(name)}/events`, { ...options, headers, query });

@@ -4,11 +4,13 @@
 
 #include <canopy/pattern.hpp>
 
+#include "base/base64.hpp"
 #include "base/options/option_value.hpp"
 #include "base/text.hpp"
 #include "clients/session/field_options.hpp"
 #include "clients/web/pubsub/event_json.hpp"
 #include "overlay/wire/content.hpp"
+#include "overlay/wire/cursor.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -136,10 +138,17 @@ JoinOptions read_join_options(const GroupName& group, Fields& fields, const Endp
   if (options.name.empty()) options.name = "HTTP client " + format_endpoint(address);
   if (!is_valid_name(options.name))
     fields.refuse("name", "must be at most 255 bytes of printable text");
+  if (fields.flag("cursor")) options.cursor.emplace();
   if (const auto after = fields.text("after")) {
-    options.resume_after = parse_position(*after);
+    const std::size_t dot = after->find('.');
+    options.resume_after = parse_position(std::string_view(*after).substr(0, dot));
     if (!options.resume_after)
       fields.refuse("after", "or Last-Event-ID must be EPOCH-POSITION, such as 17-42");
+    if (dot != std::string::npos) {
+      options.cursor = from_base64url(std::string_view(*after).substr(dot + 1));
+      if (!options.cursor || !wire::Cursor::decode(*options.cursor))
+        fields.refuse("after", "or Last-Event-ID has a damaged cursor: pass it on unchanged");
+    }
   }
   if (options.pattern) {
     if (const std::string_view problem = pattern_error(group.name); !problem.empty())

@@ -10,6 +10,7 @@
 #include "clients/web/pubsub/event_json.hpp"
 #include "io/clock.hpp"
 #include "io/http/http_text.hpp"
+#include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::clients::web {
 namespace {
@@ -28,6 +29,7 @@ class EventStream final : public ConnectionSink,
 
   // The session belongs to this object, so it must not own it in turn.
   void start(GroupName group, JoinOptions options) {
+    continue_from(options);
     session_.subscribe({}, std::move(group), std::move(options), {std::shared_ptr<void>(), this});
   }
 
@@ -46,7 +48,7 @@ class EventStream final : public ConnectionSink,
     session_.list_as("events", format_endpoint(connection_->client()),
                      [this] { return connection_->unsent(); });
     // The id lets a client resume even if it is disconnected before the first message.
-    write_event(": subscribed\nretry: 1000\nid: " + format_position(subscription.position()));
+    write_event(": subscribed\nretry: 1000\nid: " + after_text(subscription.position()));
     // A page sees an id only together with an event.
     if (announces_) write_notice({{"event", "subscribed"}}, "");
     on_input();
@@ -55,22 +57,20 @@ class EventStream final : public ConnectionSink,
   void on_messages(const Message& run, std::uint32_t count, const StreamPosition& last) override {
     context_.counts.delivered += count;
     const auto encoded = context_.encoder.encode(run, count, false);
-    StreamPosition position = last;
-    const std::uint64_t step = position.sequence >= count ? 1 : 0;  // 0 if it is unknown
-    position.sequence -= step * count;
-    for (const Payload& fields : encoded->messages) {
-      position.sequence += step;
-      write_event("id: " + format_position(position) + "\ndata: {", fields);
-    }
+    const StreamPosition known = last.sequence >= count ? last : StreamPosition{last.epoch, 0};
+    for (const Payload& fields : encoded->messages)
+      write_event("id: " + after_text(known, --count) + "\ndata: {", fields);
   }
 
   void on_notice(const Event& event, const StreamPosition& position) override {
+    // An EventSource takes the id without an event.
+    if (has_mark() && detail::SubscriptionReader::is_skip(event))
+      return write_event("id: " + after_text(position));
     const auto* detached = std::get_if<Detached>(&event);
     const bool may_rewind = std::holds_alternative<Lost>(event) && position.epoch != 0;
-    const bool moves =
-        may_rewind || std::holds_alternative<Gap>(event) || (detached && !detached->reason);
-    write_notice(notice_json(event, position),
-                 moves ? "id: " + format_position(position) + "\n" : "");
+    const bool moves = has_mark() || may_rewind || std::holds_alternative<Gap>(event) ||
+                       (detached && !detached->reason);
+    write_notice(notice_json(event, position), moves ? "id: " + after_text(position) + "\n" : "");
     if (detached) finish();
   }
 
@@ -95,6 +95,7 @@ class EventStream final : public ConnectionSink,
   }
 
   bool on_shutdown() override {
+    on_mark({});
     on_notice(Detached{errc::shutting_down}, {});
     return false;
   }

@@ -128,6 +128,7 @@ class SocketSession final : public net::Protocol,
     const auto sink = std::make_shared<SocketSink>(
         context_, connection_, id, binary,
         [this, ref = command.ref](Result result) { answer(ref, std::move(result)); });
+    sink->continue_from(options);
     if (confirms) sink->expect_confirmations();
     if (!session_.subscribe(id, group, std::move(options), sink))
       throw InvalidRequest("the limit is 1024 subscriptions per connection", 429, "limit");

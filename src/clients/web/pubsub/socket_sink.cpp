@@ -32,21 +32,24 @@ void SocketSink::on_started(error_code error, const Subscription& subscription) 
   result.body["subscription"] = id_;
   if (!error) {
     result.body["mode"] = to_string(subscription.mode());
-    result.body["after"] = format_position(subscription.position());
+    result.body["after"] = after_text(subscription.position());
   }
   started_(std::move(result));
 }
 
 void SocketSink::on_messages(const Message& run, std::uint32_t count,
-                             const StreamPosition& /*position*/) {
+                             const StreamPosition& position) {
   context_.counts.delivered += count;
   const auto encoded = context_.encoder.encode(run, count, binary_);
-  if (count > 1) return connection_->write(frames_of(*encoded));
+  if (count > 1 && !has_mark()) return connection_->write(frames_of(*encoded));
   // A single message may be large, so it is shared whatever the subscription's name.
-  const Payload& fields = encoded->messages.front();
-  connection_->write(frame_header(opcode(), opening_.size() + fields.size()));
-  connection_->write(opening_);
-  connection_->write(fields);
+  for (const Payload& fields : encoded->messages) {
+    const std::string after =
+        has_mark() ? R"("after":")" + after_text(position, --count) + R"(",)" : "";
+    connection_->write(frame_header(opcode(), opening_.size() + after.size() + fields.size()));
+    connection_->write(opening_ + after);
+    connection_->write(fields);
+  }
 }
 
 // Subscriptions with the same name, which is the default, send the same bytes.
@@ -71,6 +74,7 @@ Payload SocketSink::frames_of(const EncodedRun& run) const {
 void SocketSink::on_notice(const Event& event, const StreamPosition& position) {
   json::object notice = notice_json(event, position);
   notice["subscription"] = id_;
+  if (has_mark()) notice["after"] = after_text(position);
   write_json_frame(*connection_, notice);
 }
 

@@ -1,6 +1,7 @@
 // What the publishers and subscribers of the HTTP listener share. Used on the node's executor only.
 #pragma once
 
+#include "clients/session/id_text.hpp"
 #include "clients/session/session.hpp"
 #include "clients/web/pubsub/run_encoder.hpp"
 #include "io/http/connection.hpp"
@@ -35,10 +36,32 @@ class ConnectionSink : public Sink {
   void when_writable(std::function<void()> resume) override {
     connection_->when_writable(std::move(resume));
   }
+  // Call it before subscribing.
+  void continue_from(const JoinOptions& options) {
+    if (options.cursor) cursor_ = wire::Cursor::decode(*options.cursor).value_or(wire::Cursor());
+  }
+  void on_mark(const wire::CursorMark& mark) override { mark_ = mark; }
 
  protected:
+  // Whether the client has asked for a cursor, and the present event moves it.
+  bool has_mark() const noexcept { return static_cast<bool>(mark_); }
+  // The value of `after` that continues behind the present event, or behind the message of its run
+  // that has `later` others after it. Call it for each event that has a mark.
+  std::string after_text(StreamPosition position, std::uint32_t later = 0) {
+    position.sequence -= position.sequence > later ? later : 0;
+    cursor_.note(mark_.before(later));
+    return format_position(position, has_mark() ? cursor_.encode(cursor_streams_max) : "");
+  }
+
   WebContext& context_;
   const std::shared_ptr<net::Connection> connection_;
+
+ private:
+  // Every event repeats the cursor, at about 16 characters for each stream.
+  static constexpr std::size_t cursor_streams_max = 128;
+
+  wire::Cursor cursor_;
+  wire::CursorMark mark_;
 };
 
 }  // namespace canopy::clients::web

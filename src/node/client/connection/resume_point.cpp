@@ -1,21 +1,47 @@
 #include "node/client/connection/resume_point.hpp"
 
+#include <canopy/error.hpp>
+
 #include "overlay/durable/calls.hpp"
 
 namespace canopy::client {
 
-void ResumePoint::prepare(control::Join& join) {
+namespace {
+// Publishers let jobs wait for a little longer.
+constexpr std::chrono::seconds covered_absence_max{20};
+}  // namespace
+
+void ResumePoint::prepare(control::Join& join, WallTime now) {
+  // The first Join may bring the cursor of an earlier process.
+  if (!has_joined()) cursor_ = wire::Cursor::decode(join.cursor()).value_or(wire::Cursor());
   if (join.last() && !has_last_) arrived_.reset();
+  join.set_cursor(cursor_.encode());
+  join.set_cursor_clock_ms(static_cast<std::uint64_t>(now.time_since_epoch().count()));
   resumes_ = false;
   if (!arrived_ || !join.queue_group().empty() || join.direct()) return;
   resumes_ = true;
   *join.mutable_resume_after() = *arrived_;
 }
 
-bool ResumePoint::note(const control::Answer& answer) {
-  const bool may_have_missed =
-      answer.has_joined() && has_joined() && !(resumes_ && answer.has_position());
+// Whether the daemon delivers or reports what has been published since the previous Join.
+bool ResumePoint::continues(const control::Answer& joined, WallTime now) const {
+  if (resumes_ && joined.has_position()) return true;
+  if (mark_ && mark_.stream != wire::CursorMark::begins) return true;
+  return shut_down_at_ && now <= *shut_down_at_ + covered_absence_max;
+}
+
+bool ResumePoint::note(const control::Answer& answer, WallTime now) {
+  mark_ = control::mark_of(answer);
+  if (answer.has_joined()) clock_lead_ = now - mark_.time;
+  if (mark_) mark_.time += clock_lead_;
+  const bool may_have_missed = answer.has_joined() && has_joined() && !continues(answer, now);
+  if (answer.has_joined() && !mark_) cursor_ = {};
+  cursor_.note(mark_);
+  if (jobs_wait_ && answer.failure().error() == static_cast<unsigned>(errc::shutting_down))
+    shut_down_at_ = shut_down_at_.value_or(now);
   if (answer.has_joined()) {
+    shut_down_at_.reset();
+    jobs_wait_ = answer.joined().jobs_wait();
     durable_ = control::mode_of(answer.joined().mode()) == wire::GroupMode::durable;
     arrived_.reset();
   }

@@ -14,14 +14,19 @@ inline std::uint32_t message_count(const control::Answer& answer) {
 
 class ResumePoint {
  public:
-  // Call it for every Join, when all of its other fields are set.
-  void prepare(control::Join& join);
+  // Call it for every Join, when all of its other fields are set. `now` is on the client's clock.
+  void prepare(control::Join& join, WallTime now);
   // Call it for each answer as it arrives. If it returns true, unknown_loss() must follow that one.
-  bool note(const control::Answer& answer);
+  bool note(const control::Answer& answer, WallTime now);
+  // That of the latest answer, on the client's clock.
+  const wire::CursorMark& mark() const noexcept { return mark_; }
   static control::AnswerEnvelope unknown_loss();
 
   // The answers after this position were dropped, and are to come again.
-  void rewind(const std::optional<control::StreamPosition>& position) { arrived_ = position; }
+  void rewind(const std::optional<control::StreamPosition>& position) {
+    arrived_ = position;
+    cursor_ = {};
+  }
 
   bool has_joined() const noexcept { return durable_.has_value(); }
   // Whether it is known that no log has its messages.
@@ -29,6 +34,13 @@ class ResumePoint {
   bool is_in_log() const;
 
  private:
+  bool continues(const control::Answer& joined, WallTime now) const;
+
+  wire::Cursor cursor_;
+  wire::CursorMark mark_;
+  WallClock::duration clock_lead_{};      // of the client over its daemon
+  std::optional<WallTime> shut_down_at_;  // of a daemon that has said that jobs wait
+  bool jobs_wait_ = false;
   std::optional<control::StreamPosition> arrived_;
   std::optional<bool> durable_;
   bool has_last_ = false;  // Join.last has been answered

@@ -38,7 +38,23 @@ bool Announcer::ready_to_publish(const Id& id, const wire::GroupName& name) {
     group.valid_until = now + timing_.validity;
   }
   group.sent = {group.sent ? group.sent->first : now, now};
+  group.used_at = now;
   return true;
+}
+
+// The root tells a pattern that resumes of the group even if the publisher has ended.
+void Announcer::published_at_root(const Id& id, const wire::GroupName& name) {
+  if (!has_directory(name.name, scope_)) return;
+  const auto known = groups_.find(id);
+  Group& group = known == groups_.end() ? add_group(id, name) : known->second;
+  group.used_at = env_.now();
+  group.directory->used_at = group.used_at;
+  if (group.directory->watch == Watch::none && watches_ < watches_max)
+    schedule(*group.directory, group.used_at);
+}
+
+bool Announcer::is_in_use(const Group& group) const {
+  return group.used_at > env_.now() - timing_.validity;
 }
 
 Announcer::Group& Announcer::add_group(const Id& id, const wire::GroupName& name) {
@@ -102,8 +118,15 @@ bool Announcer::on_multicast(const wire::Multicast& message) {
     directory.no_subscribers = false;
     ++directory.generation;
   }
-  for (const Id& id : directory.groups)
-    if (pattern_matches(pattern, groups_.at(id).name)) announce_again(id, literal);
+  // The pattern may resume an earlier one, so it needs the recent groups before their next message.
+  std::set<Id> due(directory.to_refresh.begin(), directory.to_refresh.end());
+  for (const Id& id : directory.groups) {
+    if (!pattern_matches(pattern, groups_.at(id).name)) continue;
+    announce_again(id, literal);
+    if (!literal && is_in_use(groups_.at(id)) && !due.contains(id))
+      directory.to_refresh.push_back(id);
+  }
+  if (directory.to_refresh.size() > due.size()) schedule(directory, env_.now());
   return true;
 }
 
@@ -170,6 +193,7 @@ void Announcer::send(Directory& directory, std::vector<Id> groups) {
     Group& group = groups_.at(id);
     if (group.waiting_since) group.request = request.number;
     announcements.push_back({group.name, group.sent});
+    if (!group.sent && is_in_use(group)) announcements.back().used_at = group.used_at;
   }
   directory.load += load_per_request + request.groups.size();
   scribe_.request(directory.subscribers, Buffer::copy_of(encode(announcements, env_.now())),
@@ -224,7 +248,8 @@ void Announcer::sweep(bool evict) {
       Group& group = groups_.at(id);
       if (group.waiting_since) return false;
       if (group.sent && now >= group.sent->last + timing_.validity) group.sent.reset();
-      if (evict || (!group.sent && now >= group.valid_until)) return groups_.erase(id) != 0;
+      if (evict || (!group.sent && !is_in_use(group) && now >= group.valid_until))
+        return groups_.erase(id) != 0;
       if (refresh && group.sent) directory.to_refresh.push_back(id);
       return false;
     });

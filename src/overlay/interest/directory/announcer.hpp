@@ -26,6 +26,7 @@ class Announcer {
 
   // See Directories.
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  void published_at_root(const Id& group, const wire::GroupName& name);
   void announce_again(const Id& id, bool was_redefined);
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group);
@@ -61,6 +62,7 @@ class Announcer {
     std::optional<MonoTime> waiting_since;
     std::uint64_t request = 0;  // whose answer ends the wait; 0 until that is sent
     std::optional<Interval> sent;
+    MonoTime used_at = MonoTime::min();
   };
 
   struct Request {
@@ -71,6 +73,7 @@ class Announcer {
   };
 
   Group& add_group(const Id& id, const wire::GroupName& name);
+  bool is_in_use(const Group& group) const;
   void enqueue(const Id& id, Group& group);
   void release(const Id& id, Group& group, MonoTime announced_at);
   void watch(Directory& directory);

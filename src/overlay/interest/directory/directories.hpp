@@ -21,6 +21,9 @@ class Directories {
   bool ready_to_publish(const Id& group, const wire::GroupName& name, Scope scope) {
     return (scope == Scope::all_names ? wide_ : narrow_).ready_to_publish(group, name);
   }
+  void published_at_root(const Id& group, const wire::GroupName& name, Scope scope) {
+    (scope == Scope::all_names ? wide_ : narrow_).published_at_root(group, name);
+  }
   // The group's next message waits for a new announcement.
   void announce_again(const Id& group) {
     for (Announcer* announcer : {&narrow_, &wide_}) announcer->announce_again(group, true);

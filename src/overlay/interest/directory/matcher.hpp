@@ -31,6 +31,8 @@ class Matcher {
     virtual void unfollow(const Id& group) = 0;
     // Matching messages may have been published while the host was not in their group.
     virtual void missed(LossCause cause) = 0;
+    // The host is in the group, which had a message at this time, or MonoTime::min().
+    virtual void in_use(const Id& /*group*/, MonoTime /*used_at*/) {}
 
    protected:
     ~Subscriber() = default;
@@ -47,6 +49,8 @@ class Matcher {
   void on_joined(Handle handle, const Id& group, boost::system::error_code error);
   void on_message(Handle handle, const Id& group);
   void on_left(Handle handle, const Id& group);
+  // Calls Subscriber::in_use() for each group that the pattern is in.
+  void list_groups(Handle handle) const;
 
   // After a group was created or its access list changed, lets patterns that it refused try again.
   void group_changed(const wire::GroupName& name, std::function<void()> done);
@@ -72,6 +76,7 @@ class Matcher {
     State state = State::outside;
     MonoTime joined_at{};
     MonoTime active_at{};
+    MonoTime used_at = MonoTime::min();
     MonoTime left_at = MonoTime::min();  // an earlier membership has had the messages until then
     MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
     bool loss_reported = false;

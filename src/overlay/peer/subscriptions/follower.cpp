@@ -23,8 +23,15 @@ Gap to_gap(const scribe::Missed& missed, LossCause cause) {
 
 Gap to_gap(const scribe::Missed& missed) { return to_gap(missed, scribe::cause_of(missed)); }
 
+bool Follower::is_catching_up() const {
+  return resuming && std::ranges::any_of(resuming->groups, [](const auto& group) {
+           return group.second.progress.is_catching_up();
+         });
+}
+
 void Follower::multicast(const wire::Multicast& multicast, const Message& message,
-                         const scribe::OrderHistory* history, const Translate& translate) {
+                         const scribe::OrderHistory* history, const Translate& translate,
+                         const wire::CursorMark& mark) {
   const std::uint64_t number = multicast.sequence | scribe::accounted_bit;
   if (multicast.epoch == 0 && !multicast.chain.delayed &&
       number - multicast.count < resumed_after && scribe::same_reign(number, resumed_after)) {
@@ -32,11 +39,11 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
     const auto rest = static_cast<std::uint32_t>(number - resumed_after);
     Message run = message;
     take_from_run(run, multicast.count, multicast.count - rest, nullptr);
-    return subscription_->push(std::move(run), rest, multicast.sequence);
+    return subscription_->push(std::move(run), rest, multicast.sequence, own(mark));
   }
   if (multicast.epoch == 0)
-    return held_ ? hold(message, multicast.count)
-                 : subscription_->push(message, multicast.count, multicast.sequence);
+    return held_ ? hold(message, multicast.count, own(mark))
+                 : subscription_->push(message, multicast.count, multicast.sequence, own(mark));
   const wire::Position position{multicast.epoch, multicast.sequence};
   const wire::Position before{multicast.epoch, multicast.sequence - multicast.count};
   if (is_over(history)) tell_rest();
@@ -184,7 +191,8 @@ void Follower::lose(const Lost& loss) {
   held_->loss = loss;
 }
 
-void Follower::hold(Message message, std::uint32_t count) {
+void Follower::hold(Message message, std::uint32_t count, const wire::CursorMark& mark) {
+  for (std::uint32_t later = count; later-- > 0;) held_->marks.push_back(mark.before(later));
   held_->bytes += message.payload.size();
   std::vector<Event> earlier;
   if (count > 1) take_from_run(message, count, count - 1, &earlier);
@@ -221,7 +229,8 @@ void Follower::release(const std::optional<Message>& last, bool none) {
       last && std::ranges::find(held->messages, last->id, &Message::id) != held->messages.end();
   if (last && !among_them) subscription_->push(*last);
   if (none && held->messages.empty()) subscription_->push(NoLast{});
-  for (Message& message : held->messages) subscription_->push(std::move(message));
+  for (std::size_t index = 0; index < held->messages.size(); ++index)
+    subscription_->push(std::move(held->messages[index]), 1, 0, held->marks[index]);
   if (held->loss) subscription_->push(*held->loss);
 }
 

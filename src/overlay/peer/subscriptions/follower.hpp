@@ -10,11 +10,14 @@
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "overlay/peer/subscriptions/subscription_state.hpp"
+#include "overlay/scribe/recovery/resumption.hpp"
 #include "overlay/scribe/state/order_history.hpp"
 
 namespace canopy::node {
@@ -22,6 +25,21 @@ namespace canopy::node {
 Gap to_gap(const scribe::Missed& missed);
 
 class LogReader;
+
+// A subscription that continues an earlier one from its cursor (memberships_resuming.cpp).
+struct Resuming {
+  struct InGroup {
+    scribe::recovery::Resumption progress;
+    // Of what may be missing beyond the messages that the root has listed.
+    enum class Report : std::uint8_t { undecided, warned, done } report = Report::undecided;
+  };
+
+  std::shared_ptr<const scribe::recovery::Absence> absence;
+  bool is_pattern = false;
+  bool was_passed_by = false;  // publishers may have sent nothing for it for some time
+  std::map<Id, InGroup> groups = {};
+  std::set<Id> begun = {};  // including the groups that have ended, or have had a report instead
+};
 
 class Follower {
  public:
@@ -51,6 +69,17 @@ class Follower {
   // It has resumed in a best-effort group after this number, which this peer had not reached.
   std::uint64_t resumed_after = 0;
 
+  bool takes_marks = false;  // for its subscriber's cursor
+  std::unique_ptr<Resuming> resuming;
+
+  bool is_catching_up() const;
+  // Adapts the mark of an event to this subscription.
+  wire::CursorMark own(wire::CursorMark mark) const {
+    if (!takes_marks) return {};
+    if (resuming && is_catching_up()) mark.is_current = false;
+    return mark;
+  }
+
   // It waits for other peers, while the history that it will need fills up.
   bool is_starting() const noexcept { return replaying_ || (held_ && position_); }
 
@@ -70,7 +99,8 @@ class Follower {
 
   // The next message of the group, as both see it; the history of an ordered one.
   void multicast(const wire::Multicast& multicast, const Message& message,
-                 const scribe::OrderHistory* history, const Translate& translate);
+                 const scribe::OrderHistory* history, const Translate& translate,
+                 const wire::CursorMark& mark = {});
   // The order goes on behind this gap, or it has ended: there is no history then.
   void gap(const scribe::Missed& missed, const scribe::OrderHistory* history,
            const Translate& translate);
@@ -97,6 +127,7 @@ class Follower {
   // its history.
   struct Held {
     std::vector<Message> messages;
+    std::vector<wire::CursorMark> marks;  // of those
     std::size_t bytes = 0;
     std::optional<Lost> loss;  // of unknown size
   };
@@ -107,7 +138,7 @@ class Follower {
   void tell_rest();
   void report(const Gap& gap);
   void report_unissued(const scribe::OrderItem& next);
-  void hold(Message message, std::uint32_t count);
+  void hold(Message message, std::uint32_t count, const wire::CursorMark& mark);
   bool offer(const wire::Multicast& multicast, const Translate& translate);
   void release(const std::optional<Message>& last = {}, bool none = false);
 

@@ -1,5 +1,6 @@
 // Shares the node's memberships with subscriptions that span many groups. Memberships calls it on
-// the overlay's thread, and must not be called back from within these functions.
+// the overlay's thread, and must not be called back from within these functions, except to pass
+// messages on.
 #pragma once
 
 #include <span>
@@ -17,8 +18,8 @@ class GroupObserver {
   virtual const std::string& token() const = 0;
 
   virtual void joined(const Id& group, boost::system::error_code error) = 0;
-  // A run of `count` messages (message_run.hpp).
-  virtual void received(const Id& group, const Message& message, std::uint32_t count) = 0;
+  // A batch, and its run (message_run.hpp).
+  virtual void received(const wire::Multicast& multicast, const Message& run) = 0;
   // The same from a pattern's own tree, whose batches are named.
   virtual void received_named(const wire::Multicast& message) = 0;
   virtual void lost(const Id& group, const Lost& lost) = 0;

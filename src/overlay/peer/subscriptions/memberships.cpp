@@ -30,14 +30,6 @@ FlowPolicy policy_of(const JoinOptions& options, FlowPolicy usual) {
 // Only NATS clients have one order for all their subscriptions.
 bool outlasts_group(const Follower& follower) { return follower.order != nullptr; }
 
-// The best-effort messages after loss number `last`; nothing if that cannot be known.
-std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream) {
-  if (last == 0) return std::nullopt;
-  if (scribe::same_reign(last, stream.latest)) return std::max(stream.latest, last) - last;
-  if (!scribe::same_reign(last, stream.previous)) return std::nullopt;
-  return std::max(stream.previous, last) - last + scribe::count_of(stream.latest);
-}
-
 }  // namespace
 
 Memberships::Memberships(scribe::Scribe& scribe, delivery::Parts& interest, durable::Client& logs,
@@ -342,7 +334,16 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   ++subscriptions_;
   follower.owed_since = host_.now();
   scribe_.resume_anycasts(id);
-  if (reads_log) {
+  // A position of an ordered group or a log has no cursor, and one without a position has no past.
+  const bool can_resume = options.resume_after && options.resume_after->epoch == 0;
+  if (!reads_log && scribe_.recovers(id) && begin_cursor(follower, can_resume)) {
+    subscription->set_position(*options.resume_after);
+    subscription->resumed_alone = host_.has_always_been_alone();
+    follower.resuming->was_passed_by =
+        interest_.resume_member(id, {group.name.name, group.name.creator});
+    scribe_.mark_start(id);
+    resume_in(id, follower);
+  } else if (reads_log) {
     follower.reader = std::make_shared<LogReader>(logs_, group.name, options, subscription, remove);
     follower.reader->start(waiting.join);
     follower.live_until = MonoTime::min();
@@ -368,7 +369,7 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
     if (follower.claim_last()) begin_last(id, follower);
     return;
   }
-  std::optional<std::uint64_t> missed = sent_since(after.sequence, scribe_.stream(id));
+  std::optional<std::uint64_t> missed = scribe::sent_since(after.sequence, scribe_.stream(id));
   if (interest_.resume_member(id, {group.name.name, group.name.creator})) missed.reset();
   // What this peer still lacks will arrive or get a report of its own, so it must not be counted.
   const bool is_catching_up = scribe_.has_unreported_loss(id);
@@ -391,7 +392,7 @@ void Memberships::resume(const Id& id, Group& group, Follower& follower,
     const wire::StreamState stream = scribe_.stream(id);
     const std::uint64_t certain =
         missed ? 0
-               : sent_since(after.sequence | scribe::accounted_bit, stream)
+               : scribe::sent_since(after.sequence | scribe::accounted_bit, stream)
                      .value_or(scribe::count_of(stream.latest) + scribe::count_of(stream.previous));
     if (certain != 0 && !is_catching_up && !follower.takes_route)
       follower.subscription().push(Lost{certain, true, LossCause::not_subscribed});
@@ -454,6 +455,7 @@ void Memberships::presence(const Id& id, const Presence& presence) {
 void Memberships::ended(const Id& id, const std::shared_ptr<State>& subscription) {
   const auto [group, found] = find(id, subscription);
   if (!found) return;
+  note_end(*found);
   group->subscriptions.erase(group->subscriptions.begin() + (found - group->subscriptions.data()));
   --subscriptions_;
   if (group->route) group->route->followers_changed();
@@ -472,6 +474,7 @@ void Memberships::drained(const Id& id, const std::shared_ptr<State>& subscripti
   else
     found->catch_up(scribe_.history(id), translation(*group));
   if (group->route) group->route->room_changed();
+  review_resumers(id);
   review_flow(id);
   scribe_.flush();
 }

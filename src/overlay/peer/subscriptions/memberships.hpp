@@ -48,6 +48,8 @@ namespace canopy::node {
 class Memberships {
  public:
   using Join = Promise<Subscription>;
+  // A subscriber's cursor is at most this much older than its last contact with its peer.
+  static constexpr Duration idle_mark_interval = std::chrono::seconds(20);
 
   Memberships(scribe::Scribe& scribe, delivery::Parts& interest, durable::Client& logs,
               peer::CatalogReplicas& catalogs, peer::Host& host, const NodeOptions& options);
@@ -78,6 +80,25 @@ class Memberships {
   void meter_losses(Follower& follower, std::optional<std::uint64_t> reported = {});
   Run to_run(const std::string& creator, const wire::MessageId& publisher,
              const wire::Batch& named);
+
+  // --- Subscribers that reconnect (memberships_resuming.cpp) ---
+  // For a new subscription with a cursor: sets its first mark. Returns whether it continues from
+  // that cursor, in which case resume_in() must follow for each of its groups.
+  bool begin_cursor(Follower& follower, bool can_resume);
+  // `used_at` is the time of a message that the group of a pattern is known to have had.
+  void resume_in(const Id& group, Follower& follower, MonoTime used_at = MonoTime::min());
+  // Gives a pattern's subscription a live batch, unless it has had that or must get others first.
+  void pass_to_pattern(Follower& follower, const wire::Multicast& multicast, const Message& run,
+                       std::uint32_t count);
+  void continue_resuming(const Follower& follower);
+  void surveyed(const Id& group, const scribe::recovery::SurveyReply& reply);
+  void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at);
+  // A subscription has ended. Returns whether its subscriber is expected to return.
+  bool note_end(const Follower& follower);
+  // When one last ended that may fetch this peer's messages from another peer.
+  MonoTime interrupted_at() const noexcept { return interrupted_at_; }
+  // Ends the subscriptions whose subscribers reconnect, so that they can do that at once.
+  void interrupt();
 
   // --- From the tree ---
   // So many subscriptions owe a reply, if it asks for any.
@@ -130,6 +151,13 @@ class Memberships {
 
     void fail(const Id& id, boost::system::error_code error) const;
   };
+  // What the resuming subscribers of one group share.
+  struct Resumers {
+    scribe::recovery::Replay replay;
+    MonoTime review_at = never;
+    MonoTime survey_at = MonoTime::min();
+    std::optional<std::pair<wire::MessageId, std::uint64_t>> held = {};  // the latest live batch
+  };
   struct Group {
     wire::GroupName name;
     bool joined = false;
@@ -138,6 +166,7 @@ class Memberships {
     bool advertised = false;
     bool counted = false;  // it was advertised as needing positions
     std::unique_ptr<RouteInlet> route;
+    std::unique_ptr<Resumers> resumers;      // while there are any
     MonoTime burst_until = MonoTime::min();  // all queues may overshoot, for recovered messages
     std::uint64_t head_start = 0;
     std::vector<Follower> subscriptions;
@@ -150,7 +179,7 @@ class Memberships {
   boost::system::error_code refuse();
   void enter(const wire::GroupName& name, Waiting waiting);
   void switch_to_log(const Group& group, Follower& follower, std::uint64_t heard);
-  void tell_observers(const Id& id, Group& group, const Message& message, std::uint32_t count);
+  void tell_observers(Group& group, const wire::Multicast& multicast, const Message& run);
   void start_join(const Id& id, Group& group);
   void joined(const Id& id, boost::system::error_code error);
   bool try_other_token(const Id& id, Group& group);
@@ -166,6 +195,20 @@ class Memberships {
   void subscribe(const Id& id, Group& group, const Waiting& waiting, bool is_early = false);
   void resume(const Id& id, Group& group, Follower& follower, const StreamPosition& after,
               bool wants_last);
+  wire::CursorMark mark_now(bool is_current) const;
+  wire::CursorMark mark_of(const wire::Multicast& multicast) const;
+  void send_idle_marks();
+  bool admits(Follower& follower, const wire::Multicast& multicast);
+  template <class Visit>
+  void for_each_resumer(const Id& id, Group& group, const Visit& visit);
+  void review_resumers_by(const Id& id, Group& group, MonoTime time);
+  void review_resumers(const Id& id);
+  MonoTime replay_to(const Id& id, Group& group, Follower& follower, Resuming::InGroup& resumer);
+  void give_replayed(Group& group, Follower& follower, scribe::recovery::Resumption::Step step);
+  std::optional<std::uint64_t> sent_in_absence(const Id& id, const Follower& follower) const;
+  void warn_if_uncountable(const Id& id, Follower& follower, Resuming::InGroup& resumer);
+  void finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer);
+  std::uint64_t size_of_loss(const Id& id, Follower& follower, std::uint64_t count);
   void verify_position(const Id& id, const Group& group, const Follower& follower,
                        const wire::Position& after);
   void review_flow(const Id& id);
@@ -210,11 +253,16 @@ class Memberships {
   ReplayGate replay_gate_;
   HeadStarts head_starts_{interest_, host_};
   WorkReturns work_{interest_.handbacks(), host_};
+  std::size_t replay_bytes_ = 0;
   scribe::IdMap<Group> groups_;
   std::set<Id> under_pressure_;  // groups to review when the timer fires
   Adopt adopt_;
   LogRate lag_log_;
   peer::TrafficMeters traffic_;
+  std::uint64_t surveys_ = 0;
+  MonoTime interrupted_at_ = MonoTime::min();
+  bool sends_idle_marks_ = false;
+  bool is_cut_off_ = false;  // from most of the cluster, at the latest idle marks
   std::uint64_t times_lagging_ = 0;
   std::uint64_t subscriptions_made_ = 0;
   std::uint64_t advertisements_ = 0;

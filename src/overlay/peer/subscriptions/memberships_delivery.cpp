@@ -56,11 +56,13 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   std::optional<wire::Multicast> doubtful;
   if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group))
     doubtful.emplace(multicast).sequence &= ~scribe::accounted_bit;
+  wire::CursorMark mark;
   const auto pass_on = [&](Follower& follower, const Message& run) {
     if (multicast.stored && !follower.reader) switch_to_log(group, follower, run.position);
     if (multicast.stored || (follower.reader && host_.now() > follower.live_until))
       return follower.reader->on_multicast(multicast, run);
-    follower.multicast(doubtful ? *doubtful : multicast, run, history, translate);
+    if (follower.takes_marks && !mark) mark = mark_of(multicast);
+    follower.multicast(doubtful ? *doubtful : multicast, run, history, translate, mark);
   };
   if (group.route && multicast.in_routes) group.route->note_numbered(multicast.count);
   if (group.route && !multicast.in_routes) {
@@ -69,6 +71,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   }
   for (Follower& follower : group.subscriptions) {
     if (multicast.in_routes && follower.takes_route) continue;
+    if (follower.resuming && !admits(follower, multicast)) continue;
     if (asks && follower.subscription().replies()) {
       // One that is behind gets it later, as an ordinary message: this one declines.
       Message request = message;
@@ -79,8 +82,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       pass_on(follower, message);
     }
   }
-  if (!group.observers.empty() && !multicast.in_filters)
-    tell_observers(multicast.group, group, message, multicast.count);
+  if (!group.observers.empty() && !multicast.in_filters) tell_observers(group, multicast, message);
   review_flow(multicast.group);
   return repliers;
 }
@@ -91,6 +93,7 @@ void Memberships::switch_to_log(const Group& group, Follower& follower, std::uin
       host_.posting([this, id = scribe::group_id(group.name, Id::bits),
                      weak = std::weak_ptr(follower.handle())] { ended(id, weak.lock()); });
   follower.lag = LagDetector(FlowPolicy::drop);
+  follower.takes_marks = false;
   follower.subscription().set_paced(false);
   follower.live_until = host_.now() + scribe_.config().child_expiry;
   JoinOptions options{.token = group.token};
@@ -101,14 +104,15 @@ void Memberships::switch_to_log(const Group& group, Follower& follower, std::uin
 }
 
 // This may erase the group, if the access list has changed and no longer admits its observers.
-void Memberships::tell_observers(const Id& id, Group& group, const Message& message,
-                                 std::uint32_t count) {
+void Memberships::tell_observers(Group& group, const wire::Multicast& multicast,
+                                 const Message& run) {
+  const Id& id = multicast.group;
   std::erase_if(group.observers, [&](GroupObserver* observer) {
     if (observer->may_observe(id)) return false;
     observer->detached(id);
     return true;
   });
-  for (GroupObserver* observer : group.observers) observer->received(id, message, count);
+  for (GroupObserver* observer : group.observers) observer->received(multicast, run);
   leave_if_unused(id);
 }
 
@@ -146,11 +150,16 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
     if (follower.takes_route && spares_route) continue;
     if (follower.reader) follower.reader->on_lost();
     if (host_.now() > follower.live_until) continue;
-    follower.lose({follower.reader || follower.takes_route ? 0 : count, true, cause});
-    meter_losses(follower, follower.reader || follower.takes_route ? 0 : count);
+    const std::uint64_t size = size_of_loss(id, follower, count);
+    follower.lose({size, true, cause});
+    meter_losses(follower, size);
   }
-  for (GroupObserver* observer : position->second.observers)
-    observer->lost(id, {count, true, cause});
+  for (GroupObserver* observer : position->second.observers) {
+    std::uint64_t size = count;
+    for (Follower& follower : observer->followers())
+      if (follower.resuming) size = size_of_loss(id, follower, size);
+    observer->lost(id, {size, true, cause});
+  }
 }
 
 bool Memberships::to_message(const Group& group, const wire::Multicast& multicast,

@@ -67,6 +67,22 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (route_) route_->followers_changed();
   }
 
+  void interrupt() {
+    std::vector<std::shared_ptr<Follower::State>> returning;
+    for (const Follower& follower : followers_)
+      if (follower.subscription().returns) returning.push_back(follower.handle());
+    for (const auto& state : returning) {
+      state->detach(errc::shutting_down);
+      remove(state);
+    }
+  }
+
+  // Call it before the filter is withdrawn.
+  void await_return() {
+    if (owner_.memberships_.host().now() < std::exchange(awaited_until_, MonoTime::min()))
+      owner_.interest_.await_return(filter_);
+  }
+
   // --- Matcher::Subscriber ---
 
   void activated() override {
@@ -85,6 +101,10 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
   }
   void missed(LossCause cause) override { report({0, true, cause}); }
+  void in_use(const Id& group, MonoTime used_at) override {
+    for (Follower& follower : followers_)
+      if (follower.resuming) owner_.memberships_.resume_in(group, follower, used_at);
+  }
 
   // --- GroupObserver ---
 
@@ -97,9 +117,10 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (group == tree_) return error ? lose_tree(error) : advertise();
     if (!owner_.stopped_) owner_.interest_.matcher().on_joined(handle_, group, error);
   }
-  void received(const Id& group, const Message& message, std::uint32_t count) override {
-    owner_.interest_.matcher().on_message(handle_, group);
-    for (const Follower& follower : followers_) follower.subscription().push(message, count);
+  void received(const wire::Multicast& multicast, const Message& run) override {
+    owner_.interest_.matcher().on_message(handle_, multicast.group);
+    for (Follower& follower : followers_)
+      owner_.memberships_.pass_to_pattern(follower, multicast, run, multicast.count);
   }
   void received_named(const wire::Multicast& message) override {
     if (message.in_routes && !positions_) return;
@@ -110,7 +131,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
       report({message.count - allowed.count, true, LossCause::not_subscribed});
     const auto [run, count] = owner_.memberships_.to_run(name_.creator, message.id, allowed);
     if (count == 0) return;
-    for (const Follower& follower : followers_) follower.subscription().push(run, count);
+    for (Follower& follower : followers_)
+      owner_.memberships_.pass_to_pattern(follower, message, run, count);
   }
   void lost(const Id& group, const Lost& event) override {
     if (group != tree_ || !route_ || route_->depends_on_tree()) report(event);
@@ -184,20 +206,39 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (is_early) owner_.memberships_.head_starts().mark(*state);
     followers_.back().takes_route = !positions_;
     if (route_) route_->followers_changed();
+    if (owner_.memberships_.begin_cursor(followers_.back(), true)) resume(followers_.back());
     peer::Host& host = owner_.memberships_.host();
     state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
       if (const auto entry = self.lock()) entry->remove(ended.lock());
     }));
     state->on_drained(host.posting([all = &owner_.memberships_, self = weak_from_this()] {
-      if (const auto entry = self.lock(); entry && entry->route_) entry->route_->room_changed();
+      if (const auto entry = self.lock()) entry->room_changed();
       all->review_full_groups();
     }));
     return Subscription(state);
   }
 
+  void resume(Follower& follower) {
+    Resuming& resuming = *follower.resuming;
+    resuming.is_pattern = true;
+    const Duration uncertainty =
+        Memberships::idle_mark_interval + 5 * owner_.scribe_.config().heartbeat_interval;
+    resuming.was_passed_by =
+        !owner_.interest_.has_tree_since(name_, resuming.absence->current_at, uncertainty);
+    owner_.memberships_.resume_in(tree_, follower);
+    owner_.interest_.matcher().list_groups(handle_);
+  }
+
+  void room_changed() {
+    if (route_) route_->room_changed();
+    for (const Follower& follower : followers_) owner_.memberships_.continue_resuming(follower);
+  }
+
   void remove(const std::shared_ptr<Follower::State>& state) {
     const auto follower = std::ranges::find(followers_, state, &Follower::handle);
     if (follower == followers_.end()) return;
+    if (owner_.memberships_.note_end(*follower) && follower->takes_marks)
+      awaited_until_ = owner_.memberships_.host().now() + owner_.scribe_.config().outage_max();
     --owner_.size_;
     followers_.erase(follower);
     if (route_) route_->followers_changed();
@@ -209,6 +250,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     owner_.memberships_.head_starts().end(head_start_);
     owner_.interest_.matcher().remove(handle_);
     if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
+    await_return();
     if (owner_.by_filter_.erase(filter_) != 0) owner_.interest_.remove_filter(filter_);
     if (route_) route_->withdraw();
     owner_.entries_.erase({name_.name, name_.creator, token_, token_only_, positions_});
@@ -225,6 +267,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   bool is_beyond_trees_ = false;
   bool observes_tree_ = false;
   std::uint64_t filter_ = 0;
+  MonoTime awaited_until_ = MonoTime::min();  // a subscriber may return until then
   std::uint64_t head_start_ = 0;
   int steps_left_ = 2;  // the activations by the Matcher and in the table
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
@@ -262,6 +305,13 @@ void PatternSubscriptions::join_trees() {
   if (stopped_) return;
   const bool needs_all = !interest_.allows_treeless_routes();
   for (const auto& [key, entry] : entries_) needs_all ? entry->join_tree() : entry->review_tree();
+}
+
+void PatternSubscriptions::interrupt() {
+  for (const auto& [key, entry] : std::map(entries_)) {
+    entry->interrupt();
+    entry->await_return();
+  }
 }
 
 void PatternSubscriptions::end(boost::system::error_code reason) {

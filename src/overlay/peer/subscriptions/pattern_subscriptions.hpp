@@ -26,6 +26,8 @@ class PatternSubscriptions {
   // Treeless routes are no longer allowed.
   void join_trees();
   // Ends every subscription because the node stops. Call this before Memberships::end().
+  // As Memberships::interrupt().
+  void interrupt();
   void end(boost::system::error_code reason);
 
   // Includes joins in progress.

@@ -148,7 +148,19 @@ void QueueMembers::remove(std::uint64_t id) {
   const auto member = members_.extract(id);
   if (!member) return;
   memberships_.head_starts().end(member.mapped()->head_start);
+  const Follower::State& state = member.mapped()->follower.subscription();
+  if (state.returns && !state.options().queue_group.empty()) interest_.await_return(id);
   interest_.remove_filter(id);
+}
+
+void QueueMembers::interrupt() {
+  std::vector<std::uint64_t> returning;
+  for (const auto& [id, member] : members_)
+    if (member->follower.subscription().returns) returning.push_back(id);
+  for (const std::uint64_t id : returning) {
+    members_.at(id)->follower.detach(errc::shutting_down);
+    remove(id);
+  }
 }
 
 void QueueMembers::end(boost::system::error_code reason) {

@@ -19,6 +19,8 @@ class QueueMembers {
   void join(const interest::Filter& filter, const JoinOptions& options,
             std::shared_ptr<Memberships::Join> join);
   // Ends every subscription because the node stops.
+  // As Memberships::interrupt().
+  void interrupt();
   void end(boost::system::error_code reason);
 
   // Includes joins in progress.

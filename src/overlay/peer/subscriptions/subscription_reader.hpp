@@ -10,6 +10,8 @@
 
 #include <canopy/subscription.hpp>
 
+#include "overlay/wire/cursor.hpp"
+
 namespace canopy::detail {
 
 // The peers that are sure to know a subscription which has had a head start (head_starts.hpp).
@@ -30,6 +32,7 @@ class SubscriptionReader {
     std::uint32_t count = 1;
     StreamPosition position = {};  // after it; set by take_runs()
     Keys keys = {};
+    wire::CursorMark mark = {};  // if JoinOptions::cursor is set
   };
 
   struct HandedBack {
@@ -55,15 +58,19 @@ class SubscriptionReader {
   static std::shared_ptr<SubscriptionReader> share(const Subscription& subscription);
   // Subscriptions made with this room from now on are judged by the client's reports.
   static void track(QueueRoom& room, std::shared_ptr<ClientProgress> client);
-  // Whether the event only moves the position. Only take_runs() returns such events.
+  // Whether the event only moves the position or the cursor. Only take_runs() returns such events.
   static bool is_skip(const Event& event) {
     const auto* gap = std::get_if<Gap>(&event);
-    return gap && gap->first == 0 && gap->last != 0;
+    return gap && gap->first == 0 && gap->cause == LossCause::not_subscribed;
   }
 
   KnownTo known_to = KnownTo::all;  // when its join completed
   bool resumed_alone = false;       // on a peer that has never had others, which could publish
   std::atomic<bool> feeds_bridge = false;  // so the deletion of a log waits for it
+  // Its subscriber is expected to subscribe again when it ends, here or at another peer. Publishers
+  // then keep a pattern's messages, and a queue member's jobs wait.
+  std::atomic<bool> returns = false;
+  wire::CursorMark first_mark;  // of the join itself; unset if the subscription has no cursor
   const JoinOptions& options() const noexcept { return options_; }
   bool has_subjects() const noexcept { return has_subjects_; }
   // The first position, if the subscription has created its consumer, and otherwise 0.
@@ -78,6 +85,10 @@ class SubscriptionReader {
 
   virtual void leave() = 0;
   virtual void drain() = 0;
+  // For a subscriber that takes no marks itself. Call it before the first event is taken.
+  virtual void keep_cursor() = 0;
+  // After that: JoinOptions::cursor for a subscription that continues after the events taken.
+  virtual std::string cursor() = 0;
   // The number of queued events, with every message of a run.
   virtual std::size_t queued_events() = 0;
   // Takes events without waiting. If it leaves none, `ready` is called once there are some again,

@@ -41,14 +41,16 @@ void hand_out(Event& event) {
 // The cause, if the event reports a loss of unknown size.
 std::optional<LossCause> unknown_loss(const Event& event) {
   if (const auto* lost = std::get_if<Lost>(&event); lost && lost->count == 0) return lost->cause;
-  if (const auto* gap = std::get_if<Gap>(&event); gap && gap->last == 0) return gap->cause;
+  if (const auto* gap = std::get_if<Gap>(&event);
+      gap && gap->last == 0 && !SubscriptionReader::is_skip(event))
+    return gap->cause;
   return std::nullopt;
 }
 
 // One at least: a subscriber is to learn that there was something.
 std::uint64_t messages_in(const Event& event) {
   if (const auto* lost = std::get_if<Lost>(&event)) return std::max<std::uint64_t>(lost->count, 1);
-  if (std::holds_alternative<NoLast>(event)) return 0;
+  if (std::holds_alternative<NoLast>(event) || SubscriptionReader::is_skip(event)) return 0;
   const auto* gap = std::get_if<Gap>(&event);
   return gap && gap->last > gap->first ? gap->last - gap->first + 1 : 1;
 }
@@ -251,6 +253,19 @@ StreamPosition SubscriptionState::position() {
   return position_;
 }
 
+void SubscriptionState::keep_cursor() {
+  const std::lock_guard lock(*this);
+  cursor_ = std::make_unique<wire::Cursor>();
+  if (!first_mark) return;
+  *cursor_ = wire::Cursor::decode(options_.cursor.value_or("")).value_or(wire::Cursor());
+  cursor_->note(first_mark);
+}
+
+std::string SubscriptionState::cursor() {
+  const std::lock_guard lock(*this);
+  return cursor_ ? cursor_->encode() : "";
+}
+
 std::size_t SubscriptionState::queued_events() {
   const std::lock_guard lock(*this);
   return size();
@@ -362,12 +377,13 @@ bool SubscriptionState::take_back_request(const MessageId& id) {
   return true;
 }
 
-void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number) {
+void SubscriptionState::push(Message message, std::uint32_t count, std::uint64_t loss_number,
+                             const wire::CursorMark& mark) {
   std::unique_lock lock(*this);
-  if (over_ || give_at_once(lock, message, count, loss_number)) return;
+  if (over_ || (!mark && give_at_once(lock, message, count, loss_number))) return;
   copy_if_it_waits(message);
   const std::size_t bytes = bytes_of(message);
-  enqueue(queue_, std::move(message), bytes, count, {0, loss_number});
+  enqueue(queue_, std::move(message), bytes, count, {0, loss_number}, {}, mark);
   shed();
   hand_over(lock);
 }
@@ -450,6 +466,14 @@ bool SubscriptionState::has_room() {
   return false;
 }
 
+// A paced queue is filled up, so that publishers wait for a subscriber that is catching up.
+bool SubscriptionState::has_room_for_replay() {
+  const std::lock_guard lock(*this);
+  if (empty() || (!full() && (paced_ || half_empty()))) return !over_;
+  refused_ = true;
+  return false;
+}
+
 void SubscriptionState::count_lost(std::uint64_t count) noexcept {
   lost_.fetch_add(count, std::memory_order_relaxed);
   if (lost_total_) lost_total_->fetch_add(count, std::memory_order_relaxed);
@@ -512,11 +536,12 @@ void SubscriptionState::copy_if_it_waits(Message& message) const {
 }
 
 void SubscriptionState::push_notice(Fifo<Queued>& queue, Event event,
-                                    const StreamPosition& rewound_to) {
+                                    const StreamPosition& rewound_to,
+                                    const wire::CursorMark& mark) {
   std::unique_lock lock(*this);
   if (over_) return;
   may_hold_losses_ |= std::holds_alternative<Lost>(event);
-  enqueue(queue, std::move(event), sizeof(Event), 1, rewound_to);
+  enqueue(queue, std::move(event), sizeof(Event), 1, rewound_to, {}, mark);
   if (&queue == &queue_) shed();
   hand_over(lock);
 }
@@ -535,12 +560,13 @@ void SubscriptionState::push(Presence presence) {
 }
 
 void SubscriptionState::enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes,
-                                std::uint32_t count, const StreamPosition& position, Keys keys) {
+                                std::uint32_t count, const StreamPosition& position, Keys keys,
+                                const wire::CursorMark& mark) {
   occupy(bytes);
   events_ += count;
   if (is_work(event)) jobs_queued_ += count;
   if (client_ && std::holds_alternative<Message>(event)) client_->messages += count;
-  queue.push({std::move(event), bytes, next_number(), count, position, std::move(keys)});
+  queue.push({std::move(event), bytes, next_number(), count, position, std::move(keys), mark});
 }
 
 void SubscriptionState::enqueue_extra(Delivery run) {
@@ -549,7 +575,7 @@ void SubscriptionState::enqueue_extra(Delivery run) {
   if (is_work(run.event)) jobs_queued_ += run.count;
   if (client_) client_->messages += run.count;
   kept_.push(
-      {std::move(run.event), bytes, next_number(), run.count, {}, std::move(run.keys), true});
+      {std::move(run.event), bytes, next_number(), run.count, {}, std::move(run.keys), {}, true});
 }
 
 void SubscriptionState::vacate(const Queued& queued, std::size_t bytes, std::uint32_t count) {
@@ -596,6 +622,7 @@ void SubscriptionState::advance_position(const Message& first, std::uint32_t cou
 }
 
 void SubscriptionState::advance_position(const Queued& queued, std::uint32_t count) noexcept {
+  if (cursor_) cursor_->note(queued.mark.before(queued.count - count));
   if (const auto* message = std::get_if<Message>(&queued.event)) {
     const std::uint64_t last = queued.position.sequence;
     advance_position(*message, count, last == 0 ? 0 : last - (queued.count - count));
@@ -726,7 +753,7 @@ std::optional<SubscriptionState::Delivery> SubscriptionState::take_next(bool fir
   consumed_ += wire::flow_bytes(
       message ? oldest.bytes - std::min(oldest.bytes, sizeof(Message)) : 0, oldest.count);
   hand_out(oldest.event);
-  return Delivery{std::move(oldest.event), oldest.count, {}, std::move(oldest.keys)};
+  return Delivery{std::move(oldest.event), oldest.count, {}, std::move(oldest.keys), oldest.mark};
 }
 
 std::vector<Event> SubscriptionState::take(std::size_t max_events) {

@@ -97,6 +97,8 @@ class SubscriptionState : public SubscriptionReader,
   void leave() final;
   void drain() override;
   StreamPosition position();
+  void keep_cursor() final;
+  std::string cursor() final;
   std::size_t queued_events() final;
   Polled poll(std::size_t max_events, std::function<void()> ready) final;
   std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
@@ -129,8 +131,9 @@ class SubscriptionState : public SubscriptionReader,
   void on_drained(std::function<void()> drained);
   void set_position(const StreamPosition& position);
   // Queues an event that only moves position(). receive() leaves it out, and take_runs() does not.
-  void skip_to(const StreamPosition& position) {
-    push(Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed});
+  void skip_to(const StreamPosition& position, const wire::CursorMark& mark = {}) {
+    push_notice(queue_, Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed}, {},
+                mark);
   }
   void set_paced(bool paced);
   // Lets a paced queue take this much beyond its bounds, if that is more than the default.
@@ -169,15 +172,19 @@ class SubscriptionState : public SubscriptionReader,
   // What another member has handed back is kept beside the queue's bounds, up to 64 MiB.
   bool take_share(Message& run, std::uint32_t count, const Keys& keys, bool handed_back);
   bool has_room();
+  // Whether a replay may push another run without causing a loss. Otherwise on_drained() follows.
+  bool has_room_for_replay();
   // What it was too slow for.
   void miss(const Gap& gap);
   void drop(std::uint64_t count);
   // Makes room.
-  void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0);
+  void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0,
+            const wire::CursorMark& mark = {});
   void push(const Gap& gap) { push_notice(queue_, gap); }
   // Once the event has been taken, position() is `rewound_to`, if that is given.
-  void push(const Lost& lost, const StreamPosition& rewound_to = {}) {
-    push_notice(queue_, lost, rewound_to);
+  void push(const Lost& lost, const StreamPosition& rewound_to = {},
+            const wire::CursorMark& mark = {}) {
+    push_notice(queue_, lost, rewound_to, mark);
   }
   void push(const NoLast& none) { push_notice(kept_, none); }
   // Becomes one with that which was not taken yet.
@@ -218,7 +225,8 @@ class SubscriptionState : public SubscriptionReader,
     // The loss number of a best-effort run's last message, or where a Lost event rewinds to.
     StreamPosition position = {};
     Keys keys = {};
-    bool extra = false;  // it counts in extra_bytes_, and not towards the bounds
+    wire::CursorMark mark = {};  // of its last message
+    bool extra = false;          // it counts in extra_bytes_, and not towards the bounds
   };
   static bool is_idle(const Event& event);
   std::size_t size() const noexcept { return events_; }
@@ -240,8 +248,10 @@ class SubscriptionState : public SubscriptionReader,
   void copy_if_it_waits(Message& message) const;
   std::uint64_t next_number();
   void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
-               const StreamPosition& position = {}, Keys keys = {});
-  void push_notice(Fifo<Queued>& queue, Event event, const StreamPosition& rewound_to = {});
+               const StreamPosition& position = {}, Keys keys = {},
+               const wire::CursorMark& mark = {});
+  void push_notice(Fifo<Queued>& queue, Event event, const StreamPosition& rewound_to = {},
+                   const wire::CursorMark& mark = {});
   void enqueue_extra(Delivery run);
   bool enqueue_held_requests();
   void restore(std::vector<Delivery> runs);
@@ -294,6 +304,7 @@ class SubscriptionState : public SubscriptionReader,
   bool overflowed_ = false;  // since the last sample
   std::function<void()> ready_;
   StreamPosition position_;
+  std::unique_ptr<wire::Cursor> cursor_;  // see keep_cursor()
   std::uint64_t consumed_ = 0;
   std::size_t events_ = 0;  // queued, with every message of a run
   std::uint64_t jobs_queued_ = 0;

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/boot_mark.hpp"
 #include "base/lazy.hpp"
 #include "overlay/pastry/pastry.hpp"
 #include "overlay/scribe/common/access_control.hpp"
@@ -13,6 +14,7 @@
 #include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/events.hpp"
+#include "overlay/scribe/common/ring_changes.hpp"
 #include "overlay/scribe/common/stall_clock.hpp"
 #include "overlay/scribe/common/time_left.hpp"
 #include "overlay/scribe/common/upcalls.hpp"
@@ -34,10 +36,14 @@ struct Environment {
   AccessControl access{config, env, self};
   StallClock clock{pastry.config().probe_timeout};
   std::unique_ptr<Crowding> crowding{};  // from its first use on
+  RingChanges ring_changes{};
   bool departing = false;
   std::uint64_t last_sequence = 0;  // of the message ids that this node has assigned
 
   MonoTime now() const { return env.now(); }
+  std::uint64_t boot_mark_of(PeerRef peer) const {
+    return boot_mark(env.peers()[peer].id, env.peers()[peer].incarnation);
+  }
   // Reserves `count` consecutive ids and returns the last.
   wire::MessageId next_message_id(std::uint32_t count = 1) {
     const PeerDescriptor& descriptor = env.peers()[self];

@@ -24,6 +24,10 @@
 namespace canopy::scribe {
 
 class LoanCarrier;
+namespace recovery {
+struct Page;
+struct SurveyReply;
+}  // namespace recovery
 
 // The members of a group, as those who watch it are told.
 struct Presence {
@@ -69,6 +73,9 @@ class Events : public NameMemory {
 
   // An item from before this node's history, in answer to Scribe::replay().
   virtual void replayed(const OrderItem& /*item*/) {}
+  // The answers to Scribe::survey() and Scribe::fetch(). A reply with the number 0 is only news.
+  virtual void surveyed(const Id& /*group*/, const recovery::SurveyReply& /*reply*/) {}
+  virtual void fetched(const Id& /*group*/, const recovery::Page& /*page*/, MonoTime /*made_at*/) {}
 
   // Asked before each batch leaves this node, and at a root on behalf of publishers of the first
   // release. After `false`, the group's publishes wait for Scribe::resume_publishing(). Must not
@@ -76,6 +83,8 @@ class Events : public NameMemory {
   virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
     return true;
   }
+  // This root passes on another peer's message to a created group. Must not call Scribe.
+  virtual void published_at_root(const Id& /*group*/, const wire::GroupName& /*name*/) {}
   // This root has created a group whose joins were refused until now, so earlier answers of
   // ready_to_publish() are void. Must not call Scribe.
   virtual void became_joinable(const Id& /*group*/) {}

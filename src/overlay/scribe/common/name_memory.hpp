@@ -40,6 +40,9 @@ class NameMemory {
   virtual bool is_recorded(const wire::GroupState& /*state*/) { return true; }
   // Tells all peers of a state that is not recorded. `done` may be empty, and is called later.
   virtual void record(const wire::GroupState& /*state*/, const std::function<void()>& /*done*/) {}
+  // When this peer learned that the group was deleted, or that its restricted access list changed.
+  // MonoTime::min() if that was longer ago than any message is kept.
+  virtual MonoTime sealed_at(const Id& /*group*/) { return MonoTime::min(); }
   virtual RingStanding ring_standing() { return {}; }
 
  protected:

@@ -82,9 +82,12 @@ struct Context {
   }
 };
 
+// Stands for this node's resuming subscribers, whose questions are apart from its member's.
+inline constexpr PeerRef resumers{};
+
 // A question is repeated while its answer waits for a slow link, which needs no second answer.
 inline bool is_being_answered(const Context& context, PeerRef asker, const Fetch& fetch) {
-  return fetch.repeated && asker != context.core.self &&
+  return fetch.repeated && asker != context.core.self && asker != resumers &&
          context.core.pastry.group_backlog(asker, fetch.group) != 0 &&
          context.core.pastry.backlog(asker) > (std::size_t{64} << 10);
 }

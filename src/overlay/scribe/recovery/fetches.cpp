@@ -107,6 +107,11 @@ void Fetches::on_page(Group& group, const wire::RecoveryData& data, const Page& 
 }
 
 void Fetches::answer(Group& group, const Id& id, PeerRef asker, const Cached& cached) {
+  if (asker == resumers) {
+    return context_.core.upcalls.call([&events = context_.core.events, id, cached] {
+      events.fetched(id, cached.page, cached.made_at);
+    });
+  }
   if (asker == context_.core.self) return receiver_.on_page(group, id, cached.page, cached.made_at);
   context_.send_down(
       group, asker,
@@ -131,7 +136,8 @@ void Fetches::tick() {
 
 void Fetches::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [key, entry] : entries_)
-    for (const auto& [peer, question] : entry.questions) in_use.push_back(peer);
+    for (const auto& [peer, question] : entry.questions)
+      if (peer != resumers) in_use.push_back(peer);
 }
 
 }  // namespace canopy::scribe::recovery

@@ -13,7 +13,7 @@ class Fetches {
  public:
   Fetches(const Context& context, Receiver& receiver) : context_(context), receiver_(receiver) {}
 
-  // From a child or this node's member.
+  // From a child, this node's member, or `resumers`.
   void on_fetch(Group& group, PeerRef from, const Fetch& fetch);
   // From the parent.
   void on_page(Group& group, const wire::RecoveryData& data, const Page& page);

@@ -7,20 +7,8 @@
 namespace canopy::scribe::recovery {
 namespace {
 
-// A smaller body is copied, because it would pin the block that it was read into.
-constexpr std::size_t shared_body_min = std::size_t{16} << 10;
-
 std::size_t held_cost(const wire::Multicast& message) {
   return sizeof(Inbox::Hole::Held) + 64 + message.body.size();
-}
-
-wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch) {
-  return {.id = {stream.publisher, stream.incarnation, batch.last_id},
-          .body = batch.body,
-          .count = batch.count,
-          .in_filters = (batch.flags & KeptBatch::in_filters) != 0,
-          .in_routes = (batch.flags & KeptBatch::in_routes) != 0,
-          .chain = {stream.sequence, batch.index}};
 }
 
 }  // namespace
@@ -91,7 +79,7 @@ void Inbox::expect(Stream& stream, std::uint64_t index, MonoTime now) {
 void Inbox::hold(Stream& stream, wire::Multicast&& message, MonoTime now) {
   const std::uint64_t index = message.chain.index;
   expect(stream, index, now);
-  if (message.body.size() < shared_body_min) message.body = Buffer::copy_of(message.body.view());
+  message.body = unpinned(message.body);
   const std::size_t cost = held_cost(message);
   if (!stream.hole->held.try_emplace(index, Hole::Held{std::move(message), now}).second) return;
   held_bytes_ += cost;

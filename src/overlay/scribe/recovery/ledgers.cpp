@@ -7,6 +7,8 @@ constexpr std::size_t ledger_entries_max = Inbox::streams_max / 2;
 // Beyond this, a silent peer gets only a sample of the requests.
 constexpr std::size_t unanswered_max = 4096;
 constexpr std::size_t unanswered_sample = 64;
+// By then publishers have reminded a new root, or have been found to have failed too.
+constexpr int settling_heartbeats = 6;
 
 }  // namespace
 
@@ -68,6 +70,33 @@ void Ledgers::note_gap(const Group& group, const Id& id) {
 
 void Ledgers::note_witness(const Group& group, const Id& id, PeerRef peer) {
   if (peer && applies_to(group)) await(id, peer);
+}
+
+// In a larger ring, this node would not notice that a publisher has ended.
+void Ledgers::note_quiet_root(const Group& group, const Id& id, std::uint64_t boot_mark) {
+  if (!applies_to(group) || context_.core.pastry.leaf_set().full()) return;
+  Ledger& ledger = ledger_of(id);
+  ledger.quiet_root = boot_mark;
+  ledger.known_since = context_.now() - lifetime();
+  ledger.settles_at = context_.now() + settling_heartbeats * context_.heartbeat();
+  ledger.other_failure_at = context_.core.ring_changes.last_end_except(boot_mark);
+}
+
+bool Ledgers::is_quiet_root(const Ledger& ledger, PeerRef peer) const {
+  return ledger.quiet_root == context_.core.boot_mark_of(peer);
+}
+
+void Ledgers::peer_failed(PeerRef peer) {
+  if (context_.core.pastry.has_left(peer)) return;  // it has waited for its reminders' answers
+  for (auto& [id, ledger] : ledgers_) {
+    if (context_.now() >= ledger.settles_at || is_quiet_root(ledger, peer)) continue;
+    ledger.other_failure_at = context_.now();
+    const bool awaits_root =
+        std::ranges::any_of(ledger.witnesses, [&, &of = ledger](const Witness& one) {
+          return one.state == Witness::State::awaited && is_quiet_root(of, one.peer);
+        });
+    if (!awaits_root) ledger.gap_at = context_.now();
+  }
 }
 
 void Ledgers::await(const Id& id, PeerRef peer) {
@@ -134,15 +163,23 @@ void Ledgers::ask_witnesses(const Id& id) {
   if (ledger == nullptr) return;
   const MonoTime now = context_.now();
   const Duration patience = context_.core.config.outage_max();
+  const bool expects_copy = std::ranges::any_of(ledger->witnesses, [this](const Witness& one) {
+    return one.state == Witness::State::awaited && !context_.is_mute(one.peer);
+  });
   for (Witness& witness : ledger->witnesses) {
     if (witness.state != Witness::State::awaited) continue;
     // Nobody has waited for it in between.
     if (now > std::exchange(witness.wanted_at, now) + patience / 2) witness.first_asked_at = now;
-    if (const bool is_mute = context_.is_mute(witness.peer);
-        is_mute || now >= witness.first_asked_at + patience) {
+    const bool is_mute = context_.is_mute(witness.peer);
+    // The copy of a root that hands over may say that this witness was quiet.
+    if (is_mute && expects_copy && now < witness.first_asked_at + context_.heartbeat()) continue;
+    // A quiet root that has failed alone is given up before its members would lose patience.
+    const bool is_quiet = is_quiet_root(*ledger, witness.peer);
+    const bool is_alone = is_quiet && ledger->other_failure_at < now - patience;
+    if (is_mute || now >= witness.first_asked_at + (is_alone ? patience * 3 / 4 : patience)) {
       witness.state = is_mute ? Witness::State::ended : Witness::State::heard;
-      ledger->gap_at =
-          std::max(ledger->gap_at, is_mute ? std::min(now, witness.since + patience) : now);
+      const MonoTime end = is_mute ? std::min(now, witness.since + patience) : now;
+      ledger->gap_at = std::max(ledger->gap_at, is_quiet ? ledger->other_failure_at : end);
     } else if (now >= witness.asked_at + context_.retry_time(0) / 2 && may_ask(witness.peer)) {
       witness.asked_at = now;
       context_.send(witness.peer, {id, encode(LedgerRequest{})});
@@ -152,15 +189,19 @@ void Ledgers::ask_witnesses(const Id& id) {
 
 Publishers Ledgers::publishers(const Id& id) const {
   const Ledger* ledger = find_mapped(ledgers_, id);
-  if (ledger == nullptr) return {.is_final = true};
+  const Group* group = context_.table.find(id);
   const MonoTime now = context_.now();
-  Publishers list;
+  const MonoTime known_since = std::min(
+      {group != nullptr ? group->root_since : now, ledger != nullptr ? ledger->known_since : now});
+  Publishers list{.is_final = true, .known_ms = age_of(known_since, now)};
+  if (ledger == nullptr) return list;
   for (const Entry& entry : ledger->entries)
     if (entry.at + lifetime() > now)
       list.marks.push_back(
           {entry.stream, entry.index, age_of(entry.at, now), entry.numbered == entry.index});
   if (ledger->gap_at != MonoTime::min()) list.gap_age_ms = age_of(ledger->gap_at, now);
-  list.is_final = !find_by(ledger->witnesses, Witness::State::awaited, &Witness::state);
+  list.is_final = now >= ledger->settles_at &&
+                  !find_by(ledger->witnesses, Witness::State::awaited, &Witness::state);
   return list;
 }
 
@@ -170,9 +211,17 @@ void Ledgers::send_copy(PeerRef to, const Id& id, bool handover) {
   copy.publishers.is_final = handover || group == nullptr || !group->serves_as_root();
   if (const std::optional<Mark> own = handover ? std::nullopt : source_.mark_of(id))
     copy.publishers.marks.push_back(*own);
+  const Ledger* ledger = find_mapped(ledgers_, id);
+  if (ledger != nullptr) copy.quiet_root = ledger->quiet_root;
+  if (ledger != nullptr && ledger->other_failure_at != MonoTime::min())
+    copy.other_failure_age_ms = age_of(ledger->other_failure_at, context_.now());
+  if (ledger != nullptr && ledger->settles_at > context_.now())
+    copy.settles_in_ms = age_of(context_.now(), ledger->settles_at);
+  // Only a successor continues the list.
+  if (!handover) copy.publishers.known_ms.reset();
   wire::RecoveryData data{id, encode(copy), context_.core.self};
   data.urgent = handover && context_.core.departing;  // only that is flushed before a link closes
-  if (const Ledger* ledger = find_mapped(ledgers_, id)) {
+  if (ledger != nullptr) {
     for (const Witness& witness : ledger->witnesses)
       if (witness.state == Witness::State::awaited) data.peers.push_back(witness.peer);
   }
@@ -184,8 +233,20 @@ void Ledgers::on_copy(PeerRef from, const wire::RecoveryData& data, const Ledger
   Ledger* ledger = find_mapped(ledgers_, data.group);
   Witness* witness = ledger != nullptr ? find_by(ledger->witnesses, from, &Witness::peer) : nullptr;
   if (witness == nullptr) return;
-  const auto& [marks, gap_age_ms, is_final] = copy.publishers;
+  const auto& [marks, gap_age_ms, is_final, known_ms] = copy.publishers;
+  if (known_ms)
+    ledger->known_since = std::min(ledger->known_since, time_of(*known_ms, context_.now()));
+  if (copy.quiet_root != 0) ledger->quiet_root = copy.quiet_root;
+  if (copy.settles_in_ms != 0)
+    ledger->settles_at = context_.now() + std::chrono::milliseconds(copy.settles_in_ms);
+  if (copy.other_failure_age_ms)
+    ledger->other_failure_at =
+        std::max(ledger->other_failure_at, time_of(*copy.other_failure_age_ms, context_.now()));
   if (is_final) witness->state = Witness::State::heard;
+  if (is_final && is_quiet_root(*ledger, from)) {  // it was only out of reach
+    ledger->quiet_root = 0;
+    ledger->settles_at = MonoTime::min();
+  }
   if (gap_age_ms) ledger->gap_at = std::max(ledger->gap_at, time_of(*gap_age_ms, context_.now()));
   // Two witnesses may name each other.
   for (const PeerRef peer : data.peers)
@@ -196,12 +257,14 @@ void Ledgers::on_copy(PeerRef from, const wire::RecoveryData& data, const Ledger
 void Ledgers::tick() {
   const MonoTime oldest = context_.now() - lifetime();
   for (const Id& id : expiries_.take_due(context_.now())) {
-    auto& [entries, witnesses, gap_at] = ledgers_.at(id);
+    Ledger& ledger = ledgers_.at(id);
+    auto& entries = ledger.entries;
+    auto& witnesses = ledger.witnesses;
     entries.erase(std::remove_if(entries.begin(), entries.end(),
                                  [&](const Entry& entry) { return entry.at <= oldest; }),
                   entries.end());
     std::erase_if(witnesses, [&](const Witness& witness) { return witness.since <= oldest; });
-    if (entries.empty() && witnesses.empty() && gap_at <= oldest) {
+    if (entries.empty() && witnesses.empty() && ledger.gap_at <= oldest) {
       ledgers_.erase(id);
     } else {
       expiries_.schedule(id, context_.now() + lifetime() / 4);

@@ -21,6 +21,10 @@ class Ledgers {
   void note_witness(const Group& group, const Id& id, PeerRef peer);
   // Messages may have been acknowledged of which no known peer can tell.
   void note_gap(const Group& group, const Id& id);
+  // This node takes over from a failed root that had acknowledged no message of its own. So the
+  // other peers know all that it knew, and will say so (Source::remind).
+  void note_quiet_root(const Group& group, const Id& id, std::uint64_t boot_mark);
+  void peer_failed(PeerRef peer);
 
   // --- Handovers ---
   void describe(wire::GroupState& state) const;
@@ -58,14 +62,21 @@ class Ledgers {
     boost::container::small_vector<Entry, 1> entries;  // sorted
     std::vector<Witness> witnesses;
     MonoTime gap_at = MonoTime::min();
+    MonoTime known_since = never;  // if that is earlier than Group::root_since
+    // The boot mark of a witness that knew only what other peers know too. If it is given up, the
+    // gap dates from the latest failure of another peer before the ledger has settled.
+    std::uint64_t quiet_root = 0;
+    MonoTime other_failure_at = MonoTime::min();
+    MonoTime settles_at = MonoTime::min();
   };
 
   bool applies_to(const Group& group) const;
-  Duration lifetime() const { return 2 * context_.core.config.retention; }
+  Duration lifetime() const { return ledger_lifetime(context_.core.config); }
   Ledger& ledger_of(const Id& id);
   Entry* entry_of(const Id& id, const StreamId& stream);
   void await(const Id& id, PeerRef peer);
   bool may_ask(PeerRef peer);
+  bool is_quiet_root(const Ledger& ledger, PeerRef peer) const;
 
   const Context& context_;
   Source& source_;

@@ -417,7 +417,7 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
   if (reply.number != 0 && group.inbox && reply.number == group.inbox->start_survey)
     return on_start(group, id, reply.publishers);
   const MonoTime now = context_.now();
-  const auto& [marks, gap_age_ms, is_final] = reply.publishers;
+  const auto& [marks, gap_age_ms, is_final, known_ms] = reply.publishers;
   if (gap_age_ms)
     inbox_of(group).gap_at = std::max(inbox_of(group).gap_at, time_of(*gap_age_ms, now));
   Delivery held(*this, group, id);

@@ -1,7 +1,9 @@
 #include "overlay/scribe/recovery/records.hpp"
 
 #include "base/codec/archive.hpp"
+#include "base/mix.hpp"
 #include "overlay/wire/batch.hpp"
+#include "overlay/wire/cursor.hpp"
 
 namespace canopy::scribe::recovery {
 namespace {
@@ -18,6 +20,26 @@ bool is_well_formed(const Page& page, std::size_t body_max) {
 }
 
 }  // namespace
+
+std::uint64_t hash_of(const StreamId& stream) noexcept {
+  const std::uint64_t hash =
+      mix64(stream.publisher.high64() ^ mix64(stream.incarnation ^ mix64(stream.sequence)));
+  return std::max(hash, wire::CursorMark::first_stream);
+}
+
+wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch) {
+  return {.id = {stream.publisher, stream.incarnation, batch.last_id},
+          .body = batch.body,
+          .count = batch.count,
+          .in_filters = (batch.flags & KeptBatch::in_filters) != 0,
+          .in_routes = (batch.flags & KeptBatch::in_routes) != 0,
+          .chain = {stream.sequence, batch.index}};
+}
+
+Buffer unpinned(const Buffer& body) {
+  constexpr std::size_t shared_body_min = std::size_t{16} << 10;
+  return body.size() < shared_body_min ? Buffer::copy_of(body.view()) : body;
+}
 
 Buffer encode(const Record& record) { return Buffer::copy_of(queue::pack(record)); }
 

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/time.hpp"
+#include "overlay/scribe/common/config.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
 namespace canopy::scribe::recovery {
@@ -17,6 +18,9 @@ using StreamId = wire::MessageId;
 StreamId stream_of(const auto& message) noexcept {
   return {message.id.publisher, message.id.incarnation, message.chain.stream};
 }
+
+// Its name in a subscriber's cursor.
+std::uint64_t hash_of(const StreamId& stream) noexcept;
 
 inline std::uint32_t age_of(MonoTime time, MonoTime now) noexcept {
   const auto age = std::chrono::floor<std::chrono::milliseconds>(now - time).count();
@@ -47,6 +51,13 @@ struct KeptBatch {
   Buffer body = {};
 };
 
+wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch);
+// A small body is copied, because it would pin the block that it was read into.
+Buffer unpinned(const Buffer& body);
+
+// How long a root lists a stream after its last message.
+inline Duration ledger_lifetime(const Config& config) { return 2 * config.retention; }
+
 // --- Messages: from a member up the tree to the publisher, and back ---
 
 struct Fetch {
@@ -67,6 +78,9 @@ struct Page {
   std::uint64_t end = 0;
   std::uint32_t dropped_age_ms = 0;
   std::vector<KeptBatch> batches = {};
+  // Since 0.6.0. Batches of at least this age were published under another access list, or to a
+  // deleted group. Only those who were members then may have them.
+  std::optional<std::uint32_t> sealed_age_ms = {};
 
   static Page all_lost(const Fetch& fetch) {
     return {fetch.stream, fetch.after, fetch.until, fetch.until};
@@ -79,6 +93,8 @@ struct Publishers {
   std::vector<Mark> marks = {};
   std::optional<std::uint32_t> gap_age_ms = {};  // messages up to that time may be unlisted
   bool is_final = false;
+  // Since 0.6.0: for how long this root and those that have handed over to it have kept the list.
+  std::optional<std::uint32_t> known_ms = {};
 };
 
 // The frame's peers are the former roots of the members below the sender.
@@ -94,6 +110,10 @@ struct LedgerRequest {};
 // The frame's peers are the sender's own witnesses.
 struct LedgerCopy {
   Publishers publishers = {};
+  // Since 0.6.0, as in Ledgers::Ledger.
+  std::uint64_t quiet_root = 0;
+  std::uint32_t settles_in_ms = 0;
+  std::optional<std::uint32_t> other_failure_age_ms = {};
 };
 
 // --- Between a publisher and a root ---

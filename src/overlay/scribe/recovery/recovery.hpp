@@ -14,6 +14,8 @@ class Recovery {
   recovery::Source& source() noexcept { return source_; }
   recovery::Ledgers& ledgers() noexcept { return ledgers_; }
   recovery::Receiver& receiver() noexcept { return receiver_; }
+  recovery::Fetches& fetches() noexcept { return fetches_; }
+  recovery::Surveys& surveys() noexcept { return surveys_; }
 
   // `from` is empty if it was routed.
   void on(PeerRef from, const wire::RecoveryData& data);

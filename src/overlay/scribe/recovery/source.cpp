@@ -55,6 +55,21 @@ std::optional<Mark> Source::mark_of(const Id& group) {
   return mark;
 }
 
+bool Source::is_awaited_by_member() {
+  const MonoTime recently = context_.now() - context_.heartbeat();
+  for (const auto& [id, stream] : history_.streams()) {
+    if (stream.newest.sent_at < recently) continue;
+    const Group* group = context_.table.find(id);
+    if (group == nullptr || !group->member || !group->recovers() ||
+        stream.newest.sent_at < group->joined_at)
+      continue;
+    const Mark mark = mark_of(id).value();
+    const Inbox::Stream* had = group->inbox ? group->inbox->find(mark.stream) : nullptr;
+    if ((had != nullptr ? had->index : 0) < mark.index) return true;
+  }
+  return false;
+}
+
 // --- Fetches ---
 
 // Only the group's root may have the messages, so the answer to any other peer is routed.
@@ -73,6 +88,8 @@ void Source::on_fetch(PeerRef from, const Fetch& fetch) {
                              std::min(fetch.until, settled_index(fetch.group, *stream)),
                              std::min(page_bytes_max, core.config.body_max), context_.now());
     page.stream = fetch.stream;
+    if (const MonoTime sealed_at = core.events.sealed_at(fetch.group); sealed_at != MonoTime::min())
+      page.sealed_age_ms = age_of(sealed_at, context_.now());
     needed_until_ = context_.now() + context_.retry_time(0);
   }
   if (page.end <= page.after) return;
@@ -95,12 +112,21 @@ void Source::unreachable(PeerRef peer) {
     found->second = std::max(found->second, ping_after);
 }
 
+// A root inherits the streams of the one that hands over to it, which was further from the group.
+bool Source::may_have_served(PeerRef peer, const Id& group,
+                             const SendHistory::Stream& stream) const {
+  if (!stream.root || stream.root == peer) return stream.root == peer;
+  const PeerTable& peers = context_.table.peers();
+  return !context_.core.pastry.leaf_set().full() &&
+         closer_to(group, peers.id(peer), peers.id(stream.root));
+}
+
 void Source::peer_failed(PeerRef peer) {
   watched_.erase(peer);
   // A root that leaves hands its ledgers over.
   if (context_.core.pastry.has_left(peer)) return;
   for (const auto& [group, stream] : history_.streams()) {
-    if (stream.root != peer || reminders_.contains(group)) continue;
+    if (!may_have_served(peer, group, stream) || reminders_.contains(group)) continue;
     context_.core.start_timer(reminders_, group, context_.now());
     if (stream.newest.sent_at + remind_after * context_.heartbeat() > context_.now())
       needed_until_ = context_.now() + remind_after * context_.heartbeat();

@@ -23,6 +23,8 @@ class Source {
   std::optional<Mark> mark_of(const Id& group);
   // Whether members are fetching messages, or are about to.
   bool is_needed() const { return context_.now() < needed_until_; }
+  // Whether one of the last second's messages is still on its way back to this node's member.
+  bool is_awaited_by_member();
 
   // `from` is empty if it was routed.
   void on_fetch(PeerRef from, const Fetch& fetch);
@@ -37,6 +39,7 @@ class Source {
 
  private:
   std::uint64_t settled_index(const Id& group, const SendHistory::Stream& stream) const;
+  bool may_have_served(PeerRef peer, const Id& group, const SendHistory::Stream& stream) const;
   void review_roots();
   void remind(const Id& group);
 

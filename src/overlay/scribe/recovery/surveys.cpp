@@ -35,8 +35,8 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
     if (group.lent) ledgers_.note_witness(group, id, group.loan.holder);
     ledgers_.ask_witnesses(id);
     const SurveyReply reply{open.passed, ledgers_.publishers(id)};
-    const auto& [marks, gap_age_ms, is_final] = reply.publishers;
-    if (is_final || gap_age_ms || !marks.empty()) on_reply(group, id, reply);
+    const Publishers& list = reply.publishers;
+    if (list.is_final || list.gap_age_ms || !list.marks.empty()) on_reply(group, id, reply);
   } else if (group.parent() && !core.env.link_status(group.parent()).recovery) {
     on_reply(group, id, {open.passed, {.gap_age_ms = 0, .is_final = true}});
   } else if (group.parent()) {
@@ -75,8 +75,14 @@ void Surveys::on_reply(Group& group, const Id& id, const SurveyReply& reply) {
 }
 
 void Surveys::answer(Group& group, const Id& id, PeerRef asker, const SurveyReply& reply) {
-  if (asker == context_.core.self) return receiver_.on_publishers(group, id, reply);
-  context_.send_down(group, asker, {id, encode(reply)});
+  if (asker != context_.core.self && asker != resumers)
+    return context_.send_down(group, asker, {id, encode(reply)});
+  // What the member learns concerns resuming subscribers too, but answers none of their questions.
+  const SurveyReply news{asker == resumers ? reply.number : 0, reply.publishers};
+  if (asker != resumers) receiver_.on_publishers(group, id, reply);
+  if (!group.member) return;
+  context_.core.upcalls.call(
+      [&events = context_.core.events, id, news] { events.surveyed(id, news); });
 }
 
 void Surveys::tick() {
@@ -93,7 +99,8 @@ void Surveys::tick() {
 void Surveys::collect_peers(std::vector<PeerRef>& in_use) const {
   for (const auto& [id, open] : open_) {
     in_use.insert(in_use.end(), open.former_roots.begin(), open.former_roots.end());
-    for (const auto& [peer, asker] : open.askers) in_use.push_back(peer);
+    for (const auto& [peer, asker] : open.askers)
+      if (peer != resumers) in_use.push_back(peer);
   }
 }
 

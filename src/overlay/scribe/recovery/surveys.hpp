@@ -13,7 +13,7 @@ class Surveys {
   Surveys(const Context& context, Ledgers& ledgers, Receiver& receiver)
       : context_(context), ledgers_(ledgers), receiver_(receiver) {}
 
-  // From a child or this node's member.
+  // From a child, this node's member, or `resumers`.
   void on_survey(Group& group, PeerRef from, const wire::RecoveryData& data, const Survey& survey);
   // From the parent, or at the root from this node.
   void on_reply(Group& group, const Id& id, const SurveyReply& reply);

@@ -62,6 +62,13 @@ LossMeter::Reign& LossMeter::reign_of(std::uint64_t number, MonoTime now) {
   return latest;
 }
 
+std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream) {
+  if (last == 0) return std::nullopt;
+  if (same_reign(last, stream.latest)) return std::max(stream.latest, last) - last;
+  if (!same_reign(last, stream.previous)) return std::nullopt;
+  return std::max(stream.previous, last) - last + count_of(stream.latest);
+}
+
 void LossMeter::note(std::uint64_t last, MonoTime now, std::uint32_t count, LossCause cause) {
   if (count_of(last) < count || is_retired(last)) return;
   const std::uint64_t before = last - count;

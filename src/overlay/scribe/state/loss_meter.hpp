@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "base/id.hpp"
@@ -29,6 +30,9 @@ bool same_reign(std::uint64_t a, std::uint64_t b) noexcept;
 
 // Set in every number. A subscriber's position lacks it while a loss before it is unreported.
 inline constexpr std::uint64_t accounted_bit = std::uint64_t{1} << 40;
+
+// The messages that the roots have numbered after `last`; nothing if that cannot be known.
+std::optional<std::uint64_t> sent_since(std::uint64_t last, const wire::StreamState& stream);
 
 class LossMeter {
  public:

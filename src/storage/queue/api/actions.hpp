@@ -318,6 +318,7 @@ struct Bridge {
   BridgeName name;
   BridgeCounts counts;
   StreamPosition position = {};  // in its group, after the last event stored; zero if unknown
+  std::string cursor = {};       // at that position, as in JoinOptions; not in the result of a send
 };
 
 // Again: changes nothing. The result is a Bridge.
@@ -351,6 +352,7 @@ struct SendMulticasts {
   std::vector<Multicast> multicasts;
   std::uint64_t lost = 0;        // since the last time
   StreamPosition position = {};  // after these; zero leaves the stored one
+  std::string cursor = {};       // at that position
 };
 
 // --- Extensions: services that run beside the queues of a partition

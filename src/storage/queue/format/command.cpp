@@ -62,6 +62,7 @@ void fields(auto& f, command::RemoveBridge& c) { f(c.queue, c.group); }
 void fields(auto& f, command::SendMulticasts& c) {
   f(c.queue, c.group, c.counted, c.messages);
   f.added(c.position, c.position != StreamPosition{});
+  f.added(c.cursor, c.position != StreamPosition{} && !c.cursor.empty());
 }
 
 void fields(auto& f, command::WriteRecords& c) { f(c.queue, c.changes); }

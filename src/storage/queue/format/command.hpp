@@ -242,6 +242,7 @@ struct SendMulticasts {
   BridgeCounts counted;  // in addition to what is found out of the messages
   std::vector<BridgedMessage> messages;
   StreamPosition position = {};
+  std::string cursor = {};
 };
 
 // A logged operation of partition_ops.hpp.

@@ -20,6 +20,7 @@
 //   a queue                              the one that runs
 //   z account 0 region 0 name            when a queue of this name was deleted
 //   b queue group                        bridge of a group of the overlay
+//   v queue group                        a bridge's cursor, and the position that it belongs to
 //   v queue group generation publisher   multicasts of a publisher's boot that came by it
 //   x account 0 region 0 name 0 sequence message exported to the queue of this name
 //   y account 0 region 0 name            redirect to a queue's new home

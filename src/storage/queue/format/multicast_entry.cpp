@@ -73,9 +73,10 @@ MulticastEntry entry_of(Multicast multicast, std::string_view shown_group, bool 
   }
   const std::string group = by_key ? message_group_of(entry.attributes, limits) : "";
   if (!group.empty()) entry.attributes[message_group_attribute] = {"String", false, group};
+  if (!group.empty()) entry.group_id = group;
   if (fifo) {
     const std::string publisher = multicast.id.publisher.to_hex();
-    entry.group_id = group.empty() ? publisher : group;
+    if (group.empty()) entry.group_id = publisher;
     entry.deduplication_id =
         fmt::format("{}-{}-{}", publisher, multicast.id.incarnation, multicast.id.sequence);
   }

@@ -51,10 +51,22 @@ Bridging::Record Bridging::decode(std::string_view bytes) {
   return record;
 }
 
+// A gateway of 0.5.0 or earlier moves the position without the cursor, which is then out of date.
+std::string Bridging::cursor_of(const Key& key, const Record& record) const {
+  const auto bytes = state_.tx.get(keys::of(keys::multicasts, key.queue, key.group));
+  if (!bytes) return {};
+  StreamPosition position;
+  std::string cursor;
+  Unpacker read(*bytes);
+  read(position.epoch, position.sequence, cursor);
+  return read.in.ok() && position == record.position ? cursor : "";
+}
+
 Outcome Bridging::shown(const Key& key, const Record& record) {
   const Queue* queue = state_.find(key.queue);
   if (queue == nullptr) return queue_does_not_exist();
-  return Bridge{{queue->definition.name, key.group}, record.counts, record.position};
+  return Bridge{
+      {queue->definition.name, key.group}, record.counts, record.position, cursor_of(key, record)};
 }
 
 // --- Which there are. ---
@@ -129,6 +141,7 @@ Prepared Bridging::prepare(SendMulticasts action, const Caller& caller) {
   if (!bridges_.contains({send.queue, send.group})) return Outcome(no_such_bridge());
   send.counted.lost = action.lost;
   send.position = action.position;
+  send.cursor = std::move(action.cursor);
   const bool by_key = send.group.name.ends_with(by_key_suffix);
   for (Multicast& multicast : action.multicasts) {
     const MulticastId id = multicast.id;
@@ -182,6 +195,11 @@ Outcome Bridging::apply(const Command& command, const command::SendMulticasts& s
   Record& record = found->second;
   add_to(record.counts, send.counted);
   if (send.position != StreamPosition{}) record.position = send.position;
+  if (send.position != StreamPosition{} && !send.cursor.empty()) {
+    Packer write;
+    write(send.position.epoch, send.position.sequence, send.cursor);
+    state_.tx.put(keys::of(keys::multicasts, key.queue, key.group), write.out.take());
+  }
   std::map<Publisher, MulticastWindow> windows;
   for (const command::BridgedMessage& bridged : send.messages) {
     const Publisher publisher{bridged.id.publisher, bridged.id.incarnation};
@@ -205,7 +223,7 @@ Outcome Bridging::apply(const Command& command, const command::SendMulticasts& s
                   queue::encode(window));
   forget(key, record);
   state_.tx.put_unread(keys::of(keys::bridge, key.queue, key.group), encode(record));
-  return shown(key, record);
+  return Bridge{{queue->definition.name, key.group}, record.counts, record.position};
 }
 
 }  // namespace canopy::queue

@@ -52,6 +52,7 @@ class Bridging {
   static Record decode(std::string_view bytes);
 
   bool full() const { return bridges_.size() >= state_.config.limits.bridges_max; }
+  std::string cursor_of(const Key& key, const Record& record) const;
   Outcome shown(const Key& key, const Record& record);
   MulticastWindow load(const Key& key, Record& record, const Publisher& publisher) const;
   void forget(const Key& key, Record& record);

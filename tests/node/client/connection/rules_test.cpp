@@ -42,13 +42,13 @@ control::Status status(const char* state, std::uint64_t incarnation) {
 TEST(ResumePoint, continues_after_the_last_answer) {
   ResumePoint point;
   control::Join join;
-  point.prepare(join);
+  point.prepare(join, {});
   EXPECT_FALSE(join.has_resume_after());
-  EXPECT_FALSE(point.note(joined(4)));
-  EXPECT_FALSE(point.note(message(5)));
-  point.prepare(join);
+  EXPECT_FALSE(point.note(joined(4), {}));
+  EXPECT_FALSE(point.note(message(5), {}));
+  point.prepare(join, {});
   EXPECT_EQ(join.resume_after().sequence(), 5U);
-  EXPECT_FALSE(point.note(joined(5)));
+  EXPECT_FALSE(point.note(joined(5), {}));
 }
 
 TEST(ResumePoint, reports_a_loss_wherever_it_cannot_resume) {
@@ -60,9 +60,9 @@ TEST(ResumePoint, reports_a_loss_wherever_it_cannot_resume) {
   for (control::Join& join : joins) {
     ResumePoint point;
     for (const bool again : {false, true}) {
-      point.prepare(join);
+      point.prepare(join, {});
       EXPECT_FALSE(join.has_resume_after());
-      EXPECT_EQ(point.note(join.pattern() ? joined() : joined(1)), again);
+      EXPECT_EQ(point.note(join.pattern() ? joined() : joined(1), {}), again);
     }
   }
 }

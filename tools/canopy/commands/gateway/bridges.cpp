@@ -24,6 +24,7 @@ struct BridgeCommand {
   std::string filter;
   std::string token_file;
   bool by_key = false;
+  bool force = false;
 };
 
 json::object bridge_json(const control::Bridge& bridge) {
@@ -87,6 +88,7 @@ Answer ask_of_bridge(Context& context, control::BridgeName* (control::Request::*
   control::BridgeName name;
   name.set_filter(filter);
   name.set_by_key(command.by_key);
+  name.set_force(command.force);
   *name.mutable_group() = control::to_proto(parse_group(group));
   name.set_queue(queue);
   auto request = control::request(verb, std::move(name));
@@ -200,8 +202,7 @@ const Registration bridge_entry(Section::gateway, 30, "bridge", declare_bridge,
 void declare_bridge_add(Command& command) {
   auto& given = command.runs(run_bridge_add);
   add_bridge_names(command, given);
-  command.flag("--by-key", given.by_key,
-               "In a FIFO queue or topic, a message's --key is its message group");
+  command.flag("--by-key", given.by_key, "A message's --key is its message group");
   command
       .option("--token-file", given.token_file,
               "With --server, a token that may join the group (default: that in CANOPY_TOKEN)")
@@ -225,7 +226,7 @@ void declare_bridge_list(Command& command) {
       "UNSEEN      gaps in publishers' sequence numbers. Includes messages sent to other groups,\n"
       "            so it is not a count of losses.\n"
       "LOST        messages of this group that the bridge missed, also while it was stopped.\n"
-      "            A root failure counts as 1. Alert on this counter.\n"
+      "            A loss of unknown size counts as 1. Alert on this counter.\n"
       "REFUSED     payloads above the queue's MaximumMessageSize; the daemon's log names them\n"
       "BACKLOG     messages that still wait for the queue or topic\n"
       "Counters survive restarts. --json also counts base64-encoded bodies (encoded) and\n"
@@ -236,11 +237,14 @@ const Registration bridge_list_entry("bridge", 20, "list", declare_bridge_list,
                                      "List bridges and their counters");
 
 void declare_bridge_remove(Command& command) {
-  add_bridge_names(command, command.runs(run_bridge_remove));
+  auto& given = command.runs(run_bridge_remove);
+  add_bridge_names(command, given);
+  command.flag("--force", given.force, "Discard the messages that cannot be stored first");
   command.also_called("rm");
   command.footer(
-      "The bridge first stores its backlog. The queue and its messages stay. Deleting the queue\n"
-      "removes its bridges, too.");
+      "The bridge first stores its backlog. That fails if the queue is full, or if the log of a\n"
+      "durable group cannot be read. The queue and its messages stay. Deleting the queue removes\n"
+      "its bridges, too.");
 }
 
 const Registration bridge_remove_entry("bridge", 30, "remove", declare_bridge_remove,

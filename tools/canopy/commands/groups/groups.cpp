@@ -96,6 +96,10 @@ int list_all_groups(Context& context, const GroupsCommand& command) {
     if (listed_text(group, "problem") == "log_unavailable") ++unavailable;
   }
   context.report(list, table(rows));
+  if (rows.size() == 1 && !context.json)
+    complain(
+        "--all lists only created groups: `canopy groups` shows the names in use at this "
+        "daemon, and `canopy top` those with traffic");
   if (unavailable != 0)
     complain(fmt::format("no gateway has reported the log of {}: `canopy history GROUP` says why",
                          counted(unavailable, "durable group")));

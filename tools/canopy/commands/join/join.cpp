@@ -16,6 +16,7 @@
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
+#include "io/clock.hpp"
 
 namespace canopy::tools {
 namespace {
@@ -29,7 +30,7 @@ class Joining {
     // the next message comes.
     if (output_.works()) output_.wait([this] { state_.stop(JoinStop::output_closed); });
     if (command_.exec && !command.consumer.empty()) {
-      committer_.emplace(context.client.address());
+      committer_.emplace(context.client.addresses());
       committer_reconnector_.emplace(*committer_, context.reconnector.window());
     }
   }
@@ -199,7 +200,7 @@ class Joining {
 
   void start_join(Membership& member) {
     auto request = join_request(context_, command_, member.group, messages_wanted());
-    member.resume.prepare(*request.header.mutable_join());
+    member.resume.prepare(*request.header.mutable_join(), net::wall_now());
     member.request = context_.client.start(
         std::move(request),
         [this, &member](const control::AnswerEnvelope& answer, bool) { arrive(member, answer); });
@@ -227,7 +228,7 @@ class Joining {
     if (join_.over() || state_.is(member.index, GroupState::complete) ||
         (header.has_failure() && retries(member, header.failure())))
       return;
-    const bool may_have_missed = member.resume.note(header);
+    const bool may_have_missed = member.resume.note(header, net::wall_now());
     if (header.has_joined()) join_.backlog.set_daemon_can_hold(header.joined().can_hold());
     admit(member, answer, is_work && member.work->state != State::own);
     if (may_have_missed) admit(member, client::ResumePoint::unknown_loss(), false);
@@ -386,7 +387,7 @@ void declare_join(Command& command) {
       "Each line starts with the group's name and a tab.\n\n"
       "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
       "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n\n"
-      "If the daemon restarts, the command resumes or reports what it missed. It waits for 10 s\n"
+      "If the daemon restarts, the command gets or reports what it missed. It waits for 10 s\n"
       "unless --reconnect DURATION|forever is given.\n\n"
       "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
       "             that it is lagging, and loses messages. This is the daemon's default.\n"

@@ -73,6 +73,12 @@ void JoinPrinter::joined(const JoinedGroup& member, const control::Joined& joine
   if (!again && !command_.pattern && looks_like_pattern(member.group.name))
     complain(fmt::format("'{}' is taken as a literal name: add --pattern to use wildcards",
                          member.label));
+  if (!again && command_.pattern && !looks_like_pattern(member.group.name) &&
+      member.group.name.find_first_of("#+*>?%") != std::string::npos)
+    complain(
+        fmt::format("'{}' has no wildcard, and matches only that name: segments are separated "
+                    "by dots, * matches one, and > matches the rest",
+                    member.label));
 }
 
 void JoinPrinter::no_last(const JoinedGroup& member) {

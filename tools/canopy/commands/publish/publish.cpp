@@ -130,6 +130,7 @@ class Publishing {
       }
     }
     if (failure_) throw Failure(*failure_);
+    if (first_skipped_) throw Failure(*first_skipped_);
   }
 
   void resume() {
@@ -299,16 +300,31 @@ class Publishing {
         if (!retry_delay_) window_ = std::max<std::size_t>(1, std::min(window_, window_min) / 2);
         throttled_ = metered_ = true;
         break;
+      case errc::timed_out:  // a job may run twice, but other messages must not repeat
+        if (!command_.to_one || !is_running_feed()) return false;
+        [[fallthrough]];
       case errc::no_such_group:
       case errc::no_member:  // the subscribers may still be reconnecting
         if (!subscribers_due_ && had_recipient_)
-          subscribers_due_ = context_.reconnector.window_end();
+          subscribers_due_ = context_.reconnector.window_end() + outage_allowance(failure);
         if (command_.allow_empty || !subscribers_due_ || now >= *subscribers_due_) return false;
         break;
       default: return false;
     }
     retry_delay_ = pause;
     return true;
+  }
+
+  // A job's worker may be behind an outage, which ends by itself.
+  Duration outage_allowance(const control::Failure& failure) const {
+    const bool is_silent = static_cast<errc>(failure.error()) != errc::no_such_group;
+    return command_.to_one && is_silent && is_running_feed() ? 10s : 0s;
+  }
+
+  // Such a feed outlives its subscribers. An import into a log stops at its first missing line, so
+  // that it can be repeated.
+  bool is_running_feed() const {
+    return lines_ && had_recipient_ && !stored_any_ && !context_.timeout && command_.require == 0;
   }
 
   void go_on() {
@@ -348,6 +364,7 @@ class Publishing {
     tally_.published(number, count);
     subscribers_due_.reset();
     had_recipient_ = true;
+    is_skipping_ = false;
     progress_until_ = context_.deadline();
     // A root that takes whole batches has no rate limit to probe for.
     if (count > 1) window_ = std::min(window_ + window_growth * count, window_max);
@@ -382,17 +399,32 @@ class Publishing {
       return report_.discarded(count);
     }
     if (is_refusal(failure)) tally_.refused(number, count);
+    const auto error = static_cast<errc>(failure.error());
+    const bool lacks_subscribers =
+        error == errc::no_such_group || error == errc::no_member || error == errc::timed_out;
+    if (lacks_subscribers && is_running_feed() && !failure_) return skip(describe(number, failure));
     if (!failure_) failure_ = describe(number, failure);
+  }
+
+  void skip(const Failure& failure) {
+    if (!retry_delay_) retry_delay_ = 0ms;  // the failure has broken the chain
+    if (!first_skipped_) first_skipped_ = failure;
+    if (!std::exchange(is_skipping_, true))
+      complain(fmt::format("{}; going on with the next lines", failure.what()));
   }
 
   Failure describe(std::uint64_t number, const control::Failure& failure) const {
     const bool could_discard = static_cast<errc>(failure.error()) == errc::no_such_group &&
                                command_.require == 0 && !command_.to_one &&
                                !command_.options.require_storage;
-    return Failure(
-        fmt::format("{}: {}{}", what(number), failure.text(),
-                    could_discard ? " (use --allow-empty to publish without subscribers)" : ""),
-        failure.error(), failure.cause());
+    std::string hint = could_discard ? " (use --allow-empty to publish without subscribers)" : "";
+    if (static_cast<errc>(failure.error()) == errc::no_such_group &&
+        !parse_group(command_.group).creator.empty())
+      hint +=
+          fmt::format(" (what follows the last @ is the creator: if {0} is the name, write {0}@)",
+                      command_.group);
+    return Failure(fmt::format("{}: {}{}", what(number), failure.text(), hint), failure.error(),
+                   failure.cause());
   }
 
   std::string what(std::uint64_t number) const {
@@ -463,9 +495,11 @@ class Publishing {
   bool left_out_ = false;  // a line of it
   LineTally tally_;
   std::uint64_t answers_ = 0;
-  std::optional<Failure> outage_;   // nothing is sent until the daemon is back
-  std::optional<Failure> failure_;  // the first of the daemon's
-  bool batches_ = false;            // the daemon accepts them
+  std::optional<Failure> outage_;         // nothing is sent until the daemon is back
+  std::optional<Failure> failure_;        // the first of the daemon's
+  std::optional<Failure> first_skipped_;  // see is_running_feed()
+  bool is_skipping_ = false;              // no line has been accepted since the latest of those
+  bool batches_ = false;                  // the daemon accepts them
   bool streams_ = false;        // lines for one member do not expire while earlier ones are taken
   bool metered_ = false;        // the root seems to have a rate limit
   bool had_recipient_ = false;  // a line has been accepted
@@ -524,7 +558,8 @@ void declare_publish(Command& command) {
       "--limit-publish-messages) are retried in order, until none has been accepted for\n"
       "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
       "or unread, and exits with status 1. If the daemon restarts within --reconnect (10 s),\n"
-      "unconfirmed lines are sent again, and a durable group stores each of them once.\n\n"
+      "unconfirmed lines are sent again, and a durable group stores each of them once. If the\n"
+      "subscribers stay away for longer, it skips the lines that nobody takes, and goes on.\n\n"
       "A durable group remembers an --id for 10 minutes. With --lines, the id names the whole\n"
       "input, so running the command again stores only the lines that are missing.\n\n"
       "--to-one sends each message to one subscriber. Equally near subscribers take turns, and\n"

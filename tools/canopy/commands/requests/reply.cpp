@@ -7,6 +7,8 @@
 #include <boost/asio/signal_set.hpp>
 #include <fmt/format.h>
 
+#include <canopy/pattern.hpp>
+
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
@@ -288,7 +290,11 @@ void declare_reply(Command& command) {
     given.headers = parse_headers("reply", given.header_words);
   });
   add_token(command, given);
-  command.check([&] { parse_group(given.group); });
+  command.check([&] {
+    if (looks_like_pattern(parse_group(given.group).name))
+      warn_about("reply",
+                 "'" + given.group + "' is taken as a literal name: reply has no wildcards");
+  });
   command.footer(
       "Prints each request and replies with TEXT, or with the output of COMMAND (up to 1 MiB).\n"
       "/bin/sh runs COMMAND with the request on standard input. A non-zero exit status makes\n"

@@ -1,0 +1,329 @@
+// How Memberships serves subscribers that reconnect. It marks their events, so that they can keep a
+// cursor, and replays from the publishers' memory what they have missed since that cursor.
+#include "base/find.hpp"
+#include "overlay/peer/subscriptions/memberships.hpp"
+#include "overlay/scribe/state/loss_meter.hpp"
+
+namespace canopy::node {
+
+using scribe::recovery::Resumption;
+using Report = Resuming::InGroup::Report;
+
+namespace {
+
+constexpr Duration resumer_review_interval = std::chrono::milliseconds(50);
+// Of one subscriber, before the others and the node's other work get their turns.
+constexpr int replayed_runs_max = 128;
+
+}  // namespace
+
+// --- Marks ---
+
+wire::CursorMark Memberships::mark_now(bool is_current) const {
+  return {.time = host_.wall_now(), .is_current = is_current && !is_cut_off_};
+}
+
+wire::CursorMark Memberships::mark_of(const wire::Multicast& multicast) const {
+  wire::CursorMark mark = mark_now(!scribe_.has_unreported_loss(multicast.group));
+  if (!scribe_.recovers(multicast.group)) return mark;
+  mark.stream = multicast.chain ? scribe::recovery::hash_of(scribe::recovery::stream_of(multicast))
+                                : wire::CursorMark::not_kept;
+  mark.index = multicast.chain.index;
+  return mark;
+}
+
+// A root lists only recent publishers, so a quiet subscriber must know that it was lately complete.
+void Memberships::send_idle_marks() {
+  is_cut_off_ = host_.ring_standing().rights_may_be_stale();
+  sends_idle_marks_ = false;
+  for (auto& [id, group] : groups_) {
+    const auto send = [&, &tree = id](const Follower& follower, const wire::Position& position) {
+      if (!follower.takes_marks || !scribe_.recovers(tree)) return;
+      sends_idle_marks_ = true;
+      if (follower.subscription().queued_events() == 0 && !follower.is_catching_up() &&
+          !follower.awaits_last() && !is_cut_off_ && !scribe_.has_unreported_loss(tree))
+        follower.subscription().skip_to({0, position.sequence}, mark_now(true));
+    };
+    for (const Follower& follower : group.subscriptions) send(follower, scribe_.position(id));
+    if (!scribe::is_filter_group(group.name)) continue;
+    for (GroupObserver* observer : group.observers)
+      for (const Follower& follower : observer->followers()) send(follower, {});
+  }
+  if (sends_idle_marks_) host_.after(idle_mark_interval, [this] { send_idle_marks(); });
+}
+
+// --- Beginning and ending ---
+
+bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
+  State& subscription = follower.subscription();
+  const JoinOptions& options = subscription.options();
+  if (!options.cursor || !options.positions) return false;
+  follower.takes_marks = true;
+  if (!std::exchange(sends_idle_marks_, true)) {
+    is_cut_off_ = host_.ring_standing().rights_may_be_stale();
+    host_.after(idle_mark_interval, [this] { send_idle_marks(); });
+  }
+  std::optional<wire::Cursor> cursor = wire::Cursor::decode(*options.cursor);
+  if (!cursor || !can_resume) {
+    // A subscriber that has only a position is not current before it has read its loss report.
+    subscription.first_mark = mark_now(!options.resume_after);
+    subscription.first_mark.stream = wire::CursorMark::begins;
+    return false;
+  }
+  subscription.first_mark = mark_now(false);
+  const MonoTime now = host_.now();
+  const auto here = [&](WallTime time) { return now - (subscription.first_mark.time - time); };
+  scribe::recovery::Absence absence{{}, here(cursor->since()), here(cursor->current_at()), now};
+  absence.cursor = std::move(*cursor);
+  follower.resuming = std::make_unique<Resuming>(
+      Resuming{std::make_shared<const scribe::recovery::Absence>(std::move(absence))});
+  return true;
+}
+
+void Memberships::resume_in(const Id& id, Follower& follower, MonoTime used_at) {
+  Resuming& resuming = *follower.resuming;
+  const scribe::recovery::Absence& absence = *resuming.absence;
+  const scribe::Config& config = scribe_.config();
+  if (host_.now() > absence.resumed_at + config.outage_max() || resuming.begun.contains(id)) return;
+  if (!scribe_.recovers(id)) {
+    // A pattern has no position in an ordered or durable group. A message from just before its
+    // last event may still have been on its way.
+    if (used_at < absence.current_at - config.heartbeat_interval || used_at > absence.resumed_at)
+      return;
+    resuming.begun.insert(id);
+    return follower.lose({0, true, LossCause::not_subscribed});
+  }
+  resuming.begun.insert(id);
+  Group& group = groups_.at(id);
+  if (!group.resumers) group.resumers.reset(new Resumers{scribe::recovery::Replay(replay_bytes_)});
+  const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
+  const Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
+                                !is_matched};
+  resuming.groups.emplace(id, Resuming::InGroup{Resumption(config, terms, host_.now())});
+  group.resumers->survey_at = MonoTime::min();
+  review_resumers_by(id, group, host_.now());
+}
+
+bool Memberships::note_end(const Follower& follower) {
+  const bool returns = follower.subscription().returns;
+  if (returns && follower.takes_marks) interrupted_at_ = host_.now();
+  return returns;
+}
+
+void Memberships::interrupt() {
+  std::vector<std::pair<Id, std::shared_ptr<State>>> returning;
+  for (auto& [id, group] : groups_) {
+    for (Follower& follower : group.subscriptions) {
+      if (!follower.subscription().returns) continue;
+      if (follower.reader) follower.reader->stop(errc::shutting_down);
+      follower.detach(errc::shutting_down);
+      returning.emplace_back(id, follower.handle());
+    }
+  }
+  for (const auto& [id, subscription] : returning) ended(id, subscription);
+}
+
+// --- Live messages ---
+
+bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
+  Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, multicast.group);
+  Group& group = groups_.at(multicast.group);
+  if (!resumer || !group.resumers || !multicast.chain || !scribe_.recovers(multicast.group))
+    return true;
+  const Resumption::Verdict verdict = resumer->progress.judge(multicast);
+  if (verdict != Resumption::Verdict::hold) return verdict == Resumption::Verdict::deliver;
+  const std::pair batch(multicast.id, multicast.chain.index);
+  if (std::exchange(group.resumers->held, batch) != batch)
+    group.resumers->replay.add(multicast, host_.now());
+  review_resumers_by(multicast.group, group, host_.now());
+  return false;
+}
+
+void Memberships::pass_to_pattern(Follower& follower, const wire::Multicast& multicast,
+                                  const Message& run, std::uint32_t count) {
+  if (follower.resuming && !admits(follower, multicast)) return;
+  const wire::CursorMark mark = follower.takes_marks ? mark_of(multicast) : wire::CursorMark{};
+  follower.subscription().push(run, count, 0, follower.own(mark));
+}
+
+// A subscriber that is catching up may still get the messages, or a count of its own. One that has
+// caught up is like any other from now on, so that it is not told twice.
+std::uint64_t Memberships::size_of_loss(const Id& id, Follower& follower, std::uint64_t count) {
+  if (follower.reader || follower.takes_route) return 0;
+  if (!follower.resuming || count == 0) return count;
+  const Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, id);
+  if (resumer && resumer->progress.is_catching_up()) return 0;
+  follower.resuming->groups.erase(id);
+  return count;
+}
+
+// --- Catching up ---
+
+template <class Visit>
+void Memberships::for_each_resumer(const Id& id, Group& group, const Visit& visit) {
+  const auto consider = [&](Follower& follower) {
+    if (!follower.resuming) return;
+    if (Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, id))
+      visit(follower, *resumer);
+  };
+  std::ranges::for_each(group.subscriptions, consider);
+  for (GroupObserver* observer : group.observers)
+    if (observer->may_observe(id)) std::ranges::for_each(observer->followers(), consider);
+}
+
+void Memberships::surveyed(const Id& id, const scribe::recovery::SurveyReply& reply) {
+  Group* group = find_mapped(groups_, id);
+  if (!group || !group->resumers) return;
+  const MonoTime now = host_.now();
+  for (const scribe::recovery::Mark& mark : reply.publishers.marks)
+    group->resumers->replay.note_end(mark.stream, mark.index,
+                                     scribe::recovery::time_of(mark.age_ms, now));
+  for_each_resumer(id, *group, [&](Follower&, Resuming::InGroup& resumer) {
+    resumer.progress.on_survey(reply, now);
+  });
+  review_resumers_by(id, *group, now);
+}
+
+void Memberships::fetched(const Id& id, const scribe::recovery::Page& page, MonoTime made_at) {
+  Group* group = find_mapped(groups_, id);
+  if (!group || !group->resumers) return;
+  group->resumers->replay.add(page, made_at, host_.now());
+  review_resumers_by(id, *group, host_.now());
+}
+
+void Memberships::continue_resuming(const Follower& follower) {
+  if (!follower.resuming) return;
+  for (const auto& [id, resumer] : follower.resuming->groups) {
+    Group* group = find_mapped(groups_, id);
+    if (group && group->resumers && resumer.progress.is_catching_up())
+      review_resumers_by(id, *group, host_.now());
+  }
+}
+
+void Memberships::review_resumers_by(const Id& id, Group& group, MonoTime time) {
+  if (time >= group.resumers->review_at) return;
+  group.resumers->review_at = time;
+  host_.after(time - host_.now(), [this, id] {
+    const Group* found = find_mapped(groups_, id);
+    if (found && found->resumers && found->resumers->review_at <= host_.now()) review_resumers(id);
+  });
+}
+
+void Memberships::review_resumers(const Id& id) {
+  Group* group = find_mapped(groups_, id);
+  if (!group || !group->resumers) return;
+  Resumers& shared = *group->resumers;
+  const scribe::Config& config = scribe_.config();
+  const MonoTime now = host_.now();
+  MonoTime next = never;
+  bool needs_survey = false;
+  for_each_resumer(id, *group, [&](Follower& follower, Resuming::InGroup& resumer) {
+    needs_survey |= resumer.progress.coverage() == Resumption::Coverage::awaited;
+    next = std::min(next, replay_to(id, *group, follower, resumer));
+  });
+  review_flow(id);
+  if (next == never) return group->resumers.reset();
+  const Duration retry = config.heartbeat_interval / 2;
+  if (needs_survey && now >= shared.survey_at) {
+    shared.survey_at = now + retry;
+    scribe_.survey(id, ++surveys_);
+  }
+  for (const scribe::recovery::Fetch& fetch :
+       shared.replay.take_fetches(id, now, retry, config.outage_max()))
+    scribe_.fetch(fetch);
+  shared.replay.trim(now - 3 * config.retention, config.held_bytes_max);
+  shared.review_at = never;
+  review_resumers_by(id, *group, next);
+}
+
+// Returns when the subscriber needs attention again. With `never`, it has become like any other.
+MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
+                                Resuming::InGroup& resumer) {
+  const MonoTime now = host_.now();
+  Resumption& progress = resumer.progress;
+  warn_if_uncountable(id, follower, resumer);
+  for (int runs = 0; progress.is_catching_up(); ++runs) {
+    if (runs == replayed_runs_max) return now;
+    if (!follower.subscription().has_room_for_replay()) return now + resumer_review_interval;
+    if (auto step = progress.next(group.resumers->replay, now)) {
+      give_replayed(group, follower, std::move(*step));
+    } else if (progress.is_catching_up()) {
+      return now + resumer_review_interval;
+    }
+  }
+  if (resumer.report != Report::done) finish_replay(id, follower, resumer);
+  // This peer may be behind the cursor, and a new root may not have heard of every publisher yet.
+  const MonoTime end = progress.caught_up_at() + scribe_.config().outage_max();
+  if (now < end) return end;
+  if (scribe_.has_unreported_loss(id)) return now + scribe_.config().heartbeat_interval;
+  follower.resuming->groups.erase(id);
+  return never;
+}
+
+void Memberships::give_replayed(Group& group, Follower& follower, Resumption::Step step) {
+  State& subscription = follower.subscription();
+  wire::CursorMark mark = mark_now(false);
+  mark.stream = step.stream;
+  mark.index = step.index;
+  const auto report = [&](std::uint64_t count) {
+    subscription.push(Lost{count, true, LossCause::not_subscribed}, {}, mark);
+    meter_losses(follower, count);
+  };
+  if (!step.message) return report(step.count);
+  const wire::Multicast& batch = *step.message;
+  if (scribe::is_filter_group(group.name)) {
+    const std::string& creator = subscription.group().creator;
+    const wire::Batch allowed =
+        interest_.receive(batch.id, {batch.body, batch.count}, interest::hash_text(creator), false);
+    if (const auto [run, count] = to_run(creator, batch.id, allowed); count != 0)
+      subscription.push(run, count, 0, mark);
+    if (allowed.count != batch.count) report(batch.count - allowed.count);
+  } else if (Message run; !(follower.resuming->is_pattern && batch.in_filters) &&
+                          to_message(group, batch, run)) {
+    subscription.push(std::move(run), batch.count, 0, mark);
+  }
+}
+
+// --- What the root has not listed ---
+
+// By the root's numbers, if they can tell.
+std::optional<std::uint64_t> Memberships::sent_in_absence(const Id& id,
+                                                          const Follower& follower) const {
+  if (follower.resuming->is_pattern || scribe_.has_unreported_loss(id)) return std::nullopt;
+  return scribe::sent_since(follower.subscription().options().resume_after->sequence,
+                            scribe_.stream(id));
+}
+
+// The warning comes as early as possible, because the missing messages are the older ones.
+void Memberships::warn_if_uncountable(const Id& id, Follower& follower,
+                                      Resuming::InGroup& resumer) {
+  if (resumer.report != Report::undecided) return;
+  const bool is_unlisted = resumer.progress.coverage() == Resumption::Coverage::incomplete;
+  const bool was_passed_by = std::exchange(follower.resuming->was_passed_by, false);
+  if (!was_passed_by && (!is_unlisted || sent_in_absence(id, follower))) return;
+  resumer.report = Report::warned;
+  follower.lose({0, true, LossCause::not_subscribed});
+}
+
+void Memberships::finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer) {
+  warn_if_uncountable(id, follower, resumer);
+  State& subscription = follower.subscription();
+  const bool is_pattern = follower.resuming->is_pattern;
+  const std::uint64_t accounted = resumer.progress.accounted();
+  bool has_lost = resumer.report == Report::warned;
+  resumer.report = Report::done;
+  if (!has_lost && resumer.progress.coverage() == Resumption::Coverage::incomplete) {
+    const std::uint64_t sent = sent_in_absence(id, follower).value();
+    has_lost = sent > accounted;
+    if (has_lost) follower.lose({sent - accounted, true, LossCause::not_subscribed});
+  }
+  const bool ends_in_loss = resumer.progress.ends_in_loss() || (has_lost && accounted == 0);
+  if (ends_in_loss && subscription.options().last) begin_last(id, follower);
+  if (follower.is_catching_up()) return;
+  const bool is_exact = !scribe_.has_unreported_loss(id);
+  const std::uint64_t number = is_pattern ? 0 : scribe_.position(id).sequence;
+  subscription.skip_to({0, is_exact ? number : number & ~scribe::accounted_bit},
+                       mark_now(is_exact));
+}
+
+}  // namespace canopy::node

@@ -1,0 +1,125 @@
+#include "overlay/scribe/recovery/resumption.hpp"
+
+#include "overlay/scribe/recovery/inbox.hpp"
+#include "overlay/wire/split.hpp"
+
+namespace canopy::scribe::recovery {
+
+Resumption::Place& Resumption::place_in(const StreamId& stream) {
+  const auto [entry, is_new] = places_.try_emplace(stream);
+  if (!is_new) return entry->second;
+  if (const auto had = terms_.absence->cursor.index_in(hash_of(stream)))
+    entry->second = {*had, true};
+  return entry->second;
+}
+
+Resumption::Verdict Resumption::judge(const wire::Multicast& live) {
+  Place& place = place_in(stream_of(live));
+  if (live.chain.index <= place.index) return Verdict::drop;
+  const bool follows =
+      predecessor_of(live) <= place.index && live.chain.index - live.count >= place.index;
+  if (!follows) caught_up_at_ = never;
+  if (is_catching_up()) return Verdict::hold;
+  place = {live.chain.index, true};
+  return Verdict::deliver;
+}
+
+// A new root learns of streams for some time, so later lists can still show that more is missing.
+void Resumption::on_survey(const SurveyReply& reply, MonoTime now) {
+  for (const Mark& mark : reply.publishers.marks)
+    if (mark.index > place_in(mark.stream).index) caught_up_at_ = never;
+  if (coverage_ == Coverage::awaited && reply.publishers.is_final && reply.number >= terms_.survey)
+    coverage_ = covers_absence(reply.publishers, now) ? Coverage::complete : Coverage::incomplete;
+}
+
+// The subscriber's former peer may have been missing messages for the length of an outage before it
+// noticed.
+bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) const {
+  const Absence& absence = *terms_.absence;
+  const MonoTime needed_from =
+      std::max(absence.subscribed_at, absence.current_at - config_.outage_max());
+  // A group is founded just before its first subscription, and ages leave out the time in transit.
+  const Duration tolerance = config_.heartbeat_interval / 4;
+  if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
+  if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
+  if (terms_.has_existed && time_of(*publishers.known_ms, now) > needed_from + tolerance)
+    return false;
+  return needed_from >= now - ledger_lifetime(config_);
+}
+
+bool Resumption::is_lost(const Replay::Part& part) const {
+  return part.kind == Replay::Part::Kind::lost || part.sent_at <= terms_.sealed_at;
+}
+
+// Passes over what the subscriber is not owed. Null at the stream's end, or if a part is missing.
+const Resumption::PartEntry* Resumption::next_part(const Replay::Stream& stream,
+                                                   Place& place) const {
+  const MonoTime subscribed_at = terms_.absence->subscribed_at;
+  if (!place.started && stream.end_sent_at < subscribed_at)
+    place.index = std::max(place.index, stream.end);
+  for (auto next = stream.parts.upper_bound(place.index); place.index < stream.end; ++next) {
+    if (next == stream.parts.end() || next->second.after > place.index) break;
+    const Replay::Part& part = next->second;
+    if (part.kind != Replay::Part::Kind::failed && (place.started || part.sent_at >= subscribed_at))
+      return &*next;
+    place.index = next->first;
+  }
+  return nullptr;
+}
+
+std::optional<Resumption::Step> Resumption::next(Replay& replay, MonoTime now) {
+  if (!is_catching_up()) return std::nullopt;
+  if (coverage_ == Coverage::awaited && now >= began_at_ + config_.outage_max())
+    coverage_ = Coverage::incomplete;
+  // Older messages may be on their way. A silent publisher or root delays the others only briefly.
+  const Duration patience = config_.heartbeat_interval;
+  bool waits = coverage_ == Coverage::awaited && now < began_at_ + patience;
+  bool is_behind = coverage_ == Coverage::awaited;
+  struct Candidate {
+    const Replay::Stream* stream = nullptr;
+    Place* place = nullptr;
+    const PartEntry* entry = nullptr;
+  } oldest;
+  for (auto& [id, stream] : replay.streams()) {
+    Place& place = place_in(id);
+    if (const PartEntry* entry = next_part(stream, place)) {
+      if (!oldest.entry || entry->second.sent_at < oldest.entry->second.sent_at)
+        oldest = {&stream, &place, entry};
+    } else if (place.index < stream.end) {
+      stream.wanted_after = std::min(stream.wanted_after.value_or(place.index), place.index);
+      is_behind = true;
+      waits |= !stream.asked_after || now < stream.first_asked_at + patience;
+    }
+  }
+  if (!oldest.entry && !is_behind) caught_up_at_ = now;
+  if (!oldest.entry || waits) return std::nullopt;
+  return take(*oldest.stream, *oldest.place, *oldest.entry);
+}
+
+Resumption::Step Resumption::take(const Replay::Stream& stream, Place& place,
+                                  const PartEntry& entry) {
+  Step step{.message = {}, .stream = stream.hash};
+  if (is_lost(entry.second)) {
+    // One report covers the adjacent parts.
+    step.index = entry.first;
+    for (auto next = stream.parts.upper_bound(step.index);
+         next != stream.parts.end() && next->second.after <= step.index &&
+         next->second.kind != Replay::Part::Kind::failed && is_lost(next->second);
+         ++next)
+      step.index = next->first;
+    step.count = place.started ? step.index - place.index : 0;
+  } else {
+    const wire::Multicast& batch = entry.second.message;
+    step.index = entry.first;
+    const auto fresh =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(batch.count, step.index - place.index));
+    step.message = fresh == batch.count ? batch : wire::slice(batch, batch.count - fresh, fresh);
+    step.count = fresh;
+  }
+  place = {step.index, true};
+  accounted_ += step.count;
+  ends_in_loss_ = !step.message;
+  return step;
+}
+
+}  // namespace canopy::scribe::recovery

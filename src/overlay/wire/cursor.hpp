@@ -1,0 +1,74 @@
+// How far a subscriber of best-effort messages has got in each publisher's stream. With its cursor,
+// any peer can fetch what it has missed (overlay/scribe/recovery/README.md). Plain values.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/time.hpp"
+
+namespace canopy::wire {
+
+// What one event of a subscription adds to its cursor.
+struct CursorMark {
+  // The values of `stream` that name no stream.
+  static constexpr std::uint64_t only_time = 0;
+  static constexpr std::uint64_t not_kept = 1;  // no publisher can resend the message
+  static constexpr std::uint64_t begins = 2;    // the subscription is owed nothing earlier
+  static constexpr std::uint64_t first_stream = 3;
+
+  std::uint64_t stream = only_time;  // a hash
+  std::uint64_t index = 0;           // of the event's last message
+  WallTime time = {};                // when the event was queued; zero if it has no mark
+  bool is_current = false;           // the subscriber was not known to lack anything then
+
+  explicit operator bool() const noexcept { return time != WallTime{}; }
+  // The mark of the message that has so many after it in its run.
+  CursorMark before(std::uint64_t later) const noexcept {
+    return {stream, index > later ? index - later : 0, time, is_current};
+  }
+};
+
+class Cursor {
+ public:
+  struct Entry {
+    std::uint64_t stream = 0;
+    std::uint64_t index = 0;
+    WallTime time = {};
+  };
+
+  static constexpr std::size_t streams_max = 2048;
+  // Later than any clock, and small enough to be converted to microseconds.
+  static constexpr std::uint64_t time_ms_max = std::uint64_t{1} << 46;
+  // Longer than any root lists a stream, so that a forgotten stream is not fetched again.
+  static constexpr std::chrono::seconds memory{135};
+
+  // Marks before the first one with CursorMark::begins are ignored.
+  void note(const CursorMark& mark);
+  // Converts the times to a clock that is ahead by this much.
+  void shift(WallClock::duration offset);
+
+  // When the subscription began.
+  WallTime since() const noexcept { return since_; }
+  // When it last lacked nothing, as far as its peer knew.
+  WallTime current_at() const noexcept { return current_at_; }
+  // The last index that it has had; nothing if it has had none of the stream's messages.
+  std::optional<std::uint64_t> index_in(std::uint64_t stream) const;
+
+  // Empty if the subscriber cannot resume with it, or if it has more streams than this.
+  std::string encode(std::size_t listed_max = streams_max) const;
+  static std::optional<Cursor> decode(std::string_view bytes);
+
+ private:
+  bool is_expired(const Entry& entry) const noexcept { return entry.time + memory < latest_; }
+
+  WallTime since_ = {};
+  WallTime current_at_ = {};
+  WallTime latest_ = {};
+  std::vector<Entry> entries_;  // sorted by stream
+};
+
+}  // namespace canopy::wire

@@ -1,0 +1,217 @@
+// Subscribers that reconnect get what they have missed from the publishers' memory.
+#include <cstdlib>
+
+#include "sim/cluster/cluster_fixture.hpp"
+
+namespace canopy::sim {
+namespace {
+
+class Resuming : public ClusterFixture {
+ protected:
+  const scribe::Counters& counters(NodeIndex node) {
+    return cluster->simulation().peer(node).scribe().counters();
+  }
+  void expect_only_delayed(const VirtualSubscriber& subscriber) {
+    expect_all_in_order(subscriber);
+    EXPECT_EQ(subscriber.record().losses.size(), 0U) << subscriber.record().name;
+  }
+  std::vector<std::size_t> acknowledged() const {
+    std::vector<std::size_t> all;
+    for (std::size_t number = 0; number < sent().size(); ++number)
+      if (sent()[number].acknowledged) all.push_back(number);
+    return all;
+  }
+  // Every peer that serves publishes, and subscribers return to their own peers at once.
+  void work_until(const std::vector<VirtualSubscriber*>& subscribers,
+                  const std::function<bool()>& holds) {
+    const MonoTime end = cluster->now() + 60s;
+    do {
+      ASSERT_LT(cluster->now(), end);
+      for (VirtualSubscriber* one : subscribers)
+        if (one->can_resume() && cluster->serves(one->record().node))
+          one->resume(one->record().node);
+      for (NodeIndex node = 0; node < cluster->size(); ++node)
+        if (cluster->serves(node)) cluster->send(node, {"news.x"});
+      cluster->run_for(100ms);
+    } while (!holds());
+  }
+};
+
+TEST_F(Resuming, ASubscriberReturnsToAnyPeerWithinTwentySeconds) {
+  for (const char* name : {"news.x", "news.*"}) {
+    for (const bool is_killed : {false, true}) {
+      start(6);
+      VirtualSubscriber& member = join(2, name, {.resumes = true});
+      publish_for(3s, 1, "news.x");
+      is_killed ? cluster->kill(2) : cluster->stop(2);
+      publish_for(10s, 1, "news.x");
+      publish_for(10s, 3, "news.x");  // it has published nothing before
+      member.resume(4);
+      publish_for(3s, 1, "news.x");
+      cluster->run_for(2s);
+      EXPECT_EQ(numbers(member).size(), sent().size()) << name;
+      EXPECT_EQ(member.record().losses.size(), 0U) << name;
+      TearDown();
+    }
+  }
+}
+
+TEST_F(Resuming, ALongerAbsenceIsReported) {
+  for (const char* name : {"news.x", "news.*"}) {
+    start(5);
+    join(3, "news.x");
+    VirtualSubscriber& member = join(2, name, {.resumes = true});
+    publish_for(2s, 1, "news.x");
+    cluster->kill(2);
+    publish_for(150s, 1, "news.x");
+    member.resume(4);
+    cluster->run_for(10s);
+    EXPECT_LT(numbers(member).size(), sent().size());
+    EXPECT_FALSE(member.record().losses.empty()) << name;
+    TearDown();
+  }
+}
+
+TEST_F(Resuming, TheEndOfThePublishersPeerIsReported) {
+  start(6);
+  add_root(PeerCluster::id_of("news"));
+  VirtualSubscriber& member = join(2, "news", {.resumes = true});
+  join(3, "news");
+  publish_for(1s, 1, "news");
+  member.leave();
+  publish_for(2s, 1, "news");
+  cluster->kill_and_reset(1);
+  cluster->run_for(3s);
+  member.resume(4);
+  cluster->run_for(40s);
+  EXPECT_FALSE(member.record().losses.empty());
+}
+
+TEST_F(Resuming, AThousandSubscribersCostThePublisherFewResends) {
+  start(5);
+  add_root(PeerCluster::id_of("news"));
+  std::vector<VirtualSubscriber*> all;
+  all.reserve(1000);
+  for (int count = 0; count < 1000; ++count)
+    all.push_back(&cluster->subscribe(2, "news", {.resumes = true}));
+  cluster->run_for(2s);
+  publish_for(1s, 1, "news");
+  cluster->run_for(100ms);
+  const std::size_t before = sent().size();
+  cluster->kill(2);
+  publish_for(10s, 1, "news", 1, {.bytes = 1000});
+  const std::size_t missed = sent().size() - before;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    all[i]->resume(3);
+    if (i % 10 == 9) cluster->run_for(20ms);
+  }
+  cluster->run_for(3s);
+  for (const VirtualSubscriber* one : all) expect_only_delayed(*one);
+  RecordProperty("missed", static_cast<int>(missed));
+  RecordProperty("resent", static_cast<int>(counters(1).messages_resent));
+  EXPECT_LE(counters(1).messages_resent, 3 * missed);
+}
+
+TEST_F(Resuming, GivesNothingOfADeletedPredecessor) {
+  for (const char* name : {"news.x", "news.*"}) {
+    start(5);
+    ASSERT_FALSE(cluster->create(1, "news.x", {}));
+    VirtualSubscriber& member = join(2, name, {.resumes = true});
+    join(3, "news.x");
+    publish_for(1s, 1, "news.x");
+    cluster->run_for(1s);
+    cluster->kill(2);
+    const std::vector<std::size_t> before = numbers(member);
+    publish_for(6s, 1, "news.x");
+    ASSERT_FALSE(cluster->remove(1, "news.x"));
+    ASSERT_FALSE(cluster->create(1, "news.x", {}));
+    member.resume(4);
+    cluster->run_for(10s);
+    EXPECT_EQ(numbers(member), before) << name;
+    EXPECT_FALSE(member.record().losses.empty()) << name;
+  }
+  start(1);  // the checker knows of only one group for each name
+}
+
+TEST_F(Resuming, GivesAPatternNothingOfAGroupThatItMayNotJoin) {
+  start(6);
+  ASSERT_FALSE(cluster->create(1, "news.secret", {GroupMode::best_effort, {1, 3}}));
+  join(3, "news.secret");
+  VirtualSubscriber& stranger = join(2, "news.*", {.resumes = true});
+  cluster->kill(2);
+  publish_for(6s, 1, "news.secret");
+  stranger.resume(4);
+  publish_for(6s, 1, "news.secret");
+  EXPECT_EQ(numbers(stranger).size(), 0U);
+}
+
+TEST_F(Resuming, JobsWaitForAWorkerThatIsAway) {
+  for (const bool is_killed : {false, true}) {
+    start(5);
+    VirtualSubscriber& worker = join(2, "jobs", {.queue_group = "q", .resumes = true});
+    publish_for(1s, 1, "jobs");
+    cluster->run_for(100ms);
+    is_killed ? cluster->kill(2) : cluster->stop(2);
+    publish_for(18s, 1, "jobs");
+    worker.resume(3);
+    cluster->run_for(5s);
+    const std::vector<std::size_t> got = numbers(worker);
+    EXPECT_EQ(std::set(got.begin(), got.end()).size(), sent().size());
+    EXPECT_TRUE(all_acknowledged());
+    TearDown();
+  }
+}
+
+TEST_F(Resuming, TheDeathOfARootWithoutPublishersIsNotReported) {
+  for (const Duration traffic : {0s, 2s}) {
+    start(5);
+    const NodeIndex root = add_root(PeerCluster::id_of("news"));
+    cluster->run_for(5s);
+    const VirtualSubscriber& member = join(2, "news");
+    publish_for(traffic, 1, "news");
+    cluster->run_for(1s);
+    cluster->kill_and_reset(root);
+    publish_for(traffic, 1, "news");
+    cluster->run_for(60s);
+    expect_only_delayed(member);
+    TearDown();
+  }
+}
+
+TEST_F(Resuming, RollingRestartsLoseNothing) {
+  const bool is_full = std::getenv("CANOPY_TEST_FULL") != nullptr;
+  for (const NodeIndex peers : {3U, 9U, 30U}) {
+    if (peers == 30 && !is_full) continue;
+    start(peers);
+    std::vector<VirtualSubscriber*> all;
+    for (NodeIndex node = 0; node < peers; ++node)
+      for (const char* name : {"news.x", "news.*"})
+        all.push_back(&join(node, name, {.resumes = true}));
+    all.push_back(&join(1, "news.x", {.queue_group = "q", .resumes = true}));
+    for (NodeIndex turn = 0; turn < (is_full ? 10 : 2) * peers; ++turn) {
+      const NodeIndex node = turn % peers;
+      cluster->stop(node);
+      work_until(all, [&] { return cluster->simulation().stopped(node); });
+      cluster->restart(node);
+      work_until(all, [&] { return cluster->is_ready(node); });
+    }
+    work_until(all, [&] { return std::ranges::all_of(all, &VirtualSubscriber::is_reading); });
+    cluster->run_for(5s);
+    const std::vector<std::size_t> owed = acknowledged();
+    for (const VirtualSubscriber* one : all) {
+      std::vector<std::size_t> got = numbers(*one);
+      std::ranges::sort(got);
+      std::vector<std::size_t> missing;
+      std::ranges::set_difference(owed, got, std::back_inserter(missing));
+      const SubscriberRecord& record = one->record();
+      SCOPED_TRACE(testing::Message() << peers << " peers, " << record.name << " at " << record.node
+                                      << " " << record.queue_group);
+      EXPECT_EQ(missing, std::vector<std::size_t>());
+      EXPECT_EQ(record.losses.size(), 0U);
+    }
+    TearDown();
+  }
+}
+
+}  // namespace
+}  // namespace canopy::sim
