@@ -112,7 +112,7 @@ class Clients(PythonCase):
             worker.start()
         self.assertEqual([worker.join() or worker.exitcode for worker in workers], [0] * 16)
 
-    def test_it_continues_at_another_daemon_and_no_loss_is_silent(self):
+    def test_it_continues_at_another_daemon_with_what_it_has_missed(self):
         staying = self.start_daemon("a", *STORAGE)
         dying = self.start_daemon("b", "--join", staying.peer_address())
         steady, moving = self.client(staying), self.client(dying, staying)
@@ -138,7 +138,7 @@ class Clients(PythonCase):
                     numbers = [int(subscription.receive(WAIT).data) for _ in range(200)]
                     self.assertCountEqual(numbers, range(200))
                 except canopy.Lost:
-                    self.assertNotEqual(name, "durable")
+                    self.assertEqual(name, "routed")
 
     def test_only_a_daemon_acknowledges_a_publish(self):
         daemon = self.start_daemon("a")

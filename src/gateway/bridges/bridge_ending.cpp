@@ -180,10 +180,11 @@ void Bridges::queue_has_gone(const BridgePtr& bridge) {
               bridge->shown_group, bridge->name.queue.name);
   // The outcome of an empty part tells a deletion from a move.
   if (service_ != nullptr && bridge->has_consumer()) {
-    ask(queue::SendMulticasts{bridge->name, {}, {}, 0}, [bridge](Bridges& self, const queue::Outcome& sent) {
-      if (sent.has_error() && sent.error().redirect.empty() && is_gone(sent.error()))
-        self.forget_consumer(*bridge);
-    });
+    ask(queue::SendMulticasts{bridge->name, {}, {}, 0},
+        [bridge](Bridges& self, const queue::Outcome& sent) {
+          if (sent.has_error() && sent.error().redirect.empty() && is_gone(sent.error()))
+            self.forget_consumer(*bridge);
+        });
   }
   if (is_in_cluster_) bridge->fail_requests(errc::shutting_down);  // so the router repeats them
   end(bridge);

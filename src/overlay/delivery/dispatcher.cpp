@@ -140,6 +140,7 @@ void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
   ++copy.pending->items[copy.item].copies;
   const bool is_behind =
       copy.entry().number == 0 ? !queue_group.waiting.empty() : queue_group.has_waiting_keys;
+  keep_if_members_are_away(copy);
   if (!is_behind && assign(copy, queue_group)) return;
   // Besides this copy, the item has one for its routing.
   const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
@@ -186,6 +187,17 @@ void Dispatcher::keep_for_absent_members(Copy& copy) {
   if (copy.kept || !may_keep_) return;
   copy.kept = true;
   acknowledge_early(copy);
+}
+
+// A NATS client must not be held up, so its job waits only if it is kept, and only for a member
+// that returns. The table tells that a moment after the member has gone.
+void Dispatcher::keep_if_members_are_away(Copy& copy) {
+  const scribe::PublishTerms& terms = copy.pending->terms;
+  if (terms.sender == 0 || terms.handed_back || terms.expects_reply) return;
+  const auto is_away = [this](const interest::Entry* member) -> bool {
+    return member->away || channels_.destination_of(*member).gone;
+  };
+  if (std::ranges::any_of(members_, is_away) && lacks_members(copy)) keep_for_absent_members(copy);
 }
 
 void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, const Fan& fan) {
@@ -299,10 +311,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   }
 
   if (!best) {
-    const auto is_admitted = [&](const interest::Entry* member) { return admits(copy, *member); };
-    if (silent_member(copy) ||
-        (awaits_new_member(copy) && std::ranges::any_of(members_, is_admitted)))
-      return false;
+    if (silent_member(copy) || (!members_.empty() && awaits_new_member(copy))) return false;
     copy.pending->offered_by_name.erase({copy.item, queue_group.queue});
     note_loss_for_members(copy);
     if (copy.owed) copy.pending->mark_unassigned(copy.item);
@@ -319,6 +328,7 @@ void Dispatcher::assign_waiting(QueueGroup& queue_group) {
   for (auto& waiting = queue_group.waiting; !waiting.empty(); waiting.pop_front()) {
     Copy& copy = waiting.front();
     QueueGroup& current = queue_group_again(copy, queue_group.queue);
+    keep_if_members_are_away(copy);
     if (!awaits_new_member(copy)) {
       if (assign(copy, current)) continue;
       break;
@@ -344,14 +354,24 @@ bool Dispatcher::is_absent(const interest::Entry& member) {
   return member.away || !channels_.destination_of(member).may_return();
 }
 
-// Whether all members are absent, and the copy is to wait for one. Handbacks have their own wait,
-// and NATS clients and requests expect none.
+// Members that may not get the copy make no difference, unless there are only such.
+bool Dispatcher::lacks_members(const Copy& copy) {
+  bool has_admitted = false;
+  for (const interest::Entry* member : members_) {
+    if (!admits(copy, *member)) continue;
+    if (!is_absent(*member)) return false;
+    has_admitted = true;
+  }
+  return has_admitted || members_.empty();
+}
+
+// Whether the copy is to wait for a member. Handbacks have their own wait, and requests expect
+// none.
 bool Dispatcher::awaits_new_member(const Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
-  if (terms.handed_back || terms.expects_reply || terms.sender != 0) return false;
-  return std::ranges::all_of(members_, [&](const interest::Entry* member) {
-    return is_absent(*member) || !admits(copy, *member);
-  });
+  if (terms.handed_back || terms.expects_reply) return false;
+  if (terms.sender != 0 && (!copy.kept || members_.empty())) return false;
+  return lacks_members(copy);
 }
 
 // No member takes the copy. Those whose peers are down are told when they answer again.
@@ -425,8 +445,11 @@ void Dispatcher::on_returned(std::vector<Copy> copies) {
     ++reassigned_;
     if (copy.entry().number == 0) {
       unkeyed.push_back(copy);
-    } else if (QueueGroup& queue_group = queue_group_again(copy, destination.queue);
-               awaits_new_member(copy) || !assign(copy, queue_group)) {
+      continue;
+    }
+    QueueGroup& queue_group = queue_group_again(copy, destination.queue);
+    keep_if_members_are_away(copy);
+    if (awaits_new_member(copy) || !assign(copy, queue_group)) {
       wait(copy, queue_group);
       room_changed_ = true;
     }

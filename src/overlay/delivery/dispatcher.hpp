@@ -102,6 +102,8 @@ class Dispatcher final : private channel::Sender::Owner {
   void wait(const Copy& copy, QueueGroup& queue_group);
   void assign_waiting(QueueGroup& queue_group);
   bool is_absent(const interest::Entry& member);
+  bool lacks_members(const Copy& copy);
+  void keep_if_members_are_away(Copy& copy);
   bool awaits_new_member(const Copy& copy);
   void keep_for_absent_members(Copy& copy);
   void acknowledge_early(const Copy& copy);

@@ -171,7 +171,9 @@ class GuaranteeChecker {
     }
     std::uint64_t reported = 0;
     for (const LossRecord& loss : one.losses) reported += loss.count;
-    if (reported > lacking && !has_failure(one.asked_at, one.losses.back().at))
+    // What a full queue has dropped is fetched again if the subscriber resumes before it.
+    const bool may_get_dropped = one.has_resumed && one.may_drop;
+    if (reported > lacking && !may_get_dropped && !has_failure(one.asked_at, one.losses.back().at))
       find(one, fmt::format("was told of {} losses, but lacks only {}", reported, lacking));
   }
 
@@ -480,8 +482,10 @@ class GuaranteeChecker {
     });
     // delivery.md: a job fails if its last worker leaves and no other comes.
     const auto left_meanwhile = [&](const SubscriberRecord& one) {
+      const Duration listed =
+          one.takes_to_one ? transit_max : dead_entry_time_max;  // if it resumes
       return !one.queue_group.empty() && matches(one, sent) &&
-             sent.sent_at - transit_max <= one.ended_at && one.ended_at <= sent.completed_at;
+             sent.sent_at - listed <= one.ended_at && one.ended_at <= sent.completed_at;
     };
     const bool has_no_receiver = sent.error == errc::no_such_group ||
                                  (sent.error == errc::no_member &&

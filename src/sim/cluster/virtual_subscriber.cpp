@@ -9,6 +9,8 @@ namespace canopy::sim {
 
 namespace {
 
+constexpr std::chrono::seconds covered_absence_max{20};
+
 std::size_t number_in(const Message& message) {
   return std::stoul(std::string(message.payload.view().substr(0, 12)));
 }
@@ -64,9 +66,11 @@ void VirtualSubscriber::join() {
     session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
     session_->queue().returns = setup_.resumes;
     session_->queue().keep_cursor();
-    // A client reports this itself (node/client/connection/resume_point.hpp).
+    // A client reports these itself (node/client/connection/resume_point.hpp).
     if (position_ && looks_like_pattern(record_.name) && setup_.queue_group.empty() &&
         cursor_.empty())
+      note_loss({0, cluster_.now(), LossCause::not_subscribed});
+    if (std::exchange(jobs_wait_until_, never) < cluster_.now() && !setup_.queue_group.empty())
       note_loss({0, cluster_.now(), LossCause::not_subscribed});
     receive_after({});
   };
@@ -80,6 +84,8 @@ void VirtualSubscriber::end(boost::system::error_code error) {
   if (record_.ended_at != never) return;
   record_.ended_at = cluster_.now();
   record_.error = error;
+  const Duration patience = record_.may_drop ? Duration() : covered_absence_max;
+  jobs_wait_until_ = std::min(jobs_wait_until_, cluster_.now() + patience);
   cluster_.trace(record_.node, label_ + "ends", static_cast<std::size_t>(error.value()));
 }
 
@@ -120,6 +126,7 @@ void VirtualSubscriber::resume(NodeIndex node) {
 void VirtualSubscriber::lose_peer(bool killed) {
   end();
   if (!killed || !session_) return;
+  jobs_wait_until_ = cluster_.now();
   for (auto& run : session_->queue().withdraw_work()) {
     std::vector<canopy::Event> jobs;
     if (run.count == 1) {

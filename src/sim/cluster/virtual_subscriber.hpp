@@ -46,6 +46,7 @@ class VirtualSubscriber {
   std::shared_ptr<Session> session_;  // from a join's completion to the last event
   std::optional<StreamPosition> position_;
   std::string cursor_;
+  MonoTime jobs_wait_until_ = never;  // while it is away
   MonoTime stalled_until_ = {};
   Presence presence_;
 };

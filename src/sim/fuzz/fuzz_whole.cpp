@@ -180,13 +180,21 @@ class WholeRun {
 
   // --- Clients ---
 
+  bool keeps_rights(const SubscriberRecord& subscriber, NodeIndex node) const {
+    const std::set<NodeIndex>& admitted = cluster_.history().groups.at("a.secret").admitted;
+    return !pattern_matches(subscriber.name, "a.secret") ||
+           admitted.contains(subscriber.node) == admitted.contains(node);
+  }
+
   void use_for(Duration span, int steps) {
     for (int step = 0; step < steps; ++step) {
       if (random_.chance(0.1)) subscribe(any_node());
       if (random_.chance(0.1) && !is_ending_) disturb(*pick(subscribers_));
       for (VirtualSubscriber* subscriber : subscribers_) {
         if (!subscriber->can_resume() || !random_.chance(0.2)) continue;
-        if (const NodeIndex node = any_node(); cluster_.serves(node)) subscriber->resume(node);
+        const NodeIndex node = any_node();
+        if (cluster_.serves(node) && keeps_rights(subscriber->record(), node))
+          subscriber->resume(node);
       }
       send(any_node());
       cluster_.run_for(span / steps);
@@ -313,10 +321,13 @@ class WholeRun {
   }
 
   // A route to a small queue carries one queueful in each round trip, which a stream can exceed.
+  // Jobs also wait for workers that are away.
   void await_backlog() {
+    MonoTime progress_at;
     for (std::ptrdiff_t before = 0;; cluster_.run_for(2s)) {
       const auto open = std::ranges::count(cluster_.history().sent, 0U, &SentRecord::completions);
-      if (std::exchange(before, open) == open) return;
+      if (std::exchange(before, open) != open) progress_at = cluster_.now();
+      if (open == 0 || cluster_.now() > progress_at + 30s) return;
     }
   }
 

@@ -27,7 +27,8 @@ TEST(Cursor, KeepsTheLatestIndexOfEachStream) {
     WallTime now = start;
     for (int step = 0; step < 200; ++step) {
       now += std::chrono::milliseconds(random() % 500);
-      const std::uint64_t stream = CursorMark::first_stream + random() % 40 * 0x3fff'ffff'ffff'ffULL;
+      const std::uint64_t stream =
+          CursorMark::first_stream + random() % 40 * 0x3fff'ffff'ffff'ffULL;
       latest[stream] += 1 + random() % 1000;
       cursor.note({stream, latest[stream], now, true});
     }

@@ -18,7 +18,7 @@ class Resuming : public ClusterFixture {
   std::vector<std::size_t> acknowledged() const {
     std::vector<std::size_t> all;
     for (std::size_t number = 0; number < sent().size(); ++number)
-      if (sent()[number].acknowledged) all.push_back(number);
+      if (sent()[number].acknowledged()) all.push_back(number);
     return all;
   }
   // Every peer that serves publishes, and subscribers return to their own peers at once.
@@ -174,6 +174,24 @@ TEST_F(Resuming, TheDeathOfARootWithoutPublishersIsNotReported) {
     publish_for(traffic, 1, "news");
     cluster->run_for(60s);
     expect_only_delayed(member);
+    TearDown();
+  }
+}
+
+TEST_F(Resuming, TheLastMessageIsNotOutdatedAfterTheCrashOfARoutesPeer) {
+  for (const Duration pause : {1s, 120s}) {
+    start(5);
+    add_root(PeerCluster::id_of("v"));
+    for (const NodeIndex node : {2U, 3U}) {
+      VirtualSubscriber& route = join(node, "v", {.positions = false});
+      cluster->run_for(20s);
+      publish_for(100ms, 1, "v");
+      node == 2 ? route.leave() : cluster->kill_and_reset(node);
+    }
+    cluster->run_for(pause);
+    const VirtualSubscriber& late = join(4, "v", {.last = true});
+    cluster->run_for(5s);
+    EXPECT_NE(numbers(late), std::vector<std::size_t>{0});
     TearDown();
   }
 }

@@ -1,6 +1,7 @@
 """`canopy join --pattern` through real daemons."""
 
 import signal
+import subprocess
 import unittest
 
 from harness.process import suspend
@@ -170,9 +171,24 @@ class PatternTest(PatternCase):
             self.canopy(self.first, "join", "--pattern", *arguments, status=2)
             self.assertIn(reason, self.complaint)
 
+    def test_misleading_names_are_explained(self):
+        self.canopy(self.first, "publish", "user.bob@example.com", "x", status=1)
+        self.assertIn("write user.bob@example.com@", self.complaint)
+        reader = self.follow(">")
+        self.send("bob@example.com@" + self.ask(self.first, "status")["cluster"], "x")
+        until(lambda: "bob@example.com" in reader.out.read_text())
+        self.canopy(self.first, "groups", "--all", "--prefix", "nothing")
+        self.assertIn("only created groups", self.complaint)
+        for words, text in ((["join", "--pattern", "sensors/#"], b"has no wildcard"),
+                            (["reply", "w.*", "x"], b"literal name")):
+            with subprocess.Popen(self.first.client(*words), stderr=subprocess.PIPE) as process:
+                said = process.stderr.readline() + process.stderr.readline()
+                process.terminate()
+            self.assertIn(text, said)
+
 
 class RootFailureTest(PatternCase):
-    def test_subscription_reports_and_outlives_the_failure(self):
+    def test_subscription_outlives_the_failure(self):
         def root_of(rest):
             hops = self.ask(self.first, "route", "--group", self.name(rest))["hops"]
             return hops[-1]["name"] if hops else self.first.name
@@ -182,10 +198,10 @@ class RootFailureTest(PatternCase):
         self.canopy(self.first, "create", self.name(rest))
         self.send(rest, "before", "--ack", "members")
         self.root(self.name(rest)).process.kill()
-        until(lambda: self.events(subscriber, "lost"), "a report of the failure")
         self.send(rest, "after")
         self.send("new", "new")
         self.expect(subscriber, "before", "after", "new")
+        self.assertEqual(self.events(subscriber, "lost"), [])
 
 
 if __name__ == "__main__":

@@ -38,9 +38,9 @@ class RestartTest(RestartCase):
             step()
             for publisher in publishers:
                 self.finish(publisher)
-        # A sole publisher would bypass the root, whose crash then loses nothing.
+        # Only the root itself knows what it has published.
         for group in groups:
-            self.finish(self.publish(self.ring.daemons[1], self.lines(1), group=group))
+            self.finish(self.publish(self.last, self.lines(1), group=group))
         for reader in readers:
             until(lambda: len(self.events(reader, "message")) == 20_001, "every message")
         # These have had no message when the root dies.

@@ -60,12 +60,13 @@ class Embedded(BridgeCase):
             if restarts:
                 self.assertEqual(a.stop(), 0)
                 a.start()
+                self.wait(lambda: sum(column(a, "joined")) == 3)
             a.cli("create", group, "--mode", "durable", "--subjects", f"{group}.>")
             bodies = publish_numbers(a, f"{group}.eu.x", 1000)
             for queue in group, f"{group}-eu":
                 self.wait(lambda: a.depth(queue) >= 1000, queue)
                 self.assertEqual(a.take_all(queue), bodies)
-        self.assertEqual(set(column(a, "lost")), {0})
+        self.assertEqual(set(column(a, "lost")), {0}, a.cli("bridge", "list"))
 
     def test_a_log_knows_its_bridges(self):
         b = self.start("b", data=True, arguments=[])

@@ -270,16 +270,16 @@ class Http(TopicCase):
 
         self.make_certificate()
         self.start("--sns-http-ca", self.certificate)
-        assert_reached(endpoint())
         distrusted = endpoint()
+        assert_reached(distrusted)  # which leaves a connection open
         self.make_certificate("second")
         poster = getattr(self.daemon, "owner", self.daemon)  # on PostgreSQL, a second gateway
         poster.signal(signal.SIGHUP)
         self.assert_logged("reloaded the certificates in")
         assert_reached(endpoint())
-        self.request_subscription(distrusted.url + "/a")
+        self.request_subscription(distrusted.url + "/b")
         self.wait_for_count("retried", 1)
-        self.assertFalse(distrusted.posts)
+        self.assertFalse(any(distrusted.posts.values()))
         later = endpoint()
         pathlib.Path(self.certificate).write_text("broken")
         poster.signal(signal.SIGHUP)

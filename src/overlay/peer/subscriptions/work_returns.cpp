@@ -86,7 +86,8 @@ void WorkReturns::add(const State& subscription, const State::Handback& work) {
   };
   // A daemon's client that has vanished needs no outcome, so its jobs can wait for a replacement.
   // NATS clients, whose subscriptions share an order, expect no jobs from before they subscribed.
-  if (!work.done && options.shared_room && !subscription.order() && subscription.keeps_jobs())
+  const bool is_client = options.shared_room || subscription.returns;
+  if (!work.done && is_client && !subscription.order() && subscription.keeps_jobs())
     report = nullptr;
   handbacks_.add({{group.name, group.creator}, options.queue_group, token_key(options.token)},
                  encode_work(work.runs, !options.queue_group.empty()), work.keepable,

@@ -420,9 +420,10 @@ class Publishing {
     std::string hint = could_discard ? " (use --allow-empty to publish without subscribers)" : "";
     if (static_cast<errc>(failure.error()) == errc::no_such_group &&
         !parse_group(command_.group).creator.empty())
-      hint +=
-          fmt::format(" (what follows the last @ is the creator: if {0} is the name, write {0}@)",
-                      command_.group);
+      hint += fmt::format(
+          " (what follows the last @ is the creator: if {0} is the name, write {0}@CLUSTER with "
+          "the cluster's name from `canopy status`)",
+          command_.group);
     return Failure(fmt::format("{}: {}{}", what(number), failure.text(), hint), failure.error(),
                    failure.cause());
   }
