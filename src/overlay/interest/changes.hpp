@@ -45,6 +45,10 @@ class Changes {
   // Calls `done` when all peers have the changes that each of them has made so far.
   void await_all_owners(Done done);
   bool has_unconfirmed_definitions() const;
+  // Whether it has stopped waiting for some peer's confirmation since that time.
+  bool has_given_up_since(MonoTime time) const {
+    return !given_up_.empty() && given_up_.rbegin()->second >= time;
+  }
 
   // For a heartbeat, changes also go straight to the peers that this one sends messages to, and to
   // all owners if those are few. Calls `sent`, if given, once the changes so far are on that way.

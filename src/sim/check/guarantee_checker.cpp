@@ -285,13 +285,18 @@ class GuaranteeChecker {
       return has(FaultKind::kill, one->ended_at + Duration(1), one->ended_at + failure_aftermath,
                  stopped ? no_node : one->node);
     };
+    // failures.md: so are the jobs that a publisher's peer keeps for a worker that was away.
+    const bool died_waiting =
+        longest.has_resumed &&
+        has(FaultKind::kill, sent.completed_at, sent.completed_at + dead_entry_time_max, sent.node);
     if (std::ranges::any_of(team, died_with_it)) {
       ++tally_.exempt;
     } else if (longest.ended_at != never) {
       ++tally_.not_judged;
     } else if (is_told(reports, longest, sent, true)) {
       ++tally_.told;
-    } else if (std::ranges::any_of(team, died_handing_back) || is_exempt(longest, sent)) {
+    } else if (std::ranges::any_of(team, died_handing_back) || died_waiting ||
+               is_exempt(longest, sent)) {
       ++tally_.exempt;
     } else if (take_count(reports, sent)) {
       ++tally_.counted;
@@ -473,7 +478,8 @@ class GuaranteeChecker {
       return !one.queue_group.empty() && matches(one, sent) &&
              has(FaultKind::kill, sent.sent_at - dead_entry_time_max, sent.sent_at, one.node);
     };
-    if (sent.error == errc::timed_out && std::ranges::any_of(history_.subscribers, died_lately))
+    if ((sent.error == errc::timed_out || sent.error == errc::no_member) &&
+        std::ranges::any_of(history_.subscribers, died_lately))
       return;
     const bool is_wanted = std::ranges::any_of(history_.subscribers, [&](const auto& one) {
       return wants(one, sent) && one.ended_at > sent.completed_at && !one.has_resumed &&

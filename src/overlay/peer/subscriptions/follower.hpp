@@ -70,13 +70,16 @@ class Follower {
   std::uint64_t resumed_after = 0;
 
   bool takes_marks = false;  // for its subscriber's cursor
+  // Until then, publishers may still report that they had not known its pattern. Such a report
+  // would not follow the subscriber to another peer.
+  WallTime current_from = {};
   std::unique_ptr<Resuming> resuming;
 
   bool is_catching_up() const;
   // Adapts the mark of an event to this subscription.
   wire::CursorMark own(wire::CursorMark mark) const {
     if (!takes_marks) return {};
-    if (resuming && is_catching_up()) mark.is_current = false;
+    if ((resuming && is_catching_up()) || mark.time < current_from) mark.is_current = false;
     return mark;
   }
 

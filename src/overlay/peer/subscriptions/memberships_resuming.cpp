@@ -42,7 +42,7 @@ void Memberships::send_idle_marks() {
       sends_idle_marks_ = true;
       if (follower.subscription().queued_events() == 0 && !follower.is_catching_up() &&
           !follower.awaits_last() && !is_cut_off_ && !scribe_.has_unreported_loss(tree))
-        follower.subscription().skip_to({0, position.sequence}, mark_now(true));
+        follower.subscription().skip_to({0, position.sequence}, follower.own(mark_now(true)));
     };
     for (const Follower& follower : group.subscriptions) send(follower, scribe_.position(id));
     if (!scribe::is_filter_group(group.name)) continue;

@@ -206,8 +206,15 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (is_early) owner_.memberships_.head_starts().mark(*state);
     followers_.back().takes_route = !positions_;
     if (route_) route_->followers_changed();
-    if (owner_.memberships_.begin_cursor(followers_.back(), true)) resume(followers_.back());
     peer::Host& host = owner_.memberships_.host();
+    if (owner_.memberships_.begin_cursor(followers_.back(), true)) {
+      resume(followers_.back());
+    } else if (owner_.interest_.may_be_unknown()) {
+      followers_.back().current_from =
+          host.wall_now() +
+          std::chrono::duration_cast<WallClock::duration>(owner_.scribe_.config().outage_max());
+      state->first_mark.is_current = false;
+    }
     state->on_end(host.posting([self = weak_from_this(), ended = std::weak_ptr(state)] {
       if (const auto entry = self.lock()) entry->remove(ended.lock());
     }));
