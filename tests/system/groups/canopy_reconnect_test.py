@@ -41,8 +41,8 @@ class ReconnectTest(RestartCase):
     def test_subscribers_resume(self):
         groups = [self.group_rooted_at(self.first, mode) for mode in ("ordered", "best-effort")]
         self.subscribe(self.first, groups[0], group=groups[1])
-        readers = [self.subscribe(self.last, "--count", 400, "--fail-on-loss", *PATIENT, group=group)
-                   for group in groups]
+        options = ("--count", 400, "--fail-on-loss", *PATIENT)
+        readers = [self.subscribe(self.last, *options, group=group) for group in groups]
         watcher = self.subscribe(self.last, "--json", *PATIENT, group=groups[1])
         lines = self.lines(100)
         for restarts, how in enumerate((signal.SIGTERM, signal.SIGKILL), 1):
@@ -58,7 +58,8 @@ class ReconnectTest(RestartCase):
             self.assertEqual(self.ends(reader), lines.read_text() * 4)
 
     def test_a_running_feed_outlives_its_subscribers(self):
-        for number, kind in enumerate((["--pattern", "feed0.*"], ["feed1.x", "--queue-group", "q"])):
+        kinds = (["--pattern", "feed0.*"], ["feed1.x", "--queue-group", "q"])
+        for number, kind in enumerate(kinds):
             def subscribe():
                 reader = self.launch("join", *kind, "--count", 1, daemon=self.first)
                 shows(reader.err, "joined")

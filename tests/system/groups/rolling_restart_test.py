@@ -1,9 +1,11 @@
 """Clients that reconnect lose nothing while the daemons restart in turn."""
 
 import collections
+import itertools
 import json
 import os
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -11,6 +13,7 @@ import unittest
 
 from harness.full_run import FULL, full_only
 from harness.paths import BIN
+from harness.process import memory_mib
 from support.cluster_case import ClusterCase, joins
 from support.gateway_daemon import Connection
 from support.waiting import DEADLINE_S
@@ -129,7 +132,7 @@ class RollingRestart(ClusterCase):
             self.assert_got(f"the bridge of {daemon.name}",
                             lambda: bodies.extend(queues.take_all("q")) or bodies, published)
         with self.subTest(f"the bridge of {daemon.name}"):
-            self.assertEqual([row["lost"] for row in daemon.query("bridge", "list")["bridges"]], [0])
+            self.assertEqual(daemon.query("bridge", "list")["bridges"][0]["lost"], 0)
 
     def restart_in_turn(self, count, rounds):
         self.form(count)
@@ -179,6 +182,36 @@ class RollingRestart(ClusterCase):
         published = self.finish(news)
         for subscriber in subscribers:
             self.assert_read([subscriber], published)
+
+    def test_many_clients_resume_at_one_daemon(self):
+        self.form(3)
+        source, former, latter = self.daemons
+
+        def listen(daemon, after=""):
+            link = socket.create_connection((self.host, int(daemon.url.rpartition(":")[2])))
+            with link:
+                link.sendall(f"GET /v1/groups/news/events?cursor=true{after} HTTP/1.0\r\n"
+                             f"Host: {daemon.url.removeprefix('http://')}\r\n\r\n".encode())
+                link.settimeout(DEADLINE_S)
+                return self.enterContext(link.makefile("rb"))
+
+        def read(stream, field, count):
+            lines = (line[len(field):].strip() for line in stream if line.startswith(field))
+            return list(itertools.islice(lines, count))
+
+        [start] = read(listen(former), b"id: ", 1)
+        former.stop()
+        missed = [str(number).zfill(100) for number in range(200)]
+        source.cli("publish", "news", "--lines", input="\n".join(missed))
+        began, memory = time.monotonic(), memory_mib(latter.process.pid, "RssAnon")
+        streams = [listen(latter, "&after=" + start.decode()) for _ in range(1000 if FULL else 50)]
+        events = [read(stream, b"data: ", len(missed)) for stream in streams]
+        resent = source.counter("recovery.messages_resent")
+        print(f"{len(streams)} clients caught up in {time.monotonic() - began:.1f} s, with "
+              f"{resent} resends and {memory_mib(latter.process.pid, 'RssAnon') - memory:.0f} MiB")
+        for each in events:
+            self.assertEqual([json.loads(event).get("payload") for event in each], missed)
+        self.assertLessEqual(resent, 3 * len(missed))
 
     def test_commands_move_between_their_servers(self):
         self.form(3)

@@ -370,7 +370,7 @@ paths:
         - {name: filter, in: query, description: Stored names to take., schema: {type: string}}
         - name: by_key
           in: query
-          description: A message's key is its message group in a FIFO queue or topic.
+          description: A message's key is its message group.
           schema: {type: boolean}
       responses:
         "200": {description: The bridge., content: {application/json: {schema: *bridge}}}
@@ -380,7 +380,15 @@ paths:
       operationId: removeBridge
       summary: Remove a bridge, and keep the messages in its queue
       x-right: admin
-      parameters: [*group, *groupToken, *bridgeQueue, *bridgeFilter]
+      parameters:
+        - *group
+        - *groupToken
+        - *bridgeQueue
+        - *bridgeFilter
+        - name: force
+          in: query
+          description: Discard the messages that cannot be stored first.
+          schema: {type: boolean}
       responses: *stored
   /v1/ws:
     get:
