@@ -263,9 +263,15 @@ bool Parts::has_patterns_in(interest::Scope scope) const {
   });
 }
 
-void Parts::published_at_root(const Id& group, const wire::GroupName& name) {
-  if (index_->filters() == 0 || index_->hides(name.creator, name.name)) return;
+bool Parts::has_patterns(const wire::GroupName& name) {
+  if (index_->filters() == 0 || index_->hides(name.creator, name.name)) return false;
   index_->match(name.creator, name.name, matches_);
+  return has_patterns_in(interest::Scope::first_segment) ||
+         has_patterns_in(interest::Scope::all_names);
+}
+
+void Parts::published_at_root(const Id& group, const wire::GroupName& name) {
+  if (!has_patterns(name)) return;
   for (const interest::Scope scope : {interest::Scope::first_segment, interest::Scope::all_names})
     if (has_patterns_in(scope)) directories_.published_at_root(group, name, scope);
 }

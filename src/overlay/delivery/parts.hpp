@@ -130,6 +130,7 @@ class Parts {
 
   channel::Carrier& carrier() noexcept { return distributor_.dispatcher().channels().carrier(); }
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
+  bool has_patterns(const wire::GroupName& name);
   void published_at_root(const Id& group, const wire::GroupName& name);
   void announce_again(const Id& group) { directories_.announce_again(group); }
   bool is_log_subject(const wire::GroupName& name) const { return index_->has_log_for(name); }

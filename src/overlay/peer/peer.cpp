@@ -238,7 +238,7 @@ void Peer::lost(const Id& group, std::uint64_t count, LossCause cause) {
 }
 
 void Peer::doubted(const Id& group, std::uint64_t count, LossCause cause) {
-  if (count == 0) memberships_.warn_resumed(group, cause);
+  memberships_.doubted(group, count, cause);
   interest_.on_doubted(group, cause);
 }
 

@@ -74,6 +74,7 @@ class Peer final : private scribe::Events {
   void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at) override {
     memberships_.fetched(group, page, made_at);
   }
+  bool has_patterns(const wire::GroupName& name) override { return interest_.has_patterns(name); }
   void published_at_root(const Id& group, const wire::GroupName& name) override {
     interest_.published_at_root(group, name);
   }

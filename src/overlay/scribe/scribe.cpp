@@ -287,7 +287,11 @@ void Scribe::mark_start(const Id& id) {
 
 bool Scribe::recovers(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->member && group->recovers();
+  return group && group->member && group->recovers() && !group->durable;
+}
+
+void Scribe::note_pattern(const Id& id) {
+  if (Group* group = parts_->table.find(id)) group->feeds_pattern = true;
 }
 
 void Scribe::survey(const Id& id, std::uint64_t number) {

@@ -178,8 +178,10 @@ class Scribe final : public pastry::Application {
   bool backdate_join(const Id& group, MonoTime since);
   // Just after a join that resumes: keeps a later recovery from bringing earlier messages again.
   void mark_start(const Id& group);
-  // Whether this node is a member of a group whose publishers keep their messages for it.
+  // Whether this node is a member of a best-effort group whose publishers keep their messages.
   bool recovers(const Id& group) const;
+  // The membership serves a pattern, so a durable group's lost messages are fetched too.
+  void note_pattern(const Id& group);
   // For subscribers that resume. Events::surveyed and Events::fetched bring the answers, if any.
   void survey(const Id& group, std::uint64_t number);
   void fetch(const recovery::Fetch& fetch);

@@ -126,6 +126,9 @@ struct Scribe::Parts final : Tree::Listener,
   const wire::Publish* oldest_pending(const Id& id) override {
     return publisher.oldest_pending(id);
   }
+  wire::Position position_of(const Id& id, const recovery::KeptBatch& batch) const override {
+    return publisher.position_of(id, batch);
+  }
   wire::Position recovered(const Id& id) const override { return roots.recovered(id); }
   void report_loss(const Group& group, const Id& id, std::uint64_t count,
                    LossCause cause) override {

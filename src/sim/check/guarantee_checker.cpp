@@ -171,9 +171,7 @@ class GuaranteeChecker {
     }
     std::uint64_t reported = 0;
     for (const LossRecord& loss : one.losses) reported += loss.count;
-    // What a full queue has dropped is fetched again if the subscriber resumes before it.
-    const bool may_get_dropped = one.has_resumed && one.may_drop;
-    if (reported > lacking && !may_get_dropped && !has_failure(one.asked_at, one.losses.back().at))
+    if (reported > lacking && !has_failure(one.asked_at, one.losses.back().at))
       find(one, fmt::format("was told of {} losses, but lacks only {}", reported, lacking));
   }
 
@@ -402,7 +400,7 @@ class GuaranteeChecker {
   // sender of a peer is a publisher.
   void check_order(const SubscriberRecord& one) {
     std::map<std::tuple<NodeIndex, std::uint64_t, const GroupRecord*>, std::size_t> latest;
-    std::pair<std::uint64_t, std::uint64_t> reached;
+    std::map<std::string, std::pair<std::uint64_t, std::uint64_t>> reached;  // by name
     for (const ReceivedRecord& received : one.received) {
       const SentRecord& sent = history_.sent[received.number];
       if (!keeps_order(one, sent)) continue;
@@ -413,10 +411,10 @@ class GuaranteeChecker {
       if (before > received.number &&
           !(sent.error && goes_down(sent.node, sent.sent_at, history_.sent[before].sent_at)))
         find(one, "got a later message before " + describe(sent));
-      if (group(one.name).mode != GroupMode::ordered) continue;
-      if (received.position.epoch == 0 && sent.sent_at < group(one.name).created_at) continue;
+      if (group(sent.name).mode != GroupMode::ordered) continue;
+      if (received.position.epoch == 0 && sent.sent_at < group(sent.name).created_at) continue;
       const std::pair position(received.position.epoch, received.position.sequence);
-      if (std::exchange(reached, position) >= position || !agrees(one.name, received))
+      if (std::exchange(reached[sent.name], position) >= position || !agrees(sent.name, received))
         find(one, "has a wrong position for " + describe(sent));
     }
   }

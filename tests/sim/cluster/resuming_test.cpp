@@ -56,6 +56,50 @@ TEST_F(Resuming, ASubscriberReturnsToAnyPeerWithinTwentySeconds) {
   }
 }
 
+TEST_F(Resuming, APatternResumesCreatedGroupsOfEveryMode) {
+  for (const GroupMode mode : {GroupMode::best_effort, GroupMode::ordered, GroupMode::durable}) {
+    for (const bool is_killed : {false, true}) {
+      SCOPED_TRACE(testing::Message() << "mode " << static_cast<int>(mode) << ", " << is_killed);
+      start(6);
+      for (const char* name : {"news.busy", "news.late"}) {
+        add_root(PeerCluster::id_of(name));
+        ASSERT_FALSE(cluster->create(1, name, {mode}));
+      }
+      VirtualSubscriber& pattern = join(2, "news.*", {.resumes = true});
+      const auto publish_in_turn = [this](const char* name) {
+        for (int round = 0; round < 20; ++round)
+          for (const NodeIndex node : {1U, 3U, 5U}) publish_for(100ms, node, name, 2);
+      };
+      publish_in_turn("news.busy");
+      is_killed ? cluster->kill(2) : cluster->stop(2);
+      publish_in_turn("news.busy");
+      publish_in_turn("news.late");
+      pattern.resume(4);
+      publish_in_turn("news.busy");
+      cluster->run_for(2s);
+      EXPECT_EQ(numbers(pattern).size(), sent().size());
+      EXPECT_EQ(pattern.record().losses.size(), 0U);
+      for (const ReceivedRecord& got : pattern.record().received)
+        EXPECT_EQ(got.position.epoch != 0, mode != GroupMode::best_effort);
+      TearDown();
+    }
+  }
+}
+
+TEST_F(Resuming, AnOutageOnlyDelaysAPatternThatMatchesADurableGroup) {
+  start(6);
+  add_root(PeerCluster::id_of("news.x"));
+  ASSERT_FALSE(cluster->create(1, "news.x", {GroupMode::durable}));
+  const VirtualSubscriber& pattern = join(2, "news.*");
+  const VirtualSubscriber& reader = join(2, "news.x");
+  publish_for(2s, 1, "news.x");
+  cluster->cut({2}, 10s);
+  publish_for(15s, 1, "news.x");
+  cluster->run_for(5s);
+  expect_only_delayed(pattern);
+  expect_only_delayed(reader);
+}
+
 TEST_F(Resuming, ALongerAbsenceIsReported) {
   for (const char* name : {"news.x", "news.*"}) {
     start(5);
@@ -198,9 +242,14 @@ TEST_F(Resuming, TheLastMessageIsNotOutdatedAfterTheCrashOfARoutesPeer) {
 
 TEST_F(Resuming, RollingRestartsLoseNothing) {
   const bool is_full = std::getenv("CANOPY_TEST_FULL") != nullptr;
-  for (const NodeIndex peers : {3U, 9U, 30U}) {
+  for (const auto& [peers, mode] : {std::pair(3U, GroupMode::best_effort),
+                                    {9U, GroupMode::best_effort},
+                                    {30U, GroupMode::best_effort},
+                                    {4U, GroupMode::ordered},
+                                    {4U, GroupMode::durable}}) {
     if (peers == 30 && !is_full) continue;
     start(peers);
+    if (mode != GroupMode::best_effort) ASSERT_FALSE(cluster->create(1, "news.x", {mode}));
     std::vector<VirtualSubscriber*> all;
     for (NodeIndex node = 0; node < peers; ++node)
       for (const char* name : {"news.x", "news.*"})
@@ -222,8 +271,9 @@ TEST_F(Resuming, RollingRestartsLoseNothing) {
       std::vector<std::size_t> missing;
       std::ranges::set_difference(owed, got, std::back_inserter(missing));
       const SubscriberRecord& record = one->record();
-      SCOPED_TRACE(testing::Message() << peers << " peers, " << record.name << " at " << record.node
-                                      << " " << record.queue_group);
+      SCOPED_TRACE(testing::Message()
+                   << peers << " peers, " << record.name << " at " << record.node << " "
+                   << record.queue_group << ", mode " << static_cast<int>(mode));
       EXPECT_EQ(missing, std::vector<std::size_t>());
       EXPECT_EQ(record.losses.size(), 0U);
     }

@@ -193,7 +193,6 @@ void Announcer::send(Directory& directory, std::vector<Id> groups) {
     Group& group = groups_.at(id);
     if (group.waiting_since) group.request = request.number;
     announcements.push_back({group.name, group.sent});
-    if (!group.sent && is_in_use(group)) announcements.back().used_at = group.used_at;
   }
   directory.load += load_per_request + request.groups.size();
   scribe_.request(directory.subscribers, Buffer::copy_of(encode(announcements, env_.now())),

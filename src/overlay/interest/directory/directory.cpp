@@ -45,31 +45,24 @@ wire::GroupName publishers_group(const wire::GroupName& name, Scope scope) {
 
 std::string encode(const std::vector<Announcement>& announcements, MonoTime now) {
   std::string text;
-  for (const auto& [name, sent, used_at] : announcements) {
+  for (const auto& [name, sent] : announcements) {
     text += sent ? age_text(sent->first, now) + age_text(sent->last, now) : "-1 -1 ";
     text += name;
     text += '\n';
   }
-  for (const auto& [name, sent, used_at] : announcements)
-    if (used_at) text += "-1 " + age_text(*used_at, now) + name + '\n';
   return text;
 }
 
 std::vector<Announcement> decode(std::string_view text, MonoTime now) {
   std::vector<Announcement> announcements;
-  while (true) {
+  while (announcements.size() < announcements_max) {
     const std::size_t end = text.find('\n');
     if (end == std::string_view::npos) break;
     std::string_view line = text.substr(0, end);
     text.remove_prefix(end + 1);
     const auto first = take_age(line);
     const auto last = take_age(line);
-    if (!first || !last || !is_valid_name(line)) continue;
-    if (*first == -1 && *last >= 0) {
-      const auto named = std::ranges::find(announcements, line, &Announcement::name);
-      if (named != announcements.end()) named->used_at = now - milliseconds(*last);
-    }
-    if (*first < *last || announcements.size() == announcements_max) continue;
+    if (!first || !last || *first < *last || !is_valid_name(line)) continue;
     Announcement& added = announcements.emplace_back();
     added.name = line;
     if (*last >= 0) added.sent = {now - milliseconds(*first), now - milliseconds(*last)};

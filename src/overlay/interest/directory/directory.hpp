@@ -55,8 +55,6 @@ struct Announcement {
   std::string name;
   // When the publisher sent messages, since its last announcement that reached all subscribers.
   std::optional<Interval> sent;
-  // Without `sent`: the last message, if that is recent. It matters only to a pattern that resumes.
-  std::optional<MonoTime> used_at = {};
 
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };
@@ -64,8 +62,7 @@ struct Announcement {
 inline constexpr std::size_t announcements_max = 128;  // in one message
 
 // One line for each group: "FIRST LAST NAME". The times are ages in milliseconds, because peers
-// share no clock, or -1 if nothing was sent. Further lines "-1 USED NAME" follow, which peers up
-// to 0.5.0 skip like any other line that they do not understand.
+// share no clock, or -1 if nothing was sent. Decoding skips lines that it does not understand.
 std::string encode(const std::vector<Announcement>& announcements, MonoTime now);
 std::vector<Announcement> decode(std::string_view text, MonoTime now);
 

@@ -171,11 +171,8 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
     const MonoTime first = is_new ? sent->first - timing_.answer_timeout : sent->first;
     match.first_sent = std::min(match.first_sent, std::max(first, expects_from));
   }
-  const MonoTime used_at =
-      announcement.sent ? announcement.sent->last : announcement.used_at.value_or(MonoTime::min());
-  if (match.state != Match::State::joined) match.used_at = std::max(match.used_at, used_at);
   if (match.state == Match::State::joined) {
-    pattern.subscriber->in_use(id, used_at);
+    pattern.subscriber->in_use(id);
     if (match.first_sent < match.joined_at) report_loss(pattern, match);
     return true;
   }
@@ -220,7 +217,7 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
   } else if (error || match.first_sent != never) {
     report_loss(pattern, match);
   }
-  if (!error) pattern.subscriber->in_use(group, match.used_at);
+  if (!error) pattern.subscriber->in_use(group);
   auto answers = std::exchange(match.answers, {});
   // The group may have been created between this refusal and a later announcement.
   if (error == errc::no_such_group && answers.size() > match.asked_for) {
@@ -255,15 +252,13 @@ void Matcher::count_down(Answer& answer) {
 }
 
 void Matcher::on_message(Handle handle, const Id& group) {
-  Match& match = patterns_.at(handle).matches.at(group);
-  match.used_at = env_.now();
-  match.active_at = match.used_at;
+  patterns_.at(handle).matches.at(group).active_at = env_.now();
 }
 
 void Matcher::list_groups(Handle handle) const {
   const Pattern& pattern = patterns_.at(handle);
   for (const auto& [group, match] : pattern.matches)
-    if (match.state == Match::State::joined) pattern.subscriber->in_use(group, match.used_at);
+    if (match.state == Match::State::joined) pattern.subscriber->in_use(group);
 }
 
 void Matcher::on_left(Handle handle, const Id& group) {

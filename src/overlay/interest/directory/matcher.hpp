@@ -31,8 +31,8 @@ class Matcher {
     virtual void unfollow(const Id& group) = 0;
     // Matching messages may have been published while the host was not in their group.
     virtual void missed(LossCause cause) = 0;
-    // The host is in the group, which had a message at this time, or MonoTime::min().
-    virtual void in_use(const Id& /*group*/, MonoTime /*used_at*/) {}
+    // The host is in the group. It may be told so repeatedly.
+    virtual void in_use(const Id& /*group*/) {}
 
    protected:
     ~Subscriber() = default;
@@ -76,7 +76,6 @@ class Matcher {
     State state = State::outside;
     MonoTime joined_at{};
     MonoTime active_at{};
-    MonoTime used_at = MonoTime::min();
     MonoTime left_at = MonoTime::min();  // an earlier membership has had the messages until then
     MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
     bool loss_reported = false;

@@ -303,6 +303,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   if (waiting.observer) {
     if (!waiting.observer->may_observe(id)) return waiting.fail(id, errc::denied);
     group.observers.push_back(waiting.observer);
+    scribe_.note_pattern(id);
     return waiting.observer->joined(id, {});
   }
   JoinOptions options = waiting.options;

@@ -85,8 +85,7 @@ class Memberships {
   // For a new subscription with a cursor: sets its first mark. Returns whether it continues from
   // that cursor, in which case resume_in() must follow for each of its groups.
   bool begin_cursor(Follower& follower, bool can_resume);
-  // `used_at` is the time of a message that the group of a pattern is known to have had.
-  void resume_in(const Id& group, Follower& follower, MonoTime used_at = MonoTime::min());
+  void resume_in(const Id& group, Follower& follower);
   // Gives a pattern's subscription a live batch, unless it has had that or must get others first.
   void pass_to_pattern(Follower& follower, const wire::Multicast& multicast, const Message& run,
                        std::uint32_t count);
@@ -104,8 +103,9 @@ class Memberships {
   // So many subscriptions owe a reply, if it asks for any.
   std::size_t multicast(const wire::Multicast& message);
   void prefetch(const scribe::Events::Upcoming& ids) const;
-  // Another root may have numbered messages while these subscribers were away.
-  void warn_resumed(const Id& id, LossCause cause);
+  // As Events::doubted. Readers of a log look there, and subscribers that have resumed by a
+  // position are warned if another root may have numbered messages while they were away.
+  void doubted(const Id& id, std::uint64_t count, LossCause cause);
   void gap(const Id& group, const scribe::Missed& missed);
   void lost(const Id& group, std::uint64_t count, LossCause cause);
   void replayed(const scribe::OrderItem& item);
@@ -198,6 +198,7 @@ class Memberships {
   wire::CursorMark mark_now(bool is_current) const;
   wire::CursorMark mark_of(const wire::Multicast& multicast) const;
   void send_idle_marks();
+  bool has_own_replay(const Id& id, const Follower& follower) const;
   bool admits(Follower& follower, const wire::Multicast& multicast);
   template <class Visit>
   void for_each_resumer(const Id& id, Group& group, const Visit& visit);
@@ -209,6 +210,8 @@ class Memberships {
   void warn_if_uncountable(const Id& id, Follower& follower, Resuming::InGroup& resumer);
   void finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer);
   std::uint64_t size_of_loss(const Id& id, Follower& follower, std::uint64_t count);
+  void tell_observers_of_loss(const Id& id, const Group& group, std::uint64_t count,
+                              LossCause cause);
   void verify_position(const Id& id, const Group& group, const Follower& follower,
                        const wire::Position& after);
   void review_flow(const Id& id);

@@ -126,15 +126,17 @@ void Memberships::gap(const Id& id, const scribe::Missed& missed) {
     meter_losses(follower);
   }
   const Gap gap = to_gap(missed);
-  for (GroupObserver* observer : position->second.observers)
-    observer->lost(id, {gap.last == 0 ? 0 : gap.last - gap.first + 1, true, gap.cause});
+  tell_observers_of_loss(id, position->second, gap.last == 0 ? 0 : gap.last - gap.first + 1,
+                         gap.cause);
 }
 
-void Memberships::warn_resumed(const Id& id, LossCause cause) {
+void Memberships::doubted(const Id& id, std::uint64_t count, LossCause cause) {
   Group* group = find_mapped(groups_, id);
   if (!group) return;
   for (Follower& follower : group->subscriptions) {
-    if (follower.has_resumed && host_.now() < follower.owed_since + scribe_.config().retention)
+    if (follower.reader) follower.reader->on_lost();
+    if (count == 0 && follower.has_resumed &&
+        host_.now() < follower.owed_since + scribe_.config().retention)
       follower.lose({0, true, cause});
   }
 }
@@ -154,7 +156,12 @@ void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
     follower.lose({size, true, cause});
     meter_losses(follower, size);
   }
-  for (GroupObserver* observer : position->second.observers) {
+  tell_observers_of_loss(id, position->second, count, cause);
+}
+
+void Memberships::tell_observers_of_loss(const Id& id, const Group& group, std::uint64_t count,
+                                         LossCause cause) {
+  for (GroupObserver* observer : group.observers) {
     std::uint64_t size = count;
     for (Follower& follower : observer->followers())
       if (follower.resuming) size = size_of_loss(id, follower, size);

@@ -25,7 +25,8 @@ wire::CursorMark Memberships::mark_now(bool is_current) const {
 
 wire::CursorMark Memberships::mark_of(const wire::Multicast& multicast) const {
   wire::CursorMark mark = mark_now(!scribe_.has_unreported_loss(multicast.group));
-  if (!scribe_.recovers(multicast.group)) return mark;
+  // The ledger of an ordered or durable group reports the messages that were not kept.
+  if (!multicast.chain && !scribe_.recovers(multicast.group)) return mark;
   mark.stream = multicast.chain ? scribe::recovery::hash_of(scribe::recovery::stream_of(multicast))
                                 : wire::CursorMark::not_kept;
   mark.index = multicast.chain.index;
@@ -80,25 +81,17 @@ bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   return true;
 }
 
-void Memberships::resume_in(const Id& id, Follower& follower, MonoTime used_at) {
+void Memberships::resume_in(const Id& id, Follower& follower) {
   Resuming& resuming = *follower.resuming;
   const scribe::recovery::Absence& absence = *resuming.absence;
   const scribe::Config& config = scribe_.config();
   if (host_.now() > absence.resumed_at + config.outage_max() || resuming.begun.contains(id)) return;
-  if (!scribe_.recovers(id)) {
-    // A pattern has no position in an ordered or durable group. A message from just before its
-    // last event may still have been on its way.
-    if (used_at < absence.current_at - config.heartbeat_interval || used_at > absence.resumed_at)
-      return;
-    resuming.begun.insert(id);
-    return follower.lose({0, true, LossCause::not_subscribed});
-  }
   resuming.begun.insert(id);
   Group& group = groups_.at(id);
   if (!group.resumers) group.resumers.reset(new Resumers{scribe::recovery::Replay(replay_bytes_)});
   const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
   const Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
-                                !is_matched};
+                                !is_matched, is_matched && scribe_.history(id)};
   resuming.groups.emplace(id, Resuming::InGroup{Resumption(config, terms, host_.now())});
   group.resumers->survey_at = MonoTime::min();
   review_resumers_by(id, group, host_.now());
@@ -125,10 +118,15 @@ void Memberships::interrupt() {
 
 // --- Live messages ---
 
+// Whether the group has become ordered or durable, and the subscriber follows its positions now.
+bool Memberships::has_own_replay(const Id& id, const Follower& follower) const {
+  return !follower.resuming->is_pattern && !scribe_.recovers(id);
+}
+
 bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
   Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, multicast.group);
   Group& group = groups_.at(multicast.group);
-  if (!resumer || !group.resumers || !multicast.chain || !scribe_.recovers(multicast.group))
+  if (!resumer || !group.resumers || !multicast.chain || has_own_replay(multicast.group, follower))
     return true;
   const Resumption::Verdict verdict = resumer->progress.judge(multicast);
   if (verdict != Resumption::Verdict::hold) return verdict == Resumption::Verdict::deliver;
@@ -241,6 +239,11 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
                                 Resuming::InGroup& resumer) {
   const MonoTime now = host_.now();
   Resumption& progress = resumer.progress;
+  if (has_own_replay(id, follower)) {
+    if (progress.is_catching_up()) follower.lose({0, true, LossCause::not_subscribed});
+    follower.resuming->groups.erase(id);
+    return never;
+  }
   warn_if_uncountable(id, follower, resumer);
   for (int runs = 0; progress.is_catching_up(); ++runs) {
     if (runs == replayed_runs_max) return now;
@@ -278,10 +281,12 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
     if (const auto [run, count] = to_run(creator, batch.id, allowed); count != 0)
       subscription.push(run, count, 0, mark);
     if (allowed.count != batch.count) report(batch.count - allowed.count);
-  } else if (Message run; !(follower.resuming->is_pattern && batch.in_filters) &&
-                          to_message(group, batch, run)) {
-    subscription.push(std::move(run), batch.count, 0, mark);
+    return;
   }
+  const bool comes_otherwise =
+      follower.resuming->is_pattern ? batch.in_filters : batch.epoch != 0 || batch.stored;
+  if (Message run; !comes_otherwise && to_message(group, batch, run))
+    subscription.push(std::move(run), batch.count, 0, mark);
 }
 
 // --- What the root has not listed ---

@@ -101,9 +101,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
   }
   void missed(LossCause cause) override { report({0, true, cause}); }
-  void in_use(const Id& group, MonoTime used_at) override {
+  void in_use(const Id& group) override {
     for (Follower& follower : followers_)
-      if (follower.resuming) owner_.memberships_.resume_in(group, follower, used_at);
+      if (follower.resuming) owner_.memberships_.resume_in(group, follower);
   }
 
   // --- GroupObserver ---

@@ -25,9 +25,9 @@ class PatternSubscriptions {
   void missed(std::uint64_t filter);
   // Treeless routes are no longer allowed.
   void join_trees();
-  // Ends every subscription because the node stops. Call this before Memberships::end().
   // As Memberships::interrupt().
   void interrupt();
+  // Ends every subscription because the node stops. Call this before Memberships::end().
   void end(boost::system::error_code reason);
 
   // Includes joins in progress.

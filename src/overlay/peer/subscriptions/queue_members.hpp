@@ -18,9 +18,9 @@ class QueueMembers {
 
   void join(const interest::Filter& filter, const JoinOptions& options,
             std::shared_ptr<Memberships::Join> join);
-  // Ends every subscription because the node stops.
   // As Memberships::interrupt().
   void interrupt();
+  // Ends every subscription because the node stops.
   void end(boost::system::error_code reason);
 
   // Includes joins in progress.

@@ -720,15 +720,32 @@ void SubscriptionState::shed() {
       const std::size_t by_bytes =
           (bytes_ - std::min(bytes_, options_.queue_bytes_max)) * oldest.count / oldest.bytes;
       lost = std::clamp<std::size_t>(std::max(by_count, by_bytes), 1, oldest.count);
+      note_dropped(oldest.mark.before(oldest.count - lost));
       take_part(queue_, static_cast<std::uint32_t>(lost), nullptr);
       if (scribe::planted_bug == scribe::PlantedBug::drop_not_told) continue;
     } else {
-      dequeue(queue_);
+      note_dropped(dequeue(queue_).mark);
     }
     if (client_ && is_message) client_->messages -= lost;
     overflowed_ = true;
     lost_here_ += lost;
     count_lost(lost);
+  }
+}
+
+void SubscriptionState::note_dropped(const wire::CursorMark& mark) {
+  if (mark.stream < wire::CursorMark::first_stream) return;
+  if (!dropped_marks_) dropped_marks_ = std::make_unique<decltype(dropped_marks_)::element_type>();
+  if (dropped_marks_->size() < wire::Cursor::streams_max || dropped_marks_->contains(mark.stream))
+    (*dropped_marks_)[mark.stream] = {mark.stream, mark.index, mark.time};
+}
+
+void SubscriptionState::pass_dropped_marks(std::vector<Delivery>* taken) {
+  if (!dropped_marks_ || lost_here_ != 0) return;
+  const auto marks = std::move(dropped_marks_);
+  for (const auto& [stream, mark] : *marks) {
+    if (cursor_) cursor_->note(mark);
+    if (taken) taken->push_back({Gap{0, 0, 0, LossCause::not_subscribed}, 1, position_, {}, mark});
   }
 }
 
@@ -767,6 +784,7 @@ std::vector<Event> SubscriptionState::take(std::size_t max_events) {
                 &events);
     } else if (auto next = take_next(events.empty())) {
       if (!is_skip(next->event)) events.push_back(std::move(next->event));
+      pass_dropped_marks(nullptr);
     }
   }
   notify_if_drained();
@@ -782,6 +800,7 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::take_runs(std::size_
   while (consumed_ - before < bytes_max && deliverable() &&
          (lost_here_ != 0 || empty() || next_queue().front().number <= until)) {
     if (auto next = take_next(false)) taken.emplace_back(std::move(*next)).position = position_;
+    pass_dropped_marks(&taken);
   }
   if (order_) order_->consumed += consumed_ - before;
   if (taken.empty()) ready_ = std::move(ready);
@@ -794,6 +813,7 @@ std::vector<SubscriptionState::Delivery> SubscriptionState::take_losses() {
   std::vector<Delivery> losses;
   if (mode_ == GroupMode::durable || durable::is_log_epoch(position_.epoch)) return losses;
   while (lost_here_ != 0) losses.emplace_back(take_next(true).value()).position = position_;
+  pass_dropped_marks(&losses);
   if (!std::exchange(may_hold_losses_, false)) return losses;
   for (std::size_t left = queue_.size(); left > 0; --left) {
     if (std::holds_alternative<Lost>(queue_.front().event))

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -262,6 +263,8 @@ class SubscriptionState : public SubscriptionReader,
   void advance_position(const Message& first, std::uint32_t count,
                         std::uint64_t loss_number) noexcept;
   std::optional<Delivery> take_next(bool first);
+  void note_dropped(const wire::CursorMark& mark);
+  void pass_dropped_marks(std::vector<Delivery>* taken);
   void notify_if_drained();
   Fifo<Queued>& next_queue() noexcept;
   void hand_over(Lock& lock);
@@ -321,6 +324,9 @@ class SubscriptionState : public SubscriptionReader,
   bool over_ = false;           // nothing comes any more
   // Of the reports of unknown size that were dropped. Together they count as one in lost_here_.
   std::optional<LossCause> dropped_report_;
+  // The latest dropped message of each stream. The cursor passes these once their loss has been
+  // reported, so that they do not come after later messages when the subscriber resumes.
+  std::unique_ptr<std::map<std::uint64_t, wire::CursorMark>> dropped_marks_;
   std::shared_ptr<Receive> waiting_;
   std::size_t waiting_max_ = 0;
 };

@@ -83,6 +83,8 @@ class Events : public NameMemory {
   virtual bool ready_to_publish(const Id& /*group*/, const wire::GroupName& /*name*/) {
     return true;
   }
+  // Whether this node knows of a pattern that matches the name. Must not call Scribe.
+  virtual bool has_patterns(const wire::GroupName& /*name*/) { return false; }
   // This root passes on another peer's message to a created group. Must not call Scribe.
   virtual void published_at_root(const Id& /*group*/, const wire::GroupName& /*name*/) {}
   // This root has created a group whose joins were refused until now, so earlier answers of

@@ -55,6 +55,16 @@ const AckedPositions::Log* AckedPositions::find(const Id& group) const {
   return log != nullptr && !log->runs.empty() && is_current(group, *log) ? log : nullptr;
 }
 
+wire::Position AckedPositions::position_of(const Id& group, const Range& indexes) const {
+  const Log* log = find(group);
+  if (log == nullptr) return {};
+  const auto run = std::partition_point(log->runs.begin(), log->runs.end(), [&](const Run& one) {
+    return one.indexes.last < indexes.last;
+  });
+  if (run == log->runs.end() || run->indexes.after > indexes.after) return {};
+  return {run->last.epoch, run->last.sequence - (run->indexes.last - indexes.last)};
+}
+
 std::vector<AckedPositions::Range> AckedPositions::beyond(const Id& group,
                                                           const wire::Position& end) const {
   std::vector<Range> ranges;

@@ -1,5 +1,5 @@
-// The positions that roots of ordered groups have given to this node's kept messages. After a
-// change of root, they tell which messages the new root lacks.
+// The positions that roots of ordered groups, or logs, have given to this node's kept messages.
+// After a change of root, they tell which messages the new root lacks.
 //
 // Messages with consecutive positions share an entry. At the limits, a group forgets its oldest
 // entry. No I/O. Not thread-safe.
@@ -37,6 +37,8 @@ class AckedPositions {
   }
   // Null if no position of the group's current stream is known.
   const Log* find(const Id& group) const;
+  // That of the last of these messages; none unless all of them have consecutive positions.
+  wire::Position position_of(const Id& group, const Range& indexes) const;
   // The latest messages, as far as they are beyond `end` (sequencer.hpp), oldest first.
   std::vector<Range> beyond(const Id& group, const wire::Position& end) const;
   void forget_after(const Id& group, std::uint64_t index);

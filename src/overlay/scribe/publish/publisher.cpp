@@ -192,7 +192,7 @@ void Publisher::send_queued(const Id& group) {
       // AckMode::none never times out: the message leaves without credit.
       PendingPublish late = dequeue(lane, true);
       tell(late, {});
-      recovery_->source().keep(late.message);
+      keep(late.message);
       send(late.message, {});
     } else if (const auto way = send_on_loan(group, lane); way != loan::Borrower::Way::tree) {
       if (way == loan::Borrower::Way::wait) break;
@@ -309,7 +309,6 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
   CachedRoot* cached = roots_known_.use(message.group);
   const PeerRef root = cached ? cached->root : PeerRef{};
   const PeerRef via = publish.via = log_gateway_of(publish);
-  recovery::Source& source = recovery_->source();
   ask_for_loan(publish, cached);
   message.after = pending_.last_before(message.group, sequence);
   name_position(message);
@@ -320,13 +319,13 @@ void Publisher::launch(Lane& lane, PendingPublish&& publish) {
     publish.on_wait = nullptr;
     if (!via && !needs_ack(message, cached)) {
       if (cached) cached->unconfirmed += credit_cost(message);
-      source.keep(message);
-      if (cached && !cached->ordered) source.sent_through(message.group, root);
+      keep(message);
+      if (cached && !cached->ordered) recovery_->source().sent_through(message.group, root);
       return send(message, root);
     }
     message.ack = wire::AckMode::root;
   }
-  if (!message.chain) source.keep(message);
+  if (!message.chain) keep(message);
 
   publish.sent_to = root;
   publish.line_until = publish.deadline;
@@ -357,6 +356,7 @@ const wire::Publish* Publisher::oldest_pending(const Id& group) {
 }
 
 void Publisher::withdraw(wire::Publish& failed) {
+  if (failed.stored) return;  // its publish succeeds in any case
   recovery_->source().history().withdraw(failed.group, std::exchange(failed.chain, {}),
                                          failed.count);
 }

@@ -77,6 +77,7 @@ class Publisher final : public loan::TreePublishes {
   std::uint64_t last_in_flight(const Id& group) const override;
   std::size_t backlog(const Id& group) const override;
   const wire::Publish* oldest_pending(const Id& group);
+  wire::Position position_of(const Id& group, const recovery::KeptBatch& batch) const;
 
   // Acknowledged messages to an ordered group with positions beyond `end` (publisher_resend.cpp).
   std::uint64_t kept_beyond(const Id& group, const wire::Position& end) const;
@@ -159,8 +160,11 @@ class Publisher final : public loan::TreePublishes {
   // In publisher_resend.cpp:
   struct Resends {
     AckedPositions positions;
+    AckedPositions stored_positions;                              // which are never resent
     std::shared_ptr<void> unfinished = std::make_shared<char>();  // each resend holds a reference
   };
+  Resends& ensure_resends();
+  void keep(wire::Publish& message);
   void note_position(const PendingPublish& pending, const wire::PublishAck& ack);
   void on_other_order(const PendingPublish& refused, const wire::Position& end);
   void name_position(wire::Publish& message) const;
@@ -207,7 +211,7 @@ class Publisher final : public loan::TreePublishes {
   PublishLines lines_;
   PublishChains chains_;
   RootCache roots_known_;
-  std::unique_ptr<Resends> resends_;  // from the first publish to an ordered group on
+  std::unique_ptr<Resends> resends_;  // from the first kept message with a position on
 };
 
 }  // namespace canopy::scribe

@@ -53,15 +53,36 @@ std::vector<SendHistory::Range> without_recalled(const std::vector<SendHistory::
 
 }  // namespace
 
+Publisher::Resends& Publisher::ensure_resends() {
+  if (!resends_) {
+    const AckedPositions empty(recovery_->source().history());
+    resends_ = std::make_unique<Resends>(Resends{empty, empty});
+  }
+  return *resends_;
+}
+
+// Only patterns need a stored message from here, because other subscribers read the log.
+void Publisher::keep(wire::Publish& message) {
+  if (message.stored && (message.in_filters || !core_.events.has_patterns(message.name))) return;
+  recovery_->source().keep(message);
+  if (message.stored && message.chain)
+    ensure_resends().stored_positions.note(message, message.stored);
+}
+
+wire::Position Publisher::position_of(const Id& group, const KeptBatch& batch) const {
+  if (!resends_) return {};
+  const bool is_stored = (batch.flags & KeptBatch::stored) != 0;
+  const AckedPositions& known = is_stored ? resends_->stored_positions : resends_->positions;
+  return known.position_of(group, {batch.index - batch.count, batch.index});
+}
+
 void Publisher::note_position(const PendingPublish& pending, const wire::PublishAck& ack) {
   const wire::Publish& message = pending.message;
   if (!message.chain || is_request(pending) || !is_user_group(message.name) || ack.epoch == 0 ||
       ack.sequence < message.count)
     return;
-  recovery::Source& source = recovery_->source();
-  if (!resends_) resends_ = std::make_unique<Resends>(Resends{AckedPositions(source.history())});
-  resends_->positions.note(message, {ack.epoch, ack.sequence});
-  source.sent_through(message.group, ack.root);
+  ensure_resends().positions.note(message, {ack.epoch, ack.sequence});
+  recovery_->source().sent_through(message.group, ack.root);
 }
 
 void Publisher::name_position(wire::Publish& message) const {

@@ -13,7 +13,7 @@ constexpr int settling_heartbeats = 6;
 }  // namespace
 
 bool Ledgers::applies_to(const Group& group) const {
-  return group.recovers() && context_.core.config.maintenance;
+  return group.has_ledger() && context_.core.config.maintenance;
 }
 
 Ledgers::Ledger& Ledgers::ledger_of(const Id& id) {
@@ -34,7 +34,8 @@ Ledgers::Entry* Ledgers::entry_of(const Id& id, const StreamId& stream) {
 }
 
 void Ledgers::note(const Group& group, wire::Multicast& message) {
-  if (!applies_to(group)) return;
+  // Patterns get the messages of a log's subjects from their own trees.
+  if (!applies_to(group) || (message.stored && message.in_filters)) return;
   if (!message.chain) return note_gap(group, message.group);
   Entry* entry = entry_of(message.group, stream_of(message));
   if (entry == nullptr) return;

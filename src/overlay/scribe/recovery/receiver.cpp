@@ -196,6 +196,7 @@ bool Receiver::withholds(Group& group, const wire::Multicast& message) {
 
 void Receiver::offer(Group& group, wire::Multicast&& message) {
   const bool applies = applies_to(group);
+  if (message.stored && !(applies && message.chain)) return deliver(std::move(message));
   // While a group changes its mode, best-effort messages must still be noted.
   if (!applies && (!message.chain || message.epoch != 0)) return deliver(std::move(message));
   Inbox& inbox = inbox_of(group);

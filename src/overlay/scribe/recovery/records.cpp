@@ -28,12 +28,19 @@ std::uint64_t hash_of(const StreamId& stream) noexcept {
 }
 
 wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch) {
-  return {.id = {stream.publisher, stream.incarnation, batch.last_id},
-          .body = batch.body,
-          .count = batch.count,
-          .in_filters = (batch.flags & KeptBatch::in_filters) != 0,
-          .in_routes = (batch.flags & KeptBatch::in_routes) != 0,
-          .chain = {stream.sequence, batch.index}};
+  wire::Multicast message{.id = {stream.publisher, stream.incarnation, batch.last_id},
+                          .body = batch.body,
+                          .count = batch.count,
+                          .in_filters = (batch.flags & KeptBatch::in_filters) != 0,
+                          .in_routes = (batch.flags & KeptBatch::in_routes) != 0,
+                          .chain = {stream.sequence, batch.index}};
+  if ((batch.flags & KeptBatch::stored) != 0) {
+    message.stored = batch.position;
+  } else {
+    message.epoch = batch.position.epoch;
+    message.sequence = batch.position.sequence;
+  }
+  return message;
 }
 
 Buffer unpinned(const Buffer& body) {

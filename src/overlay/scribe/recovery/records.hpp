@@ -42,6 +42,7 @@ struct KeptBatch {
   static constexpr std::uint16_t in_filters = 1;  // as in wire::Multicast
   static constexpr std::uint16_t in_routes = 2;
   static constexpr std::uint16_t unconfirmed = 4;  // the root was not asked for its verdict
+  static constexpr std::uint16_t stored = 8;       // by a log
 
   std::uint64_t index = 0;
   std::uint64_t last_id = 0;
@@ -49,6 +50,8 @@ struct KeptBatch {
   std::uint16_t flags = 0;
   std::uint32_t age_ms = 0;
   Buffer body = {};
+  // Since 0.6.0: that of its last message in an ordered group or a log, if the publisher knows it.
+  wire::Position position = {};
 };
 
 wire::Multicast multicast_from(const StreamId& stream, const KeptBatch& batch);

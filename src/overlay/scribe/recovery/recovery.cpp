@@ -70,7 +70,7 @@ void Recovery::on_publisher_record(Group& group, const wire::RecoveryData& data,
   if (reminder == nullptr || reminder->mark.stream.publisher != publisher ||
       group.standing() != Standing::root)
     return;
-  if (group.recovers() && context_.may_publish(group, data) &&
+  if (group.has_ledger() && context_.may_publish(group, data) &&
       ledgers_.note(data.group, reminder->mark, false))
     surveys_.on_reply(group, data.group, {0, {{reminder->mark}}});
   context_.send(data.origin, {data.group, recovery::encode(recovery::Reminder{

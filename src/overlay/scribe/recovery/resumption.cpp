@@ -48,7 +48,19 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
 }
 
 bool Resumption::is_lost(const Replay::Part& part) const {
-  return part.kind == Replay::Part::Kind::lost || part.sent_at <= terms_.sealed_at;
+  // A publisher that has not asked for an acknowledgement does not know the message's position.
+  const bool lacks_position = terms_.is_ordered && part.message.epoch == 0;
+  return part.kind == Replay::Part::Kind::lost || part.sent_at <= terms_.sealed_at ||
+         (lacks_position && !part.message.in_filters);
+}
+
+// A part without a position comes first in an ordered group, because it may hide an earlier one.
+bool Resumption::precedes(const Replay::Part& part, const Replay::Part& other) const {
+  if (!terms_.is_ordered) return part.sent_at < other.sent_at;
+  const auto position = [](const wire::Multicast& message) {
+    return message.epoch == 0 ? wire::Position{} : wire::Position{message.epoch, message.sequence};
+  };
+  return position(part.message) < position(other.message);
 }
 
 // Passes over what the subscriber is not owed. Null at the stream's end, or if a part is missing.
@@ -71,8 +83,10 @@ std::optional<Resumption::Step> Resumption::next(Replay& replay, MonoTime now) {
   if (!is_catching_up()) return std::nullopt;
   if (coverage_ == Coverage::awaited && now >= began_at_ + config_.outage_max())
     coverage_ = Coverage::incomplete;
-  // Older messages may be on their way. A silent publisher or root delays the others only briefly.
-  const Duration patience = config_.heartbeat_interval;
+  // Older messages may be on their way. A silent publisher or root delays the others only briefly,
+  // unless they share an order.
+  const Duration patience =
+      terms_.is_ordered ? 2 * config_.outage_max() : config_.heartbeat_interval;
   bool waits = coverage_ == Coverage::awaited && now < began_at_ + patience;
   bool is_behind = coverage_ == Coverage::awaited;
   struct Candidate {
@@ -83,7 +97,7 @@ std::optional<Resumption::Step> Resumption::next(Replay& replay, MonoTime now) {
   for (auto& [id, stream] : replay.streams()) {
     Place& place = place_in(id);
     if (const PartEntry* entry = next_part(stream, place)) {
-      if (!oldest.entry || entry->second.sent_at < oldest.entry->second.sent_at)
+      if (!oldest.entry || precedes(entry->second, oldest.entry->second))
         oldest = {&stream, &place, entry};
     } else if (place.index < stream.end) {
       stream.wanted_after = std::min(stream.wanted_after.value_or(place.index), place.index);

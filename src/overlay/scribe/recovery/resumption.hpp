@@ -1,7 +1,8 @@
 // One subscriber's way through a group's Replay, from its cursor to the live messages.
 //
 // The subscriber gets each stream in order and without repeats. The streams are merged by the ages
-// of their messages, because a publisher that has moved to another peer has two of them.
+// of their messages, because a publisher that has moved to another peer has two of them. Those of
+// an ordered group are merged by their positions.
 // No I/O. Not thread-safe.
 #pragma once
 
@@ -34,6 +35,7 @@ class Resumption {
     MonoTime sealed_at = MonoTime::min();
     // Otherwise the group may have been founded during the absence.
     bool has_existed = true;
+    bool is_ordered = false;
   };
 
   // The subscriber's next messages, or a loss of `count` of them. A count of 0 is unknown.
@@ -70,6 +72,7 @@ class Resumption {
   Place& place_in(const StreamId& stream);
   const PartEntry* next_part(const Replay::Stream& stream, Place& place) const;
   bool is_lost(const Replay::Part& part) const;
+  bool precedes(const Replay::Part& part, const Replay::Part& other) const;
   Step take(const Replay::Stream& stream, Place& place, const PartEntry& entry);
   bool covers_absence(const Publishers& publishers, MonoTime now) const;
 

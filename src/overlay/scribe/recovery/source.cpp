@@ -13,11 +13,11 @@ constexpr unsigned remind_after = 4;
 }  // namespace
 
 void Source::keep(wire::Publish& publish) {
-  if (publish.stored || !is_recoverable(publish.name)) return;
-  const auto flags =
-      static_cast<std::uint16_t>((publish.in_filters ? KeptBatch::in_filters : 0) |
-                                 (publish.in_routes ? KeptBatch::in_routes : 0) |
-                                 (publish.ack == wire::AckMode::none ? KeptBatch::unconfirmed : 0));
+  if (!is_recoverable(publish.name)) return;
+  const auto flags = static_cast<std::uint16_t>(
+      (publish.in_filters ? KeptBatch::in_filters : 0) |
+      (publish.in_routes ? KeptBatch::in_routes : 0) | (publish.stored ? KeptBatch::stored : 0) |
+      (publish.ack == wire::AckMode::none ? KeptBatch::unconfirmed : 0));
   publish.chain = keep(publish.group, publish.id.sequence, publish.count, flags, publish.body);
   if (publish.chain && publish.proof) history_.find(publish.group)->proof = publish.proof;
 }
@@ -60,9 +60,11 @@ bool Source::is_awaited_by_member() {
   for (const auto& [id, stream] : history_.streams()) {
     if (stream.newest.sent_at < recently) continue;
     const Group* group = context_.table.find(id);
-    if (group == nullptr || !group->member || !group->recovers() ||
-        stream.newest.sent_at < group->joined_at)
+    if (group == nullptr || !group->member || stream.newest.sent_at < group->joined_at) continue;
+    if (!group->recovers()) {  // so no inbox tells what has arrived
+      if (stream.newest.sent_at > context_.now() - context_.heartbeat() / 4) return true;
       continue;
+    }
     const Mark mark = mark_of(id).value();
     const Inbox::Stream* had = group->inbox ? group->inbox->find(mark.stream) : nullptr;
     if ((had != nullptr ? had->index : 0) < mark.index) return true;
@@ -88,6 +90,8 @@ void Source::on_fetch(PeerRef from, const Fetch& fetch) {
                              std::min(fetch.until, settled_index(fetch.group, *stream)),
                              std::min(page_bytes_max, core.config.body_max), context_.now());
     page.stream = fetch.stream;
+    for (KeptBatch& batch : page.batches)
+      batch.position = context_.host.position_of(fetch.group, batch);
     if (const MonoTime sealed_at = core.events.sealed_at(fetch.group); sealed_at != MonoTime::min())
       page.sealed_age_ms = age_of(sealed_at, context_.now());
     needed_until_ = context_.now() + context_.retry_time(0);

@@ -105,8 +105,13 @@ class Group {
   bool unannounced = false;  // at the root: patterns have to join before its first message
   wire::LoanRef loan;        // that is being prepared or is in use
 
-  // Recovery (recovery/README.md). Ordered groups and logs have histories of their own.
-  bool recovers() const noexcept { return recoverable_ && !durable && (!order || is_filter_); }
+  // Recovery (recovery/README.md). Ordered groups and logs have histories of their own. But a
+  // pattern reads no log, and keeps no position to resume from, so every group needs a ledger.
+  bool has_ledger() const noexcept { return recoverable_; }
+  bool recovers() const noexcept {
+    return recoverable_ && (!durable || feeds_pattern) && (!order || is_filter_);
+  }
+  bool feeds_pattern = false;  // at some time during this membership
   bool in_doubt = false;     // the root's numbers show a loss that is neither repaired nor reported
   bool catching_up = false;  // publishers are to wait for the member's fetches
   PeerRef known_root;

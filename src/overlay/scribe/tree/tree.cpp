@@ -116,6 +116,7 @@ void Tree::leave(const Id& id) {
   Group* group = table_.find(id);
   if (!group || !group->member) return;
   group->member = false;
+  group->feeds_pattern = false;
   group->watching = false;
   table_.place_changed(id);
   table_.members_changed(id);
