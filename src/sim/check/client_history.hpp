@@ -75,6 +75,7 @@ struct SubscriberRecord {
   MonoTime asked_at = {};
   MonoTime joined_at = never;
   MonoTime ended_at = never;
+  std::vector<MonoTime> late_returns = {};  // when it joined after more than the promised absence
   boost::system::error_code error = {};  // that failed the join or ended the subscription
   std::vector<ReceivedRecord> received = {};
   std::vector<LossRecord> losses = {};

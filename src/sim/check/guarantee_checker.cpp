@@ -390,6 +390,11 @@ class GuaranteeChecker {
 
   bool keeps_order(const SubscriberRecord& one, const SentRecord& sent) const {
     if (sent.kind != SendKind::publish || !is_calm(sent) || !wants(one, sent)) return false;
+    // Publishers have forgotten a pattern that returns late, so they change paths as for a new one.
+    const auto precedes = [&](MonoTime joined_at) {
+      return sent.sent_at <= joined_at && joined_at <= due(sent);
+    };
+    if (one.name != sent.name && std::ranges::any_of(one.late_returns, precedes)) return false;
     const bool in_pattern_tree = one.name != sent.name && !history_.groups.contains(sent.name);
     if (in_pattern_tree || group(sent.name).mode == GroupMode::ordered) return true;
     return history_.trees_keep_shape &&

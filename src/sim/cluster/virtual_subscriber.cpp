@@ -62,6 +62,8 @@ void VirtualSubscriber::join() {
     if (error) return end(error);
     cluster_.trace(record_.node, label_ + "joined", 0);
     record_.joined_at = std::min(record_.joined_at, cluster_.now());
+    if (std::exchange(due_back_at_, never) < cluster_.now())
+      record_.late_returns.push_back(cluster_.now());
     record_.is_live_only |= subscription.mode() != GroupMode::durable;
     session_ = std::make_shared<Session>(Session{{}, std::move(subscription)});
     session_->queue().returns = setup_.resumes;
@@ -84,6 +86,7 @@ void VirtualSubscriber::end(boost::system::error_code error) {
   if (record_.ended_at != never) return;
   record_.ended_at = cluster_.now();
   record_.error = error;
+  due_back_at_ = std::min(due_back_at_, cluster_.now() + covered_absence_max);
   const Duration patience = record_.may_drop ? Duration() : covered_absence_max;
   jobs_wait_until_ = std::min(jobs_wait_until_, cluster_.now() + patience);
   cluster_.trace(record_.node, label_ + "ends", static_cast<std::size_t>(error.value()));

@@ -46,7 +46,8 @@ class VirtualSubscriber {
   std::shared_ptr<Session> session_;  // from a join's completion to the last event
   std::optional<StreamPosition> position_;
   std::string cursor_;
-  MonoTime jobs_wait_until_ = never;  // while it is away
+  MonoTime due_back_at_ = never;      // while it is away
+  MonoTime jobs_wait_until_ = never;  // the same
   MonoTime stalled_until_ = {};
   Presence presence_;
 };

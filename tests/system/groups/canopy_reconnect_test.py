@@ -7,8 +7,10 @@ import os
 import signal
 import subprocess
 import termios
+import time
 import unittest
 
+from harness.full_run import full_only
 from harness.process import suspend
 from restart_case import RestartCase
 from support.waiting import DEADLINE_S, until
@@ -74,6 +76,35 @@ class ReconnectTest(RestartCase):
             until(lambda: feed(publisher, "wanted\n") or reader.poll() is not None)
             publisher.stdin.close()
             self.ends(publisher, 1)
+
+    def feed_across_a_pause(self, joining, publishing, pause_s):
+        """Returns the publisher, whose input has ended, and the subscriber."""
+        reader = self.launch("join", self.group, *joining)
+        shows(reader.err, "joined")
+        publisher = self.launch("publish", self.group, "--lines", *publishing, daemon=self.first)
+        feed(publisher, "before\n")
+        shows(reader.out, "before")
+        suspend(self.last.process)
+        try:
+            feed(publisher, "during\n")
+            time.sleep(pause_s)
+        finally:
+            self.last.process.send_signal(signal.SIGCONT)
+        until(lambda: feed(publisher, "after\n") or "after" in reader.out.read_text())
+        publisher.stdin.close()
+        return publisher, reader
+
+    @full_only
+    def test_a_feed_for_one_member_waits_out_an_outage(self):
+        publisher, reader = self.feed_across_a_pause([], ["--to-one"], 15)
+        self.ends(publisher)
+        shows(reader.out, "during")
+
+    @full_only
+    def test_a_feed_of_jobs_goes_on_after_a_long_outage(self):
+        publisher, _ = self.feed_across_a_pause(["--queue-group", "q"], PATIENT, 75)
+        self.ends(publisher, 1)
+        self.assertIn("going on", publisher.err.read_text())
 
     def test_every_idle_command_continues(self):
         self.canopy(self.last, "queue", "create", "idle")
