@@ -26,7 +26,7 @@ std::string on_this_clock(const control::Join& request) {
   std::optional<wire::Cursor> cursor = wire::Cursor::decode(request.cursor());
   const std::uint64_t clock_ms = std::min(request.cursor_clock_ms(), wire::Cursor::time_ms_max);
   if (!cursor) return {};
-  cursor->shift(net::wall_now() - WallTime(WallClock::duration(clock_ms)));
+  cursor->shift(wire::Cursor::offset(WallTime(WallClock::duration(clock_ms)), net::wall_now()));
   return cursor->encode();
 }
 

@@ -68,6 +68,8 @@ struct Bridges::Bridge {
   // Stored until its first join. If the group may already have had a log, the cursor is then the
   // Unix time of the bridge's addition, in milliseconds.
   static constexpr StreamPosition never_joined{0, 1};
+  // In place of the cursor, once the bridge has had or counted all messages of a deleted group.
+  static constexpr std::string_view group_deleted = "deleted";
 
   // Such a bridge can read its backlog again.
   bool reads_log() const {

@@ -98,6 +98,7 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
     bridge->has_news = true;
     advance(bridge);
   }
+  if (error_cause(error) == ErrorCause::deleted) note_deletion(bridge);
   answer_additions(*bridge);
   if (error == errc::not_active)
     return later(bridge, bridge->join_timer, activation_pause, &Bridges::join);
@@ -112,6 +113,17 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
   }
   bridge->pause.reset();
   if (bridge->retries_join) later(bridge, bridge->join_timer, join_pause, &Bridges::join);
+}
+
+// Only a log makes its deletion wait for a bridge that is away.
+void Bridges::note_deletion(const BridgePtr& bridge) {
+  if (!bridge->has_position() || durable::is_log_epoch(bridge->position.epoch) ||
+      bridge->cursor == Bridge::group_deleted)
+    return;
+  if (!bridge->subscription) missed(*bridge, 0, LossCause::unknown);
+  bridge->cursor = Bridge::group_deleted;
+  bridge->has_news = true;
+  advance(bridge);
 }
 
 void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
@@ -133,6 +145,7 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   }
   // It cannot know what the former group got between its previous run and the deletion.
   if (bridge->start != resume && !bridge->subscription && bridge->has_position() &&
+      bridge->cursor != Bridge::group_deleted &&
       !(bridge->stand_in && SubscriptionReader::of(bridge->stand_in).options().resume_after))
     missed(*bridge, 0, LossCause::unknown);
   bridge->subscription = std::move(subscription);

@@ -118,6 +118,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   JoinOptions join_options(const Bridge& bridge) const;
   void join(const BridgePtr& bridge);
   void join_failed(const BridgePtr& bridge, boost::system::error_code error);
+  void note_deletion(const BridgePtr& bridge);
   void joined(const BridgePtr& bridge, Subscription subscription);
   void answer_additions(Bridge& bridge) const;
   void join_stand_in(const BridgePtr& bridge);

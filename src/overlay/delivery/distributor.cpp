@@ -422,7 +422,7 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
                         outcome);
   // Members that a root lacks fetch the message when they rejoin, or are told of its loss then.
   const bool lacks_members = outcome.no_members && !outcome.recoverable;
-  if (outcome.no_members && part.path == Path::both) {
+  if (lacks_members && part.path == Path::both) {
     missed_.published().note_skipped(
         interest::hash_name(pending.creator, pending.items[*first].entry.name), pending.started);
   }

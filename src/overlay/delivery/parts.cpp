@@ -168,8 +168,7 @@ bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
   const interest::Targets* targets = index_->find(pattern, false);
   if (!targets || index_->state() != interest::Index::State::current) return false;
   return std::ranges::any_of(targets->subscribers, [&](const interest::Entry* entry) {
-    return !entry->route &&
-           entry->since <= time + (entry->away ? uncertainty : host_.heartbeat() / 4);
+    return !entry->route && entry->since <= time + (entry->away ? uncertainty : host_.heartbeat());
   });
 }
 

@@ -63,6 +63,10 @@ class Parts {
   void remove_filter(std::uint64_t id);
   // Call it before remove_filter() if the subscriber is expected to return.
   void await_return(std::uint64_t id) { advertiser_.add_away_copy(id); }
+  // Whether a pattern is on its way back to a peer that has just restarted.
+  bool awaits_pattern() const {
+    return table_.awaits_pattern(host_.env.now() - host_.config.outage_max());
+  }
   // Whether some publisher may not know the filters that have just become active.
   bool may_be_unknown() const {
     return changes_.has_given_up_since(host_.env.now() - 5 * host_.heartbeat());

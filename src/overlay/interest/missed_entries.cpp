@@ -43,7 +43,12 @@ void MissedEntries::remember(const Table::News& news) {
       return;
     recent_[news.owner].push_back({news.version, is_filter, id, *published, now});
   };
-  for (const Filter& filter : news.new_filters) add(true, filter.id, published_.matching(filter));
+  for (const Filter& filter : news.new_filters) {
+    // The owner has joined the pattern's tree before it announced the filter.
+    if (const auto published = published_.matching(filter);
+        published && !table_.had_tree(filter, *published))
+      add(true, filter.id, published);
+  }
   for (const std::uint64_t hash : news.new_members) add(false, hash, skipped_at(hash));
 }
 

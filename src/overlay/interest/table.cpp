@@ -287,6 +287,29 @@ bool Table::had_filter(const wire::GroupName& name, MonoTime since) const {
   return ended(name.name) || ended(first_segment(name.name)) || ended("*") || ended(">");
 }
 
+bool Table::had_tree(const Filter& filter, MonoTime time) const {
+  if (filter.literal || filter.direct || filter.route || !filter.log.empty()) return false;
+  const Targets* same = index_.find(filter.name, false);
+  return same && std::ranges::any_of(same->subscribers, [&](const Entry* other) {
+           return !other->route && other->since + age_error_max < time;
+         });
+}
+
+bool Table::awaits_pattern(MonoTime since) const {
+  for (const auto& [peer, owner] : owners_) {
+    if (peers_[peers_.find(peers_.id(peer))].incarnation == peers_[peer].incarnation) continue;
+    for (const auto& [id, filter] : owner.filters) {
+      const auto succeeds = [&away = filter](const Entry* other) {
+        return other->active && !other->away && other->since > away.since;
+      };
+      if (filter.away && !filter.direct && filter.since >= since &&
+          std::ranges::none_of(filter.targets().subscribers, succeeds))
+        return true;
+    }
+  }
+  return false;
+}
+
 void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& news) {
   const auto known = owner.names.find(entry.hash());
   const std::uint32_t old_flags = known == owner.names.end() ? 0 : known->second.flags;

@@ -120,6 +120,11 @@ class Table {
   bool contains(PeerRef owner, std::uint64_t filter) const;
   // Whether a filter that may match the name has ended since then.
   bool had_filter(const wire::GroupName& name, MonoTime since) const;
+  // Whether a message of that time has gone into the tree from which this pattern reads.
+  bool had_tree(const Filter& filter, MonoTime time) const;
+  // Whether a pattern has been away since then or later, and has not yet become active again
+  // although its peer has restarted.
+  bool awaits_pattern(MonoTime since) const;
   // The peers that have had an entry with one of these flags since that time or longer.
   std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never,
                                   std::uint32_t flags = name_flag::member) const;

@@ -30,27 +30,22 @@ void Peer::depart(const std::function<void()>& leaving) {
   offline_.shut_down();
   const Duration time_max = context_.options.departure_time_max * 3 / 5;
   const MonoTime began = host_.now();
-  const auto leave = [this, leaving](MonoTime deadline) {
-    if (state_ != NodeState::departing) return;
+  const auto leave = [this, leaving, time_max] {
     scribe().drain_roots();
-    leave_when_drained(leaving, deadline);
+    leave_when_drained(leaving, host_.now() + time_max);
   };
-  const auto serve_resumers = [this, leave, began, time_max] {
-    const Duration wait =
-        std::min(std::max(resumers_expected_until(began), host_.now()) - host_.now(), time_max);
-    const MonoTime deadline = began + time_max + wait;
-    if (wait == Duration::zero()) return leave(deadline);
-    host_.after(wait, [leave, deadline] { leave(deadline); });
+  const auto serve = [this, leave, began, time_max] {
+    serve_resumers(leave, resumers_expected_until(began), host_.now() + 3 * time_max);
   };
-  memberships_.work().depart(time_max, [this, serve_resumers, time_max] {
-    interrupt_subscribers(serve_resumers, host_.now() + time_max / 6);
+  memberships_.work().depart(time_max, [this, serve, time_max] {
+    interrupt_subscribers(serve, host_.now() + 2 * time_max);
   });
 }
 
 // A subscriber that returns to this peer's next process could not fetch this one's messages.
 void Peer::interrupt_subscribers(const std::function<void()>& then, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
-  if (host_.now() < deadline && scribe().awaits_own_messages()) {
+  if (memberships_.has_cursors() && host_.now() < deadline && scribe().awaits_own_messages()) {
     return host_.after(std::chrono::milliseconds(5),
                        [this, then, deadline] { interrupt_subscribers(then, deadline); });
   }
@@ -58,6 +53,16 @@ void Peer::interrupt_subscribers(const std::function<void()>& then, MonoTime dea
   patterns_.interrupt();
   queue_members_.interrupt();
   then();
+}
+
+// A pattern needs every peer's confirmation before it fetches, which takes long on busy hosts.
+void Peer::serve_resumers(const std::function<void()>& then, MonoTime until, MonoTime deadline) {
+  if (state_ != NodeState::departing) return;
+  const Duration heartbeat = scribe().config().heartbeat_interval;
+  if (scribe().retained().bytes != 0 && interest_.awaits_pattern())
+    until = std::max(until, host_.now() + 2 * heartbeat);
+  if (host_.now() >= std::min(until, deadline)) return then();
+  host_.after(heartbeat / 10, [=, this] { serve_resumers(then, until, deadline); });
 }
 
 // The kept messages end with this process. They may be needed by its own subscribers, which resume

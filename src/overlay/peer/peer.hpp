@@ -156,6 +156,7 @@ class Peer final : private scribe::Events {
 
   delivery::Parts::OnMissed on_missed();
   void interrupt_subscribers(const std::function<void()>& then, MonoTime deadline);
+  void serve_resumers(const std::function<void()>& then, MonoTime until, MonoTime deadline);
   MonoTime resumers_expected_until(MonoTime stopping_since);
   void leave_when_drained(const std::function<void()>& leaving, MonoTime deadline);
 

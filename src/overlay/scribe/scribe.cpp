@@ -622,7 +622,8 @@ void Scribe::isolation_ended(MonoTime began) { parts_->roots.isolation_ended(beg
 
 void Scribe::peer_failed(PeerRef peer) {
   Parts& parts = *parts_;
-  parts.core.ring_changes.peer_ended(parts.core.boot_mark_of(peer), parts.core.now());
+  parts.core.ring_changes.peer_ended(parts.core.now());
+  parts.roots.unlist_publisher(peer);
   parts.for_each([&]<class Part>(Part& part) {
     // Roots tells RootSearch, and Tracking must come after the tree.
     if constexpr (!part_is<Part, RootSearch, Tracking> && requires { part.peer_failed(peer); })
@@ -642,7 +643,6 @@ void Scribe::measured(PeerRef peer, Duration round_trip) {
 }
 
 void Scribe::activated() {
-  parts_->core.ring_changes.joined(parts_->core.now());
   parts_->catch_up.activated();
   parts_->tree.activated();
   parts_->roots.activated();

@@ -126,6 +126,7 @@ struct Scribe::Parts final : Tree::Listener,
   const wire::Publish* oldest_pending(const Id& id) override {
     return publisher.oldest_pending(id);
   }
+  void sources_changed(const Id& id) override { roots.list_publishers(id); }
   wire::Position position_of(const Id& id, const recovery::KeptBatch& batch) const override {
     return publisher.position_of(id, batch);
   }

@@ -172,7 +172,8 @@ FIELDS_OF(GroupState) {
   OPTIONAL(recovered);
   OPTIONAL(access);
   SCALARS(life, deleted_for_ms, first_store, first_gateway, subjects, created_by, log_created_ms);
-  SCALARS(awaits_claims, served_ms, has_ledger, generation, deleted_generation, quiet_root);
+  SCALARS(awaits_claims, served_ms, has_ledger, generation, deleted_generation, listing_root);
+  LIST(publishers, GroupState::publishers_max);
   LIST(requests, GroupState::requests_max);
   SCALAR_AS(log_removed_life, log_removed.life);
   SCALAR_AS(log_removed_store, log_removed.store);

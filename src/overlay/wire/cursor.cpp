@@ -33,6 +33,12 @@ void Cursor::note(const CursorMark& mark) {
   if (entries_.size() > streams_max) entries_ = {{CursorMark::not_kept, 0, latest_}};
 }
 
+WallClock::duration Cursor::offset(WallTime other, WallTime own) {
+  constexpr WallClock::duration delay_max = std::chrono::seconds(5);
+  const WallClock::duration seen = own - other;
+  return seen - std::clamp(seen, WallClock::duration::zero(), delay_max);
+}
+
 void Cursor::shift(WallClock::duration offset) {
   for (WallTime* time : {&since_, &current_at_, &latest_})
     if (*time != WallTime{}) *time += offset;

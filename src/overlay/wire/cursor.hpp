@@ -48,7 +48,10 @@ class Cursor {
 
   // Marks before the first one with CursorMark::begins are ignored.
   void note(const CursorMark& mark);
-  // Converts the times to a clock that is ahead by this much.
+  // By how much to shift times for a clock that reads `own` when the other's reading arrives. The
+  // delay of that reading must not make a subscription look younger, or it would miss its first
+  // messages. So clocks that may agree are taken to agree.
+  static WallClock::duration offset(WallTime other, WallTime own);
   void shift(WallClock::duration offset);
 
   // When the subscription began.

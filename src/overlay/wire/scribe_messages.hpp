@@ -118,8 +118,11 @@ struct GroupState {
   // creation has a higher one than the last, or 0 if an older peer has passed the state on.
   std::uint32_t generation = 0;
   std::uint32_t deleted_generation = 0;  // the latest deleted one that the creation knew of
-  // Since 0.6.0: the boot mark of the root, until it acknowledges a message of its own.
-  std::uint64_t quiet_root = 0;
+  // Since 0.6.0, as boot marks. Unless `listing_root` is 0, these processes know of every recent
+  // message that this root has acknowledged (scribe/recovery/README.md).
+  std::uint64_t listing_root = 0;
+  std::vector<std::uint64_t> publishers = {};
+  static constexpr std::size_t publishers_max = 16;
 
   bool deleted() const noexcept { return life % 2 == 1; }
   // Such a tombstone does not expire, because a gateway takes a log without one for a restored log.

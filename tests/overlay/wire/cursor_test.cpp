@@ -49,6 +49,17 @@ TEST(Cursor, ForgetsSilentStreamsAndRefusesTooMany) {
   EXPECT_EQ(copy.index_in(20), 1U);
 }
 
+TEST(Cursor, ADelayNeverMakesASubscriptionLookYounger) {
+  for (const auto skew : {-3600s, -2s, 0s, 2s, 3600s}) {
+    for (const auto delay : {0ms, 30ms, 2000ms}) {
+      const auto to_client = Cursor::offset(start, start + skew + delay);
+      const auto to_daemon = Cursor::offset(start + skew, start + delay);
+      EXPECT_LE(to_client + to_daemon, 0s);
+      EXPECT_GE(to_client + to_daemon, skew == 0s ? 0s : -5s);
+    }
+  }
+}
+
 TEST(Cursor, DamagedBytesAreRefusedOrGiveAValidCursor) {
   Cursor cursor = begun();
   for (std::uint64_t stream = 10; stream < 20; ++stream) cursor.note({stream, stream, start, true});

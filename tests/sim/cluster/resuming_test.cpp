@@ -1,10 +1,14 @@
 // Subscribers that reconnect get what they have missed from the publishers' memory.
 #include <cstdlib>
 
+#include <canopy/pattern.hpp>
+
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
 namespace {
+
+bool is_full_run() { return std::getenv("CANOPY_TEST_FULL") != nullptr; }
 
 class Resuming : public ClusterFixture {
  protected:
@@ -15,10 +19,11 @@ class Resuming : public ClusterFixture {
     expect_all_in_order(subscriber);
     EXPECT_EQ(subscriber.record().losses.size(), 0U) << subscriber.record().name;
   }
-  std::vector<std::size_t> acknowledged() const {
+  std::vector<std::size_t> acknowledged(const std::string& pattern) const {
     std::vector<std::size_t> all;
     for (std::size_t number = 0; number < sent().size(); ++number)
-      if (sent()[number].acknowledged()) all.push_back(number);
+      if (sent()[number].acknowledged() && pattern_matches(pattern, sent()[number].name))
+        all.push_back(number);
     return all;
   }
   // Every peer that serves publishes, and subscribers return to their own peers at once.
@@ -32,9 +37,56 @@ class Resuming : public ClusterFixture {
           one->resume(one->record().node);
       for (NodeIndex node = 0; node < cluster->size(); ++node)
         if (cluster->serves(node)) cluster->send(node, {"news.x"});
+      if (const auto node =
+              static_cast<NodeIndex>(random.below(std::uint64_t{4} * cluster->size()));
+          stall_max != 0s && node < cluster->size() &&
+          cluster->simulation().state(node) == NodeState::running)
+        cluster->pause(node,
+                       Duration(1 + random.below(static_cast<std::uint64_t>(stall_max.count()))));
       cluster->run_for(100ms);
     } while (!holds());
   }
+
+  // The group is created with this mode, if it is one.
+  void restart_in_turn(NodeIndex peers, NodeIndex rounds, GroupMode mode) {
+    SCOPED_TRACE(testing::Message()
+                 << peers << " peers, mode " << static_cast<int>(mode) << ", seed " << config.seed);
+    random = Random(config.seed);
+    start(peers);
+    if (mode != GroupMode{}) ASSERT_FALSE(cluster->create(1, "news.x", {mode}));
+    std::vector<VirtualSubscriber*> all;
+    for (NodeIndex node = 0; node < peers; ++node)
+      for (const char* name : {"news.x", "news.*"})
+        all.push_back(&join(node, name, {.resumes = true}));
+    all.push_back(&join(1, "news.x", {.queue_group = "q", .resumes = true}));
+    for (NodeIndex turn = 0; turn < rounds * peers; ++turn) {
+      const NodeIndex node = turn % peers;
+      work_until(all, [&] { return cluster->serves(node); });
+      cluster->stop(node);
+      work_until(all, [&] { return cluster->simulation().stopped(node); });
+      cluster->restart(node);
+      work_until(all, [&] { return cluster->is_ready(node); });
+    }
+    work_until(all, [&] { return std::ranges::all_of(all, &VirtualSubscriber::is_reading); });
+    cluster->run_for(5s);
+    for (const VirtualSubscriber* one : all) expect_all_acknowledged(*one);
+    TearDown();
+  }
+
+  void expect_all_acknowledged(const VirtualSubscriber& subscriber) const {
+    std::vector<std::size_t> got = numbers(subscriber);
+    std::ranges::sort(got);
+    std::vector<std::size_t> missing;
+    const SubscriberRecord& record = subscriber.record();
+    std::ranges::set_difference(acknowledged(record.name), got, std::back_inserter(missing));
+    SCOPED_TRACE(testing::Message()
+                 << record.name << " at " << record.node << " " << record.queue_group);
+    EXPECT_EQ(missing, std::vector<std::size_t>());
+    EXPECT_EQ(record.losses.size(), 0U);
+  }
+
+  Duration stall_max{};  // of the pauses with which work_until() hits random peers
+  Random random{1};
 };
 
 TEST_F(Resuming, ASubscriberReturnsToAnyPeerWithinTwentySeconds) {
@@ -98,6 +150,28 @@ TEST_F(Resuming, AnOutageOnlyDelaysAPatternThatMatchesADurableGroup) {
   cluster->run_for(5s);
   expect_only_delayed(pattern);
   expect_only_delayed(reader);
+}
+
+TEST_F(Resuming, AGroupBecomesOrderedWhileItsSubscriberIsAway) {
+  start(6);
+  add_root(PeerCluster::id_of("news"));
+  VirtualSubscriber& member = join(2, "news", {.resumes = true});
+  const auto publish_in_turn = [this] {
+    for (int round = 0; round < 10; ++round)
+      for (const NodeIndex node : {1U, 3U}) publish_for(100ms, node, "news");
+  };
+  publish_in_turn();
+  cluster->kill(2);
+  publish_in_turn();
+  ASSERT_FALSE(cluster->create(1, "news", {GroupMode::ordered}));
+  for (const NodeIndex node : {4U, 5U}) {
+    publish_in_turn();
+    member.resume(node);
+    publish_in_turn();
+    if (node == 4) member.leave();
+  }
+  cluster->run_for(2s);
+  expect_only_delayed(member);
 }
 
 TEST_F(Resuming, ALongerAbsenceIsReported) {
@@ -222,6 +296,29 @@ TEST_F(Resuming, TheDeathOfARootWithoutPublishersIsNotReported) {
   }
 }
 
+TEST_F(Resuming, NeitherIsTheReturnOfSuchARoot) {
+  for (const bool is_refused : {false, true}) {
+    for (const Duration absence : {1s, 7s, 15s}) {
+      SCOPED_TRACE(testing::Message() << is_refused << ", " << absence / 1s << " s");
+      config.refusals = is_refused;
+      start(2);
+      const NodeIndex root = add_root(PeerCluster::id_of("news"));
+      const VirtualSubscriber& member = join(1, "news");
+      const auto publish_at_both = [this](Duration span) {
+        for (const MonoTime end = cluster->now() + span; cluster->now() < end;)
+          for (const NodeIndex node : {0U, 1U}) publish_for(100ms, node, "news");
+      };
+      publish_at_both(3s);
+      cluster->kill_and_reset(root);
+      publish_at_both(absence);
+      cluster->restart(root);
+      publish_at_both(45s);
+      expect_all_acknowledged(member);
+      TearDown();
+    }
+  }
+}
+
 TEST_F(Resuming, TheLastMessageIsNotOutdatedAfterTheCrashOfARoutesPeer) {
   for (const Duration pause : {1s, 120s}) {
     start(5);
@@ -241,43 +338,57 @@ TEST_F(Resuming, TheLastMessageIsNotOutdatedAfterTheCrashOfARoutesPeer) {
 }
 
 TEST_F(Resuming, RollingRestartsLoseNothing) {
-  const bool is_full = std::getenv("CANOPY_TEST_FULL") != nullptr;
-  for (const auto& [peers, mode] : {std::pair(3U, GroupMode::best_effort),
-                                    {9U, GroupMode::best_effort},
-                                    {30U, GroupMode::best_effort},
-                                    {4U, GroupMode::ordered},
-                                    {4U, GroupMode::durable}}) {
-    if (peers == 30 && !is_full) continue;
-    start(peers);
-    if (mode != GroupMode::best_effort) ASSERT_FALSE(cluster->create(1, "news.x", {mode}));
-    std::vector<VirtualSubscriber*> all;
-    for (NodeIndex node = 0; node < peers; ++node)
-      for (const char* name : {"news.x", "news.*"})
-        all.push_back(&join(node, name, {.resumes = true}));
-    all.push_back(&join(1, "news.x", {.queue_group = "q", .resumes = true}));
-    for (NodeIndex turn = 0; turn < (is_full ? 10 : 2) * peers; ++turn) {
-      const NodeIndex node = turn % peers;
-      cluster->stop(node);
-      work_until(all, [&] { return cluster->simulation().stopped(node); });
+  const NodeIndex rounds = is_full_run() ? 10 : 2;
+  for (const NodeIndex peers : {3U, 9U}) restart_in_turn(peers, rounds, GroupMode{});
+  for (const GroupMode mode : {GroupMode::best_effort, GroupMode::ordered, GroupMode::durable})
+    restart_in_turn(4, rounds, mode);
+  if (is_full_run()) restart_in_turn(30, rounds, GroupMode{});
+}
+
+// The subscribers move among the three peers that restart. The other two publish.
+TEST_F(Resuming, RestartsOfPeersWithoutPublishersAreNotReported) {
+  for (config.seed = 1; config.seed <= (is_full_run() ? 100U : 4U); ++config.seed) {
+    SCOPED_TRACE(testing::Message() << "seed " << config.seed);
+    random = Random(config.seed);
+    const bool kills = config.seed % 2 == 0;
+    config.refusals = true;
+    start(5);
+    const std::vector<std::string> names{"news.a", "news.b", "news.c", "news.d"};
+    std::vector<VirtualSubscriber*> all{&join(2, "news.*", {.resumes = true})};
+    for (const std::string& name : names) all.push_back(&join(2, name, {.resumes = true}));
+    const auto publish_until = [&](const std::function<bool()>& holds) {
+      for (; !holds(); cluster->run_for(100ms)) {
+        for (const NodeIndex node : {0U, 1U}) cluster->send(node, names);
+        const auto node = static_cast<NodeIndex>(2 + random.below(3));
+        for (VirtualSubscriber* one : all)
+          if (one->can_resume() && cluster->serves(node) && random.chance(0.2)) one->resume(node);
+      }
+    };
+    const auto work_for = [&](Duration span) {
+      publish_until([this, end = cluster->now() + span] { return cluster->now() >= end; });
+    };
+    work_for(3s);
+    for (const NodeIndex node : {2U, 3U, 4U}) {
+      kills ? cluster->kill_and_reset(node) : cluster->stop(node);
+      publish_until([&] { return cluster->simulation().stopped(node); });
+      work_for(random.jittered(5s, 0.9));
       cluster->restart(node);
-      work_until(all, [&] { return cluster->is_ready(node); });
+      work_for(6s);
     }
-    work_until(all, [&] { return std::ranges::all_of(all, &VirtualSubscriber::is_reading); });
-    cluster->run_for(5s);
-    const std::vector<std::size_t> owed = acknowledged();
-    for (const VirtualSubscriber* one : all) {
-      std::vector<std::size_t> got = numbers(*one);
-      std::ranges::sort(got);
-      std::vector<std::size_t> missing;
-      std::ranges::set_difference(owed, got, std::back_inserter(missing));
-      const SubscriberRecord& record = one->record();
-      SCOPED_TRACE(testing::Message()
-                   << peers << " peers, " << record.name << " at " << record.node << " "
-                   << record.queue_group << ", mode " << static_cast<int>(mode));
-      EXPECT_EQ(missing, std::vector<std::size_t>());
-      EXPECT_EQ(record.losses.size(), 0U);
-    }
+    work_for(40s);
+    cluster->run_for(1s);
+    for (const VirtualSubscriber* one : all) expect_all_acknowledged(*one);
     TearDown();
+  }
+}
+
+TEST_F(Resuming, RollingRestartsLoseNothingOnBusyHosts) {
+  stall_max = 500ms;
+  for (config.seed = 1; config.seed <= (is_full_run() ? 100U : 3U); ++config.seed)
+    restart_in_turn(6, 2, GroupMode{});
+  for (const std::uint64_t seed : {16U, 25U, 31U}) {  // a stall once caused a warning
+    config.seed = seed;
+    restart_in_turn(6, 2, GroupMode{});
   }
 }
 

@@ -195,6 +195,22 @@ class Embedded(BridgeCase):
             self.wait(lambda: a.depth("g") >= len(bodies))
             self.assertEqual(a.take_all("g"), bodies)
 
+    def test_a_deletion_counts_once_and_only_if_the_bridge_was_away(self):
+        b, a = self.start("b", data=True), self.start("a", data=True)
+        for group in "early", "late":
+            bridge(a, group, "ordered")
+        b.cli("delete", "early")
+        self.wait(lambda: column(a, "joined") == [False, True])
+        for is_first in True, False:
+            self.assertEqual(a.stop(), 0)
+            if is_first:
+                publish_numbers(b, "late", 10)
+                b.cli("delete", "late")
+            a.start()
+            self.wait(lambda: a.succeeds("bridge", "list")
+                      and all("deleted" in problem for problem in column(a, "problem")))
+            self.assertEqual(column(a, "lost"), [0, 1])
+
     def test_a_group_stops_being_durable_while_the_bridge_is_away(self):
         b = self.start("b", data=True)
         b.cli("create", "g", "--mode", "durable")

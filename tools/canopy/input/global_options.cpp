@@ -86,7 +86,7 @@ void GlobalOptions::declare(cli::Command program) {
       .option_read_by(
           "--reconnect",
           [this](const std::string& text) { return read_reconnect(text, reconnect); },
-          "How long a running command waits for the daemon to restart (default 10s; 0 for never)")
+          "How long a running command waits for the daemon to restart (default 20s; 0 for never)")
       .value_name("DURATION|forever");
 }
 

@@ -17,7 +17,7 @@ class GlobalOptions {
   std::vector<DaemonAddress> daemon_addresses() const;
 
   bool json = false;
-  Duration reconnect = std::chrono::seconds(10);
+  Duration reconnect = std::chrono::seconds(20);
 
  private:
   std::string control_;

@@ -32,7 +32,7 @@ bool ResumePoint::continues(const control::Answer& joined, WallTime now) const {
 
 bool ResumePoint::note(const control::Answer& answer, WallTime now) {
   mark_ = control::mark_of(answer);
-  if (answer.has_joined()) clock_lead_ = now - mark_.time;
+  if (answer.has_joined()) clock_lead_ = wire::Cursor::offset(mark_.time, now);
   if (mark_) mark_.time += clock_lead_;
   const bool may_have_missed = answer.has_joined() && has_joined() && !continues(answer, now);
   if (answer.has_joined() && !mark_) cursor_ = {};

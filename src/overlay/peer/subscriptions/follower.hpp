@@ -83,6 +83,8 @@ class Follower {
     return mark;
   }
 
+  // Whether it has been given a message of an ordered group, other than by a Resumption.
+  bool has_position() const noexcept { return static_cast<bool>(position_); }
   // It waits for other peers, while the history that it will need fills up.
   bool is_starting() const noexcept { return replaying_ || (held_ && position_); }
 

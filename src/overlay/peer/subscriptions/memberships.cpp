@@ -337,7 +337,9 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   scribe_.resume_anycasts(id);
   // A position of an ordered group or a log has no cursor, and one without a position has no past.
   const bool can_resume = options.resume_after && options.resume_after->epoch == 0;
-  if (!reads_log && scribe_.recovers(id) && begin_cursor(follower, can_resume)) {
+  const bool has_become_ordered = can_resume && scribe_.history(id);
+  if (!reads_log && (scribe_.recovers(id) || has_become_ordered) &&
+      begin_cursor(follower, can_resume)) {
     subscription->set_position(*options.resume_after);
     subscription->resumed_alone = host_.has_always_been_alone();
     follower.resuming->was_passed_by =

@@ -94,6 +94,8 @@ class Memberships {
   void fetched(const Id& group, const scribe::recovery::Page& page, MonoTime made_at);
   // A subscription has ended. Returns whether its subscriber is expected to return.
   bool note_end(const Follower& follower);
+  // Whether some subscriber has lately kept a cursor.
+  bool has_cursors() const noexcept { return sends_idle_marks_; }
   // When one last ended that may fetch this peer's messages from another peer.
   MonoTime interrupted_at() const noexcept { return interrupted_at_; }
   // Ends the subscriptions whose subscribers reconnect, so that they can do that at once.

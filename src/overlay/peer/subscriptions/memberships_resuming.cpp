@@ -90,8 +90,10 @@ void Memberships::resume_in(const Id& id, Follower& follower) {
   Group& group = groups_.at(id);
   if (!group.resumers) group.resumers.reset(new Resumers{scribe::recovery::Replay(replay_bytes_)});
   const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
-  const Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
-                                !is_matched, is_matched && scribe_.history(id)};
+  Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
+                          !is_matched};
+  if (scribe_.history(id) && !scribe::is_filter_group(group.name))
+    terms.order = is_matched ? Resumption::Order::of_group : Resumption::Order::since_creation;
   resuming.groups.emplace(id, Resuming::InGroup{Resumption(config, terms, host_.now())});
   group.resumers->survey_at = MonoTime::min();
   review_resumers_by(id, group, host_.now());
@@ -120,7 +122,8 @@ void Memberships::interrupt() {
 
 // Whether the group has become ordered or durable, and the subscriber follows its positions now.
 bool Memberships::has_own_replay(const Id& id, const Follower& follower) const {
-  return !follower.resuming->is_pattern && !scribe_.recovers(id);
+  if (follower.resuming->is_pattern || scribe_.recovers(id)) return false;
+  return follower.has_position() || !scribe_.history(id);
 }
 
 bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
@@ -284,7 +287,7 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
     return;
   }
   const bool comes_otherwise =
-      follower.resuming->is_pattern ? batch.in_filters : batch.epoch != 0 || batch.stored;
+      follower.resuming->is_pattern ? batch.in_filters : static_cast<bool>(batch.stored);
   if (Message run; !comes_otherwise && to_message(group, batch, run))
     subscription.push(std::move(run), batch.count, 0, mark);
 }
@@ -325,6 +328,8 @@ void Memberships::finish_replay(const Id& id, Follower& follower, Resuming::InGr
   const bool ends_in_loss = resumer.progress.ends_in_loss() || (has_lost && accounted == 0);
   if (ends_in_loss && subscription.options().last) begin_last(id, follower);
   if (follower.is_catching_up()) return;
+  if (const wire::Position end = scribe_.position(id); end && !is_pattern)
+    return subscription.skip_to({end.epoch, end.sequence});
   const bool is_exact = !scribe_.has_unreported_loss(id);
   const std::uint64_t number = is_pattern ? 0 : scribe_.position(id).sequence;
   subscription.skip_to({0, is_exact ? number : number & ~scribe::accounted_bit},

@@ -44,6 +44,12 @@ struct Environment {
   std::uint64_t boot_mark_of(PeerRef peer) const {
     return boot_mark(env.peers()[peer].id, env.peers()[peer].incarnation);
   }
+  // This node or the neighbour that has the boot mark, if any.
+  PeerRef live_peer(std::uint64_t mark) const {
+    for (const pastry::Leaf& leaf : pastry.leaf_set().all())
+      if (boot_mark_of(leaf.peer) == mark) return leaf.peer;
+    return boot_mark_of(self) == mark ? self : PeerRef{};
+  }
   // Reserves `count` consecutive ids and returns the last.
   wire::MessageId next_message_id(std::uint32_t count = 1) {
     const PeerDescriptor& descriptor = env.peers()[self];

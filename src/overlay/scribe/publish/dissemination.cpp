@@ -64,7 +64,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
   const bool tracked = publish.ack == wire::AckMode::members;
   const bool is_retry = tracked ? tracking_.is_own(publish.id) : is_known(*group, publish);
   if (!is_retry && roots_.must_wait(publish.group)) return refuse_for_now(publish);
-  if (publish.origin == core_.self) roots_.note_own_publish(publish.group);
+  roots_.note_publisher(publish.group, publish.origin);
   if (is_crowded(core_)) loans_.make_loans().lender().offer(*group, publish);
   if (loans_.loans && !is_retry) loans_.loans->lender().on_publish(*group, publish);
   if (is_retry || (!admission_.holds(publish.group) && !admission_.follows_refusal(publish) &&
@@ -80,8 +80,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
   return group.standing() == Standing::root && !group.lent &&
          !(group.order && group.order->is_catching_up()) && !roots_.awaits_orphans(publish.group) &&
-         (publish.origin != core_.self || !roots_.delays_own_publishes(publish.group)) &&
-         flow_.has_credit(group, publish) &&
+         !roots_.delays_publishes(publish.group) && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
          host_is_ready(publish, group.unannounced) && table_.plans->admits(group, publish);
 }

@@ -13,6 +13,8 @@ class Host {
   virtual void loop_back(const wire::RecoveryData& data) = 0;
   // The group's oldest publish that still waits for its root; null if there is none.
   virtual const wire::Publish* oldest_pending(const Id& group) = 0;
+  // The result of Ledgers::sources() may have changed.
+  virtual void sources_changed(const Id& group) = 0;
   // Where a root or a log has put the batch; none if that is not known.
   virtual wire::Position position_of(const Id& group, const KeptBatch& batch) const = 0;
   // Ordered groups: the root tells where a failed root's order ends, and publishers resend the

@@ -7,8 +7,7 @@ constexpr std::size_t ledger_entries_max = Inbox::streams_max / 2;
 // Beyond this, a silent peer gets only a sample of the requests.
 constexpr std::size_t unanswered_max = 4096;
 constexpr std::size_t unanswered_sample = 64;
-// By then publishers have reminded a new root, or have been found to have failed too.
-constexpr int settling_heartbeats = 6;
+constexpr std::size_t covered_roots_max = 4;
 
 }  // namespace
 
@@ -28,9 +27,19 @@ Ledgers::Entry* Ledgers::entry_of(const Id& id, const StreamId& stream) {
   const auto place = std::partition_point(entries.begin(), entries.end(),
                                           [&](const Entry& one) { return one.stream < stream; });
   if (place != entries.end() && place->stream == stream) return &*place;
-  if (entries.size() < ledger_entries_max) return &*entries.insert(place, Entry{stream});
-  ledger.gap_at = context_.now();
-  return nullptr;
+  if (entries.size() == ledger_entries_max) {
+    set_gap(id, ledger, context_.now());
+    return nullptr;
+  }
+  Entry& added = *entries.insert(place, Entry{stream});
+  context_.host.sources_changed(id);
+  return &added;
+}
+
+void Ledgers::set_gap(const Id& id, Ledger& ledger, MonoTime time) {
+  const bool had_gap = ledger.gap_at > context_.now() - lifetime();
+  ledger.gap_at = std::max(ledger.gap_at, time);
+  if (!had_gap) context_.host.sources_changed(id);
 }
 
 void Ledgers::note(const Group& group, wire::Multicast& message) {
@@ -66,38 +75,49 @@ void Ledgers::note_returned_loan(const Group& group, const wire::LoanCall& call)
 }
 
 void Ledgers::note_gap(const Group& group, const Id& id) {
-  if (applies_to(group)) ledger_of(id).gap_at = context_.now();
+  if (applies_to(group)) set_gap(id, ledger_of(id), context_.now());
 }
 
 void Ledgers::note_witness(const Group& group, const Id& id, PeerRef peer) {
   if (peer && applies_to(group)) await(id, peer);
 }
 
-// In a larger ring, this node would not notice that a publisher has ended.
-void Ledgers::note_quiet_root(const Group& group, const Id& id, std::uint64_t boot_mark) {
-  if (!applies_to(group) || context_.core.pastry.leaf_set().full()) return;
-  Ledger& ledger = ledger_of(id);
-  ledger.quiet_root = boot_mark;
-  ledger.known_since = context_.now() - lifetime();
-  ledger.settles_at = context_.now() + settling_heartbeats * context_.heartbeat();
-  ledger.other_failure_at = context_.core.ring_changes.last_end_except(boot_mark);
-}
-
-bool Ledgers::is_quiet_root(const Ledger& ledger, PeerRef peer) const {
-  return ledger.quiet_root == context_.core.boot_mark_of(peer);
-}
-
-void Ledgers::peer_failed(PeerRef peer) {
-  if (context_.core.pastry.has_left(peer)) return;  // it has waited for its reminders' answers
-  for (auto& [id, ledger] : ledgers_) {
-    if (context_.now() >= ledger.settles_at || is_quiet_root(ledger, peer)) continue;
-    ledger.other_failure_at = context_.now();
-    const bool awaits_root =
-        std::ranges::any_of(ledger.witnesses, [&, &of = ledger](const Witness& one) {
-          return one.state == Witness::State::awaited && is_quiet_root(of, one.peer);
-        });
-    if (!awaits_root) ledger.gap_at = context_.now();
+std::optional<std::vector<std::uint64_t>> Ledgers::sources(const Group& group, const Id& id) const {
+  if (!applies_to(group)) return std::nullopt;
+  std::vector<std::uint64_t> marks;
+  const Ledger* ledger = find_mapped(ledgers_, id);
+  if (ledger == nullptr) return marks;
+  if (std::max(ledger->gap_at, ledger->unlisted_at) > context_.now() - lifetime() ||
+      ledger->entries.size() > 2 * wire::GroupState::publishers_max)
+    return std::nullopt;
+  for (const Entry& entry : ledger->entries)
+    marks.push_back(boot_mark(entry.stream.publisher, entry.stream.incarnation));
+  for (const Witness& witness : ledger->witnesses) {
+    if (witness.state == Witness::State::awaited && !is_covered(*ledger, witness.peer))
+      marks.push_back(context_.core.boot_mark_of(witness.peer));
   }
+  return marks;
+}
+
+// Unless all of its publishers live, only the failed root can complete the ledger. It may return.
+void Ledgers::succeed(const Group& group, const Id& id, std::uint64_t listing_root,
+                      std::span<const std::uint64_t> listed) {
+  if (!applies_to(group)) return;
+  Ledger& ledger = ledger_of(id);
+  ledger.covered_roots.clear();
+  wire::Peers publishers;
+  for (const std::uint64_t mark : listed) publishers.push_back(context_.core.live_peer(mark));
+  if (listing_root == 0 || std::ranges::count(publishers, PeerRef{}) != 0) {
+    ledger.unlisted_at = context_.now();
+    return;
+  }
+  ledger.covered_roots.push_back(listing_root);
+  ledger.known_since = context_.now() - lifetime();
+  for (const PeerRef publisher : publishers) await(id, publisher);
+}
+
+bool Ledgers::is_covered(const Ledger& ledger, PeerRef peer) const {
+  return std::ranges::count(ledger.covered_roots, context_.core.boot_mark_of(peer)) != 0;
 }
 
 void Ledgers::await(const Id& id, PeerRef peer) {
@@ -109,17 +129,15 @@ void Ledgers::await(const Id& id, PeerRef peer) {
   if (Witness* known = find_by(ledger.witnesses, peer, &Witness::peer)) {
     if (known->state == Witness::State::heard) *known = {peer, context_.now()};
     if (known->state == Witness::State::awaited) known->since = context_.now();
-    return;
+    return context_.host.sources_changed(id);
   }
   if (ledger.witnesses.size() >= witnesses_max) {
     std::erase_if(ledger.witnesses,
                   [](const Witness& one) { return one.state != Witness::State::awaited; });
   }
-  if (ledger.witnesses.size() < witnesses_max) {
-    ledger.witnesses.push_back({peer, context_.now()});
-  } else {
-    ledger.gap_at = context_.now();
-  }
+  if (ledger.witnesses.size() >= witnesses_max) return set_gap(id, ledger, context_.now());
+  ledger.witnesses.push_back({peer, context_.now()});
+  context_.host.sources_changed(id);
 }
 
 // --- Handovers ---
@@ -136,6 +154,7 @@ void Ledgers::handed_over(Group& group, const Id& id, PeerRef successor) {
   Ledger* ledger = find_mapped(ledgers_, id);
   if (ledger == nullptr || context_.is_mute(successor)) return;
   send_copy(successor, id, true);
+  ledger->covered_roots.clear();
   for (Witness& witness : ledger->witnesses) witness.wanted_at = MonoTime::min();
 }
 
@@ -172,15 +191,13 @@ void Ledgers::ask_witnesses(const Id& id) {
     // Nobody has waited for it in between.
     if (now > std::exchange(witness.wanted_at, now) + patience / 2) witness.first_asked_at = now;
     const bool is_mute = context_.is_mute(witness.peer);
-    // The copy of a root that hands over may say that this witness was quiet.
+    // The copy of a root that hands over may cover this witness.
     if (is_mute && expects_copy && now < witness.first_asked_at + context_.heartbeat()) continue;
-    // A quiet root that has failed alone is given up before its members would lose patience.
-    const bool is_quiet = is_quiet_root(*ledger, witness.peer);
-    const bool is_alone = is_quiet && ledger->other_failure_at < now - patience;
-    if (is_mute || now >= witness.first_asked_at + (is_alone ? patience * 3 / 4 : patience)) {
+    // One that is covered is given up before the members would lose patience.
+    const bool covered = is_covered(*ledger, witness.peer);
+    if (is_mute || now >= witness.first_asked_at + (covered ? patience * 3 / 4 : patience)) {
       witness.state = is_mute ? Witness::State::ended : Witness::State::heard;
-      const MonoTime end = is_mute ? std::min(now, witness.since + patience) : now;
-      ledger->gap_at = std::max(ledger->gap_at, is_quiet ? ledger->other_failure_at : end);
+      if (!covered) set_gap(id, *ledger, is_mute ? std::min(now, witness.since + patience) : now);
     } else if (now >= witness.asked_at + context_.retry_time(0) / 2 && may_ask(witness.peer)) {
       witness.asked_at = now;
       context_.send(witness.peer, {id, encode(LedgerRequest{})});
@@ -201,8 +218,7 @@ Publishers Ledgers::publishers(const Id& id) const {
       list.marks.push_back(
           {entry.stream, entry.index, age_of(entry.at, now), entry.numbered == entry.index});
   if (ledger->gap_at != MonoTime::min()) list.gap_age_ms = age_of(ledger->gap_at, now);
-  list.is_final = now >= ledger->settles_at &&
-                  !find_by(ledger->witnesses, Witness::State::awaited, &Witness::state);
+  list.is_final = !find_by(ledger->witnesses, Witness::State::awaited, &Witness::state);
   return list;
 }
 
@@ -213,11 +229,9 @@ void Ledgers::send_copy(PeerRef to, const Id& id, bool handover) {
   if (const std::optional<Mark> own = handover ? std::nullopt : source_.mark_of(id))
     copy.publishers.marks.push_back(*own);
   const Ledger* ledger = find_mapped(ledgers_, id);
-  if (ledger != nullptr) copy.quiet_root = ledger->quiet_root;
-  if (ledger != nullptr && ledger->other_failure_at != MonoTime::min())
-    copy.other_failure_age_ms = age_of(ledger->other_failure_at, context_.now());
-  if (ledger != nullptr && ledger->settles_at > context_.now())
-    copy.settles_in_ms = age_of(context_.now(), ledger->settles_at);
+  if (handover && ledger != nullptr) copy.covered_roots = ledger->covered_roots;
+  if (handover && context_.core.departing)
+    copy.covered_roots.push_back(context_.core.boot_mark_of(context_.core.self));
   // Only a successor continues the list.
   if (!handover) copy.publishers.known_ms.reset();
   wire::RecoveryData data{id, encode(copy), context_.core.self};
@@ -237,22 +251,19 @@ void Ledgers::on_copy(PeerRef from, const wire::RecoveryData& data, const Ledger
   const auto& [marks, gap_age_ms, is_final, known_ms] = copy.publishers;
   if (known_ms)
     ledger->known_since = std::min(ledger->known_since, time_of(*known_ms, context_.now()));
-  if (copy.quiet_root != 0) ledger->quiet_root = copy.quiet_root;
-  if (copy.settles_in_ms != 0)
-    ledger->settles_at = context_.now() + std::chrono::milliseconds(copy.settles_in_ms);
-  if (copy.other_failure_age_ms)
-    ledger->other_failure_at =
-        std::max(ledger->other_failure_at, time_of(*copy.other_failure_age_ms, context_.now()));
   if (is_final) witness->state = Witness::State::heard;
-  if (is_final && is_quiet_root(*ledger, from)) {  // it was only out of reach
-    ledger->quiet_root = 0;
-    ledger->settles_at = MonoTime::min();
-  }
-  if (gap_age_ms) ledger->gap_at = std::max(ledger->gap_at, time_of(*gap_age_ms, context_.now()));
+  auto& covered = ledger->covered_roots;
+  std::erase(covered, context_.core.boot_mark_of(from));  // it was only out of reach
+  for (const std::uint64_t mark : copy.covered_roots)
+    if (mark != context_.core.boot_mark_of(context_.core.self)) covered.push_back(mark);
+  if (covered.size() > covered_roots_max)
+    covered.erase(covered.begin(), covered.end() - covered_roots_max);
+  if (gap_age_ms) set_gap(data.group, *ledger, time_of(*gap_age_ms, context_.now()));
   // Two witnesses may name each other.
   for (const PeerRef peer : data.peers)
     if (!find_by(ledger->witnesses, peer, &Witness::peer)) await(data.group, peer);
   for (const Mark& mark : marks) note(data.group, mark, false);
+  context_.host.sources_changed(data.group);
 }
 
 void Ledgers::tick() {
@@ -265,11 +276,13 @@ void Ledgers::tick() {
                                  [&](const Entry& entry) { return entry.at <= oldest; }),
                   entries.end());
     std::erase_if(witnesses, [&](const Witness& witness) { return witness.since <= oldest; });
-    if (entries.empty() && witnesses.empty() && ledger.gap_at <= oldest) {
+    if (entries.empty() && witnesses.empty() &&
+        std::max(ledger.gap_at, ledger.unlisted_at) <= oldest) {
       ledgers_.erase(id);
     } else {
       expiries_.schedule(id, context_.now() + lifetime() / 4);
     }
+    context_.host.sources_changed(id);
   }
   if (ledgers_.empty()) unanswered_.clear();
 }

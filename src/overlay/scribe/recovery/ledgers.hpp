@@ -21,10 +21,12 @@ class Ledgers {
   void note_witness(const Group& group, const Id& id, PeerRef peer);
   // Messages may have been acknowledged of which no known peer can tell.
   void note_gap(const Group& group, const Id& id);
-  // This node takes over from a failed root that had acknowledged no message of its own. So the
-  // other peers know all that it knew, and will say so (Source::remind).
-  void note_quiet_root(const Group& group, const Id& id, std::uint64_t boot_mark);
-  void peer_failed(PeerRef peer);
+  // The boot marks of the processes that together know all that the ledger has or awaits. Nothing
+  // if it may lack a publisher.
+  std::optional<std::vector<std::uint64_t>> sources(const Group& group, const Id& id) const;
+  // This node takes over from a failed root, whose state had these two fields.
+  void succeed(const Group& group, const Id& id, std::uint64_t listing_root,
+               std::span<const std::uint64_t> listed);
 
   // --- Handovers ---
   void describe(wire::GroupState& state) const;
@@ -62,12 +64,11 @@ class Ledgers {
     boost::container::small_vector<Entry, 1> entries;  // sorted
     std::vector<Witness> witnesses;
     MonoTime gap_at = MonoTime::min();
-    MonoTime known_since = never;  // if that is earlier than Group::root_since
-    // The boot mark of a witness that knew only what other peers know too. If it is given up, the
-    // gap dates from the latest failure of another peer before the ledger has settled.
-    std::uint64_t quiet_root = 0;
-    MonoTime other_failure_at = MonoTime::min();
-    MonoTime settles_at = MonoTime::min();
+    MonoTime known_since = never;            // if that is earlier than Group::root_since
+    MonoTime unlisted_at = MonoTime::min();  // a root has failed whose publishers are unknown
+    // The boot marks of the latest roots that knew nothing which this ledger or its other witnesses
+    // lack. Giving one of them up leaves no gap.
+    std::vector<std::uint64_t> covered_roots;
   };
 
   bool applies_to(const Group& group) const;
@@ -76,7 +77,8 @@ class Ledgers {
   Entry* entry_of(const Id& id, const StreamId& stream);
   void await(const Id& id, PeerRef peer);
   bool may_ask(PeerRef peer);
-  bool is_quiet_root(const Ledger& ledger, PeerRef peer) const;
+  bool is_covered(const Ledger& ledger, PeerRef peer) const;
+  void set_gap(const Id& id, Ledger& ledger, MonoTime time);
 
   const Context& context_;
   Source& source_;

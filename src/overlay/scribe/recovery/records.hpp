@@ -114,9 +114,7 @@ struct LedgerRequest {};
 struct LedgerCopy {
   Publishers publishers = {};
   // Since 0.6.0, as in Ledgers::Ledger.
-  std::uint64_t quiet_root = 0;
-  std::uint32_t settles_in_ms = 0;
-  std::optional<std::uint32_t> other_failure_age_ms = {};
+  std::vector<std::uint64_t> covered_roots = {};
 };
 
 // --- Between a publisher and a root ---

@@ -39,7 +39,8 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
   const MonoTime needed_from =
       std::max(absence.subscribed_at, absence.current_at - config_.outage_max());
   // A group is founded just before its first subscription, and ages leave out the time in transit.
-  const Duration tolerance = config_.heartbeat_interval / 4;
+  // Replacing a root takes longer than this.
+  const Duration tolerance = config_.heartbeat_interval;
   if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
   if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
   if (terms_.has_existed && time_of(*publishers.known_ms, now) > needed_from + tolerance)
@@ -49,18 +50,20 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
 
 bool Resumption::is_lost(const Replay::Part& part) const {
   // A publisher that has not asked for an acknowledgement does not know the message's position.
-  const bool lacks_position = terms_.is_ordered && part.message.epoch == 0;
+  const bool lacks_position = terms_.order == Order::of_group && part.message.epoch == 0;
   return part.kind == Replay::Part::Kind::lost || part.sent_at <= terms_.sealed_at ||
          (lacks_position && !part.message.in_filters);
 }
 
 // A part without a position comes first in an ordered group, because it may hide an earlier one.
 bool Resumption::precedes(const Replay::Part& part, const Replay::Part& other) const {
-  if (!terms_.is_ordered) return part.sent_at < other.sent_at;
-  const auto position = [](const wire::Multicast& message) {
-    return message.epoch == 0 ? wire::Position{} : wire::Position{message.epoch, message.sequence};
+  const auto rank = [this](const Replay::Part& one) {
+    const bool has_place = terms_.order != Order::of_publishers && one.message.epoch != 0;
+    return std::pair(
+        has_place ? wire::Position{one.message.epoch, one.message.sequence} : wire::Position{},
+        one.sent_at);
   };
-  return position(part.message) < position(other.message);
+  return rank(part) < rank(other);
 }
 
 // Passes over what the subscriber is not owed. Null at the stream's end, or if a part is missing.
@@ -86,7 +89,7 @@ std::optional<Resumption::Step> Resumption::next(Replay& replay, MonoTime now) {
   // Older messages may be on their way. A silent publisher or root delays the others only briefly,
   // unless they share an order.
   const Duration patience =
-      terms_.is_ordered ? 2 * config_.outage_max() : config_.heartbeat_interval;
+      terms_.order == Order::of_publishers ? config_.heartbeat_interval : 2 * config_.outage_max();
   bool waits = coverage_ == Coverage::awaited && now < began_at_ + patience;
   bool is_behind = coverage_ == Coverage::awaited;
   struct Candidate {

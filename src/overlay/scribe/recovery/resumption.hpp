@@ -27,6 +27,11 @@ class Resumption {
   // Whether the root's list of publishers has all that the subscriber may have missed.
   enum class Coverage : std::uint8_t { awaited, complete, incomplete };
   enum class Verdict : std::uint8_t { deliver, drop, hold };
+  enum class Order : std::uint8_t {
+    of_publishers,
+    of_group,        // a message without a position counts as lost
+    since_creation,  // the group has become ordered, so such a message comes first
+  };
 
   struct Terms {
     std::shared_ptr<const Absence> absence;
@@ -35,7 +40,7 @@ class Resumption {
     MonoTime sealed_at = MonoTime::min();
     // Otherwise the group may have been founded during the absence.
     bool has_existed = true;
-    bool is_ordered = false;
+    Order order = Order::of_publishers;
   };
 
   // The subscriber's next messages, or a loss of `count` of them. A count of 0 is unknown.

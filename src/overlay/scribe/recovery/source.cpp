@@ -56,11 +56,12 @@ std::optional<Mark> Source::mark_of(const Id& group) {
 }
 
 bool Source::is_awaited_by_member() {
-  const MonoTime recently = context_.now() - context_.heartbeat();
+  const MonoTime recently = context_.now() - context_.core.config.outage_max() / 3;
   for (const auto& [id, stream] : history_.streams()) {
     if (stream.newest.sent_at < recently) continue;
     const Group* group = context_.table.find(id);
     if (group == nullptr || !group->member || stream.newest.sent_at < group->joined_at) continue;
+    if (context_.host.oldest_pending(id) != nullptr) return true;
     if (!group->recovers()) {  // so no inbox tells what has arrived
       if (stream.newest.sent_at > context_.now() - context_.heartbeat() / 4) return true;
       continue;

@@ -23,7 +23,7 @@ class Source {
   std::optional<Mark> mark_of(const Id& group);
   // Whether members are fetching messages, or are about to.
   bool is_needed() const { return context_.now() < needed_until_; }
-  // Whether one of the last second's messages is still on its way back to this node's member.
+  // Whether one of the last seconds' messages is still on its way back to this node's member.
   bool is_awaited_by_member();
 
   // `from` is empty if it was routed.

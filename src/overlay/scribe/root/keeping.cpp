@@ -63,6 +63,8 @@ void Keeping::write_changes() {
       disk().written.try_emplace(id);
       wire::GroupState state = RootRegistry::told(*record, core_.now());
       state.awaits_claims = false;
+      state.listing_root = 0;
+      state.publishers.clear();
       state.requests.clear();
       core_.upcalls.call(
           [&events = core_.events, state = std::move(state)] { events.keep_state(state); });

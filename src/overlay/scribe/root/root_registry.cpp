@@ -197,7 +197,8 @@ wire::GroupState merged(const wire::GroupState& a, const wire::GroupState& b) {
   if (a.name != b.name) return state;
   state.epoch = std::max(a.epoch, b.epoch);
   state.log_removed = std::max(a.log_removed, b.log_removed);
-  if (a.quiet_root != b.quiet_root && !supersedes(a, b) && !supersedes(b, a)) state.quiet_root = 0;
+  if (a.listing_root != b.listing_root && !supersedes(a, b) && !supersedes(b, a))
+    state.listing_root = 0;
   if (is_later_generation(a, b) || is_later_generation(b, a)) return state;
   // A deletion ends every generation that it has met, also if an older peer has carried it out.
   if (a.life == b.life || state.deleted()) {

@@ -65,14 +65,14 @@ struct RootRecord {
   bool tracing = false;    // own: the route to its successor is being traced
   bool was_left = false;   // own: its last member has left at some time
   MonoTime touched{};      // a replica: last confirmed by a root; own: last in use
-  MonoTime forget_at = never;     // a deleted group
-  PeerRef root;                   // a replica: who sent it, and takes this node to keep it
-  PeerRef former_root;            // the one before that; only compared
-  PeerRef predecessor;            // own: who handed it over; it may be closer for a while yet
-  PeerRef replaced_root;          // own: the unreachable root whose reign came just before this one
-  MonoTime own_publishes_from{};  // own: until then they wait for the successor's copy
-  MonoTime claims_until{};        // own: a holder of the failed root's loan may not have called yet
-  MonoTime orphans_until{};       // own: members of the failed root may not have rejoined yet
+  MonoTime forget_at = never;  // a deleted group
+  PeerRef root;                // a replica: who sent it, and takes this node to keep it
+  PeerRef former_root;         // the one before that; only compared
+  PeerRef predecessor;         // own: who handed it over; it may be closer for a while yet
+  PeerRef replaced_root;       // own: the unreachable root whose reign came just before this one
+  MonoTime listed_by{};        // own: until then publishes wait for the successor's copy
+  MonoTime claims_until{};     // own: a holder of the failed root's loan may not have called yet
+  MonoTime orphans_until{};    // own: members of the failed root may not have rejoined yet
   // Own: a loan may go on in its own reign while this root has not numbered beyond `unused_number`.
   // It is one of the failed root's last epoch, or the one that this root has revoked.
   std::uint64_t unused_number = 0;

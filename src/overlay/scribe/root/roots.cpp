@@ -130,6 +130,8 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
       is_failover && (record.rootless || (is_user_ordered(record.state) && is_cut_off()))
           ? record.root
           : PeerRef{};
+  const std::uint64_t listing_root = record.state.listing_root;
+  const std::vector<std::uint64_t> publishers = record.state.publishers;
   record.failed_epoch = is_failover ? record.state.epoch : 0;
   record.revoked = {};
   record.merged_epoch = 0;
@@ -172,35 +174,15 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   group->root_since = std::min(group->root_since, core_.now());
   losses_.recovery()->ledgers().note_witness(*group, id, replaced_root);
   group->durable = record.state.mode == wire::GroupMode::durable;
-  const std::uint64_t quiet_root = std::exchange(record.state.quiet_root, 0);
-  if (is_failover && record.root && quiet_root == core_.boot_mark_of(record.root))
-    losses_.recovery()->ledgers().note_quiet_root(*group, id, quiet_root);
-  if (group->recovers() && !core_.pastry.leaf_set().full())
-    record.state.quiet_root = core_.boot_mark_of(core_.self);
+  if (is_failover) losses_.recovery()->ledgers().succeed(*group, id, listing_root, publishers);
+  record.state.listing_root = 0;
+  list_publishers(id);
   tree_.take_list(*group, id, record.state.access, record.state.life);
   tree_.settled(id, path_changed);
   states_.replicate(id, record);
   keeping_.note_change(id);
   plan_refresh();
   plan_review();
-}
-
-// If this root dies, only it could tell of its own messages. So its successor must know that there
-// are some. A successor that is slow delays them only briefly.
-void Roots::note_own_publish(const Id& id) {
-  RootRecord& record = *registry_.find(id);
-  if (std::exchange(record.state.quiet_root, 0) == 0) return;
-  access_changed(id, record);
-  if (table_.find(id)->children.empty() && !record.was_left) return;
-  record.own_publishes_from = core_.now() + core_.config.heartbeat_interval / 5;
-  core_.wake_at(record.own_publishes_from);
-}
-
-bool Roots::delays_own_publishes(const Id& id) const {
-  const RootRecord& record = *registry_.find(id);
-  if (core_.now() >= record.own_publishes_from) return false;
-  const PeerRef successor = states_.successor(id);
-  return successor && !RootRegistry::holds(record, successor);
 }
 
 // Whatever a member has received keeps its position. Publishers resend the rest.

@@ -121,9 +121,12 @@ class Roots {
   void note_empty(const Id& id, bool left);
   // A group without members has had a message, and so starts its time again.
   void note_published(const Id& id);
-  // This root is about to serve a publish of its own, which may then have to wait.
-  void note_own_publish(const Id& id);
-  bool delays_own_publishes(const Id& id) const;
+  // In roots_publishers.cpp. This root is about to serve a publish, which may then have to wait.
+  void note_publisher(const Id& id, PeerRef publisher);
+  bool delays_publishes(const Id& id) const;
+  // Brings GroupState::publishers up to date. Peers that live stay listed, except `ended`.
+  void list_publishers(const Id& id, PeerRef next = {}, PeerRef ended = {});
+  void unlist_publisher(PeerRef ended);
   void note_in_use(const Id& id) { empty_.cancel(id); }
   // Forgets the first group that may go at that time. Returns false if there is none.
   bool evict_empty_group(MonoTime time);

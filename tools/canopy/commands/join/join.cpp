@@ -387,7 +387,7 @@ void declare_join(Command& command) {
       "Each line starts with the group's name and a tab.\n\n"
       "--exec gives the payload on standard input, and CANOPY_GROUP, CANOPY_POSITION and\n"
       "CANOPY_HEADER_KEY in the environment. If the command fails, join exits with status 1.\n\n"
-      "If the daemon restarts, the command gets or reports what it missed. It waits for 10 s\n"
+      "If the daemon restarts, the command gets or reports what it missed. It waits for 20 s\n"
       "unless --reconnect DURATION|forever is given.\n\n"
       "--flow auto  Publishers wait while this command takes at least 256 KiB per 2 s. Below\n"
       "             that it is lagging, and loses messages. This is the daemon's default.\n"

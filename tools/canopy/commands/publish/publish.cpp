@@ -558,7 +558,7 @@ void declare_publish(Command& command) {
       "That wait does not count towards --timeout. Lines over the root's rate limit (canopyd\n"
       "--limit-publish-messages) are retried in order, until none has been accepted for\n"
       "--timeout (30 s). On failure it lists the lines that were not published, unconfirmed\n"
-      "or unread, and exits with status 1. If the daemon restarts within --reconnect (10 s),\n"
+      "or unread, and exits with status 1. If the daemon restarts within --reconnect (20 s),\n"
       "unconfirmed lines are sent again, and a durable group stores each of them once. If the\n"
       "subscribers stay away for longer, it skips the lines that nobody takes, and goes on.\n\n"
       "A durable group remembers an --id for 10 minutes. With --lines, the id names the whole\n"
