@@ -354,6 +354,8 @@ TEST_F(Resuming, RestartsOfPeersWithoutPublishersAreNotReported) {
     config.refusals = true;
     start(5);
     const std::vector<std::string> names{"news.a", "news.b", "news.c", "news.d"};
+    ASSERT_FALSE(cluster->create(1, "news.c", {GroupMode::best_effort}));
+    ASSERT_FALSE(cluster->create(1, "news.d", {GroupMode::durable}));
     std::vector<VirtualSubscriber*> all{&join(2, "news.*", {.resumes = true})};
     for (const std::string& name : names) all.push_back(&join(2, name, {.resumes = true}));
     const auto publish_until = [&](const std::function<bool()>& holds) {

@@ -183,6 +183,17 @@ class RollingRestart(ClusterCase):
         for subscriber in subscribers:
             self.assert_read([subscriber], published)
 
+    @full_only
+    def test_a_root_without_clients_is_killed_and_returns_unreported(self):
+        self.form(3)
+        names = [f"news.{number}" for number in range(20)]
+        subscriber = self.subscribe(self.daemons[1].client("join", *names))
+        news = self.feed({name: self.daemons[0].client("publish", name) for name in names}, 0.2)
+        self.wait(lambda: news.count > 10)
+        self.restart(self.daemons[2], signal.SIGKILL, 7)
+        time.sleep(30)  # for which the other daemons wait for a root that may be cut off
+        self.assert_read([subscriber], self.finish(news))
+
     def test_many_clients_resume_at_one_daemon(self):
         self.form(3)
         source, former, latter = self.daemons

@@ -244,6 +244,7 @@ void Matcher::join_again() {
 void Matcher::report_loss(const Pattern& pattern, Match& match) {
   if (pattern.expects_from == never || std::exchange(match.loss_reported, true)) return;
   ++missed_reports_;
+  if (match.state == Match::State::joined) return pattern.subscriber->joined_late();
   pattern.subscriber->missed(LossCause::not_subscribed);
 }
 

@@ -31,6 +31,8 @@ class Matcher {
     virtual void unfollow(const Id& group) = 0;
     // Matching messages may have been published while the host was not in their group.
     virtual void missed(LossCause cause) = 0;
+    // The same, but the host is in their group now.
+    virtual void joined_late() { missed(LossCause::not_subscribed); }
     // The host is in the group. It may be told so repeatedly.
     virtual void in_use(const Id& /*group*/) {}
 

@@ -38,7 +38,7 @@ struct Resuming {
   bool is_pattern = false;
   bool was_passed_by = false;  // publishers may have sent nothing for it for some time
   std::map<Id, InGroup> groups = {};
-  std::set<Id> begun = {};  // including the groups that have ended, or have had a report instead
+  std::set<Id> begun = {};  // including the groups that have ended
 };
 
 class Follower {

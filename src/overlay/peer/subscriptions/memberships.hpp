@@ -85,6 +85,8 @@ class Memberships {
   // For a new subscription with a cursor: sets its first mark. Returns whether it continues from
   // that cursor, in which case resume_in() must follow for each of its groups.
   bool begin_cursor(Follower& follower, bool can_resume);
+  // Whether resume_in() would still fetch what the subscriber has missed of a further group.
+  bool may_resume(const Follower& follower) const;
   void resume_in(const Id& group, Follower& follower);
   // Gives a pattern's subscription a live batch, unless it has had that or must get others first.
   void pass_to_pattern(Follower& follower, const wire::Multicast& multicast, const Message& run,

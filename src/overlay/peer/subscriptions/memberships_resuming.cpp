@@ -81,12 +81,14 @@ bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   return true;
 }
 
+bool Memberships::may_resume(const Follower& follower) const {
+  return follower.resuming &&
+         host_.now() <= follower.resuming->absence->resumed_at + scribe_.config().outage_max();
+}
+
 void Memberships::resume_in(const Id& id, Follower& follower) {
+  if (!may_resume(follower) || !follower.resuming->begun.insert(id).second) return;
   Resuming& resuming = *follower.resuming;
-  const scribe::recovery::Absence& absence = *resuming.absence;
-  const scribe::Config& config = scribe_.config();
-  if (host_.now() > absence.resumed_at + config.outage_max() || resuming.begun.contains(id)) return;
-  resuming.begun.insert(id);
   Group& group = groups_.at(id);
   if (!group.resumers) group.resumers.reset(new Resumers{scribe::recovery::Replay(replay_bytes_)});
   const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
@@ -94,7 +96,7 @@ void Memberships::resume_in(const Id& id, Follower& follower) {
                           !is_matched};
   if (scribe_.history(id) && !scribe::is_filter_group(group.name))
     terms.order = is_matched ? Resumption::Order::of_group : Resumption::Order::since_creation;
-  resuming.groups.emplace(id, Resuming::InGroup{Resumption(config, terms, host_.now())});
+  resuming.groups.emplace(id, Resuming::InGroup{Resumption(scribe_.config(), terms, host_.now())});
   group.resumers->survey_at = MonoTime::min();
   review_resumers_by(id, group, host_.now());
 }

@@ -101,9 +101,13 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
   }
   void missed(LossCause cause) override { report({0, true, cause}); }
-  void in_use(const Id& group) override {
+  void joined_late() override {
     for (Follower& follower : followers_)
-      if (follower.resuming) owner_.memberships_.resume_in(group, follower);
+      if (!owner_.memberships_.may_resume(follower))
+        follower.lose({0, true, LossCause::not_subscribed});
+  }
+  void in_use(const Id& group) override {
+    for (Follower& follower : followers_) owner_.memberships_.resume_in(group, follower);
   }
 
   // --- GroupObserver ---

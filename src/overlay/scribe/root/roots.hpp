@@ -272,6 +272,7 @@ class Roots {
   Replay replay_;
   Majority majority_{core_};
   struct Failures {
+    MonoTime partition_ended_at = MonoTime::min();  // the restart of a failed root is none
     // Neighbours that have just failed, and the groups whose root they were.
     std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> roots;
     std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared

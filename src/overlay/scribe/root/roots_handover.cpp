@@ -333,6 +333,11 @@ void Roots::collect_peers(std::vector<PeerRef>& in_use) const {
 void Roots::peer_returned(PeerRef peer) {
   note_alive(peer);
   search_.peer_returned();
+  const PeerTable& peers = core_.env.peers();
+  const bool has_restarted = std::ranges::any_of(failures().roots, [&](const auto& failed) {
+    return peers.id(std::get<0>(failed)) == peers.id(peer);
+  });
+  if (!has_restarted) failures().partition_ended_at = core_.now();
   // After a short cut, this node may have given up children that have no other root.
   const Duration heartbeat = core_.config.heartbeat_interval;
   const bool was_cut_off = failures().evicted_at[1] > core_.now() - 2 * heartbeat;
@@ -372,7 +377,7 @@ void Roots::report_lost_rivals() {
   std::erase_if(failures().roots, [&](const auto& failed) {
     const auto& [root, failed_at, groups] = failed;
     if (core_.now() < failed_at + window) return false;
-    if (search_.peer_returned_at() < failed_at - window) return true;
+    if (failures().partition_ended_at < failed_at - window) return true;
     if (core_.now() < failed_at + core_.config.outage_max()) {
       // It may return without becoming a neighbour again. Any answer will do.
       core_.send(root, wire::RootStateRequest{.nonce = 1});
