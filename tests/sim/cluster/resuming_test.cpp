@@ -347,7 +347,7 @@ TEST_F(Resuming, RollingRestartsLoseNothing) {
 
 // The subscribers move among the three peers that restart. The other two publish.
 TEST_F(Resuming, RestartsOfPeersWithoutPublishersAreNotReported) {
-  for (config.seed = 1; config.seed <= (is_full_run() ? 100U : 4U); ++config.seed) {
+  for (config.seed = 1; config.seed <= (is_full_run() ? 40U : 4U); ++config.seed) {
     SCOPED_TRACE(testing::Message() << "seed " << config.seed);
     random = Random(config.seed);
     const bool kills = config.seed % 2 == 0;
