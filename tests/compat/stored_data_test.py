@@ -26,7 +26,10 @@ class ContentsTest(unittest.TestCase):
                       StoredData.unpacked(release, store) as data):
                     prepare(data)
                     state = read_state(data, data.start(CURRENT))
-                    self.assertEqual(differences(data.load("stored-state.json"), state), [])
+                    released = data.load("stored-state.json")
+                    for bridge in released["bridges"]:
+                        bridge.pop("backlog", None)  # which depends on the moment
+                    self.assertEqual(differences(released, state), [])
 
     def test_has_what_the_release_finds_in_it(self):
         self.check_each_store(lambda data: None)

@@ -24,7 +24,11 @@ TEST_F(ClientTest, continues_a_log_at_another_daemon) {
   end_daemon(1, SIGKILL);
   publish_all(node, "log", numbers(100, 200));
   EXPECT_EQ(read(reader, 150), numbers(50, 200));
-  EXPECT_EQ(next<Lost>(pattern).cause, LossCause::not_subscribed);
+  publish_all(node, "p.a", numbers(0, 1));
+  if (has_released_daemon()) {
+    EXPECT_EQ(next<Lost>(pattern).cause, LossCause::not_subscribed);
+  }
+  EXPECT_EQ(read(pattern, 1), numbers(0, 1));
 }
 
 TEST_F(ClientTest, a_replay_keeps_its_end_at_another_daemon) {

@@ -31,6 +31,7 @@ class PublishersCarryOn : public ClusterFixture {
     std::string name = distant_name("used");
     subscriber = &join(home, name);
     cluster->send(3, {name});
+    cluster->run_for(100ms);  // different publishers have no common order
     publish_for(100ms, publisher, name);
     return name;
   }

@@ -260,7 +260,7 @@ TEST_F(Recovering, RepeatsNothingAfterAResumeIfTheRootHadNotAcknowledgedIt) {
     const NodeIndex successor = cluster->root_of(PeerCluster::id_of("news"));
     const NodeIndex root = add_root(PeerCluster::id_of("news"));
     ASSERT_NE(successor, 1U);
-    VirtualSubscriber& member = join(root, "news", {.resumes = true});
+    VirtualSubscriber& member = join(root, "news", {.resumes = true, .has_cursor = false});
     cluster->send(1, {"news"});
     cluster->run_for(5s);
     cluster->simulation().network().sever(root, 1, never);
@@ -283,7 +283,7 @@ TEST_F(Recovering, RepeatsNothingAfterAResumeIfTheRootHadNotAcknowledgedIt) {
 TEST_F(Recovering, AResumeCountsNoMessageThatItsPeerIsStillFetching) {
   start_with_root(5);
   join(4, "news");
-  VirtualSubscriber& member = join(2, "news", {.resumes = true});
+  VirtualSubscriber& member = join(2, "news", {.resumes = true, .has_cursor = false});
   cluster->run_for(1s);
   member.leave();
   cluster->cut({4}, 200ms);

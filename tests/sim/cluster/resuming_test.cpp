@@ -319,6 +319,15 @@ TEST_F(Resuming, NeitherIsTheReturnOfSuchARoot) {
   }
 }
 
+TEST_F(Resuming, ANewPublisherDoesNotHoldUpAChangeOfTheGroup) {
+  config.disks = true;
+  start(5);
+  join(2, "news");
+  for (NodeIndex node = 0; node < 5; ++node)
+    cluster->after(node * 300us, [this, node] { cluster->send(node, {"news"}); });
+  EXPECT_FALSE(cluster->create(1, "news", {}));
+}
+
 TEST_F(Resuming, TheLastMessageIsNotOutdatedAfterTheCrashOfARoutesPeer) {
   for (const Duration pause : {1s, 120s}) {
     start(5);

@@ -112,7 +112,7 @@ TEST_F(Routes, ASubscriberThatResumesBesideThemGetsAnExactCount) {
   start(4);
   const auto& routed = join_routed(2, "a");
   publish_for(1s, 1, "a");
-  auto& counted = join(2, "a", {.resumes = true});
+  auto& counted = join(2, "a", {.resumes = true, .has_cursor = false});
   publish_for(1s, 1, "a");
   counted.leave();
   publish_for(3s, 1, "a", 2);
@@ -126,7 +126,7 @@ TEST_F(Routes, ASubscriberThatResumesBesideThemGetsAnExactCount) {
 
 TEST_F(Routes, ASubscriberThatLeftBeforeTheyBeganGetsAnExactCount) {
   start(4);
-  auto& counted = join(3, "a", {.resumes = true});
+  auto& counted = join(3, "a", {.resumes = true, .has_cursor = false});
   publish_for(1s, 1, "a");
   counted.leave();
   cluster->run_for(3s);

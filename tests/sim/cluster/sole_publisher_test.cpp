@@ -155,7 +155,7 @@ TEST_F(SolePublisher, ASiteWithTheRootAndAMemberIsCutOff) {
 
 TEST_F(SolePublisher, HandoversKeepCountsExact) {
   const auto& subscriber = start_loan();
-  auto& resuming = join(3, "a", {.resumes = true});
+  auto& resuming = join(3, "a", {.resumes = true, .has_cursor = false});
   publish_for(1s, publisher, "a");
   resuming.leave();
   cluster->stop(root);
@@ -171,7 +171,7 @@ TEST_F(SolePublisher, HandoversKeepCountsExact) {
 
 TEST_F(SolePublisher, CountsStayExactAcrossSeveralLoans) {
   start_loan();
-  auto& resuming = join(3, "a", {.resumes = true});
+  auto& resuming = join(3, "a", {.resumes = true, .has_cursor = false});
   resuming.leave();
   for (const NodeIndex node : {0, 1, 2}) {
     publish_for(20s, node, "a");

@@ -214,11 +214,11 @@ class Bridges(RingCase):
         a.launch(*a.arguments)
         self.wait_for_ring(a, b)
 
-    def test_a_bridge_counts_what_it_may_have_missed_while_its_gateway_was_the_root(self):
+    def test_a_bridge_gets_what_it_has_missed_while_its_gateway_was_the_root(self):
         a, b = self.bridged_root()
         self.publish_during_restart(a, b, 0)
-        self.wait(lambda: self.bridge(a)["lost"] > 0, "the count")
-        self.wait(lambda: "'alerts' to 'jobs'" in str(a.problems()), "a warning of doctor")
+        self.wait(lambda: self.bridge(a)["sent"] == 10, "the messages")
+        self.assertEqual(self.bridge(a)["lost"], 0)
 
     def test_a_bridge_of_an_ordered_group_gets_what_a_stand_in_root_has_kept(self):
         a, b = self.bridged_root("--mode", "ordered")

@@ -302,7 +302,7 @@ class Outages(ConsumerCase):
         self.wait(lambda: self.position() == 2)
         self.assertEqual(follower.payloads(), ["1", "2"])
 
-    def test_last_is_repeated_after_a_reconnection_that_missed_messages(self):
+    def test_a_subscriber_with_last_resumes_like_any_other(self):
         plain = self.peer("plain")
         group = next(name for name in numbers(1, 999)
                      if not self.store.query("route", "--group", name)["hops"])
@@ -316,7 +316,7 @@ class Outages(ConsumerCase):
         publish(self.store, ["missed", "current"], group=group)
         self.restart(plain)
         self.wait(lambda: "current" in follower.payloads())
-        self.assertEqual(follower.payloads(), ["old", "lost", "current"])
+        self.assertEqual(follower.payloads(), ["old", "missed", "current"])
 
 
 if __name__ == "__main__":

@@ -186,7 +186,7 @@ class Embedded(Peers, ClusterCase):
         self.assertEqual(source.query("history", group)["last"], len(lines))
         self.wait(lambda: lines[-1] in steady.payloads())
         self.assertEqual(steady.payloads(), lines)
-        self.wait(lambda: source.query("history", group)["consumers"] == {"c": len(lines)})
+        self.wait(lambda: source.query("history", group)["consumers"].get("c") == len(lines))
         self.assertEqual({line for run in runs for line in run.payloads()}, set(lines))
         self.wait(lambda: reader.depth("copy.fifo") >= len(lines))
         self.assertEqual(reader.take_all("copy.fifo"), lines)

@@ -77,8 +77,8 @@ class Subjects(Peers, ClusterCase):
         publish(self.plain, ["1"], group="o.rare")
         for last in (501, 1001):  # the bridge has passed the first 500 long before the purge
             publish(self.plain, numbers(1, 500), group="o.common")
-            expected = {"c": last, "e": last}
-            self.wait(lambda: self.plain.query("history", "g")["consumers"] == expected)
+            self.wait(lambda: list(self.plain.query("history", "g")["consumers"].values())
+                      == [last] * 3)  # the bridge is a consumer too
         self.plain.cli("purge", "g", "--before", 502)
         self.restart(self.store)
         publish(self.plain, ["2"], group="o.rare")

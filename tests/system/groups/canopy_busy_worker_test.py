@@ -65,8 +65,8 @@ class BusyWorkerTest(WorkerCase):
 
     def test_it_rejoins_during_a_job(self):
         self.canopy(self.first, "create", self.group, "--mode", "ordered")
-        workers = [self.gated("--fail-on-loss", "--count", 47), self.gated("--queue-group", "w")]
-        strict = self.gated("--queue-group", "strict", "--fail-on-loss")
+        workers = [self.gated("--fail-on-loss", "--count", 47),
+                   self.gated("--queue-group", "w", "--fail-on-loss")]
         piped = self.subscribe(self.last, "--count", 47, pipe=True)
         jobs = self.send(45, "--ack", "members", width=40_000)
         for number, text in enumerate(("first", "second"), 1):
@@ -80,8 +80,7 @@ class BusyWorkerTest(WorkerCase):
         for worker in workers:
             self.assert_done(worker, 45, "first", "second")
         self.assertEqual(piped.stdout.read().decode().split(), [*jobs, "first", "second"])
-        self.assertEqual([workers[0].wait(DEADLINE_S), strict.wait(DEADLINE_S)], [0, 1])
-        self.assert_done(strict, 45)
+        self.assertEqual([workers[0].wait(DEADLINE_S), workers[1].poll()], [0, None])
 
     def test_a_stopping_daemon_sends_what_it_has_queued(self):
         workers = [self.gated(), self.gated("--queue-group", "w")]

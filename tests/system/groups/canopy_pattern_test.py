@@ -177,7 +177,7 @@ class PatternTest(PatternCase):
         reader = self.follow(">")
         self.send("bob@example.com@" + self.ask(self.first, "status")["cluster"], "x")
         until(lambda: "bob@example.com" in reader.out.read_text())
-        self.canopy(self.first, "groups", "--all", "--prefix", "nothing")
+        self.canopy(self.first, "groups", "--all", "nothing")
         self.assertIn("only created groups", self.complaint)
         for words, text in ((["join", "--pattern", "sensors/#"], b"has no wildcard"),
                             (["reply", "w.*", "x"], b"literal name")):

@@ -198,7 +198,8 @@ class Embedded(BridgeCase):
     def test_a_deletion_counts_once_and_only_if_the_bridge_was_away(self):
         b, a = self.start("b", data=True), self.start("a", data=True)
         for group in "early", "late":
-            bridge(a, group, "ordered")
+            b.cli("create", group, "--mode", "ordered")
+            bridge(a, group)
         b.cli("delete", "early")
         self.wait(lambda: column(a, "joined") == [False, True])
         for is_first in True, False:

@@ -27,7 +27,9 @@ void ResumePoint::prepare(control::Join& join, WallTime now) {
 bool ResumePoint::continues(const control::Answer& joined, WallTime now) const {
   if (resumes_ && joined.has_position()) return true;
   if (mark_ && mark_.stream != wire::CursorMark::begins) return true;
-  return shut_down_at_ && now <= *shut_down_at_ + covered_absence_max;
+  // A daemon that is alone has had nobody to hand its jobs to.
+  return shut_down_at_ && joined.joined().jobs_wait() &&
+         now <= *shut_down_at_ + covered_absence_max;
 }
 
 bool ResumePoint::note(const control::Answer& answer, WallTime now) {

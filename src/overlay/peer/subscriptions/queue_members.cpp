@@ -140,6 +140,8 @@ void QueueMembers::activated(std::uint64_t id, bool is_early) {
   }
   const auto join = std::exchange(member.join, nullptr);
   if (!join->claim()) return remove(id);
+  member.follower.subscription().set_has_other_peers(memberships_.host().ring_standing().present !=
+                                                     0);
   join->finish({}, Subscription(member.follower.handle()));
   interest_.room_changed(id);
 }

@@ -356,7 +356,6 @@ const wire::Publish* Publisher::oldest_pending(const Id& group) {
 }
 
 void Publisher::withdraw(wire::Publish& failed) {
-  if (failed.stored) return;  // its publish succeeds in any case
   recovery_->source().history().withdraw(failed.group, std::exchange(failed.chain, {}),
                                          failed.count);
 }
@@ -547,7 +546,9 @@ std::unique_ptr<PendingPublish> Publisher::conclude(std::uint64_t sequence,
                                                     const wire::PublishAck& ack) {
   auto pending = pending_.take(sequence);
   if (pending) leave_window(*pending);
-  if (pending && ack.error != 0) withdraw(pending->message);
+  // The publish of a stored message fails only if its log has been deleted.
+  if (pending && ack.error != 0 && (!pending->message.stored || ack.deleted))
+    withdraw(pending->message);
   if (!pending || !pending->done) return pending;
   // The caller decides for a deleted name that may have other subscribers.
   if (ack.error != 0 && !(ack.deleted && ack.no_members)) chains_.break_at(pending->chain);

@@ -39,12 +39,15 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
   const MonoTime needed_from =
       std::max(absence.subscribed_at, absence.current_at - config_.outage_max());
   // A group is founded just before its first subscription, and ages leave out the time in transit.
-  // Replacing a root takes longer than this.
-  const Duration tolerance = config_.heartbeat_interval;
+  // One that was founded after the subscriber had left is not the group that it knew.
+  const Duration transit = now - began_at_ + config_.heartbeat_interval / 100;
+  MonoTime known_by =
+      std::min(needed_from + config_.heartbeat_interval, absence.current_at + transit);
+  if (absence.subscribed_at < terms_.peer_started_at)
+    known_by = std::min(known_by, std::max(needed_from, terms_.peer_started_at));
   if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
   if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
-  if (terms_.has_existed && time_of(*publishers.known_ms, now) > needed_from + tolerance)
-    return false;
+  if (terms_.has_existed && time_of(*publishers.known_ms, now) > known_by) return false;
   return needed_from >= now - ledger_lifetime(config_);
 }
 

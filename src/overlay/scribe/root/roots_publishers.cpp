@@ -48,6 +48,7 @@ void Roots::list_publishers(const Id& id, PeerRef next, PeerRef ended) {
   state.publishers = std::move(listed).value_or(std::vector<std::uint64_t>());
   ++state.version;
   states_.replicate(id, *record);
+  keeping_.note_change(id);  // a create or an access change may be waiting for the latest version
 }
 
 void Roots::unlist_publisher(PeerRef ended) {
