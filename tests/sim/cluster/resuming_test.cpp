@@ -59,6 +59,8 @@ class Resuming : public ClusterFixture {
       for (const char* name : {"news.x", "news.*"})
         all.push_back(&join(node, name, {.resumes = true}));
     all.push_back(&join(1, "news.x", {.queue_group = "q", .resumes = true}));
+    // A group that is only as old as a stall cannot be told from one that was founded again.
+    work_until(all, [&, end = cluster->now() + 3 * stall_max] { return cluster->now() >= end; });
     for (NodeIndex turn = 0; turn < rounds * peers; ++turn) {
       const NodeIndex node = turn % peers;
       work_until(all, [&] { return cluster->serves(node); });
