@@ -20,9 +20,9 @@ constexpr std::size_t max_key = 255;
 constexpr std::size_t max_value = 0xffff;
 
 // Takes parts off the front of the bytes; nothing once they do not suffice.
-class Cursor {
+class ContentParts {
  public:
-  explicit Cursor(std::string_view bytes) noexcept : rest_(bytes) {}
+  explicit ContentParts(std::string_view bytes) noexcept : rest_(bytes) {}
 
   std::optional<std::string_view> take(std::size_t size) noexcept {
     if (size > rest_.size()) return std::nullopt;
@@ -88,7 +88,7 @@ boost::system::result<Buffer> encode_content(const Headers& headers, std::string
 
 boost::system::result<std::string_view> parse_content(std::string_view bytes, Headers& headers,
                                                       std::size_t max_payload) {
-  Cursor cursor(bytes);
+  ContentParts cursor(bytes);
   const auto prefix = cursor.take(prefix_size);
   if (!prefix) return errc::protocol;
   if ((*prefix)[0] != format) return errc::version;
