@@ -1,6 +1,8 @@
 // The part of Bridges that keeps a consumer in the log of a durable group. The consumer shows the
 // bridge's lag, and makes the group's deletion wait. A bridge never resumes from it: the position
 // that is stored with the queue says what the queue has.
+#include <fmt/format.h>
+
 #include "gateway/bridges/bridge.hpp"
 #include "io/entropy.hpp"
 #include "overlay/durable/bridge_progress.hpp"
