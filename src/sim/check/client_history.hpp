@@ -76,7 +76,7 @@ struct SubscriberRecord {
   MonoTime joined_at = never;
   MonoTime ended_at = never;
   std::vector<MonoTime> late_returns = {};  // when it joined after more than the promised absence
-  boost::system::error_code error = {};  // that failed the join or ended the subscription
+  boost::system::error_code error = {};     // that failed the join or ended the subscription
   std::vector<ReceivedRecord> received = {};
   std::vector<LossRecord> losses = {};
   std::set<std::size_t> died_with = {};  // the messages in its queue when its peer was killed
