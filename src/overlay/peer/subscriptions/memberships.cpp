@@ -338,9 +338,11 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   // A position of an ordered group or a log has no cursor, and one without a position has no past.
   const bool can_resume = options.resume_after && options.resume_after->epoch == 0;
   const bool has_become_ordered = can_resume && scribe_.history(id);
+  // The client of a pattern without wildcards gets no positions, and returns with only a cursor.
+  const bool has_only_cursor = !options.resume_after && !options.last;
   if (!reads_log && (scribe_.recovers(id) || has_become_ordered) &&
-      begin_cursor(follower, can_resume)) {
-    subscription->set_position(*options.resume_after);
+      begin_cursor(follower, can_resume || has_only_cursor)) {
+    if (can_resume) subscription->set_position(*options.resume_after);
     subscription->resumed_alone = host_.has_always_been_alone();
     follower.resuming->was_passed_by =
         interest_.resume_member(id, {group.name.name, group.name.creator});

@@ -300,9 +300,10 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
 // By the root's numbers, if they can tell.
 std::optional<std::uint64_t> Memberships::sent_in_absence(const Id& id,
                                                           const Follower& follower) const {
-  if (follower.resuming->is_pattern || scribe_.has_unreported_loss(id)) return std::nullopt;
-  return scribe::sent_since(follower.subscription().options().resume_after->sequence,
-                            scribe_.stream(id));
+  const auto& position = follower.subscription().options().resume_after;
+  if (follower.resuming->is_pattern || !position || scribe_.has_unreported_loss(id))
+    return std::nullopt;
+  return scribe::sent_since(position->sequence, scribe_.stream(id));
 }
 
 // The warning comes as early as possible, because the missing messages are the older ones.
