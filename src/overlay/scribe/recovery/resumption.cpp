@@ -40,7 +40,7 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
       std::max(absence.subscribed_at, absence.current_at - config_.outage_max());
   // A group is founded just before its first subscription, and ages leave out the time in transit.
   // One that was founded after the subscriber had left is not the group that it knew.
-  const Duration transit = now - began_at_ + config_.heartbeat_interval / 100;
+  const Duration transit = now - began_at_ + config_.heartbeat_interval / 10;
   MonoTime known_by =
       std::min(needed_from + config_.heartbeat_interval, absence.current_at + transit);
   if (absence.subscribed_at < terms_.peer_started_at)
