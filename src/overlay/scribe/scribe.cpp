@@ -643,6 +643,7 @@ void Scribe::measured(PeerRef peer, Duration round_trip) {
 }
 
 void Scribe::activated() {
+  parts_->core.ring_changes.activated(parts_->core.now());
   parts_->catch_up.activated();
   parts_->tree.activated();
   parts_->roots.activated();

@@ -90,6 +90,15 @@ class GuaranteeChecker {
     return time;
   }
 
+  // A paused peer does not age its interest table, and returns with the entries of dead peers.
+  MonoTime oldest_listed_death(MonoTime now) const {
+    MonoTime time = now - dead_entry_time_max;
+    for (const FaultRecord& fault : history_.faults)
+      if (fault.kind == FaultKind::pause && fault.until >= now - dead_entry_time_max)
+        time = std::min(time, fault.from - dead_entry_time_max);
+    return time;
+  }
+
   // A gateway that has stopped in an orderly way takes its logs along.
   bool lacks_storage(MonoTime from, MonoTime until) const {
     return std::ranges::any_of(history_.gateways, [&](NodeIndex gateway) {
@@ -479,7 +488,7 @@ class GuaranteeChecker {
     // A dead queue member stays in the interest table for longer than other repairs take.
     const auto died_lately = [&](const SubscriberRecord& one) {
       return !one.queue_group.empty() && matches(one, sent) &&
-             has(FaultKind::kill, sent.sent_at - dead_entry_time_max, sent.sent_at, one.node);
+             has(FaultKind::kill, oldest_listed_death(sent.sent_at), sent.sent_at, one.node);
     };
     if ((sent.error == errc::timed_out || sent.error == errc::no_member) &&
         std::ranges::any_of(history_.subscribers, died_lately))

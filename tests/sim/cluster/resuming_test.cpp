@@ -59,8 +59,6 @@ class Resuming : public ClusterFixture {
       for (const char* name : {"news.x", "news.*"})
         all.push_back(&join(node, name, {.resumes = true}));
     all.push_back(&join(1, "news.x", {.queue_group = "q", .resumes = true}));
-    // A group that is only as old as a stall cannot be told from one that was founded again.
-    work_until(all, [&, end = cluster->now() + 3 * stall_max] { return cluster->now() >= end; });
     for (NodeIndex turn = 0; turn < rounds * peers; ++turn) {
       const NodeIndex node = turn % peers;
       work_until(all, [&] { return cluster->serves(node); });
@@ -205,6 +203,26 @@ TEST_F(Resuming, TheEndOfThePublishersPeerIsReported) {
   member.resume(4);
   cluster->run_for(40s);
   EXPECT_FALSE(member.record().losses.empty());
+}
+
+TEST_F(Resuming, AGroupThatIsFoundedAgainAtOnceIsReported) {
+  for (const NodeIndex peers : {1U, 2U}) {
+    config.refusals = true;
+    start(peers);
+    VirtualSubscriber& member = cluster->subscribe(0, "news", {.resumes = true});
+    while (!member.is_reading()) cluster->run_for(1ms);
+    member.leave();
+    cluster->send(0, {"news"});
+    while (!all_acknowledged()) cluster->run_for(1ms);
+    for (NodeIndex node = 0; node < peers; ++node) cluster->kill_and_reset(node);
+    cluster->run_for(5ms);
+    for (NodeIndex node = 0; node < peers; ++node) cluster->restart(node);
+    while (!cluster->serves(0)) cluster->run_for(1ms);
+    member.resume(0);
+    cluster->run_for(40s);
+    EXPECT_FALSE(member.record().losses.empty()) << peers;
+    TearDown();
+  }
 }
 
 TEST_F(Resuming, AThousandSubscribersCostThePublisherFewResends) {

@@ -182,9 +182,10 @@ class ReturningHosts(RestartCase):
     def test_a_lost_definition_fails_its_callers_until_it_is_created_again(self):
         hosts = self.cluster(HOSTS)
         self.create(hosts[0], ["pay"], f"mode=ordered&join={self.key}&publish={self.key}")
+        # A create returns before the last holders have saved their copies.
+        self.wait(lambda: sum(bool(group_files(host)) for host in hosts) == 5)
         holders = [host for host in hosts if group_files(host)]
         survivors = [host for host in hosts if host not in holders]
-        self.assertEqual(len(holders), 5)
         self.cut_power(holders)
         for host in holders:
             shutil.rmtree(host.data)

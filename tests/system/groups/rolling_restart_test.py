@@ -147,9 +147,6 @@ class RollingRestart(ClusterCase):
         pause_s = 0.002 * count ** 2 if count < 10 else 0.5
         news, jobs = (self.feed({each.name: each.client("publish", name) for each in self.daemons},
                                 pause_s) for name in ("news.all", "jobs"))
-        # On a busy host, a subscriber that has had no event yet may get a needless report.
-        self.wait(lambda: all('"message"' in each.out.read_text() for each in subscribers))
-        self.wait(lambda: self.daemons[0].query("bridge", "list")["bridges"][0]["sent"] > 0)
         for daemon in self.daemons * rounds:
             self.restart(daemon)
         published, given = self.finish(news), self.finish(jobs)

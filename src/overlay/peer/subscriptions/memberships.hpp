@@ -267,7 +267,6 @@ class Memberships {
   LogRate lag_log_;
   peer::TrafficMeters traffic_;
   std::uint64_t surveys_ = 0;
-  const MonoTime started_at_ = host_.now();
   MonoTime interrupted_at_ = MonoTime::min();
   bool sends_idle_marks_ = false;
   bool is_cut_off_ = false;  // from most of the cluster, at the latest idle marks

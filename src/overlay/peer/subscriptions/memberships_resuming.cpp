@@ -94,7 +94,6 @@ void Memberships::resume_in(const Id& id, Follower& follower) {
   const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
   Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
                           !is_matched};
-  terms.peer_started_at = started_at_;
   if (scribe_.history(id) && !scribe::is_filter_group(group.name))
     terms.order = is_matched ? Resumption::Order::of_group : Resumption::Order::since_creation;
   resuming.groups.emplace(id, Resuming::InGroup{Resumption(scribe_.config(), terms, host_.now())});

@@ -38,13 +38,9 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
   const Absence& absence = *terms_.absence;
   const MonoTime needed_from =
       std::max(absence.subscribed_at, absence.current_at - config_.outage_max());
-  // A group is founded just before its first subscription, and ages leave out the time in transit.
-  // One that was founded after the subscriber had left is not the group that it knew.
-  const Duration transit = now - began_at_ + config_.heartbeat_interval / 10;
-  MonoTime known_by =
-      std::min(needed_from + config_.heartbeat_interval, absence.current_at + transit);
-  if (absence.subscribed_at < terms_.peer_started_at)
-    known_by = std::min(known_by, std::max(needed_from, terms_.peer_started_at));
+  // Ages leave out the time in transit, so a list can seem to begin just after the subscription.
+  // One that begins after the subscriber has left may be that of another founding of the group.
+  const MonoTime known_by = std::min(needed_from + config_.heartbeat_interval, absence.current_at);
   if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
   if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
   if (terms_.has_existed && time_of(*publishers.known_ms, now) > known_by) return false;

@@ -41,7 +41,6 @@ class Resumption {
     // Otherwise the group may have been founded during the absence.
     bool has_existed = true;
     Order order = Order::of_publishers;
-    MonoTime peer_started_at = MonoTime::min();
   };
 
   // The subscriber's next messages, or a loss of `count` of them. A count of 0 is unknown.

@@ -24,6 +24,13 @@ constexpr std::size_t records_per_interval = 32'768;  // of a periodic review
 constexpr std::size_t review_searches_max = 2048;     // a review waits while so many are under way
 constexpr Duration review_pause = std::chrono::milliseconds(10);
 
+// Since when a group that is founded now is known to have had no root. A subscriber that resumes
+// compares its own age with that, so the margin absorbs delays in transit and differences of clocks.
+MonoTime unused_since(Environment& core) {
+  if (core.events.ring_standing().rights_may_be_stale()) return core.now();
+  return std::max(core.ring_changes.quiet_since(), core.now() - 5 * core.config.heartbeat_interval);
+}
+
 PeerRef last_known_root(const Group* group) {
   return group && !group->root_path().empty() ? group->root_path().front() : PeerRef{};
 }
@@ -171,7 +178,8 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   if (is_failover) await_claims(record);
   record.unused_number = group->last_number;
   record.replaced_root = replaced_root;
-  group->root_since = std::min(group->root_since, core_.now());
+  const bool is_new = start == Start::founding && !path_changed;
+  group->root_since = std::min(group->root_since, is_new ? unused_since(core_) : core_.now());
   losses_.recovery()->ledgers().note_witness(*group, id, replaced_root);
   group->durable = record.state.mode == wire::GroupMode::durable;
   if (is_failover) losses_.recovery()->ledgers().succeed(*group, id, listing_root, publishers);

@@ -117,7 +117,8 @@ class Group {
   PeerRef known_root;
   std::shared_ptr<recovery::Inbox> inbox;
   MonoTime joined_at{};
-  MonoTime root_since = never;  // including the roots that have handed over to this one
+  // Including the roots that have handed over to this one, and a time in which there was none.
+  MonoTime root_since = never;
   bool wants_pause() const noexcept {
     return (subscribers_full || catching_up) && !ignore_subscribers;
   }
