@@ -30,6 +30,12 @@ std::string on_this_clock(const control::Join& request) {
   return cursor->encode();
 }
 
+// Such a pattern is a subscription to one group, which resumes by that group's positions.
+bool is_literal_pattern(const control::Join& request) {
+  return request.pattern() && !looks_like_pattern(request.name()) &&
+         pattern_error(request.name()).empty();
+}
+
 class ControlSink final : public clients::Sink {
  public:
   ControlSink(ControlOutbox& outbox, std::uint64_t id, const control::Join& request)
@@ -38,6 +44,7 @@ class ControlSink final : public clients::Sink {
         batches_(request.batches()),
         named_batches_(request.named_batches()),
         pattern_(request.pattern()),
+        sends_positions_(!pattern_ || (is_literal_pattern(request) && request.has_cursor())),
         queue_group_(!request.queue_group().empty()),
         window_(request.window()),
         work_window_(std::min<std::size_t>(request.work_window(), work_window_max)) {}
@@ -133,7 +140,7 @@ class ControlSink final : public clients::Sink {
     if (event.header.has_message() || event.header.has_message_batch())
       uncredited_bytes +=
           wire::flow_bytes(event.body.size(), std::max(event.header.message_batch().count(), 1U));
-    if (!pattern_) {
+    if (sends_positions_) {
       event.header.mutable_position()->set_epoch(position.epoch);
       event.header.mutable_position()->set_sequence(position.sequence);
     }
@@ -148,6 +155,7 @@ class ControlSink final : public clients::Sink {
   const bool batches_;  // the client accepts MessageBatch
   const bool named_batches_;
   const bool pattern_;
+  const bool sends_positions_;
   const bool queue_group_;
   const std::size_t window_;
   const std::size_t work_window_;
@@ -196,8 +204,8 @@ JoinOptions ControlSubscriptions::options_of(const control::Join& request) const
   options.accept_anycast = !request.no_anycast() && session_.permissions().may_take_work(
                                                         group_named_by(request), request.pattern());
   // A remote client's access to a single group is checked only in a plain join.
-  if (options.pattern && !session_.client().is_local && !looks_like_pattern(request.name()) &&
-      pattern_error(request.name()).empty())
+  const bool resumes = request.has_resume_after() && request.has_cursor();
+  if (is_literal_pattern(request) && (resumes || !session_.client().is_local))
     options.pattern = options.accept_anycast = false;
   options.requests = request.requests();
   // A policy of a later version counts as unset.

@@ -85,6 +85,7 @@ void Bridges::receive(const BridgePtr& bridge) {
     take(*bridge, std::move(events));
     bridge->subscription.leave();
     bridge->joined = false;
+    bridge->start = Bridge::Start::log_start;
     return join(bridge);
   }
   bridge->position = position;

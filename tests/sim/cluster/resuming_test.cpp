@@ -152,26 +152,32 @@ TEST_F(Resuming, AnOutageOnlyDelaysAPatternThatMatchesADurableGroup) {
   expect_only_delayed(reader);
 }
 
-TEST_F(Resuming, AGroupBecomesOrderedWhileItsSubscriberIsAway) {
-  start(6);
-  add_root(PeerCluster::id_of("news"));
-  VirtualSubscriber& member = join(2, "news", {.resumes = true});
-  const auto publish_in_turn = [this] {
-    for (int round = 0; round < 10; ++round)
-      for (const NodeIndex node : {1U, 3U}) publish_for(100ms, node, "news");
-  };
-  publish_in_turn();
-  cluster->kill(2);
-  publish_in_turn();
-  ASSERT_FALSE(cluster->create(1, "news", {GroupMode::ordered}));
-  for (const NodeIndex node : {4U, 5U}) {
+TEST_F(Resuming, AGroupIsCreatedWhileItsSubscriberIsAway) {
+  for (const GroupMode mode : {GroupMode::ordered, GroupMode::durable}) {
+    SCOPED_TRACE(testing::Message() << "mode " << static_cast<int>(mode));
+    start(6);
+    add_root(PeerCluster::id_of("news"));
+    VirtualSubscriber& member = join(2, "news", {.resumes = true});
+    const auto publish_in_turn = [this] {
+      for (int round = 0; round < 10; ++round)
+        for (const NodeIndex node : {1U, 3U}) publish_for(100ms, node, "news");
+    };
     publish_in_turn();
-    member.resume(node);
+    cluster->kill(2);
     publish_in_turn();
-    if (node == 4) member.leave();
+    ASSERT_FALSE(cluster->create(1, "news", {mode}));
+    for (const NodeIndex node : {4U, 5U}) {
+      publish_in_turn();
+      member.resume(node);
+      publish_in_turn();
+      if (node == 4) member.leave();
+    }
+    cluster->run_for(2s);
+    expect_all_in_order(member);
+    // No publisher keeps the stored messages, so the root's list has a gap, which causes a warning.
+    EXPECT_EQ(member.record().losses.size(), mode == GroupMode::durable ? 1U : 0U);
+    TearDown();
   }
-  cluster->run_for(2s);
-  expect_only_delayed(member);
 }
 
 TEST_F(Resuming, ALongerAbsenceIsReported) {

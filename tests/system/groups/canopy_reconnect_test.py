@@ -45,6 +45,7 @@ class ReconnectTest(RestartCase):
         self.subscribe(self.first, groups[0], group=groups[1])
         options = ("--count", 400, "--fail-on-loss", *PATIENT)
         readers = [self.subscribe(self.last, *options, group=group) for group in groups]
+        literal = [self.subscribe(self.last, "--pattern", *options, group=group) for group in groups]
         watcher = self.subscribe(self.last, "--json", *PATIENT, group=groups[1])
         lines = self.lines(100)
         for restarts, how in enumerate((signal.SIGTERM, signal.SIGKILL), 1):
@@ -58,6 +59,9 @@ class ReconnectTest(RestartCase):
             shows(watcher.out, '"message"', 200 * restarts)
         for reader in readers:
             self.assertEqual(self.ends(reader), lines.read_text() * 4)
+        for reader in literal:  # a pattern prints each message after its name
+            self.assertEqual([line.split()[-1] for line in self.ends(reader).splitlines()],
+                             [line.split()[-1] for line in lines.read_text().splitlines()] * 4)
 
     def test_a_running_feed_outlives_its_subscribers(self):
         kinds = (["--pattern", "feed0.*"], ["feed1.x", "--queue-group", "q"])

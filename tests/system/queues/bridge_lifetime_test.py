@@ -212,6 +212,21 @@ class Embedded(BridgeCase):
                       and all("deleted" in problem for problem in column(a, "problem")))
             self.assertEqual(column(a, "lost"), [0, 1])
 
+    def test_a_group_becomes_durable_while_the_bridge_is_away(self):
+        b, a = self.start("b", data=True), self.start("a", data=True)
+        bridge(a, "g")
+        b.cli("publish", "g", "before")
+        self.wait(lambda: a.take_all("g"))
+        self.assertEqual(a.stop(), 0)
+        bodies = publish_numbers(b, "g", 10)
+        b.cli("create", "g", "--mode", "durable")
+        bodies += publish_numbers(b, "g", 10)
+        a.start()
+        self.wait(lambda: a.succeeds("bridge", "list") and a.depth("g") >= 20)
+        bodies += publish_numbers(b, "g", 10)
+        self.wait(lambda: a.depth("g") >= 30)
+        self.assertEqual(a.take_all("g"), bodies)
+
     def test_a_group_stops_being_durable_while_the_bridge_is_away(self):
         b = self.start("b", data=True)
         b.cli("create", "g", "--mode", "durable")

@@ -44,7 +44,7 @@ def reader_is_away(reader: Reader, period: Period, all_stop: bool, has_colleague
     if kind in MEMBERS:
         resumes = can_resume(stage, all_stop) and (is_numbered or kind != "no-positions")
     else:
-        resumes = not all_stop and (kind == "worker" or (kind == "pattern" and not is_numbered))
+        resumes = not all_stop and kind in ("worker", "pattern")
     if not resumes and not has_colleague:
         # nats.md: the protocol cannot report a loss.
         reader.subscription.excuses.append(Excuse(period, not kind.startswith("nats")))

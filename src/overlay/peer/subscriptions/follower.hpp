@@ -36,6 +36,7 @@ struct Resuming {
 
   std::shared_ptr<const scribe::recovery::Absence> absence;
   bool is_pattern = false;
+  bool precedes_log = false;   // the group has become durable, and its log is read after the replay
   bool was_passed_by = false;  // publishers may have sent nothing for it for some time
   std::map<Id, InGroup> groups = {};
   std::set<Id> begun = {};  // including the groups that have ended

@@ -307,7 +307,11 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     return waiting.observer->joined(id, {});
   }
   JoinOptions options = waiting.options;
-  const bool reads_log = LogReader::is_needed(logs_, id, waiting.kind);
+  // A position of an ordered group or a log has no cursor, and one without a position has no past.
+  const bool can_resume = options.resume_after && options.resume_after->epoch == 0;
+  const bool has_become_durable = can_resume && scribe_.is_durable(id) && !waiting.kind.needs_log &&
+                                  wire::Cursor::decode(options.cursor.value_or(""));
+  const bool reads_log = !has_become_durable && LogReader::is_needed(logs_, id, waiting.kind);
   if (reads_log ? waiting.join->claimed() : !waiting.join->claim()) return;  // cancelled
   if (reads_log) {
     options.flow = FlowPolicy::drop;
@@ -335,15 +339,12 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
   ++subscriptions_;
   follower.owed_since = host_.now();
   scribe_.resume_anycasts(id);
-  // A position of an ordered group or a log has no cursor, and one without a position has no past.
-  const bool can_resume = options.resume_after && options.resume_after->epoch == 0;
-  const bool has_become_ordered = can_resume && scribe_.history(id);
-  // The client of a pattern without wildcards gets no positions, and returns with only a cursor.
-  const bool has_only_cursor = !options.resume_after && !options.last;
-  if (!reads_log && (scribe_.recovers(id) || has_become_ordered) &&
-      begin_cursor(follower, can_resume || has_only_cursor)) {
-    if (can_resume) subscription->set_position(*options.resume_after);
+  const bool has_new_mode = has_become_durable || (can_resume && scribe_.history(id));
+  if (!reads_log && (scribe_.recovers(id) || has_new_mode) && begin_cursor(follower, can_resume)) {
+    subscription->set_position(*options.resume_after);
     subscription->resumed_alone = host_.has_always_been_alone();
+    follower.resuming->precedes_log = has_become_durable;
+    if (has_become_durable) scribe_.note_pattern(id);
     follower.resuming->was_passed_by =
         interest_.resume_member(id, {group.name.name, group.name.creator});
     scribe_.mark_start(id);

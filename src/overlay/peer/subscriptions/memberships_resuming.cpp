@@ -124,11 +124,13 @@ void Memberships::interrupt() {
 
 // Whether the group has become ordered or durable, and the subscriber follows its positions now.
 bool Memberships::has_own_replay(const Id& id, const Follower& follower) const {
-  if (follower.resuming->is_pattern || scribe_.recovers(id)) return false;
+  if (follower.resuming->is_pattern || follower.resuming->precedes_log || scribe_.recovers(id))
+    return false;
   return follower.has_position() || !scribe_.history(id);
 }
 
 bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
+  if (follower.resuming->precedes_log && multicast.stored) return follower.reader != nullptr;
   Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, multicast.group);
   Group& group = groups_.at(multicast.group);
   if (!resumer || !group.resumers || !multicast.chain || has_own_replay(multicast.group, follower))
@@ -260,6 +262,7 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
     }
   }
   if (resumer.report != Report::done) finish_replay(id, follower, resumer);
+  if (follower.resuming->precedes_log && !follower.reader) switch_to_log(group, follower, 1);
   // This peer may be behind the cursor, and a new root may not have heard of every publisher yet.
   const MonoTime end = progress.caught_up_at() + scribe_.config().outage_max();
   if (now < end) return end;
@@ -299,10 +302,11 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
 // By the root's numbers, if they can tell.
 std::optional<std::uint64_t> Memberships::sent_in_absence(const Id& id,
                                                           const Follower& follower) const {
-  const auto& position = follower.subscription().options().resume_after;
-  if (follower.resuming->is_pattern || !position || scribe_.has_unreported_loss(id))
+  const Resuming& resuming = *follower.resuming;
+  if (resuming.is_pattern || resuming.precedes_log || scribe_.has_unreported_loss(id))
     return std::nullopt;
-  return scribe::sent_since(position->sequence, scribe_.stream(id));
+  return scribe::sent_since(follower.subscription().options().resume_after->sequence,
+                            scribe_.stream(id));
 }
 
 // The warning comes as early as possible, because the missing messages are the older ones.
@@ -330,7 +334,7 @@ void Memberships::finish_replay(const Id& id, Follower& follower, Resuming::InGr
   }
   const bool ends_in_loss = resumer.progress.ends_in_loss() || (has_lost && accounted == 0);
   if (ends_in_loss && subscription.options().last) begin_last(id, follower);
-  if (follower.is_catching_up()) return;
+  if (follower.is_catching_up() || follower.resuming->precedes_log) return;
   if (const wire::Position end = scribe_.position(id); end && !is_pattern)
     return subscription.skip_to({end.epoch, end.sequence});
   const bool is_exact = !scribe_.has_unreported_loss(id);

@@ -25,7 +25,8 @@ constexpr std::size_t review_searches_max = 2048;     // a review waits while so
 constexpr Duration review_pause = std::chrono::milliseconds(10);
 
 // Since when a group that is founded now is known to have had no root. A subscriber that resumes
-// compares its own age with that, so the margin absorbs delays in transit and differences of clocks.
+// compares its own age with that, so the margin absorbs delays in transit and differences of
+// clocks.
 MonoTime unused_since(Environment& core) {
   if (core.events.ring_standing().rights_may_be_stale()) return core.now();
   return std::max(core.ring_changes.quiet_since(), core.now() - 5 * core.config.heartbeat_interval);
