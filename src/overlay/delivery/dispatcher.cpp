@@ -29,6 +29,12 @@ bool has_queue(Dispatcher::MatchSpan matches, const std::string& queue) {
   });
 }
 
+// A NATS client also gives a reply subject to get a log's acknowledgement. Such a job may wait.
+bool is_request(const channel::PendingBatch& pending, std::uint32_t item) {
+  return pending.terms.expects_reply && !pending.has_logs &&
+         !pending.is_persisted(pending.items[item]);
+}
+
 // Null if anybody may get the item.
 const wire::AccessList* list_for(const channel::PendingBatch& pending, std::uint32_t item,
                                  const interest::Entry& member) {
@@ -193,7 +199,7 @@ void Dispatcher::keep_for_absent_members(Copy& copy) {
 // that returns. The table tells that a moment after the member has gone.
 void Dispatcher::keep_if_members_are_away(Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
-  if (terms.sender == 0 || terms.handed_back || terms.expects_reply) return;
+  if (terms.sender == 0 || terms.handed_back || is_request(*copy.pending, copy.item)) return;
   const auto is_away = [this](const interest::Entry* member) -> bool {
     return member->away || channels_.destination_of(*member).gone;
   };
@@ -369,7 +375,7 @@ bool Dispatcher::lacks_members(const Copy& copy) {
 // none.
 bool Dispatcher::awaits_new_member(const Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
-  if (terms.handed_back || terms.expects_reply) return false;
+  if (terms.handed_back || is_request(*copy.pending, copy.item)) return false;
   if (terms.sender != 0 && (!copy.kept || members_.empty())) return false;
   return lacks_members(copy);
 }

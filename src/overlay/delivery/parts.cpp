@@ -172,6 +172,14 @@ bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
   });
 }
 
+bool Parts::awaits_member(const interest::Filter& queue_group) const {
+  const interest::Targets* targets = index_->find(queue_group.name, queue_group.literal);
+  return targets && std::ranges::any_of(targets->queues(), [&](const auto& queue) {
+           return queue.name == queue_group.queue &&
+                  std::ranges::any_of(queue.members, [](const auto* one) { return one->away; });
+         });
+}
+
 void Parts::room_changed(std::uint64_t member) {
   receiver_.room_changed(member);
   flush();

@@ -74,6 +74,8 @@ class Parts {
   // Whether publishers have been sending into the pattern's tree since a subscriber lost its peer,
   // which was at most `uncertainty` after this time.
   bool has_tree_since(const wire::GroupName& pattern, MonoTime time, Duration uncertainty) const;
+  // Whether the queue group has a member that is away, so that publishers let its jobs wait.
+  bool awaits_member(const interest::Filter& queue_group) const;
   // Fails, and counts that, if the table has no room for a filter with this text.
   boost::system::error_code admit_filter(std::string_view text);
   // False while a peer of the ring is too old to use the table.

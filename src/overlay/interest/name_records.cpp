@@ -131,9 +131,26 @@ MonoTime NameRecords::sealed_at(const Id& group) const {
 }
 
 // A publisher keeps its messages for at most twice the retention time.
-void NameRecords::seal(const NameKey& key) {
+void NameRecords::seal(std::uint64_t id, MonoTime time) {
+  if (const MonoTime known = sealed_.deadline_of(id); known == never || known < time)
+    sealed_.schedule(id, time);
   sealed_.take_due(host_.env.now() - 3 * host_.config.retention);
-  sealed_.schedule(key.id, host_.env.now());
+}
+
+// A peer that starts later has not seen the change, and learns its time from the record.
+void NameRecords::write_seal(pb::NameRecord& entry) const {
+  const MonoTime time = sealed_.deadline_of(entry.id());
+  if (time == never) return;
+  const auto age = std::chrono::floor<WallClock::duration>(host_.env.now() - time);
+  entry.set_sealed_ms(
+      static_cast<std::uint64_t>((hooks_.wall_now() - age).time_since_epoch().count()) + 1);
+}
+
+void NameRecords::read_seal(const pb::NameRecord& entry) {
+  const auto now_ms = static_cast<std::uint64_t>(hooks_.wall_now().time_since_epoch().count());
+  const std::chrono::milliseconds age(now_ms - std::min(now_ms, entry.sealed_ms()));
+  if (entry.sealed_ms() != 0 && age < 3 * host_.config.retention)
+    seal(entry.id(), host_.env.now() - age);
 }
 
 bool NameRecords::is_durable(const Id& group, const wire::GroupName& name) const {
@@ -144,7 +161,7 @@ bool NameRecords::is_durable(const Id& group, const wire::GroupName& name) const
 
 // --- Merging ---
 
-bool NameRecords::merge(const pb::NameRecord& entry) {
+bool NameRecords::merge(const pb::NameRecord& entry, Source source) {
   const NameRecord record = read_record(entry);
   if (record.generation == 0 || record.generation < record.deleted_generation) return false;
   const NameRecord* found = names().find(record.key);
@@ -152,9 +169,12 @@ bool NameRecords::merge(const pb::NameRecord& entry) {
   const bool has_changed = index_.merge_record(record);
   // The subjects go with the record that gives the mode. Of two equal ones, any fixed rule will do.
   const NameRecord both = merged(before, record);
-  if (before.exists() && (both.deleted_generation != before.deleted_generation ||
-                          (before.restricted != 0 && both.list_mark != before.list_mark)))
-    seal(record.key);
+  const bool seals =
+      before.exists() && (both.deleted_generation != before.deleted_generation ||
+                          (before.restricted != 0 && both.list_mark != before.list_mark));
+  // The disk has a name's earlier records too, so its changes are not news.
+  if (seals && source != Source::disk) seal(entry.id(), host_.env.now());
+  if (has_changed) read_seal(entry);
   const bool is_current = record.generation > both.deleted_generation;
   const bool was_current = before.generation > both.deleted_generation;
   const bool wins = !was_current || is_later(record, before) ||
@@ -192,8 +212,12 @@ void NameRecords::set_subjects(const NameKey& key, const wire::GroupName& name,
 
 bool NameRecords::take(const pb::Names& given) {
   pb::Names news;
-  for (const pb::NameRecord& entry : given.records())
-    if (merge(entry)) *news.add_records() = entry;
+  for (const pb::NameRecord& entry : given.records()) {
+    if (!merge(entry, Source::peer)) continue;
+    pb::NameRecord& saved = *news.add_records();
+    saved = entry;
+    write_seal(saved);
+  }
   if (news.records().empty()) return false;
   if (compare_at_ == never) compare_at_ = host_.env.wake_after(host_.config.child_expiry);
   if (!host_.config.keeps_states) return true;
@@ -211,7 +235,7 @@ bool NameRecords::take(const pb::Names& given) {
 void NameRecords::restore(std::string_view chunk) {
   pb::Names stored;
   if (!stored.ParseFromArray(chunk.data(), static_cast<int>(chunk.size()))) return;
-  for (const pb::NameRecord& entry : stored.records()) merge(entry);
+  for (const pb::NameRecord& entry : stored.records()) merge(entry, Source::disk);
   saved_ += static_cast<std::size_t>(stored.records_size());
   compare_at_ = host_.env.now() + host_.config.child_expiry;
 }
@@ -234,6 +258,7 @@ void NameRecords::write(const NameRecord& record, pb::NameRecord& to) const {
   to.set_revision(record.revision);
   to.set_mode(record.mode);
   to.set_restricted(record.restricted != 0);
+  write_seal(to);
   const auto log = logs_.find(record.key);
   if (log == logs_.end() || !record.exists()) return;
   to.set_name(log->second.name.name);

@@ -67,6 +67,7 @@ class NameRecords {
     std::string subjects;           // an encoded durable::Subjects
     std::list<Entry> entries = {};  // in the Index
   };
+  enum class Source : std::uint8_t { disk, peer };
   struct Unsent {
     pb::Names names;
     std::size_t bytes = 0;
@@ -75,8 +76,10 @@ class NameRecords {
 
   const CreatedNames& names() const noexcept { return index_.created_names(); }
   std::string_view subjects_of(const NameKey& key) const;
-  bool merge(const pb::NameRecord& entry);
-  void seal(const NameKey& key);
+  bool merge(const pb::NameRecord& entry, Source source);
+  void seal(std::uint64_t id, MonoTime time);
+  void write_seal(pb::NameRecord& entry) const;
+  void read_seal(const pb::NameRecord& entry);
   void set_subjects(const NameKey& key, const wire::GroupName& name, const std::string& subjects);
   void write(const NameRecord& record, pb::NameRecord& to) const;
   void for_each_chunk(const std::vector<std::size_t>& buckets,

@@ -306,7 +306,8 @@ void Scribe::fetch(const recovery::Fetch& fetch) {
 }
 
 bool Scribe::awaits_own_messages() {
-  return parts_->recoveries.exists() && parts_->recoveries->source().is_awaited_by_member();
+  return parts_->publisher.has_queued() ||
+         (parts_->recoveries.exists() && parts_->recoveries->source().is_awaited_by_member());
 }
 
 MonoTime Scribe::neighbor_returned_at() const { return parts_->core.ring_changes.returned_at(); }

@@ -502,8 +502,10 @@ class GuaranteeChecker {
     const auto left_meanwhile = [&](const SubscriberRecord& one) {
       const Duration listed =
           one.takes_to_one ? transit_max : dead_entry_time_max;  // if it resumes
-      return !one.queue_group.empty() && matches(one, sent) &&
-             sent.sent_at - listed <= one.ended_at && one.ended_at <= sent.completed_at;
+      const bool has_left =
+          sent.sent_at - listed <= one.ended_at && one.ended_at <= sent.completed_at;
+      const bool returns_late = !one.late_returns.empty() && one.late_returns.back() > sent.sent_at;
+      return !one.queue_group.empty() && matches(one, sent) && (has_left || returns_late);
     };
     const bool has_no_receiver = sent.error == errc::no_such_group ||
                                  (sent.error == errc::no_member &&

@@ -336,6 +336,7 @@ void PeerCluster::send(NodeIndex node, const std::vector<std::string>& names,
                                .token = setup.token,
                                .key = setup.key,
                                .sender = setup.sender,
+                               .expects_reply = setup.expects_reply,
                                .unhurried = setup.sender > 1};
   node::Messaging& messaging = processes_[node]->peer().messaging();
   const auto observer = std::make_shared<node::CallingObserver>(done);

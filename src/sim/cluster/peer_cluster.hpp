@@ -67,6 +67,7 @@ struct SendSetup {
   std::string id = {};       // the publish id of the first message
   std::uint64_t sender = 0;  // those above 1 are unhurried
   std::string token = {};    // not for requests
+  bool expects_reply = false;
 };
 
 class PeerCluster {

@@ -152,6 +152,23 @@ TEST_F(Resuming, AnOutageOnlyDelaysAPatternThatMatchesADurableGroup) {
   expect_only_delayed(reader);
 }
 
+TEST_F(Resuming, APatternGetsWhatItsPeerIsStoringWhenItStops) {
+  start(4);
+  add_root(PeerCluster::id_of("news.x"));
+  ASSERT_FALSE(cluster->create(1, "news.x", {GroupMode::durable}));
+  VirtualSubscriber& pattern = join(2, "news.*", {.resumes = true});
+  publish_for(1s, 2, "news.x");
+  cluster->run_for(1s);
+  cluster->send(2, {"news.x"});
+  cluster->run_for(100us);
+  cluster->stop(2);
+  cluster->run_for(10s);
+  pattern.resume(3);
+  cluster->run_for(5s);
+  EXPECT_TRUE(all_acknowledged());
+  expect_only_delayed(pattern);
+}
+
 TEST_F(Resuming, AGroupIsCreatedWhileItsSubscriberIsAway) {
   for (const GroupMode mode : {GroupMode::ordered, GroupMode::durable}) {
     SCOPED_TRACE(testing::Message() << "mode " << static_cast<int>(mode));
@@ -277,6 +294,40 @@ TEST_F(Resuming, GivesNothingOfADeletedPredecessor) {
   start(1);  // the checker knows of only one group for each name
 }
 
+// The peer has only its disk, or its neighbours' records, to tell it when the group was replaced.
+TEST_F(Resuming, ARestartedPeerReplaysTheGroupButNotItsPredecessor) {
+  for (const bool has_disks : {true, false}) {
+    SCOPED_TRACE(has_disks);
+    config.disks = has_disks;
+    start(4);
+    ASSERT_FALSE(cluster->create(1, "news", {}));
+    VirtualSubscriber& early = join(2, "news", {.resumes = true});
+    join(3, "news");
+    publish_for(1s, 1, "news");
+    cluster->run_for(1s);
+    early.leave();
+    const std::size_t seen = sent().size();
+    publish_for(1s, 1, "news");
+    ASSERT_FALSE(cluster->remove(1, "news"));
+    ASSERT_FALSE(cluster->create(1, "news", {}));
+    const std::size_t of_predecessor = sent().size();
+    VirtualSubscriber& late = join(2, "news", {.resumes = true});
+    publish_for(2s, 1, "news");
+    cluster->stop(2);
+    publish_for(5s, 1, "news");
+    cluster->restart(2);
+    publish_for(3s, 1, "news");
+    for (VirtualSubscriber* one : {&early, &late}) one->resume(2);
+    cluster->run_for(5s);
+    EXPECT_EQ(numbers(late).size(), sent().size() - of_predecessor);
+    EXPECT_EQ(late.record().losses.size(), 0U);
+    for (const std::size_t number : numbers(early))
+      EXPECT_TRUE(number < seen || number >= of_predecessor) << number;
+    EXPECT_FALSE(early.record().losses.empty());
+  }
+  start(1);  // the checker knows of only one group for each name
+}
+
 TEST_F(Resuming, GivesAPatternNothingOfAGroupThatItMayNotJoin) {
   start(6);
   ASSERT_FALSE(cluster->create(1, "news.secret", {GroupMode::best_effort, {1, 3}}));
@@ -304,6 +355,19 @@ TEST_F(Resuming, JobsWaitForAWorkerThatIsAway) {
     EXPECT_TRUE(all_acknowledged());
     TearDown();
   }
+}
+
+// A NATS client gives a reply subject to get the log's acknowledgement.
+TEST_F(Resuming, SoDoStoredJobsWithAReplySubject) {
+  start(5);
+  ASSERT_FALSE(cluster->create(1, "jobs", {GroupMode::durable}));
+  VirtualSubscriber& worker = join(2, "jobs", {.queue_group = "q", .resumes = true});
+  cluster->stop(2);
+  publish_for(5s, 1, "jobs", 1, {.sender = 1, .expects_reply = true});
+  worker.resume(3);
+  cluster->run_for(5s);
+  expect_all_acknowledged(worker);
+  EXPECT_TRUE(all_acknowledged());
 }
 
 TEST_F(Resuming, TheDeathOfARootWithoutPublishersIsNotReported) {

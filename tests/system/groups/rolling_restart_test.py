@@ -182,6 +182,16 @@ class RollingRestart(ClusterCase):
         for subscriber in subscribers:
             self.assert_read([subscriber], published)
 
+    def test_a_worker_is_warned_if_all_daemons_have_been_down(self):
+        self.form(2)
+        worker = self.subscribe(self.daemons[1].client("join", "jobs", "--queue-group", "q"))
+        for daemon in reversed(self.daemons):
+            daemon.stop()
+        for daemon in self.daemons:
+            daemon.launch(*daemon.arguments)
+            self.wait_for_log(daemon, "active in the ring")
+        self.wait(lambda: "lost" in [event["event"] for event in self.events(worker)])
+
     @full_only
     def test_a_root_without_clients_is_killed_and_returns_unreported(self):
         self.form(3)

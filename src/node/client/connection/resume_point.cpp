@@ -27,8 +27,8 @@ void ResumePoint::prepare(control::Join& join, WallTime now) {
 bool ResumePoint::continues(const control::Answer& joined, WallTime now) const {
   if (resumes_ && joined.has_position()) return true;
   if (mark_ && mark_.stream != wire::CursorMark::begins) return true;
-  // A daemon that is alone has had nobody to hand its jobs to.
-  return shut_down_at_ && joined.joined().jobs_wait() &&
+  // If all daemons have been down at once, none of them remembers the worker.
+  return shut_down_at_ && joined.joined().jobs_have_waited() &&
          now <= *shut_down_at_ + covered_absence_max;
 }
 
@@ -39,11 +39,10 @@ bool ResumePoint::note(const control::Answer& answer, WallTime now) {
   const bool may_have_missed = answer.has_joined() && has_joined() && !continues(answer, now);
   if (answer.has_joined() && !mark_) cursor_ = {};
   cursor_.note(mark_);
-  if (jobs_wait_ && answer.failure().error() == static_cast<unsigned>(errc::shutting_down))
+  if (answer.failure().error() == static_cast<unsigned>(errc::shutting_down))
     shut_down_at_ = shut_down_at_.value_or(now);
   if (answer.has_joined()) {
     shut_down_at_.reset();
-    jobs_wait_ = answer.joined().jobs_wait();
     durable_ = control::mode_of(answer.joined().mode()) == wire::GroupMode::durable;
     arrived_.reset();
   }

@@ -39,8 +39,7 @@ class ResumePoint {
   wire::Cursor cursor_;
   wire::CursorMark mark_;
   WallClock::duration clock_lead_{};      // of the client over its daemon
-  std::optional<WallTime> shut_down_at_;  // of a daemon that has said that jobs wait
-  bool jobs_wait_ = false;
+  std::optional<WallTime> shut_down_at_;  // when the latest daemon said so
   std::optional<control::StreamPosition> arrived_;
   std::optional<bool> durable_;
   bool has_last_ = false;  // Join.last has been answered

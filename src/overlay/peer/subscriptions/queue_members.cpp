@@ -140,8 +140,10 @@ void QueueMembers::activated(std::uint64_t id, bool is_early) {
   }
   const auto join = std::exchange(member.join, nullptr);
   if (!join->claim()) return remove(id);
-  member.follower.subscription().set_has_other_peers(memberships_.host().ring_standing().present !=
-                                                     0);
+  Follower::State& state = member.follower.subscription();
+  const wire::GroupName name{state.group().name, state.group().creator};
+  state.set_have_jobs_waited(
+      interest_.awaits_member(peer::direct_join(name, state.options()).filter));
   join->finish({}, Subscription(member.follower.handle()));
   interest_.room_changed(id);
 }

@@ -85,6 +85,8 @@ class Publisher final : public loan::TreePublishes {
   void resend_beyond(const Id& group, const wire::Position& end,
                      const PublishCompletion& done = nullptr);
   bool is_resending() const { return resends_ && resends_->unfinished.use_count() > 1; }
+  // Whether publishes are being stored, or wait for their turn.
+  bool has_queued() const noexcept { return queued_bytes_ != 0; }
 
   void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
   void on_held(const wire::PublishHeld& held);
