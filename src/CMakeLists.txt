@@ -60,9 +60,10 @@ if(CANOPY_QUICK_BUILD)
   set_target_properties(canopy_simulation_optimised PROPERTIES UNITY_BUILD_BATCH_SIZE 120)
 endif()
 
-canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_wire canopy_pastry canopy_scribe
-  canopy_sim)
-canopy_reuse_precompiled(canopy_asio_headers canopy_proto canopy_io canopy_links canopy_files
+# Asio's headers refer to symbols of canopy_io, which the simulator does not link.
+canopy_reuse_precompiled(canopy_std_headers canopy_base canopy_proto canopy_wire canopy_pastry
+  canopy_scribe canopy_sim)
+canopy_reuse_precompiled(canopy_asio_headers canopy_io canopy_links canopy_files
   canopy_node canopy_clients canopy_daemon canopy_connection canopy_client)
 
 canopy_optimise(canopy_sim canopy_simulation_optimised)

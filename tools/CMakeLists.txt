@@ -48,8 +48,8 @@ foreach(program IN ITEMS canopyd canopy)
   target_link_options(${program} PRIVATE LINKER:--as-needed)
 endforeach()
 
-canopy_reuse_precompiled(canopy_std_headers canopy-sim canopy-bench)
-canopy_reuse_precompiled(canopy_asio_headers canopy_tools_common canopyd canopy canopy_commands)
+canopy_reuse_precompiled(canopy_std_headers canopy_tools_common canopy-sim canopy-bench)
+canopy_reuse_precompiled(canopy_asio_headers canopyd canopy canopy_commands)
 
 # Unoptimised, the parser of the command line would triple the time that a program takes to start.
 canopy_optimise(canopy canopy_tools_common)
