@@ -119,10 +119,17 @@ int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* fa
 /* Gives a task or coroutine its own handle of the node. For canopy_flush(), calls through it count
  * as those of one separate thread. canopy_node_free() frees it, and leaves the node open. */
 int canopy_publisher_open(canopy_node* node, canopy_node** publisher);
+/* Opens a handle of the node that any thread may publish through. Its flush waits for exactly those
+ * messages, and fails if and only if one of them has. No other flush reports them. Free it with
+ * canopy_node_free(), after which its failures are only logged. */
+int canopy_batch_open(canopy_node* node, canopy_node** batch);
 /* When a flush reports the failure of a thread that has ended or has never flushed, the next flush
  * of each open publisher handle repeats it. This function returns a handle's repeated failures at
  * once, and its next flush leaves them out. A language binding can then pass them to its tasks. */
 int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures);
+/* If the process exits with 0, it gets this status instead, and skips its remaining exit handlers.
+ * This is for a language binding whose last flush fails after the program has chosen its status. */
+int canopy_fail_at_exit(int status);
 
 /* --- Receiving --- */
 
@@ -193,6 +200,9 @@ int canopy_confirm_and_unsubscribe(canopy_subscription* subscription, const uint
  * not reported it, the subscription ends with CANOPY_UNCONFIRMED, and its jobs go to other members.
  * Call this before finishing a job to add the messages of a handle of canopy_publisher_open(). */
 int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher);
+/* While `holds` is not 0, the jobs that a client finishes make room for others, but still run again
+ * if it crashes or unsubscribes. A peer fails with CANOPY_UNSUPPORTED. */
+int canopy_hold_confirmations(canopy_subscription* subscription, int holds);
 /* Requests without a reply then go to another member. */
 void canopy_events_free(canopy_events* events);
 /* A descriptor for poll() or an event loop. It is readable while canopy_receive() has something to
@@ -248,6 +258,12 @@ int canopy_gateway_open(canopy_node* node, const char* const* options, char** ur
 /* Feeds a queue, or "topic:NAME", from a group. The gateway stores the bridge with its queues. */
 int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
                       const char* const* options, int timeout_ms);
+/* It first stores the bridge's backlog, and fails if it cannot, unless it has the option "force".
+ */
+int canopy_bridge_remove(canopy_node* node, const char* group, const char* queue,
+                         const char* const* options, int timeout_ms);
+/* `json` gets the bridges with their losses and other counts, as in `canopy bridge list --json`. */
+int canopy_bridge_list(canopy_node* node, int timeout_ms, char** json);
 
 /* --- Calls that do not block ---
  * canopy_start_NAME() starts what canopy_NAME() does, and returns. The place for the result must
@@ -276,6 +292,14 @@ int canopy_start_gateway_open(canopy_node* node, const char* const* options, cha
                               canopy_call** call);
 int canopy_start_bridge_add(canopy_node* node, const char* group, const char* queue,
                             const char* const* options, int timeout_ms, canopy_call** call);
+int canopy_start_bridge_remove(canopy_node* node, const char* group, const char* queue,
+                               const char* const* options, int timeout_ms, canopy_call** call);
+int canopy_start_bridge_list(canopy_node* node, int timeout_ms, char** json, canopy_call** call);
+/* If the call is cancelled or times out, the next flush reports the failures. */
+int canopy_start_flush(canopy_node* node, int timeout_ms, uint64_t* failures, canopy_call** call);
+/* After CANOPY_QUEUE_FULL, this call succeeds when publishing is worth another try, or at the
+ * timeout. */
+int canopy_start_await_room(canopy_node* node, int timeout_ms, canopy_call** call);
 /* Returns CANOPY_PENDING at this timeout. Otherwise it stores the call's result and returns its
  * code, which it does only once. */
 int canopy_call_wait(canopy_call* call, int timeout_ms);

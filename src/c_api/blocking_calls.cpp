@@ -52,3 +52,12 @@ int canopy_bridge_add(canopy_node* node, const char* group, const char* queue,
                       const char* const* options, int timeout_ms) {
   return canopy_start_bridge_add(node, group, queue, options, timeout_ms, nullptr);
 }
+
+int canopy_bridge_remove(canopy_node* node, const char* group, const char* queue,
+                         const char* const* options, int timeout_ms) {
+  return canopy_start_bridge_remove(node, group, queue, options, timeout_ms, nullptr);
+}
+
+int canopy_bridge_list(canopy_node* node, int timeout_ms, char** json) {
+  return canopy_start_bridge_list(node, timeout_ms, json, nullptr);
+}

@@ -88,5 +88,5 @@ const std::shared_ptr<canopy::c_api::Publisher>& canopy_node::publisher() const 
       canopy::per_thread<std::map<std::weak_ptr<NodeState>, PublisherOwner, std::owner_less<>>>();
   if (const auto found = by_node.find(node); found != by_node.end()) return found->second.publisher;
   std::erase_if(by_node, [](const auto& entry) { return entry.first.expired(); });
-  return by_node[node].publisher;
+  return by_node.try_emplace(node, node->failures().new_publisher()).first->second.publisher;
 }

@@ -36,6 +36,11 @@ void Operation::cancel() {
   });
 }
 
+void Operation::release_timer() {
+  if (deadline_.left_ms() >= 0)
+    boost::asio::post(completions_, [self = shared_from_this()] { self->timer_.reset(); });
+}
+
 bool Operation::end(const std::function<void()>& store) {
   const std::lock_guard lock(mutex_);
   if (has_ended_) return false;

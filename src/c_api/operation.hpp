@@ -32,6 +32,8 @@ class Operation : public std::enable_shared_from_this<Operation> {
   bool end(const std::function<void()>& store);
 
  protected:
+  void release_timer();
+
   // These belong to the thread of the completions.
   boost::asio::cancellation_signal signal_;
   std::optional<boost::asio::steady_timer> timer_;
@@ -57,6 +59,11 @@ class OperationWith final : public Operation {
           timer_.reset();
           end([&] { outcome = {error, std::move(values)...}; });
         });
+  }
+
+  // Instead of the handler, on any thread.
+  void succeed() {
+    if (end([this] { std::get<0>(outcome) = {}; })) release_timer();
   }
 
   // Read it only after the end.

@@ -2,17 +2,27 @@
 
 #include <fmt/format.h>
 
-#include "io/clock.hpp"
 #include "io/log.hpp"
-#include "io/process_usage.hpp"
 
 namespace canopy::c_api {
 namespace {
 
 constexpr std::chrono::seconds failure_log_delay{1};
 constexpr std::chrono::milliseconds failure_log_interval{250};
-// Beyond this, the oldest are merged, which can only raise the count that a late flush reports.
-constexpr std::size_t helper_failures_max = 1024;
+
+FailureCount take_own(Publisher& publisher) {
+  publisher.unreported = publisher.unlogged = {};
+  return std::exchange(publisher.own, {});
+}
+
+FailureCount take_unreported(Publisher& publisher) {
+  publisher.unlogged = {};
+  return std::exchange(publisher.unreported, {});
+}
+
+bool has_no_failures(const std::shared_ptr<Publisher>& publisher) {
+  return publisher->own.count == 0;
+}
 
 }  // namespace
 
@@ -32,6 +42,13 @@ void FailureCount::report(std::uint64_t* place) const {
   if (count != 0) throw error();
 }
 
+std::shared_ptr<Publisher> PublishFailures::new_publisher() {
+  auto publisher = std::make_shared<Publisher>();
+  const std::lock_guard lock(mutex_);
+  publisher->node_failures_seen = of_node_.count;
+  return publisher;
+}
+
 std::shared_ptr<JobResults> PublishFailures::open_results(Publisher& publisher) {
   const std::lock_guard lock(mutex_);
   if (!publisher.results) publisher.results = std::make_shared<JobResults>();
@@ -47,72 +64,55 @@ void PublishFailures::add(const std::shared_ptr<Publisher>& publisher, const Cal
                           JobResults* results) {
   const std::lock_guard lock(mutex_);
   if (results != nullptr && !results->failure) results->failure = error;
-  if (publisher->unreported.count == 0) failed_.push_back(publisher);
+  if (has_no_failures(publisher)) failed_.push_back(publisher);
   const FailureCount failure{1, error.code, error.what()};
   for (FailureCount* each : {&publisher->own, &publisher->unreported, &publisher->unlogged})
     each->add(failure);
   schedule_log();
 }
 
-FailureCount PublishFailures::collect(Publisher& flusher, std::uint64_t mark) {
+FailureCount PublishFailures::collect(Publisher& flusher) {
   const std::lock_guard lock(mutex_);
-  FailureCount found = take_reported(flusher, mark);
-  found.add(take_unreported(flusher, mark));
-  flusher.flushed_at = net::mono_now();
+  const bool covers_all = !flusher.has_published.exchange(false);
+  if (flusher.results) flusher.results->failure.reset();
+  FailureCount found = take_own(flusher);
+  if (!flusher.is_batch) {
+    FailureCount ownerless;
+    for (const auto& other : failed_) {
+      if (other->counts_for_node())
+        ownerless.add(take_own(*other));
+      else if (covers_all && !other->is_batch)
+        found.add(take_unreported(*other));
+    }
+    if (ownerless.count != 0) {
+      ownerless.count += of_node_.count;
+      of_node_ = std::move(ownerless);
+    }
+    found.add(take_node_failures(flusher));
+  }
+  std::erase_if(failed_, has_no_failures);
   return found;
 }
 
 FailureCount PublishFailures::collect_repeated(Publisher& flusher) {
   const std::lock_guard lock(mutex_);
-  FailureCount found = take_reported(flusher, 0);
-  flusher.flushed_at = net::mono_now();
-  return found;
+  return take_node_failures(flusher);
 }
 
-FailureCount PublishFailures::take_reported(Publisher& flusher, std::uint64_t mark) {
-  FailureCount found;
-  if (reported_.empty()) return found;
-  if (!flusher.flushed_at) {
-    // It is no helper after all, and is about to learn of these as its own.
-    std::erase_if(reported_,
-                  [&](const HelperFailure& each) { return each.helper.lock().get() == &flusher; });
-    flusher.flushed_at = node::thread_start_time();
-  }
-  for (auto each = reported_.rbegin();
-       each != reported_.rend() && each->reported_at > *flusher.flushed_at; ++each) {
-    if (mark == 0 || std::exchange(each->mark, mark) != mark) found.add(each->failures);
-  }
-  return found;
-}
-
-FailureCount PublishFailures::take_unreported(Publisher& flusher, std::uint64_t mark) {
-  const bool covers_all = !flusher.has_published.exchange(false);
-  FailureCount found = std::exchange(flusher.own, {});
-  if (flusher.results) flusher.results->failure.reset();
-  std::erase_if(failed_, [&](const std::shared_ptr<Publisher>& publisher) {
-    if (publisher.get() != &flusher) {
-      const bool flushes = publisher->state == Publisher::State::flushes;
-      if (flushes && !covers_all) return false;
-      found.add(publisher->unreported);
-      if (!flushes && publisher->is_thread)
-        reported_.push_back({publisher->unreported, publisher, net::mono_now(), mark});
-    }
-    publisher->unreported = publisher->unlogged = {};
-    return true;
-  });
-  for (; reported_.size() > helper_failures_max; reported_.pop_front()) {
-    reported_[1].failures.add(reported_[0].failures);
-    reported_[1].helper.reset();
-  }
-  return found;
+FailureCount PublishFailures::take_node_failures(Publisher& flusher) const {
+  FailureCount news = of_node_;
+  news.count -= std::exchange(flusher.node_failures_seen, of_node_.count);
+  return news;
 }
 
 FailureCount PublishFailures::close(Publisher& closer) {
   const std::lock_guard lock(mutex_);
   is_closed_ = true;
   timer_.cancel();
-  closer.has_published = false;
-  return take_unreported(closer, 0);
+  FailureCount found = take_own(closer);
+  for (const auto& other : failed_) found.add(take_unreported(*other));
+  std::erase_if(failed_, has_no_failures);
+  return found;
 }
 
 void PublishFailures::schedule_log() {
@@ -128,18 +128,22 @@ void PublishFailures::log_overdue() {
   is_scheduled_ = false;
   const auto merged = std::make_shared<Publisher>();
   merged->state = Publisher::State::ended;
-  merged->is_thread = false;
-  std::erase_if(failed_, [&](const std::shared_ptr<Publisher>& publisher) {
-    if (publisher->state != Publisher::State::ended) return false;
-    merged->is_thread |= publisher->is_thread;
-    merged->unreported.add(std::exchange(publisher->unreported, {}));
-    merged->unlogged.add(std::exchange(publisher->unlogged, {}));
-    publisher->own = {};
-    return true;
-  });
-  if (merged->unreported.count != 0) failed_.push_back(merged);
-
   FailureCount overdue;
+  for (const auto& publisher : failed_) {
+    if (publisher->state != Publisher::State::ended) continue;
+    // The owner of an abandoned batch has an error of its own, so only the log is told.
+    if (publisher->is_batch) {
+      overdue.add(publisher->unlogged);
+    } else {
+      merged->own.add(publisher->own);
+      merged->unreported.add(publisher->unreported);
+      merged->unlogged.add(publisher->unlogged);
+    }
+    take_own(*publisher);
+  }
+  failed_.push_back(merged);
+  std::erase_if(failed_, has_no_failures);
+
   const auto due = Deadline::Clock::now() - failure_log_delay;
   for (const auto& publisher : failed_) {
     if (publisher->unlogged.time <= due) overdue.add(std::exchange(publisher->unlogged, {}));

@@ -1,14 +1,12 @@
 // Decides which flush reports a failed publish, and logs those that none reports.
 //
-// A publisher always learns of its own failures. Another one's flush also reports them, once, if
-// their publisher is not expected to flush, or if the flusher has published nothing itself.
-//
-// A helper is a thread that has ended or has never flushed. It may have published for any other
-// publisher, so each of those that existed when a flush reported its failure learns of it once.
+// A batch gets its own failures and no others. Any other publisher that flushes also gets its own.
+// The failures of one that has ended, or of a thread that has never flushed, are counted for the
+// node, and a flush reports by how much that count has grown since its caller last looked. A flush
+// that follows no publish of its caller also reports whatever no flush has reported.
 #pragma once
 
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -18,7 +16,6 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "base/time.hpp"
 #include "c_api/call.hpp"
 
 namespace canopy::c_api {
@@ -50,7 +47,7 @@ struct JobResults {
   std::vector<std::function<void(const std::optional<CallError>&)>> observers;
 };
 
-// A thread that uses a node, or a handle of canopy_publisher_open().
+// A thread that uses a node, or a handle of canopy_publisher_open() or canopy_batch_open().
 struct Publisher {
   enum class State : std::uint8_t {
     relies_on_others,  // a thread that has never flushed
@@ -58,26 +55,29 @@ struct Publisher {
     ended,
   };
 
+  // Whether the flushes of others wait for its messages, and report their failures.
+  bool counts_for_node() const noexcept { return !is_batch && state != State::flushes; }
+
   std::atomic<State> state = State::relies_on_others;
   std::atomic<bool> has_published = false;  // since its last flush
-  bool is_thread = true;
+  bool is_batch = false;
   // PublishFailures guards these.
-  std::optional<MonoTime> flushed_at;  // a handle begins with the time of its opening
-  FailureCount own;                    // since its last flush
-  FailureCount unreported;             // by any flush
-  FailureCount unlogged;               // and unreported
+  std::uint64_t node_failures_seen = 0;
+  FailureCount own;         // since its last flush, unless they have been counted for the node
+  FailureCount unreported;  // those of `own` that no flush has reported
+  FailureCount unlogged;    // and that are not in the log either
   std::shared_ptr<JobResults> results;
 };
 
 // Ends the publisher when it is destroyed, although its messages may still be in flight.
 class PublisherOwner {
  public:
-  PublisherOwner() = default;
+  explicit PublisherOwner(std::shared_ptr<Publisher> owned) : publisher(std::move(owned)) {}
   ~PublisherOwner() { publisher->state = Publisher::State::ended; }
   PublisherOwner(const PublisherOwner&) = delete;
   PublisherOwner& operator=(const PublisherOwner&) = delete;
 
-  const std::shared_ptr<Publisher> publisher = std::make_shared<Publisher>();
+  const std::shared_ptr<Publisher> publisher;
 };
 
 // Thread-safe. It keeps an entry for each live publisher that has failures, and merges those of the
@@ -86,6 +86,7 @@ class PublishFailures {
  public:
   explicit PublishFailures(boost::asio::io_context& context) : timer_(context) {}
 
+  std::shared_ptr<Publisher> new_publisher();
   // Those to which the publisher's next message belongs.
   std::shared_ptr<JobResults> open_results(Publisher& publisher);
   // Null if it has published nothing since the last call.
@@ -94,29 +95,20 @@ class PublishFailures {
   // `results` may be null.
   void add(const std::shared_ptr<Publisher>& publisher, const CallError& error,
            JobResults* results);
-  // `mark` is that of canopy_flush(), or 0. Flushes that share one count a failure once.
-  FailureCount collect(Publisher& flusher, std::uint64_t mark);
-  // Only the helpers' failures that collect() would repeat.
+  FailureCount collect(Publisher& flusher);
+  // Only those that other flushes have counted for the node.
   FailureCount collect_repeated(Publisher& flusher);
   // Collects all failures that no flush has reported, and stops logging.
   FailureCount close(Publisher& closer);
 
  private:
-  struct HelperFailure {
-    FailureCount failures;
-    std::weak_ptr<Publisher> helper;
-    MonoTime reported_at;    // for the first time
-    std::uint64_t mark = 0;  // of the latest flush that has reported it
-  };
-
-  FailureCount take_reported(Publisher& flusher, std::uint64_t mark);
-  FailureCount take_unreported(Publisher& flusher, std::uint64_t mark);
+  FailureCount take_node_failures(Publisher& flusher) const;
   void schedule_log();
   void log_overdue();
 
   std::mutex mutex_;
-  std::vector<std::shared_ptr<Publisher>> failed_;  // those with unreported failures
-  std::deque<HelperFailure> reported_;              // oldest first
+  std::vector<std::shared_ptr<Publisher>> failed_;  // those whose `own` count is not 0
+  FailureCount of_node_;                            // all so far, with the text of the latest ones
   boost::asio::steady_timer timer_;
   bool is_scheduled_ = false;
   bool is_closed_ = false;

@@ -5,6 +5,7 @@
 #include <map>
 #include <mutex>
 
+#include "c_api/operation.hpp"
 #include "c_api/publish_failures.hpp"
 
 namespace canopy::c_api {
@@ -28,16 +29,32 @@ class PublishWindow {
   // that of canopy_flush(). With a `flusher`, it skips the messages that another caller waits for.
   std::size_t flush(const Deadline& deadline, std::uint64_t* mark,
                     const Publisher* flusher = nullptr);
+  // The same for a call, which ends successfully when these messages have left.
+  void flush(const std::shared_ptr<OperationWith<>>& call, const Publisher* flusher);
+  // Ends the call when enter() is worth another try.
+  void await_room(const std::shared_ptr<OperationWith<>>& call);
+  std::size_t size();
   void close();
 
  private:
+  class Waiter;
+  using Waiters = std::vector<std::shared_ptr<Waiter>>;
+  using Key = std::pair<std::uint64_t, const Publisher*>;  // with a round
+  struct Open {
+    std::size_t messages = 0;
+    Waiters flushes;
+  };
+
+  static void enlist(Waiters& waiters, std::shared_ptr<Waiter> waiter);
+  static bool is_awaited(const Publisher* publisher, const Publisher* flusher);
   Ticket add(std::size_t bytes, const Publisher* publisher);
 
   const std::size_t bytes_max_;
   std::mutex mutex_;
   std::condition_variable changed_;
-  // The number of open messages, by round and publisher.
-  std::map<std::pair<std::uint64_t, const Publisher*>, std::size_t> rounds_;
+  std::map<Key, Open> rounds_;
+  Waiters awaiting_room_;
+  bool has_refused_ = false;  // a message, since the last time that room was announced
   std::uint64_t round_ = 1;
   std::size_t messages_ = 0;
   std::size_t bytes_ = 0;

@@ -18,7 +18,20 @@ int canopy_start_bridge_add(canopy_node* node, const char* /*group*/, const char
   return canopy_start_gateway_open(node, options, nullptr, call);
 }
 
+int canopy_start_bridge_remove(canopy_node* node, const char* /*group*/, const char* /*queue*/,
+                               const char* const* options, int /*timeout_ms*/, canopy_call** call) {
+  return canopy_start_gateway_open(node, options, nullptr, call);
+}
+
+int canopy_start_bridge_list(canopy_node* node, int /*timeout_ms*/, char** json,
+                             canopy_call** call) {
+  return canopy_start_gateway_open(node, nullptr, json, call);
+}
+
 #else
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
 
 #include "gateway/gateway_settings.hpp"
 #include "io/log.hpp"
@@ -73,6 +86,30 @@ std::string open_gateway(NodeState& state, const GatewayOptions& chosen) {
   return url;
 }
 
+// Within with_node().
+template <class Use>
+void with_gateway(NodeState& state, const Use& use) {
+  const std::lock_guard lock(state.gateway_mutex);
+  const auto opened = std::static_pointer_cast<OpenGateway>(state.gateway.lock());
+  if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
+  use(*opened->gateway);
+}
+
+// The fields have the names of `canopy bridge list --json`.
+boost::json::object bridge_json(const BridgeInfo& bridge) {
+  boost::json::object object{{"group", printable(bridge.group.name)},
+                             {"creator", printable(bridge.group.creator)},
+                             {"queue", bridge.queue},
+                             {"filter", printable(bridge.filter)},
+                             {"url", bridge.queue_url},
+                             {"joined", bridge.joined},
+                             {"problem", printable(bridge.problem)},
+                             {"by_key", bridge.by_key},
+                             {"backlog", bridge.backlog}};
+  for_each_count([&](const char* name, auto member) { object[name] = bridge.counts.*member; });
+  return object;
+}
+
 }  // namespace
 }  // namespace canopy::c_api
 
@@ -101,10 +138,9 @@ int canopy_start_bridge_add(canopy_node* node, const char* group, const char* qu
         given.flag("by-key") ? canopy::MessageGroups::by_key : canopy::MessageGroups::by_publisher;
     given.finish();
     const auto start = [&](canopy::Node&, auto done) {
-      const std::lock_guard lock(state.gateway_mutex);
-      const auto opened = std::static_pointer_cast<OpenGateway>(state.gateway.lock());
-      if (!opened) throw CallError(CANOPY_INVALID, "this node has no gateway: open one first");
-      opened->gateway->async_add_bridge(name, target, filter, groups, std::move(done));
+      with_gateway(state, [&](canopy::Gateway& gateway) {
+        gateway.async_add_bridge(name, target, filter, groups, std::move(done));
+      });
     };
     const auto finish = [target, is_client = state.is_client, source = std::string(group)](
                             const boost::system::error_code& error,
@@ -120,6 +156,49 @@ int canopy_start_bridge_add(canopy_node* node, const char* group, const char* qu
                           bridge.problem);
     };
     start_call<canopy::BridgeInfo>(node->node, Deadline(timeout_ms), call, start, finish);
+  });
+}
+
+int canopy_start_bridge_remove(canopy_node* node, const char* group, const char* queue,
+                               const char* const* options, int timeout_ms, canopy_call** call) {
+  using namespace canopy::c_api;
+  return guarded_start(call, [&] {
+    NodeState& state = *required(node, "node")->node;
+    const canopy::GroupName name = group_named(group);
+    const std::string target = required(queue, "queue");
+    Options given(options);
+    const std::string filter = given.text("filter").value_or("");
+    const auto unstored =
+        given.flag("force") ? canopy::UnstoredMessages::discard : canopy::UnstoredMessages::keep;
+    given.finish();
+    const auto start = [&](canopy::Node&, auto done) {
+      with_gateway(state, [&](canopy::Gateway& gateway) {
+        gateway.async_remove_bridge(name, target, filter, unstored, std::move(done));
+      });
+    };
+    start_call<>(node->node, Deadline(timeout_ms), call, start, [target](const auto& error) {
+      if (error) throw CallError(error, printable(target));
+    });
+  });
+}
+
+int canopy_start_bridge_list(canopy_node* node, int timeout_ms, char** json, canopy_call** call) {
+  using namespace canopy::c_api;
+  using Bridges = std::vector<canopy::BridgeInfo>;
+  return guarded_start(call, [&] {
+    char*& result = result_place(json, "json");
+    NodeState& state = *required(node, "node")->node;
+    const auto start = [&](canopy::Node&, auto done) {
+      with_gateway(state,
+                   [&](canopy::Gateway& gateway) { gateway.async_bridges(std::move(done)); });
+    };
+    const auto finish = [&result](const boost::system::error_code& error, const Bridges& bridges) {
+      if (error) throw CallError(error);
+      boost::json::array listed;
+      for (const canopy::BridgeInfo& bridge : bridges) listed.push_back(bridge_json(bridge));
+      result = c_text(boost::json::object{{"bridges", std::move(listed)}});
+    };
+    start_call<Bridges>(node->node, Deadline(timeout_ms), call, start, finish);
   });
 }
 

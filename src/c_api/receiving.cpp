@@ -57,7 +57,7 @@ struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
   void finish_and_leave(std::span<const std::uint64_t> finished) {
     std::unique_lock lock(mutex);
     results_changed.wait_for(lock, results_wait_max, [this] {
-      return has_ended || feed == nullptr || feed->may_confirm();
+      return has_ended || feed == nullptr || callers_hold || feed->may_confirm();
     });
     leave(finished);
   }
@@ -98,7 +98,8 @@ struct Inbox final : Part, std::enable_shared_from_this<Inbox> {
   std::atomic<bool> has_ended = false;
   std::mutex mutex;  // keeps `held` in step with the queue
   std::optional<HeldJobs> held;
-  client::FeedQueue* feed = nullptr;  // the subscription's queue, on a client
+  client::FeedQueue* feed = nullptr;          // the subscription's queue, on a client
+  std::optional<std::uint64_t> callers_hold;  // of canopy_hold_confirmations()
   std::condition_variable results_changed;
   std::string failure;  // of a result
 };
@@ -215,6 +216,20 @@ int canopy_add_results(canopy_subscription* subscription, canopy_node* publisher
   return guarded([&] {
     required(subscription, "subscription")->node->require_open();
     subscription->inbox->take_results_of(*required(publisher, "publisher"));
+  });
+}
+
+int canopy_hold_confirmations(canopy_subscription* subscription, int holds) {
+  using namespace canopy::c_api;
+  return guarded([&] {
+    required(subscription, "subscription")->node->require_open();
+    Inbox& inbox = *subscription->inbox;
+    const std::lock_guard lock(inbox.mutex);
+    if (inbox.feed == nullptr) throw CallError(CANOPY_UNSUPPORTED, "only a client can do that");
+    if (holds != 0 && !inbox.callers_hold) inbox.callers_hold = inbox.feed->hold_confirmations();
+    if (holds != 0 || !inbox.callers_hold) return;
+    inbox.feed->release_confirmations(*inbox.callers_hold);
+    inbox.callers_hold.reset();
   });
 }
 

@@ -7,7 +7,6 @@
 #include "c_api/events.hpp"
 #include "c_api/options.hpp"
 #include "c_api/started_call.hpp"
-#include "io/clock.hpp"
 #include "overlay/wire/content.hpp"
 
 namespace canopy::c_api {
@@ -206,49 +205,6 @@ int canopy_start_publish_confirmed(canopy_node* node, const char* group, const v
     if (json != nullptr) *json = nullptr;
     publish_confirmed(required(node, "node")->node, group, bytes_at(data, size), Options(options),
                       timeout_ms, json, call);
-  });
-}
-
-int canopy_publisher_open(canopy_node* node, canopy_node** publisher) {
-  using namespace canopy::c_api;
-  return guarded([&] {
-    canopy_node*& result = result_place(publisher, "publisher");
-    required(node, "node")->node->require_open();
-    result = new canopy_node{node->node, std::make_unique<PublisherOwner>()};
-    Publisher& opened = *result->publisher();
-    opened.state = Publisher::State::flushes;
-    opened.is_thread = false;
-    opened.flushed_at = canopy::net::mono_now();
-  });
-}
-
-int canopy_flush(canopy_node* node, uint64_t* mark, int timeout_ms, uint64_t* failures) {
-  using namespace canopy::c_api;
-  return guarded([&]() -> int {
-    if (failures != nullptr) *failures = 0;
-    NodeState& state = *required(node, "node")->node;
-    state.require_open();
-    Publisher& flusher = *node->publisher();
-    flusher.state = Publisher::State::flushes;
-    // Released programs, which are peers, may rely on a flush to wait for every thread.
-    const Publisher* only = state.is_client && flusher.has_published ? &flusher : nullptr;
-    // While the flush goes on, its failures stay for the next attempt.
-    if (const std::size_t open = state.window.flush(Deadline(timeout_ms), mark, only))
-      return fail(CANOPY_TIMED_OUT, fmt::format("{} messages are not yet acknowledged", open));
-    state.failures().collect(flusher, mark != nullptr ? *mark : 0).report(failures);
-    return CANOPY_OK;
-  });
-}
-
-int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures) {
-  using namespace canopy::c_api;
-  return guarded([&] {
-    if (failures != nullptr) *failures = 0;
-    NodeState& state = *required(publisher, "publisher")->node;
-    state.require_open();
-    if (!publisher->own_publisher)
-      throw CallError(CANOPY_INVALID, "pass a handle of canopy_publisher_open()");
-    state.failures().collect_repeated(*publisher->publisher()).report(failures);
   });
 }
 

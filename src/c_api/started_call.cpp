@@ -30,6 +30,17 @@ void require_own_process(const HomeProcess& home) {
 
 }  // namespace
 
+void return_or_await(const std::shared_ptr<NodeState>& state,
+                     const std::shared_ptr<Operation>& operation, const Deadline& deadline,
+                     canopy_call** place, std::function<void()> conclude) {
+  if (place != nullptr) {
+    *place = new canopy_call{state, operation, std::move(conclude)};
+    return;
+  }
+  operation->wait(deadline);
+  conclude();
+}
+
 void start_blocking_call(const std::shared_ptr<NodeState>& state, canopy_call** place, char** text,
                          std::function<std::string()> work) {
   require_own_process(state->home);

@@ -20,6 +20,11 @@ int guarded_start(canopy_call** place, const Body& body) noexcept {
   return guarded(body);
 }
 
+// Hands the operation over as a call, or else waits for it. `conclude` follows its end.
+void return_or_await(const std::shared_ptr<NodeState>& state,
+                     const std::shared_ptr<Operation>& operation, const Deadline& deadline,
+                     canopy_call** place, std::function<void()> conclude);
+
 // Calls start(node, handler), and later finish(error, results...).
 template <class... Results, class Start, class Finish>
 void start_call(const std::shared_ptr<NodeState>& state, const Deadline& deadline,
@@ -31,12 +36,7 @@ void start_call(const std::shared_ptr<NodeState>& state, const Deadline& deadlin
       error = state.dialability->explain(error);
     std::apply(finish, outcome);
   };
-  if (place != nullptr) {
-    *place = new canopy_call{state, operation, std::move(conclude)};
-    return;
-  }
-  operation->wait(deadline);
-  conclude();
+  return_or_await(state, operation, deadline, place, std::move(conclude));
 }
 
 // For work that blocks, and that a node does only once. As a started call, it gets a thread and

@@ -49,17 +49,4 @@ ProcessUsage process_usage() {
   return usage;
 }
 
-MonoTime thread_start_time() {
-  // The second field is the thread's name in parentheses, which may contain any character.
-  constexpr int start_time_field = 22;
-  const std::string stat = read_proc_file("/proc/thread-self/stat");
-  std::istringstream fields(stat.substr(stat.rfind(')') + 1));
-  fields.imbue(std::locale::classic());
-  std::string skipped;
-  for (int field = 3; field < start_time_field; ++field) fields >> skipped;
-  std::int64_t ticks = 0;
-  fields >> ticks;
-  return MonoTime(Duration(std::chrono::seconds(ticks)) / ::sysconf(_SC_CLK_TCK));
-}
-
 }  // namespace canopy::node

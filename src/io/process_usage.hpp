@@ -3,8 +3,6 @@
 
 #include <cstdint>
 
-#include "base/time.hpp"
-
 namespace canopy::node {
 
 // A value is 0 if the system does not tell it.
@@ -15,9 +13,5 @@ struct ProcessUsage {
 };
 
 ProcessUsage process_usage();
-
-// When the calling thread started, on the clock of mono_now() and rounded down to a kernel tick.
-// It is the clock's zero if the system does not tell it.
-MonoTime thread_start_time();
 
 }  // namespace canopy::node

@@ -6,7 +6,6 @@ import itertools
 import os
 import socket
 import threading
-import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -23,11 +22,6 @@ def threads():
 
 async def as_coroutine(function):
     function()
-
-
-async def in_group(function):
-    async with asyncio.TaskGroup() as group:
-        group.create_task(as_coroutine(function))
 
 
 def in_pool(function):
@@ -102,99 +96,38 @@ class Calls(TwoNodes):
         self.first.create("g")
         self.assertEqual(asyncio.run(main()), [MISSING, None])
 
-    @once_in_a_quick_run
-    def test_a_task_learns_of_its_own_failures_through_its_own_functions(self):
-        async def fail(run, published, flushed):
-            await run(lambda: self.second.publish("nobody"))
-            published.set()
-            await flushed.wait()
-            with self.assertRaisesRegex(canopy.Error, "1 publish has failed"):
-                await run(lambda: self.second.flush())
-
-        async def main(run):
-            failing = asyncio.create_task(fail(run, published := asyncio.Event(),
-                                               flushed := asyncio.Event()))
-            await published.wait()
-            await run(lambda: self.second.publish("g"))
-            await run(lambda: self.second.flush())
-            flushed.set()
-            await failing
-
-        self.first.create("g")
-        pool = self.enterContext(ThreadPoolExecutor(1))
-        asyncio.run(main(asyncio.to_thread))
-        asyncio.run(main(lambda call: asyncio.get_running_loop().run_in_executor(pool, call)))
-
     def publish_and_flush(self):
         self.second.publish("g")
         self.second.flush()
 
-    def test_wrappers_neither_hide_a_failure_nor_pass_it_to_other_tasks(self):
-        async def fail(publish_in, flush_in, published, flushed):
+    @once_in_a_quick_run
+    def test_no_wrapper_and_no_other_flush_hides_a_failure_from_a_task(self):
+        async def main(publish_in, is_flushed_elsewhere):
+            self.second.publish("g")
             await publish_in(lambda: self.second.publish("nobody"))
-            published.set()
-            await flushed.wait()
-            return [await outcome(run(self.publish_and_flush))
-                    for run in (flush_in, flush_in, as_coroutine)]
-
-        async def bystander(flush_in, published, flushed):
-            await published.wait()
-            own = await outcome(flush_in(self.publish_and_flush))
-            of_all = await outcome(as_coroutine(self.second.flush))
-            flushed.set()
-            return [own, of_all]
-
-        async def main(publish_in, flush_in):
-            events = asyncio.Event(), asyncio.Event()
-            return await asyncio.gather(fail(publish_in, flush_in, *events),
-                                        bystander(flush_in, *events))
+            if is_flushed_elsewhere:
+                await outcome(asyncio.create_task(as_coroutine(lambda: self.second.flush())))
+            return [await outcome(as_coroutine(self.publish_and_flush)) for _ in range(2)]
 
         self.first.create("g")
-        wrappers = {**WRAPPERS, "group": in_group}
-        for names in itertools.product(wrappers, WRAPPERS):
-            with self.subTest(names):
-                self.assertEqual(asyncio.run(main(*map(wrappers.get, names))),
-                                 [[MISSING, None, None], [None, MISSING]])
+        for name, is_flushed_elsewhere in itertools.product(WRAPPERS, (False, True)):
+            with self.subTest(name, is_flushed_elsewhere=is_flushed_elsewhere):
+                self.assertEqual(asyncio.run(main(WRAPPERS[name], is_flushed_elsewhere)),
+                                 [MISSING, None])
 
     @once_in_a_quick_run
-    def test_a_started_task_reports_a_failure_and_does_not_hide_it(self):
-        async def send(node, results):
+    def test_a_failure_that_was_reported_elsewhere_counts_again_when_its_task_ends(self):
+        async def send(node):
+            await node.publish("nobody")
+            self.assertEqual(await outcome(asyncio.create_task(flush(node))), MISSING)
+
+        async def flush(node):
+            await node.flush()
+
+        async def main(node):
             await node.publish("g")
-            results.put_nowait(await outcome(node.flush()))
-
-        async def main(node):
-            for is_awaited in True, False:
-                await node.publish("nobody")
-                task = asyncio.create_task(send(node, results := asyncio.Queue()))
-                if is_awaited:
-                    await asyncio.wait([task])
-                self.assertEqual([await results.get(), await outcome(node.flush()),
-                                  await outcome(node.flush())], [MISSING, MISSING, None])
-
-        self.first.create("g")
-        self.run_async(main)
-
-    @once_in_a_quick_run
-    def test_every_task_learns_of_a_failure_that_has_no_owner(self):
-        async def send(node, group):
-            await node.publish(group)
-
-        async def unawaited(node):
-            task = asyncio.create_task(send(node, "nobody"))
-            while not task.done():
-                await asyncio.sleep(0)
-
-        async def too_many(node):
-            await asyncio.gather(*(send(node, "g") for _ in range(2100)))
-            await asyncio.gather(send(node, "nobody"))
-
-        async def main(node):
-            for publish in unawaited, too_many:
-                await publish(node)
-                with ThreadPoolExecutor(1) as other:
-                    flushed = other.submit(lambda: node.node.flush())
-                self.assert_fails(MISSING, "1 publish", flushed.result)
-                self.assertEqual([await outcome(node.flush()) for _ in range(2)], [MISSING, None])
+            await asyncio.create_task(send(node))
+            self.assertEqual([await outcome(node.flush()) for _ in range(2)], [MISSING, None])
 
         self.first.create("g")
         self.run_async(main)
@@ -243,6 +176,7 @@ class Calls(TwoNodes):
         node = self.second
         node.create("g")
         other, pool = (self.enterContext(ThreadPoolExecutor(1)) for _ in range(2))
+        node.flush()  # a thread learns only of what has been reported since its first call
         for fail in self.fail_in_a_helper, lambda: pool.submit(node.publish, "nobody").result():
             for flush in node.flush, self.publish_and_flush:
                 fail()
@@ -252,75 +186,10 @@ class Calls(TwoNodes):
                 flush()
 
     @once_in_a_quick_run
-    def test_no_flush_hides_a_helpers_failure_from_a_task(self):
-        async def main():
-            await asyncio.gather(*(as_coroutine(lambda: self.second.publish("g")) for _ in "ab"))
-            self.fail_in_a_helper_and_flush_elsewhere()
-            self.assert_fails(MISSING, "1 publish has", self.second.flush)
-            self.second.flush()
-
-        self.first.create("g")
-        asyncio.run(main())
-
-    def fail_in_a_helper_and_flush_elsewhere(self):
-        self.fail_in_a_helper()
-        with ThreadPoolExecutor(1) as other:
-            flushed = other.submit(lambda: self.second.flush())
-        # The count may include earlier ones, because a thread's start time has a low resolution.
-        self.assert_fails(MISSING, "failed; the first: nobody", flushed.result)
-
-    @once_in_a_quick_run
-    def test_a_task_learns_of_a_helpers_failure_once_however_it_flushes(self):
-        async def main(has_published, fail, flush_in):
-            if has_published:
-                self.second.publish("g")
-            fail()
-            with self.assertRaisesRegex(canopy.Error, "^1 publish has failed; the first: nobody"):
-                await flush_in(lambda: self.second.flush())
-            for run in flush_in, as_coroutine:
-                await run(self.publish_and_flush)
-
-        self.first.create("g")
-        failures = self.fail_in_a_helper, self.fail_in_a_helper_and_flush_elsewhere
-        for has_published, fail, name in itertools.product((False, True), failures, WRAPPERS):
-            with self.subTest(has_published=has_published, fail=fail.__name__, flush_in=name):
-                asyncio.run(main(has_published, fail, WRAPPERS[name]))
-
-    @once_in_a_quick_run
-    def test_each_running_function_learns_of_a_helpers_failure_and_no_later_one(self):
-        def flush_after_the_failure():
-            if barrier.wait() == 0:
-                self.fail_in_a_helper_and_flush_elsewhere()
-            barrier.wait()
-            self.assert_fails(MISSING, "1 publish has", self.second.flush)
-
-        async def main():
-            await asyncio.gather(*(in_pool(flush_after_the_failure) for _ in range(3)))
-            await asyncio.gather(in_pool(self.publish_and_flush),
-                                 as_coroutine(self.publish_and_flush))
-
-        self.first.create("g")
-        barrier = threading.Barrier(3, timeout=WAIT)
-        asyncio.run(main())
-
-    @once_in_a_quick_run
-    def test_a_task_learns_of_the_failure_of_a_task_in_another_loop(self):
-        async def main():
-            with ThreadPoolExecutor(1) as other:
-                other.submit(asyncio.run, as_coroutine(lambda: self.second.publish("nobody")))
-                flushed = other.submit(lambda: self.second.flush())
-            self.assert_fails(MISSING, "1 publish has", flushed.result)
-            self.assert_fails(MISSING, "1 publish has", self.second.flush)
-            self.second.flush()
-
-        asyncio.run(main())
-
-    @once_in_a_quick_run
     def test_a_later_thread_and_close_do_not_repeat_a_helpers_failure(self):
         self.fail_in_a_helper()
         with ThreadPoolExecutor(1) as other:
             self.assert_fails(MISSING, "1 publish has", other.submit(self.second.flush).result)
-        time.sleep(2 / os.sysconf("SC_CLK_TCK"))  # the resolution of a thread's start time
         with ThreadPoolExecutor(1) as later:
             later.submit(self.second.flush).result()
         self.second.close()
@@ -420,31 +289,15 @@ assert os.wait()[1] == 0, "the child lost the file"
 """, self.folder / "closed")
 
     @once_in_a_quick_run
-    def test_a_pool_publishes_while_garbage_is_collected_and_other_threads_run(self):
-        self.first.create("g")
-        self.assertEqual(self.run_python(f"""import canopy_p2p as canopy, gc, threading, time
-from concurrent.futures import ThreadPoolExecutor
-def recurse(depth):
-    return recurse(depth - 1) if depth else time.sleep(0.002)
-def grow_and_free_the_stack():
-    while True:
-        recurse(500)
-        time.sleep(0.002)
-def let_others_run(*_):
-    if threading.get_ident() == pooled:
-        time.sleep(0.0002)
-with canopy.Node(**{self.joining}) as node, ThreadPoolExecutor(1) as pool:
-    pooled = pool.submit(threading.get_ident).result()
-    threading.Thread(target=grow_and_free_the_stack, daemon=True).start()
-    gc.callbacks.append(let_others_run)
-    gc.set_threshold(1)
-    for _ in range(100):
-        pool.submit(node.publish, "g").result()
-    gc.callbacks.clear()
-    print(gc.isenabled())
-    gc.disable()
-    pool.submit(node.publish, "g").result()
-    print(gc.isenabled())"""), "True\nFalse\n")
+    def test_a_global_async_node_can_be_entered_again(self):
+        async def use():
+            async with node:
+                await asyncio.gather(node.open(), node.open())
+                return await node.publish_confirmed("nobody", allow_empty=True)
+
+        node = canopy.AsyncNode(**self.joining)
+        self.assertEqual([asyncio.run(use()).no_subscribers for _ in range(2)], [True, True])
+        self.assertRaises(canopy.Closed, asyncio.run, node.status())
 
     def test_a_global_object_closes_its_node_at_exit(self):
         self.assertEqual(self.run_python(f"""import canopy_p2p as canopy
@@ -474,6 +327,11 @@ class ClientCalls(AsClients, Calls):
             node.publish("g")
             node.flush(WAIT)
             self.assert_fails(canopy.Code.TIMED_OUT, "may still be delivered", node.close, 0.1)
+
+    def test_a_failed_flush_at_exit_replaces_only_the_status_0(self):
+        for given, status in (0, 120), (3, 3):
+            self.run_python(f"import canopy_p2p, sys; node = canopy_p2p.Node(**{self.joining})\n"
+                            f"node.publish('nobody'); sys.exit({given})", status=status)
 
     def test_requests_to_a_busy_group_hold_up_no_other(self):
         async def main(node):

@@ -57,6 +57,18 @@ class ClientGateway(RingCase):
         self.open()
         self.assert_queued("own ordered", "own durable", "later ordered", "later durable")
 
+    def test_bridges_are_listed_and_removed(self):
+        node = self.open()
+        node.add_bridge("g", "q")
+        self.publish("g", "one")
+        self.assert_queued("one")
+        self.assertEqual([(each["group"], each["queue"], each["joined"], each["lost"])
+                          for each in node.bridges()], [("g", "q", True, 0)])
+        node.remove_bridge("g", "q")
+        self.assertEqual(node.bridges(), [])
+        with self.assertRaisesRegex(Exception, "no such bridge"):
+            node.remove_bridge("g", "q", force=True)
+
     def test_a_bridge_reports_what_it_has_missed(self):
         with self.open() as node:
             node.create("g")

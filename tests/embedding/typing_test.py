@@ -62,7 +62,7 @@ class Typing(PythonCase):
         found = self.run_program("mypy", "--config-file", SOURCE / ".mypy.ini",
                                  "--cache-dir=/dev/null", "use.py", status=1,
                                  MYPYPATH=str(SOURCE / "src/python"))
-        self.assertEqual(len(lines), 1 + 4 * 14)
+        self.assertEqual(len(lines), 1 + 4 * 15)
         self.assertEqual(re.findall(r"^use.py:(\d+): error: (.{1,40})", found, re.M),
                          [(str(number), 'Unexpected keyword argument "misspelled"')
                           for number in range(3, len(lines) + 1, 2)])

@@ -63,7 +63,7 @@ class Workers(TwoNodes):
         self.first.publish("go", ack="none")
         self.assert_gets_only(other, [0])
 
-    def test_a_thread_that_ends_confirms_its_job_unless_it_fails(self):
+    def test_the_next_receive_finishes_the_job_of_an_ended_thread_unless_that_has_failed(self):
         jobs = self.join(self.second, prefetch=1)
         self.send(3)
         for work in jobs.receive, lambda: jobs.receive() / 0:
@@ -272,12 +272,54 @@ for _ in range(3):
             self.second.publish("jobs", jobs.receive(WAIT).data, timeout=WAIT)
         self.assert_gets_only(jobs, list(range(300)))
 
-    def test_a_job_that_fails_in_a_thread_pool_returns(self):
-        jobs = self.join(self.second, prefetch=1)
-        self.send(1)
-        with ThreadPoolExecutor(1) as pool:
-            self.assertRaises(TypeError, pool.submit(lambda: jobs.receive(WAIT) / 0).result)
-        self.assert_gets_only(jobs, [0])
+    def test_a_job_that_a_helper_has_fetched_returns_after_a_kill(self):
+        for number, fetching in enumerate(("asyncio.wait_for(fetch(), 30)",
+                                           "asyncio.create_task(fetch())")):
+            worker = self.start_worker(f"""import asyncio
+async def fetch():
+    return int((await jobs.receive_async()).data)
+async def work():
+    print("running {number}:", await {fetching})
+    await asyncio.sleep(600)
+async def main():
+    await asyncio.gather(work(), work())
+asyncio.run(main())""")
+            self.send(1)
+            worker.wait_for_log(f"running {number}: 0")
+            with self.join(self.first) as other:
+                self.assertRaises(canopy.Timeout, other.receive, 0.2)
+                worker.kill()
+                self.assert_gets_only(other, [0])
+
+    def test_tasks_that_each_run_one_job_do_not_stall(self):
+        async def work():
+            return int((await jobs.receive_async()).data)
+
+        async def main():
+            return await asyncio.wait_for(asyncio.gather(*(work() for _ in range(5))), WAIT)
+
+        with self.join(self.second, prefetch=1) as jobs:
+            self.send(5)
+            self.assertEqual(sorted(asyncio.run(main())), list(range(5)))
+        self.assert_gets_only(self.join(self.first), [])
+
+    def test_other_tasks_run_while_a_worker_waits_for_its_last_result(self):
+        async def work():
+            async with self.join(self.second) as jobs:
+                self.send(1)
+                await jobs.receive_async()
+                for _ in range(2):  # the second waits for room
+                    self.second.publish("results")
+                reader = asyncio.create_task(read())
+            await reader
+
+        async def read():
+            for _ in range(2):
+                await results.receive_async()
+
+        results = self.first.subscribe("results", queue_group="w", prefetch=1)
+        asyncio.run(work())
+        self.assert_gets_only(self.join(self.first), [])
 
     def test_a_job_that_fails_behind_a_generator_returns(self):
         def each(jobs):

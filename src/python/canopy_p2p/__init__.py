@@ -14,11 +14,12 @@ limit. The log goes to the logger "canopy_p2p".
 
 from ._library import VERSION as __version__
 from .async_node import AsyncNode
+from .batch import AsyncBatch, Batch
 from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout
 from .job import Job
 from .message import Message, Receipt, Reply
 from .node import Node
 from .subscription import Subscription
 
-__all__ = ["AsyncNode", "Closed", "Code", "Error", "InvalidArgument", "Job", "Lost", "Message",
-           "Node", "Receipt", "Reply", "Subscription", "Timeout", "__version__"]
+__all__ = ["AsyncBatch", "AsyncNode", "Batch", "Closed", "Code", "Error", "InvalidArgument", "Job",
+           "Lost", "Message", "Node", "Receipt", "Reply", "Subscription", "Timeout", "__version__"]

@@ -4,48 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import functools
-import gc
-import sys
 import types
-import weakref
 from collections.abc import Callable
-from contextvars import ContextVar
 from typing import Any, Optional, TypeVar, cast
 
 Method = TypeVar("Method", bound=Callable[..., Any])
 Caller = Optional["asyncio.Task[Any]"]
 
-STARTING_TASKS_MAX = 64
-# The sets in which the versions of asyncio keep the tasks of all event loops.
-TASK_REGISTRIES = ("_all_tasks", "_scheduled_tasks", "_eager_tasks")
-_starters: ContextVar[tuple[weakref.ref[Any], ...]] = ContextVar("canopy_p2p_tasks", default=())
-
 
 def calling_task() -> Caller:
-    loop = asyncio._get_running_loop()
-    task = asyncio.current_task(loop) if loop else None
-    if task and not ((known := _starters.get()) and known[-1]() is task):
-        _starters.set(tuple(map(weakref.ref, [*starting_tasks()[-STARTING_TASKS_MAX:], task])))
-    return task
-
-
-def starting_tasks() -> list[Any]:
-    """The running tasks that had used this package when they started the current one."""
-    return [task for reference in _starters.get() if (task := reference()) and not task.done()]
-
-
-def running_tasks() -> list[Any]:
-    """Those of all event loops, whereas `asyncio.all_tasks` needs to be given one."""
-    found: list[Any] = []
-    for name in TASK_REGISTRIES:
-        registry: Any = getattr(asyncio.tasks, name, ())
-        # Iterating over a WeakSet fails if another thread adds to it.
-        members = list(getattr(registry, "data", registry))
-        found += [each() if isinstance(each, weakref.ref) else each for each in members]
-    if sys.version_info >= (3, 14):  # it lists its own tasks only in C
-        referrers = gc.get_referrers(asyncio.Task, *asyncio.Task.__subclasses__())
-        found += [each for each in referrers if issubclass(type(each), asyncio.Task)]
-    return [task for task in found if task and not task.done()]
+    try:
+        return asyncio.current_task()
+    except RuntimeError:  # this thread runs no event loop
+        return None
 
 
 class _CallerMethod(functools.partial[Any]):
@@ -73,7 +44,7 @@ class _BlockingMethod:
         if instance is None:
             return self._method
         bound = types.MethodType(self._method, instance)
-        if not asyncio._get_running_loop() or not (task := calling_task()):
+        if not (task := calling_task()):
             return bound
         instance._expect(task)
         return functools.partial(self._call, bound, task)

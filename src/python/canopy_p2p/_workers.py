@@ -1,8 +1,13 @@
-"""Tracks which thread or task runs each job of a subscription, and confirms the finished jobs."""
+"""Tracks which thread or task runs each job of a subscription, and confirms the finished jobs.
+
+The end of a thread or task confirms nothing, because it may only have fetched the job for another.
+Such a job is finished by a later receive, or by a clean close.
+"""
 
 from __future__ import annotations
 
 import ctypes
+import functools
 import sys
 import threading
 import weakref
@@ -10,17 +15,14 @@ from collections import deque
 from collections.abc import Callable
 from typing import Any
 
-from ._callers import Caller
+from ._callers import Caller, calling_task
 from ._library import Handle, lib, quick
-from ._pool_calls import Publisher, publishing_task
 from ._waiting import Readable
 from .message import Message
 
-POOL_MODULES = ("concurrent.futures.thread", "multiprocessing.pool")
-
 
 class Worker:
-    """A thread or task. When it ends, its jobs are confirmed, unless it has failed."""
+    """A thread or task."""
 
     def __init__(self, task: Caller) -> None:
         self.sources: weakref.WeakSet[RunningJobs] = weakref.WeakSet()
@@ -32,40 +34,35 @@ class Worker:
     def has_failed(self) -> bool:
         task: Any = self.task()
         if task and task.done():
-            # Calling exception() would keep asyncio from logging one that nobody retrieves.
-            return bool(task.cancelled() or getattr(task, "_exception", None))
+            # Only a failed task has a stack. exception() would keep asyncio from logging it.
+            return bool(task.cancelled() or task.get_stack(limit=1))
         return hasattr(task, "cancelling") and bool(task.cancelling())
 
-    def end(self, failed: bool, may_have_failed: bool = False) -> None:
+    def end(self, failed: bool) -> None:
+        task = self.task()
+        returns_job = task is not None and not failed and isinstance(task.result(), Message)
         for jobs in list(self.sources):
-            if failed or (may_have_failed and jobs.is_client):
-                jobs.put_back(self)
-            elif isinstance(getattr(self.task(), "_result", None), Message):
-                jobs.pass_on(self)
-            elif self in jobs.looping:
+            if failed or (self in jobs.looping and not returns_job):
                 jobs.put_back(self)
             elif self in jobs.running:
-                jobs.add_results(self.task())
-                jobs.confirm(self)
+                jobs.pass_on(self)
 
 
 class _ThreadWatch:
     """It is destroyed when its thread ends."""
 
     def __init__(self) -> None:
-        worker = self.worker = Worker(None)
-        thread: Any = threading.current_thread()
-        # A pool catches the exceptions of what it runs, so its threads always end normally.
-        is_pooled = getattr(getattr(thread, "_target", None), "__module__", None) in POOL_MODULES
-        weakref.finalize(self, worker.end, False, is_pooled).atexit = False
-        # The public hook, threading.excepthook, belongs to the application, which may replace it.
-        report: Any = getattr(thread, "_invoke_excepthook", None)
-        if report:
-            def on_exception(*arguments: object) -> None:
-                worker.end(True)
-                report(*arguments)
+        self.worker = Worker(None)
+        weakref.finalize(self, self.worker.end, False).atexit = False
+        # The application may have replaced the hook since the previous thread.
+        if getattr(threading.excepthook, "func", None) is not _on_thread_failure:
+            threading.excepthook = functools.partial(_on_thread_failure, threading.excepthook)
 
-            thread._invoke_excepthook = on_exception
+
+def _on_thread_failure(previous_hook: Callable[[Any], object], failure: Any) -> None:
+    if watch := getattr(_thread, "watch", None):
+        watch.worker.end(True)
+    previous_hook(failure)
 
 
 _thread = threading.local()
@@ -85,10 +82,6 @@ def worker_of(task: Caller) -> Worker:
     return _tasks[task]
 
 
-def has_jobs(task: Caller) -> bool:
-    return bool((worker := _tasks.get(task)) and worker.sources)
-
-
 def end_worker(task: Caller) -> None:
     if worker := _tasks.pop(task, None):
         worker.end(worker.has_failed())
@@ -98,7 +91,7 @@ class RunningJobs:
     """The library hands back whatever is still unconfirmed when the subscription ends."""
 
     def __init__(self, subscription: Handle, readable: Readable, is_client: bool,
-                 add_results: Callable[[Publisher], None]) -> None:
+                 add_results: Callable[[Caller], None]) -> None:
         self.add_results = add_results
         self.running: dict[Worker, list[Message]] = {}
         self.returned: deque[Message] = deque()  # by failed workers, for the next one that asks
@@ -107,8 +100,9 @@ class RunningJobs:
         self.looping: weakref.WeakSet[Worker] = weakref.WeakSet()
         self._subscription = subscription
         self._readable = readable
-        self._anybody = Worker(None)
-        self.is_client = is_client
+        self._anybody = Worker(None)  # it has the jobs of workers that have ended
+        self._is_client = is_client
+        self.is_holding = False  # the library keeps further such jobs unconfirmed
 
     def start(self, worker: Worker, job: Message, in_loop: bool) -> None:
         worker.sources.add(self)
@@ -116,15 +110,37 @@ class RunningJobs:
         self.running.setdefault(worker, []).append(job)
 
     def pass_on(self, worker: Worker) -> None:
-        """The task has returned its job, which runs until anybody asks for the next."""
+        self.add_results(worker.task())
         self.running.setdefault(self._anybody, []).extend(self.running.pop(worker, ()))
+        self._readable.wake_all()
+
+    def make_room(self) -> None:
+        """Call it before waiting, or the jobs of ended workers could fill a client's prefetch."""
+        if self._is_client and self._anybody in self.running:
+            self._hold(True)
+            self.confirm(self._anybody)
 
     def finish(self, worker: Worker) -> None:
         """The worker asks for its next job."""
-        if worker in self.running or self._anybody in self.running:
-            self.add_results(worker.task() or publishing_task())
-        self.confirm(worker)
-        self.confirm(self._anybody)
+        task = worker.task() or calling_task()
+        if worker not in self.running:
+            self._note_ended_tasks()
+            worker = self._anybody
+        if worker in self.running:
+            self.add_results(task)
+            self.confirm(worker)
+        if self.is_holding:
+            self._hold(False)
+
+    def _hold(self, holds: bool) -> None:
+        self.is_holding = holds
+        quick.canopy_hold_confirmations(self._subscription.pointer, holds)
+
+    def _note_ended_tasks(self) -> None:
+        """A task that awaits another may resume before that one's other callbacks have run."""
+        for worker in list(self.running):
+            if (task := worker.task()) and task.done():
+                end_worker(task)
 
     def confirm(self, worker: Worker) -> None:
         for job in self.running.pop(worker, ()):
@@ -143,19 +159,25 @@ class RunningJobs:
             self.returned.append(job)
         self._readable.wake_all()
 
-    def close(self, *closers: Worker) -> None:
-        """Unsubscribes. The closers' jobs are finished, unless an exception is being handled."""
-        done = []
+    def close(self) -> None:
+        """For a subscription that nobody has closed."""
+        self.prepare_close()()
+
+    def prepare_close(self, *closers: Worker) -> Callable[[], object]:
+        """Returns the call that unsubscribes, which may wait for results. The jobs of the closers
+        and of ended workers are finished, unless an exception is being handled."""
+        self._note_ended_tasks()
+        is_clean = not sys.exc_info()[0]
         if closers:
             closers += (self._anybody,)
+        if closers and is_clean and self.is_holding:
+            self._hold(False)
+        done = []
         for worker in list(self.running):
-            if worker in self.looping:
-                continue
-            task = worker.task()
             # Released programs, which are peers, expect any ordinary end to finish all jobs.
-            is_done = not sys.exc_info()[0] and (worker in closers or not self.is_client)
-            if (is_done or (task and task.done())) and not worker.has_failed():
-                self.add_results(task or publishing_task())
+            is_done = is_clean and (worker in closers or not self._is_client)
+            if is_done and worker not in self.looping and not worker.has_failed():
+                self.add_results(worker.task() or calling_task())
                 done += [job._job for job in self.running.pop(worker, ())]
-        lib.canopy_confirm_and_unsubscribe(self._subscription.pointer,
-                                           (ctypes.c_uint64 * len(done))(*done), len(done))
+        return lambda: lib.canopy_confirm_and_unsubscribe(
+            self._subscription.pointer, (ctypes.c_uint64 * len(done))(*done), len(done))

@@ -3,27 +3,26 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ._callers import Caller, calling_task, with_caller
-from ._flush import Flush
 from ._library import Data, Headers, c_text, lib
+from ._publishing import flush_call, publish_async
 from ._waiting import Turn
+from .batch import AsyncBatch
 from .errors import Code, Error, Lost
 from .job import Job, OnProgress, Transfer
 from .message import Receipt, Reply
 from .node import HASTY_CLOSE_S, Node, _closing
 from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, CreateOptions,
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
-                      ReceiveFilesOptions, RequestOptions, SendFilesOptions, SubscribeOptions)
-from .subscription import Subscription, confirm_before_close
+                      ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
+                      SubscribeOptions)
+from .subscription import Subscription, leave_before_close
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
-
-RETRY_S = 0.002
 
 
 class AsyncNode:
@@ -62,10 +61,10 @@ class AsyncNode:
             await self.close(HASTY_CLOSE_S)
 
     async def open(self) -> AsyncNode:
-        """Starts the node once, however many tasks ask, and returns this object."""
+        """Starts the node unless it is open, however many tasks ask, and returns this object."""
         self._opening = self._opening or asyncio.Lock()  # Python 3.9 needs the loop for this
         async with self._opening:
-            if not self._node:
+            if not self._node or self._node._handle.is_closed:
                 call = Node.__new__(Node)._open(self._timeout, self._options)
                 self._node = await call.run_async()
         return self
@@ -74,12 +73,11 @@ class AsyncNode:
     async def close(self, timeout: float | None = Node.CLOSE_TIMEOUT_S, *,
                     _caller: Caller = None) -> None:
         """See `Node.close`."""
-        with _closing(self.node._handle):
-            caller = _caller or calling_task()
-            confirm_before_close(self.node._handle, caller)
-            publisher = self.node._publishers.of(caller)
-            await self.node._close(publisher, timeout).run_async()
-            self.node._publishers.check_closed(caller)
+        node, caller = self.node, _caller or calling_task()
+        self._opening = None  # it may be opened again in another loop
+        with _closing(node._handle):
+            await leave_before_close(node._handle, caller).run_async()
+            await node._close(node._publishers.of(caller), timeout).run_async()
 
     async def status(self) -> dict[str, Any]:
         """See `Node.status`."""
@@ -99,17 +97,12 @@ class AsyncNode:
                       timeout: float | None = None, _caller: Caller = None,
                       **options: Unpack[PublishOptions]) -> None:
         """See `Node.publish`. A cancelled call has published nothing."""
-        end = None if timeout is None else time.monotonic() + timeout
-        caller = _caller or calling_task()
-        if self._turn.is_over():
-            await self._turn.renew()
-        while True:
-            try:
-                return self.node._publish(caller, group, data, headers, 0, options)
-            except Error as error:
-                if error.code != Code.QUEUE_FULL or (end is not None and time.monotonic() >= end):
-                    raise
-            await asyncio.sleep(RETRY_S)
+        publisher = self.node._publishers.of(_caller or calling_task())
+        await publish_async(publisher, self._turn, group, data, headers, timeout, options)
+
+    def batch(self, timeout: float | None = None) -> AsyncBatch:
+        """See `Node.batch`. Use it with `async with`."""
+        return AsyncBatch(self.node.batch(timeout), self._turn)
 
     async def publish_confirmed(self, group: str, data: Data = b"", headers: Headers | None = None,
                                 *, timeout: float | None = None,
@@ -121,12 +114,9 @@ class AsyncNode:
     @with_caller
     async def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
         """See `Node.flush`. After a cancellation, the next flush reports the failures."""
-        end = None if timeout is None else time.monotonic() + timeout
-        await asyncio.sleep(0)  # tasks that have just ended hand over their failures
-        self.node._publishers.forget_ended(only_in_pools=True)
-        flush = Flush(self.node._publishers, _caller or calling_task())
-        while not flush.attempt(0, end is not None and time.monotonic() > end):
-            await asyncio.sleep(RETRY_S)
+        await asyncio.sleep(0)  # tasks that have just ended drop their handles
+        publisher = self.node._publishers.of(_caller or calling_task())
+        await flush_call(publisher, timeout).run_async()
 
     async def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
                         timeout: float | None = 30,
@@ -186,7 +176,18 @@ class AsyncNode:
     async def add_bridge(self, group: str, queue: str, *, timeout: float | None = 30,
                          **options: Unpack[BridgeOptions]) -> None:
         """See `Node.add_bridge`."""
-        await self.node._add_bridge(group, queue, timeout, options).run_async()
+        start = lib.canopy_start_bridge_add
+        await self.node._change_bridge(start, group, queue, timeout, options).run_async()
+
+    async def remove_bridge(self, group: str, queue: str, *, timeout: float | None = 30,
+                            **options: Unpack[RemoveBridgeOptions]) -> None:
+        """See `Node.remove_bridge`."""
+        start = lib.canopy_start_bridge_remove
+        await self.node._change_bridge(start, group, queue, timeout, options).run_async()
+
+    async def bridges(self, timeout: float | None = 30) -> list[dict[str, Any]]:
+        """See `Node.bridges`."""
+        return await self.node._bridges(timeout).run_async()
 
     @staticmethod
     async def _finish(job: Job, timeout: float | None, on_progress: OnProgress = None) -> Transfer:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import atexit
 import contextlib
 import ctypes
-import functools
 import json
 import os
 import sys
@@ -15,19 +14,18 @@ from typing import TYPE_CHECKING, Any
 
 from ._call import Call, no_result, text_call
 from ._callers import Caller, calling_task, with_delegating_caller
-from ._flush import Flush
 from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check, lib, log,
                        milliseconds, quick)
-from ._pool_calls import Publisher, publishing_task
-from ._publishers import Failure, Publishers, error_of
-from ._waiting import slices
+from ._publishing import Publishers, flush_call, publish
+from .batch import Batch
 from .errors import Code, Error, InvalidArgument, Lost
 from .job import Job, OnProgress, Transfer
 from .message import Receipt, Reply, events_in, headers_at, text_at
 from .options import (ActivateFilesOptions, BridgeOptions, CheckFilesOptions, CreateOptions,
                       GatewayOptions, GroupOptions, NodeOptions, PathLike, PublishOptions,
-                      ReceiveFilesOptions, RequestOptions, SendFilesOptions, SubscribeOptions)
-from .subscription import Subscription, confirm_before_close
+                      ReceiveFilesOptions, RemoveBridgeOptions, RequestOptions, SendFilesOptions,
+                      SubscribeOptions)
+from .subscription import Subscription, leave_before_close
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -37,9 +35,7 @@ HASTY_CLOSE_S = 2
 # Python exits with the same status if it cannot flush its standard output.
 FLUSH_FAILED_STATUS = 120
 
-_c_name = functools.lru_cache(1024)(c_text)
-# With the failures that abandoned flushes have taken from the library.
-_open_nodes: weakref.WeakKeyDictionary[Handle, list[Failure]] = weakref.WeakKeyDictionary()
+_open_nodes: weakref.WeakSet[Handle] = weakref.WeakSet()
 
 
 @contextlib.contextmanager
@@ -58,27 +54,18 @@ def _closing(handle: Handle, log_as: str = "") -> Iterator[None]:
     handle.is_closed = True
 
 
-def _fail_at_exit() -> None:
-    """Python's exit handlers cannot change the exit status, but those of C, which follow, can."""
-    libc = ctypes.CDLL(None)
-    libc["__cxa_atexit"](libc["_exit"], ctypes.c_void_p(FLUSH_FAILED_STATUS), None)
-    libc["__cxa_atexit"](libc.fflush, None, None)
-
-
 @atexit.register
 def _close_all() -> None:
-    for handle, unreported in list(_open_nodes.items()):
+    for handle in list(_open_nodes):
         # sys.exit() may have interrupted a job, but released programs expect a peer to finish it.
         if not handle.is_client and not hasattr(sys, "last_value"):
-            confirm_before_close(handle, None)
+            leave_before_close(handle, None).run()
         with _closing(handle, "at exit"):
             code = lib.canopy_close(handle.pointer, milliseconds(Node.CLOSE_TIMEOUT_S))
             was_open = not (handle.is_closed or handle.is_inherited)
-            if (code or unreported) and handle.is_client and was_open:
-                _fail_at_exit()
+            if code and handle.is_client and was_open:
+                quick.canopy_fail_at_exit(FLUSH_FAILED_STATUS)
             check(code)
-            if unreported:
-                raise error_of(unreported)
 
 
 class Node:
@@ -116,10 +103,8 @@ class Node:
         # A __del__ may call this after _close_all, when the module's globals are gone.
         if not self._handle.is_closed:
             with _closing(self._handle):
-                confirm_before_close(self._handle, calling_task())
-                publisher = self._publishers.of(publishing_task())
-                self._close(publisher, timeout).run()
-                self._publishers.check_closed(publishing_task())
+                leave_before_close(self._handle, calling_task()).run()
+                self._close(self._publishers.of(calling_task()), timeout).run()
 
     def status(self) -> dict[str, Any]:
         """The name, addresses, neighbours and counters of the peer, or of a client's daemon."""
@@ -143,7 +128,12 @@ class Node:
         `flush` and `close` report failures. A group that does not exist is one, unless
         `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage` and `token`.
         """
-        self._publish(_caller or publishing_task(), group, data, headers, timeout, options)
+        publisher = self._publishers.of(_caller or calling_task())
+        publish(publisher, group, data, headers, timeout, options)
+
+    def batch(self, timeout: float | None = None) -> Batch:
+        """Returns a publisher for a `with` block, whose end waits up to `timeout` for it."""
+        return Batch(self._handle, timeout)
 
     def publish_confirmed(self, group: str, data: Data = b"", headers: Headers | None = None, *,
                           timeout: float | None = None,
@@ -155,15 +145,13 @@ class Node:
     def flush(self, timeout: float | None = None, *, _caller: Caller = None) -> None:
         """Waits until earlier messages are acknowledged, and raises the first failure.
 
-        It reports the publishes of this thread or task, of the tasks that started or await it, of
-        the ended tasks that these awaited or that nobody did, and of threads that have ended or
-        have never flushed. If it has published nothing since its last flush, it reports all.
-        A client waits only for those publishes, and a peer for all.
+        It reports the failures of this thread or task, and those of ended ones and of threads that
+        never flush. If it has published nothing since its last flush, it also reports all that no
+        flush has. Use `batch` if one thread or task publishes for another.
         """
-        self._publishers.forget_ended()
-        flush = Flush(self._publishers, _caller or publishing_task())
-        if not flush.attempt(0) and not any(map(flush.attempt, slices(timeout))):
-            flush.attempt(0, is_last=True)
+        self._publishers.drop_ended()
+        publisher = self._publishers.of(_caller or calling_task())
+        flush_call(publisher, timeout).run()
 
     def subscribe(self, group: str, *, on_loss: Callable[[Lost], object] | None = None,
                   timeout: float | None = 30, **options: Unpack[SubscribeOptions]) -> Subscription:
@@ -230,15 +218,23 @@ class Node:
     def add_bridge(self, group: str, queue: str, *, timeout: float | None = 30,
                    **options: Unpack[BridgeOptions]) -> None:
         """Feeds a queue of this node's gateway from a group. Adding it again changes nothing."""
-        self._add_bridge(group, queue, timeout, options).run()
+        self._change_bridge(lib.canopy_start_bridge_add, group, queue, timeout, options).run()
+
+    def remove_bridge(self, group: str, queue: str, *, timeout: float | None = 30,
+                      **options: Unpack[RemoveBridgeOptions]) -> None:
+        """Stores the bridge's backlog, and removes it. With `force=True`, storing may fail."""
+        self._change_bridge(lib.canopy_start_bridge_remove, group, queue, timeout, options).run()
+
+    def bridges(self, timeout: float | None = 30) -> list[dict[str, Any]]:
+        """The bridges of this node's gateway, with `lost` and the rest of `canopy bridge list`."""
+        return self._bridges(timeout).run()
 
     def _expect(self, task: Caller) -> None:
         self._publishers.of(task)
 
     def _open(self, timeout: float | None, options: Mapping[str, Any]) -> Call[Node]:
         def opened() -> Node:
-            _open_nodes[self._handle] = self._publishers.unreported
-            self._publishers.start()
+            _open_nodes.add(self._handle)
             own = self._inspect(b"self").run()
             self.name, self.address = own["name"], next(iter(own["addresses"]), "")
             return self
@@ -260,25 +256,6 @@ class Node:
     def _create(self, group: str, timeout: float | None, options: Mapping[str, Any]) -> Call[None]:
         return Call(no_result, quick.canopy_start_create, self._handle.pointer, c_text(group),
                     c_options(options), milliseconds(timeout))
-
-    def _publish(self, caller: Publisher, group: str, data: Data, headers: Headers | None,
-                 timeout: float | None, options: Mapping[str, Any]) -> None:
-        if type(data) is not bytes:
-            data = c_data(data)
-        name = _c_name(group)
-        given = c_options(options, headers) if options or headers else None
-        account = None if caller is None else self._publishers.account(caller)
-        publisher = account.handle if account else self._handle
-        if code := quick.canopy_publish(publisher.pointer, name, data, len(data), given, 0):
-            for wait_ms in slices(timeout):
-                if code != Code.QUEUE_FULL:
-                    break
-                code = lib.canopy_publish(publisher.pointer, name, data, len(data), given, wait_ms)
-            check(code)
-        if account:
-            self._publishers.note_publish(caller, account)
-        else:
-            self._publishers.thread.is_unflushed = True
 
     def _publish_confirmed(self, group: str, data: Data, headers: Headers | None,
                            timeout: float | None, options: Mapping[str, Any]) -> Call[Receipt]:
@@ -306,10 +283,14 @@ class Node:
         return text_call(str, lib.canopy_start_gateway_open, self._handle.pointer,
                          c_options({"gateway": listen, **options}))
 
-    def _add_bridge(self, group: str, queue: str, timeout: float | None,
-                    options: Mapping[str, Any]) -> Call[None]:
-        return Call(no_result, lib.canopy_start_bridge_add, self._handle.pointer, c_text(group),
-                    c_text(queue), c_options(options), milliseconds(timeout))
+    def _change_bridge(self, start: Any, group: str, queue: str, timeout: float | None,
+                       options: Mapping[str, Any]) -> Call[None]:
+        return Call(no_result, start, self._handle.pointer, c_text(group), c_text(queue),
+                    c_options(options), milliseconds(timeout))
+
+    def _bridges(self, timeout: float | None) -> Call[list[dict[str, Any]]]:
+        return text_call(lambda text: json.loads(text)["bridges"], lib.canopy_start_bridge_list,
+                         self._handle.pointer, milliseconds(timeout))
 
     def _job(self, start: Any, group: str, arguments: list[Any], options: Mapping[str, Any]) -> Job:
         return Job(self._handle, lambda place: start(

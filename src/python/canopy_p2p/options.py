@@ -105,6 +105,11 @@ class BridgeOptions(TypedDict, total=False):
     by_key: Flag
 
 
+class RemoveBridgeOptions(TypedDict, total=False):
+    filter: Text
+    force: Flag
+
+
 class ClientOptions(TypedDict, total=False):
     control: File
     server: Texts

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import ctypes
 import functools
 import itertools
@@ -16,8 +17,7 @@ from typing import Any
 from ._call import Call, no_result
 from ._callers import Caller, calling_task, with_caller, with_delegating_caller
 from ._library import Handle, c_options, c_text, check, lib, milliseconds, quick
-from ._pool_calls import publishing_task
-from ._publishers import Publishers
+from ._publishing import Publishers
 from ._waiting import Readable, Turn, slices
 from ._workers import RunningJobs, worker_of
 from .errors import Closed, Code, Error, InvalidArgument, Lost, Timeout, error_for
@@ -39,10 +39,25 @@ def _drop_inherited_messages() -> None:
 os.register_at_fork(after_in_child=_drop_inherited_messages)
 
 
-def confirm_before_close(node: Handle, closer: Caller) -> None:
-    for reference in _subscriptions.valuerefs():
-        if (subscription := reference()) and subscription._node is node:
-            subscription._confirm_before_close(closer)
+class _Leaving:
+    """Ends the subscriptions that have had jobs, which may wait for the results of those."""
+
+    def __init__(self, subscriptions: list[Subscription], closer: Caller) -> None:
+        self._calls = [each._jobs.prepare_close(worker_of(closer), worker_of(None))
+                       for each in subscriptions if each._has_had_job]
+
+    def run(self) -> None:
+        for call in self._calls:
+            call()
+
+    async def run_async(self) -> None:
+        if self._calls:
+            await asyncio.to_thread(self.run)
+
+
+def leave_before_close(node: Handle, closer: Caller) -> _Leaving:
+    alive = [reference() for reference in _subscriptions.valuerefs()]
+    return _Leaving([each for each in alive if each and each._node is node], closer)
 
 
 class _AsyncLoop:
@@ -105,7 +120,10 @@ class Subscription:
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        self.close()
+        try:
+            await _Leaving([self], calling_task()).run_async()
+        finally:
+            self.close()
 
     def __iter__(self) -> Iterator[Message]:
         if self._node.is_client:
@@ -145,7 +163,7 @@ class Subscription:
         return self._receive(timeout, _caller)
 
     def _receive(self, timeout: float | None, caller: Caller, in_loop: bool = False) -> Message:
-        if self._jobs.running:
+        if self._jobs.running or self._jobs.is_holding:
             self._jobs.finish(worker_of(caller or calling_task()))
         if message := self._next(False):
             return self._start(message, caller, in_loop) if message._job else message
@@ -164,11 +182,12 @@ class Subscription:
 
     async def _receive_async(self, caller: Caller, in_loop: bool = False) -> Message:
         try:
-            if self._jobs.running:
+            if self._jobs.running or self._jobs.is_holding:
                 self._jobs.finish(worker_of(caller or calling_task()))
             if self._turn.is_over():
                 await self._turn.renew()
             while not (message := self._next(True)):
+                self._jobs.make_room()
                 await self._readable.wait(self._descriptor())
             return self._start(message, caller, in_loop) if message._job else message
         finally:
@@ -178,7 +197,7 @@ class Subscription:
         """Finishes a job, from any thread or task. With `confirm=True`, nothing else does."""
         if self._is_consumer and not message._job:
             raise InvalidArgument("a consumer stores its position with commit()", Code.INVALID)
-        self._jobs.add_results(publishing_task())
+        self._jobs.add_results(calling_task())
         check(quick.canopy_confirm(self._handle.pointer, message._job))
         message._job = 0
 
@@ -198,7 +217,7 @@ class Subscription:
 
     def close(self) -> None:
         """Leaves the group. Unfinished jobs go to other members."""
-        self._confirm_before_close(calling_task())
+        _Leaving([self], calling_task()).run()
         lib.canopy_unsubscribe(self._handle.pointer)
         self._jobs.running.clear()
         self._jobs.returned.clear()
@@ -214,16 +233,13 @@ class Subscription:
             self._jobs.start(worker_of(caller if is_waiting else calling_task()), job, in_loop)
         return job
 
-    def _confirm_before_close(self, closer: Caller) -> None:
-        if self._jobs.running:
-            self._jobs.close(worker_of(closer), worker_of(None))
-
     def _descriptor(self) -> int:
         descriptor = ctypes.c_int()
         check(quick.canopy_subscription_fd(self._handle.pointer, ctypes.byref(descriptor)))
         return descriptor.value
 
     def _wait(self, wait_ms: int) -> bool:
+        self._jobs.make_room()
         watch = select.poll()
         watch.register(self._descriptor(), select.POLLIN)
         return bool(watch.poll(wait_ms))
