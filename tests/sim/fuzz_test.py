@@ -100,8 +100,9 @@ class Fuzz(unittest.TestCase):
                  (94200678, "a root without a tree crashed when a peer returned"),
                  (94200760, "a notice of kept messages died with its publisher"),
                  (94201070, "a member looked as young as its entry"),
-                 (70096, "the checker overlooked that a paused peer keeps dead entries"),
-                 (80448, "the checker overlooked the absence of a worker that returned late")]
+                 (91124, "a subscriber resumed in a partition, which then lasted long"),
+                 (91319, "a worker joined in a partition, and was away when that ended"),
+                 (91821, "the checker expected a report from a peer outside the tree")]
         for seed, fault in sample(seeds):
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")

@@ -71,7 +71,9 @@ class ControlSink final : public clients::Sink {
     answer.set_queue_group(queue_group_);
     answer.set_takes_work_back(work_window_ != 0);
     answer.set_can_hold(true);
-    answer.set_jobs_have_waited(detail::SubscriptionReader::of(subscription).have_jobs_waited());
+    const auto start = detail::SubscriptionReader::of(subscription).member_start();
+    answer.set_jobs_have_waited(start.have_jobs_waited);
+    answer.set_may_be_unknown(start.may_be_unknown);
     answer.set_mode(static_cast<std::uint32_t>(subscription.mode()));
     send(control::make_answer(std::move(answer)), subscription.position());
   }

@@ -224,11 +224,18 @@ class GuaranteeChecker {
     if ((one.name != sent.name || !one.queue_group.empty()) &&
         goes_down(sent.node, sent.sent_at, repaired_at(sent)))
       return true;
-    // failures.md: a temporary root's side is lost before the partition heals.
+    // failures.md: a temporary root's side is lost before the partition heals. A peer of that side
+    // that neither has the group's tree nor has published cannot tell of the message.
+    const auto knows_of_it = [&](NodeIndex node) {
+      return node == sent.node || std::ranges::count(sent.answered_by, node) != 0 ||
+             std::ranges::any_of(history_.subscribers, [&](const SubscriberRecord& other) {
+               return other.node == node && other.name == sent.name && other.queue_group.empty();
+             });
+    };
     return has_fault(sent.sent_at - failure_aftermath, due(sent), [&](const FaultRecord& cut) {
       return cut.kind == FaultKind::cut && std::ranges::count(cut.nodes, sent.node) != 0 &&
              std::ranges::all_of(cut.nodes, [&](NodeIndex node) {
-               return goes_down(node, cut.from, repaired_at(sent));
+               return goes_down(node, cut.from, repaired_at(sent)) || !knows_of_it(node);
              });
     });
   }

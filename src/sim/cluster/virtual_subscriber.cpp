@@ -72,8 +72,12 @@ void VirtualSubscriber::join() {
     if (position_ && looks_like_pattern(record_.name) && setup_.queue_group.empty() &&
         cursor_.empty())
       note_loss({0, cluster_.now(), LossCause::not_subscribed});
-    if (std::exchange(jobs_wait_until_, never) < cluster_.now() && !setup_.queue_group.empty())
+    const auto start = session_->queue().member_start();
+    const MonoTime wait_end = std::exchange(jobs_wait_until_, never);
+    if (!setup_.queue_group.empty() && wait_end != never &&
+        (wait_end < cluster_.now() || !start.have_jobs_waited))
       note_loss({0, cluster_.now(), LossCause::not_subscribed});
+    known_from_ = cluster_.now() + std::chrono::seconds(start.may_be_unknown ? 30 : 0);
     receive_after({});
   };
   cluster_.trace(record_.node, label_ + "joins:" + record_.name + ":" + setup_.queue_group,
@@ -87,7 +91,8 @@ void VirtualSubscriber::end(boost::system::error_code error) {
   record_.ended_at = cluster_.now();
   record_.error = error;
   due_back_at_ = std::min(due_back_at_, cluster_.now() + covered_absence_max);
-  const Duration patience = record_.may_drop ? Duration() : covered_absence_max;
+  const bool jobs_wait = !record_.may_drop && cluster_.now() >= known_from_;
+  const Duration patience = jobs_wait ? covered_absence_max : Duration();
   jobs_wait_until_ = std::min(jobs_wait_until_, cluster_.now() + patience);
   cluster_.trace(record_.node, label_ + "ends", static_cast<std::size_t>(error.value()));
 }

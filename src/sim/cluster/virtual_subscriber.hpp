@@ -48,6 +48,7 @@ class VirtualSubscriber {
   std::string cursor_;
   MonoTime due_back_at_ = never;      // while it is away
   MonoTime jobs_wait_until_ = never;  // the same
+  MonoTime known_from_ = {};          // to all publishers, as a queue member
   MonoTime stalled_until_ = {};
   Presence presence_;
 };

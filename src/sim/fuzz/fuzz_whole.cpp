@@ -239,7 +239,9 @@ class WholeRun {
 
   void start_stream(const std::string& name) {
     for (std::uint64_t count = 1 + random_.below(3); count > 0; --count) subscribe_to_stream(name);
-    stream(name, any_node(), pick(std::array<Duration, 3>{100ms, 400ms, 2s}));
+    // Compilers evaluate arguments in different orders, and a seed must mean one schedule.
+    const Duration pause_max = pick(std::array<Duration, 3>{100ms, 400ms, 2s});
+    stream(name, any_node(), pause_max);
   }
 
   void subscribe_to_stream(const std::string& name) {
@@ -262,10 +264,9 @@ class WholeRun {
     if (once_in(cluster_.serves(node) ? 60s : 5s)) node = any_node();
     if (cluster_.serves(node)) {
       stream_publisher_ = node;
+      const Ack ack = once_in(60s) ? Ack::members : Ack::root;
       cluster_.send(node, std::vector(1 + random_.below(3), name),
-                    {.bytes = payload_bytes_,
-                     .ack = once_in(60s) ? Ack::members : Ack::root,
-                     .sender = node % 3});
+                    {.bytes = payload_bytes_, .ack = ack, .sender = node % 3});
     }
     cluster_.after(pause, [=, this] { stream(name, node, pause_max); });
   }

@@ -9,6 +9,9 @@ namespace canopy::client {
 namespace {
 // Publishers let jobs wait for a little longer.
 constexpr std::chrono::seconds covered_absence_max{20};
+// A worker that has joined during an outage learns of what it has missed within this time, but only
+// if it is connected.
+constexpr std::chrono::seconds outage_max{30};
 }  // namespace
 
 void ResumePoint::prepare(control::Join& join, WallTime now) {
@@ -39,10 +42,11 @@ bool ResumePoint::note(const control::Answer& answer, WallTime now) {
   const bool may_have_missed = answer.has_joined() && has_joined() && !continues(answer, now);
   if (answer.has_joined() && !mark_) cursor_ = {};
   cursor_.note(mark_);
-  if (answer.failure().error() == static_cast<unsigned>(errc::shutting_down))
+  if (answer.failure().error() == static_cast<unsigned>(errc::shutting_down) && now >= known_from_)
     shut_down_at_ = shut_down_at_.value_or(now);
   if (answer.has_joined()) {
     shut_down_at_.reset();
+    known_from_ = answer.joined().may_be_unknown() ? now + outage_max : now;
     durable_ = control::mode_of(answer.joined().mode()) == wire::GroupMode::durable;
     arrived_.reset();
   }

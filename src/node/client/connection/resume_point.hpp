@@ -40,6 +40,7 @@ class ResumePoint {
   wire::CursorMark mark_;
   WallClock::duration clock_lead_{};      // of the client over its daemon
   std::optional<WallTime> shut_down_at_;  // when the latest daemon said so
+  WallTime known_from_ = {};              // to all publishers
   std::optional<control::StreamPosition> arrived_;
   std::optional<bool> durable_;
   bool has_last_ = false;  // Join.last has been answered

@@ -263,8 +263,10 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
   }
   if (resumer.report != Report::done) finish_replay(id, follower, resumer);
   if (follower.resuming->precedes_log && !follower.reader) switch_to_log(group, follower, 1);
-  // This peer may be behind the cursor, and a new root may not have heard of every publisher yet.
-  const MonoTime end = progress.caught_up_at() + scribe_.config().outage_max();
+  // This peer may be behind the cursor, and its root may not have heard of every publisher yet.
+  // Those beyond a partition appear when it ends, and a longer partition than this is reported.
+  const MonoTime end =
+      progress.caught_up_at() + scribe::recovery::ledger_lifetime(scribe_.config());
   if (now < end) return end;
   if (scribe_.has_unreported_loss(id)) return now + scribe_.config().heartbeat_interval;
   follower.resuming->groups.erase(id);

@@ -142,8 +142,8 @@ void QueueMembers::activated(std::uint64_t id, bool is_early) {
   if (!join->claim()) return remove(id);
   Follower::State& state = member.follower.subscription();
   const wire::GroupName name{state.group().name, state.group().creator};
-  state.set_have_jobs_waited(
-      interest_.awaits_member(peer::direct_join(name, state.options()).filter));
+  state.set_member_start({interest_.awaits_member(peer::direct_join(name, state.options()).filter),
+                          interest_.may_be_unknown()});
   join->finish({}, Subscription(member.follower.handle()));
   interest_.room_changed(id);
 }

@@ -75,8 +75,12 @@ class SubscriptionReader {
   bool has_subjects() const noexcept { return has_subjects_; }
   // The first position, if the subscription has created its consumer, and otherwise 0.
   std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
-  // Of a queue member: whether publishers were waiting for an absent member when it joined.
-  bool have_jobs_waited() const noexcept { return have_jobs_waited_; }
+  // How things stood when a queue member joined.
+  struct MemberStart {
+    bool have_jobs_waited = false;  // for an absent member
+    bool may_be_unknown = false;    // to publishers that are out of reach
+  };
+  MemberStart member_start() const noexcept { return member_start_; }
   // Whether it is a queue member that publishers wait for without a limit, and that drops nothing.
   bool keeps_jobs() const noexcept {
     return !options_.queue_group.empty() && options_.flow != FlowPolicy::drop;
@@ -120,7 +124,7 @@ class SubscriptionReader {
 
   const JoinOptions options_;
   bool has_subjects_ = false;
-  bool have_jobs_waited_ = false;
+  MemberStart member_start_;
   std::uint64_t new_consumer_at_ = 0;
 };
 

@@ -78,7 +78,7 @@ class SubscriptionState : public SubscriptionReader,
   void set_mode(GroupMode mode) noexcept { mode_ = mode; }
   void set_has_subjects(bool has) noexcept { has_subjects_ = has; }
   void set_new_consumer_at(std::uint64_t position) noexcept { new_consumer_at_ = position; }
-  void set_have_jobs_waited(bool have) noexcept { have_jobs_waited_ = have; }
+  void set_member_start(MemberStart start) noexcept { member_start_ = start; }
   // Set once, before anything is queued: a total to which lost() is added as it grows.
   void count_losses_in(std::shared_ptr<std::atomic<std::uint64_t>> total) noexcept {
     lost_total_ = std::move(total);
