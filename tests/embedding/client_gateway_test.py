@@ -66,7 +66,7 @@ class ClientGateway(RingCase):
                           for each in node.bridges()], [("g", "q", True, 0)])
         node.remove_bridge("g", "q")
         self.assertEqual(node.bridges(), [])
-        with self.assertRaisesRegex(Exception, "no such bridge"):
+        with self.assertRaisesRegex(Exception, "has no bridge"):
             node.remove_bridge("g", "q", force=True)
 
     def test_a_bridge_reports_what_it_has_missed(self):
