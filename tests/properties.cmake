@@ -39,6 +39,8 @@ canopy_test_properties(TIMEOUT 2400 FILES
 
 # A full run repeats most gateway tests.
 canopy_test_properties(TIMEOUT 1800 FILES system/postgres/gateway_postgres_test.py)
+# It runs six files twice.
+canopy_test_properties(TIMEOUT 1800 FILES embedding/python_versions_test.py)
 # A full run promotes 26 standbys.
 canopy_test_properties(TIMEOUT 1800 FILES system/postgres/postgres_history_test.py)
 # A full run has ten rings.

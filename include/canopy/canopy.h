@@ -106,7 +106,8 @@ int canopy_create(canopy_node* node, const char* group, const char* const* optio
 int canopy_publish(canopy_node* node, const char* group, const void* data, size_t size,
                    const char* const* options, int timeout_ms);
 /* Publishes a message, and waits for its own result, which no flush reports. The optional `json`
- * gets its receipt. After a timeout, the message may still arrive. */
+ * gets its receipt. A timeout withdraws a message that is still waiting for a daemon, and the
+ * error's text says so. Otherwise the message may still arrive. */
 int canopy_publish_confirmed(canopy_node* node, const char* group, const void* data, size_t size,
                              const char* const* options, int timeout_ms, char** json);
 /* Waits for the acknowledgements of all earlier publishes. It returns the first failure among this
@@ -304,7 +305,7 @@ int canopy_start_await_room(canopy_node* node, int timeout_ms, canopy_call** cal
  * code, which it does only once. */
 int canopy_call_wait(canopy_call* call, int timeout_ms);
 /* It also cancels the call, and releases a result that was not taken. Opening, subscribing and
- * requests are undone. Other calls may still take effect. */
+ * requests are undone, and an unsent publish is withdrawn. Other calls may still take effect. */
 void canopy_call_free(canopy_call* call);
 
 /* A poller tells an event loop which calls have ended. `fd` is readable while canopy_poller_take()

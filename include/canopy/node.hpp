@@ -21,7 +21,8 @@
 // cancellation slot: it then completes with errc::cancelled at once, and what the other side
 // does about it is no longer reported. A publish, anycast, reply or change of a group that the
 // node's thread has started cannot be undone, so it ignores cancellation_type::total. Use
-// terminal or partial to stop waiting for it.
+// terminal or partial to stop waiting for it. A client starts a publish or anycast only when it
+// sends the message to a daemon, and never sends one that was cancelled.
 // Lifetimes: destroying the Node stops it without a goodbye (async_stop says
 // it); operations under way complete with errc::shutting_down and
 // subscriptions end with Detached. The executor's context must outlive it.

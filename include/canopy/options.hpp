@@ -63,6 +63,9 @@ struct ClientOptions {
   std::string token = {};
   std::string token_file = {};  // it is read again if a daemon refuses the token
   std::string ca_file = {};     // empty selects the system's authorities
+  // The client leaves a server that has sent nothing for this long, which is 1 s to 1 h. It then
+  // resends its unacknowledged messages, so a short time can repeat them after a mere pause.
+  std::chrono::milliseconds silence_timeout = std::chrono::seconds(45);
 
   bool is_set() const noexcept { return !control.empty() || !servers.empty(); }
 };

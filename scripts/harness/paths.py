@@ -1,5 +1,7 @@
 """Where the sources, the built programs and temporary files are."""
 
+from __future__ import annotations
+
 import contextlib
 import os
 import tempfile

@@ -1,5 +1,7 @@
 """Child processes that write to a log file and never outlive their parent."""
 
+from __future__ import annotations
+
 import atexit
 import contextlib
 import ctypes
@@ -11,7 +13,7 @@ import subprocess
 import time
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, Union, TypeVar
 
 from harness.errors import Failure
 from harness.waiting import wait_until
@@ -21,7 +23,7 @@ LOG_TAIL_LINES = 15
 PR_SET_PDEATHSIG = 1
 LIBC = ctypes.CDLL(None, use_errno=True)
 
-Words = Sequence[str | Path]
+Words = Sequence[Union[str, Path]]  # the package's tests also run on Python 3.9
 AnyProcess = TypeVar("AnyProcess", bound="Process")
 
 port_holders: list[socket.socket] = []

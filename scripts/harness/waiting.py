@@ -1,5 +1,7 @@
 """Waits for a condition with a deadline."""
 
+from __future__ import annotations
+
 import contextlib
 import time
 from collections.abc import Callable

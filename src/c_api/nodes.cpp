@@ -88,6 +88,9 @@ NodeOptions client_options_from(Options options) {
   if (!client.token.empty() && !client.token_file.empty())
     Options::refuse("server-token-file", "give either it or server-token");
   client.ca_file = options.text("server-ca").value_or("");
+  Duration silence_timeout = client.silence_timeout;
+  options.read("server-silence-timeout", silence_timeout);
+  client.silence_timeout = std::chrono::ceil<std::chrono::milliseconds>(silence_timeout);
   chosen.data_directory = options.text("data").value_or("");
   chosen.name = options.text("name").value_or("");
   options.finish();
@@ -95,7 +98,8 @@ NodeOptions client_options_from(Options options) {
 }
 
 NodeOptions node_options_from(const Options& options) {
-  for (const char* name : {"server-token", "server-token-file", "server-ca"})
+  for (const char* name :
+       {"server-token", "server-token-file", "server-ca", "server-silence-timeout"})
     if (options.has(name) && !options.has("server")) Options::refuse(name, "it needs server");
   if (options.has("server") || options.has("control")) return client_options_from(options);
   for (const char* name : {"auto-reload", "check-config", "check-store", "config", "control-group",

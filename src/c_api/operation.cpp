@@ -10,7 +10,11 @@ bool Operation::wait(const Deadline& limit) {
     std::unique_lock lock(mutex_);
     (may_expire ? deadline_ : limit).wait(changed_, lock, [this] { return has_ended_.load(); });
   }
-  if (may_expire) cancel();
+  if (may_expire && !has_ended_) {
+    cancel();
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [this] { return has_ended_.load(); });
+  }
   return has_ended_;
 }
 
@@ -29,10 +33,23 @@ void Operation::watch(std::function<void()> on_end) {
 }
 
 void Operation::cancel() {
+  if (on_cancel_ == OnCancel::withdraw) return withdraw();
   if (!end([] {})) return;
   boost::asio::post(completions_, [self = shared_from_this()] {
     self->timer_.reset();
     self->signal_.emit(boost::asio::cancellation_type::terminal);
+  });
+}
+
+// If the node can withdraw the work, it posts the handler at once, and so ahead of the second step.
+void Operation::withdraw() {
+  if (has_ended_) return;
+  boost::asio::post(completions_, [self = shared_from_this()] {
+    self->signal_.emit(boost::asio::cancellation_type::total);
+    boost::asio::post(self->completions_, [self] {
+      self->timer_.reset();
+      self->end([] {});
+    });
   });
 }
 

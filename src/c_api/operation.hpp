@@ -18,9 +18,15 @@ namespace canopy::c_api {
 
 class Operation : public std::enable_shared_from_this<Operation> {
  public:
+  enum class OnCancel : std::uint8_t {
+    abandon,   // the call ends at once, and the node drops the work
+    withdraw,  // work without any effect so far ends with errc::cancelled; other work goes on
+  };
+
   // `completions` runs its handler. The deadline cancels it.
-  Operation(boost::asio::io_context& completions, const Deadline& deadline)
-      : completions_(completions), deadline_(deadline) {}
+  Operation(boost::asio::io_context& completions, const Deadline& deadline,
+            OnCancel on_cancel = OnCancel::abandon)
+      : completions_(completions), deadline_(deadline), on_cancel_(on_cancel) {}
 
   // Returns whether it has ended.
   bool wait(const Deadline& limit);
@@ -39,8 +45,11 @@ class Operation : public std::enable_shared_from_this<Operation> {
   std::optional<boost::asio::steady_timer> timer_;
 
  private:
+  void withdraw();
+
   boost::asio::io_context& completions_;
   const Deadline deadline_;
+  const OnCancel on_cancel_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::function<void()> on_end_;

@@ -116,7 +116,7 @@ void publish_confirmed(const std::shared_ptr<NodeState>& state, const char* name
   PublishOptions chosen;
   const PublishVerdict verdict = read_publish_options(options, chosen);
   checked_size(*state, chosen.headers, payload);
-  // A publish cannot be undone, so it stays in the window when the call is cancelled.
+  // A message that has been sent stays in the window when the call is cancelled.
   const auto start = [&](Node& node, auto done) {
     const Payload copy(payload);
     auto leave = [&window = state->window, ticket = state->window.enter_at_once(), done](
@@ -124,15 +124,21 @@ void publish_confirmed(const std::shared_ptr<NodeState>& state, const char* name
       done(error, std::move(result));
       window.leave(ticket);
     };
-    node.async_publish(group, copy, chosen, std::move(leave));
+    node.async_publish(
+        group, copy, chosen,
+        boost::asio::bind_cancellation_slot(done.get_cancellation_slot(), std::move(leave)));
   };
   const auto finish = [verdict, receipt, name = std::string(name)](
                           const boost::system::error_code& error, PublishResult& result) {
+    if (error == errc::cancelled)
+      throw CallError(CANOPY_TIMED_OUT,
+                      name + ": timed out before the message was sent, so it was withdrawn");
     if (const auto failure = verdict(error, result)) throw CallError(failure, name);
     if (error) result.no_subscribers = true;
     if (receipt != nullptr) *receipt = c_text(receipt_json(result));
   };
-  start_call<PublishResult>(state, Deadline(timeout_ms), call, start, finish);
+  start_call<PublishResult>(state, Deadline(timeout_ms), call, start, finish,
+                            Operation::OnCancel::withdraw);
 }
 
 void request(const std::shared_ptr<NodeState>& state, const char* name, std::string_view payload,

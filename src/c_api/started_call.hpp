@@ -28,8 +28,10 @@ void return_or_await(const std::shared_ptr<NodeState>& state,
 // Calls start(node, handler), and later finish(error, results...).
 template <class... Results, class Start, class Finish>
 void start_call(const std::shared_ptr<NodeState>& state, const Deadline& deadline,
-                canopy_call** place, const Start& start, Finish finish) {
-  const auto operation = std::make_shared<OperationWith<Results...>>(state->context(), deadline);
+                canopy_call** place, const Start& start, Finish finish,
+                Operation::OnCancel on_cancel = Operation::OnCancel::abandon) {
+  const auto operation =
+      std::make_shared<OperationWith<Results...>>(state->context(), deadline, on_cancel);
   state->with_node([&](Node& node) { start(node, operation->handler()); });
   auto conclude = [&state = *state, &outcome = operation->outcome, finish = std::move(finish)] {
     if (auto& error = std::get<0>(outcome); error == errc::timed_out)

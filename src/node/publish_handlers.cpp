@@ -1,5 +1,7 @@
 #include "node/publish_handlers.hpp"
 
+#include <algorithm>
+
 #include "node/publish_intake.hpp"
 
 namespace canopy::node {
@@ -68,8 +70,18 @@ void PublishHandlers::add(Handler&& handler) {
   ++incomplete_;
 }
 
-bool PublishHandlers::commit(std::uint32_t index) {
-  return index >= operations_.size() || !operations_[index] || operations_[index]->commit();
+std::uint32_t PublishHandlers::commit(std::uint32_t offset, std::uint32_t count) {
+  for (std::uint32_t i = 0; i < count && offset + i < operations_.size(); ++i) {
+    const auto& operation = operations_[offset + i];
+    // A message that is being resent has been committed before.
+    if (operation && !operation->commit() && operation->claimed()) return i;
+  }
+  return count;
+}
+
+bool PublishHandlers::is_cancelled() const {
+  return operations_.size() == handlers_.size() &&
+         std::ranges::all_of(operations_, [](const auto& each) { return each && each->claimed(); });
 }
 
 void PublishHandlers::report(BatchOutcome&& outcome) {

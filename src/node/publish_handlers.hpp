@@ -38,8 +38,8 @@ class PublishHandlers final : public BatchObserver,
   PublishHandlers& operator=(const PublishHandlers&) = delete;
 
   void add(Handler&& handler);
-  // Returns false if this message's publish was cancelled, and must not be sent.
-  bool commit(std::uint32_t index);
+  std::uint32_t commit(std::uint32_t offset, std::uint32_t count) override;
+  bool is_cancelled() const override;
   void report(BatchOutcome&& outcome) override;
 
   // If set, PublishIntake::completed() follows the plain handlers of each outcome.

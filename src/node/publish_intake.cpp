@@ -433,7 +433,9 @@ void PublishIntake::submit(OpenBatch& open, std::uint64_t wide_round) {
   open.handlers->wide_round = wide_round;
   publish_accepted(
       *overlay_, open.group, open.writer.finish(), open.options, open.handlers,
-      [&](std::uint32_t index) { return open.handlers->commit(index) ? errc{} : errc::cancelled; },
+      [&](std::uint32_t index) {
+        return open.handlers->commit(index, 1) == 1 ? errc{} : errc::cancelled;
+      },
       open.recipients, open.labels);
 }
 
@@ -441,25 +443,15 @@ void PublishIntake::submit_to_client(OpenBatch& open) {
   open.handlers->intake = weak_from_this();
   const wire::Batch batch = open.writer.finish();
   if (!open.ids.empty()) open.ids.resize(batch.count);
-  for (std::uint32_t first = 0, end = 0; end <= batch.count; ++end) {
-    if (end < batch.count && open.handlers->commit(end)) continue;
-    if (first < end) {
-      client::Publication terms{
-          open.group,
-          open.options,
-          open.recipients == Recipients::one || open.recipients == Recipients::one_when_free,
-          open.recipients == Recipients::one_when_free,
-          open.handlers,
-          first};
-      terms.named = open.recipients == Recipients::by_name;
-      if (!open.ids.empty()) terms.ids.assign(open.ids.begin() + first, open.ids.begin() + end);
-      client_->publish(std::move(terms), part_of(batch, first, end));
-    }
-    if (end == batch.count) return;
-    first = end + 1;
-    client_->break_chain(open.options.chain);
-    open.handlers->report({end, 1, errc::cancelled});
-  }
+  const bool waits_for_member = open.recipients == Recipients::one_when_free;
+  client_->publish({.group = std::move(open.group),
+                    .options = std::move(open.options),
+                    .to_one = waits_for_member || open.recipients == Recipients::one,
+                    .wait_for_member = waits_for_member,
+                    .done = open.handlers,
+                    .ids = std::move(open.ids),
+                    .named = open.recipients == Recipients::by_name},
+                   batch);
 }
 
 void PublishIntake::completed(std::size_t messages, std::uint64_t wide_round) {

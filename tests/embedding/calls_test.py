@@ -271,7 +271,8 @@ class Calls(TwoNodes):
         options = {"join": address} if "join" in self.joining else {"server": f"http://{address}"}
         for timeout, patience in (None, 0.05), (0.05, None), (None, 0.05):
             node = canopy.AsyncNode(data=self.folder / "d", timeout=timeout, **options)
-            with self.assertRaisesRegex(TimeoutError, address if timeout else "^$"):
+            with self.assertRaisesRegex((TimeoutError, asyncio.TimeoutError),
+                                        address if timeout else "^$"):
                 asyncio.run(asyncio.wait_for(node.open(), patience))
 
     @once_in_a_quick_run

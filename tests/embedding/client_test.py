@@ -5,7 +5,7 @@ import multiprocessing
 import signal
 import unittest
 
-from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON
+from embedding_case import ENVIRONMENT, FROM_SOURCE, PACKAGE_PYTHON
 from harness.paths import BIN
 from harness.process import Process, free_port
 from python_case import STORAGE, TOKENS, WAIT, PythonCase, canopy
@@ -215,7 +215,7 @@ class Clients(PythonCase):
         daemon = self.start_daemon("a")
         node = self.client(daemon)
         worker = self.enterContext(Process(
-            self.folder / "worker.log", [SYSTEM_PYTHON, "-c", STUCK_WORKER, daemon.control],
+            self.folder / "worker.log", [PACKAGE_PYTHON, "-c", STUCK_WORKER, daemon.control],
             env=ENVIRONMENT | FROM_SOURCE))
         worker.wait_for_log("joined")
         for number in range(20):

@@ -1,5 +1,6 @@
 """What the tests of embedding share."""
 
+import contextlib
 import os
 import re
 import subprocess
@@ -10,6 +11,7 @@ from harness.paths import BIN, SOURCE, temporary_folder
 DEADLINE_S = 120
 LIBRARY = BIN.parent / "lib/libcanopy.so.1"
 SYSTEM_PYTHON = "/usr/bin/python3"  # which has Debian's boto3 and libtorrent
+PACKAGE_PYTHON = os.environ.get("CANOPY_TEST_PYTHON", SYSTEM_PYTHON)
 ENVIRONMENT = {name: value for name, value in os.environ.items()
                if not name.lower().startswith(("canopy_", "aws_", "python", "pip_"))
                and not name.lower().endswith("_proxy")} | {"AWS_EC2_METADATA_DISABLED": "true"}
@@ -25,6 +27,12 @@ def examples(page, language):
 
 
 class EmbeddingCase(unittest.TestCase):
+    def enterContext(self, manager):
+        """Python 3.9 lacks this method."""
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        return stack.enter_context(manager)
+
     def setUp(self):
         self.folder = self.enterContext(temporary_folder())
 

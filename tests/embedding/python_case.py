@@ -3,7 +3,7 @@
 import os
 import sys
 
-from embedding_case import FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCase
+from embedding_case import FROM_SOURCE, PACKAGE_PYTHON, SYSTEM_PYTHON, EmbeddingCase
 from harness.cluster.daemon import Daemon
 from harness.paths import BIN
 
@@ -27,12 +27,12 @@ class PythonCase(EmbeddingCase):
         path.write_text(text)
         return path
 
-    def start_daemon(self, name, *arguments):
+    def start_daemon(self, name, *arguments, address="127.0.0.1"):
         """It serves clients with any of TOKENS."""
         tokens = self.secret_file(f"{name}.tokens",
                                   "".join(f"{TOKENS[rights]} {rights}\n" for rights in RIGHTS))
         daemon = self.enterContext(Daemon(name, self.folder, BIN, [
-            "--http", "127.0.0.1:0", "--http-token-file", tokens, "--data", self.folder / name,
+            "--http", f"{address}:0", "--http-token-file", tokens, "--data", self.folder / name,
             *arguments]))
         for line in "active in the ring", "listening on", "console and metrics at .*\n":
             daemon.wait_for_log(line)
@@ -43,8 +43,9 @@ class PythonCase(EmbeddingCase):
                                              server_token=TOKENS[rights], **options))
 
     def run_python(self, script, *arguments, status=0):
-        return self.run_program(SYSTEM_PYTHON, "-c", script, *arguments, status=status,
-                                **FROM_SOURCE)
+        needs_debian = "boto3" in script or "libtorrent" in script
+        return self.run_program(SYSTEM_PYTHON if needs_debian else PACKAGE_PYTHON, "-c", script,
+                                *arguments, status=status, **FROM_SOURCE)
 
     def assert_fails(self, code, text, call, *arguments, **options):
         with self.assertRaisesRegex(canopy.Error, text) as raised:

@@ -14,7 +14,7 @@ import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON, EmbeddingCase, examples
+from embedding_case import ENVIRONMENT, FROM_SOURCE, PACKAGE_PYTHON, EmbeddingCase, examples
 from harness.clients.sqs import SqsClient
 from harness.cluster.daemon import Daemon
 from harness.full_run import FULL
@@ -298,7 +298,7 @@ class Files(TwoNodes):
 class Process(TwoNodes):
     def test_the_examples_of_the_manual_print_what_they_say(self):
         scripts = examples("docs/python.md", "python") + examples("README.md", "python")
-        self.assertEqual(len(scripts), 6)
+        self.assertEqual(len(scripts), 7)
         connection = self.joining if "server" in self.joining else {}
         for script in scripts:
             script = re.sub(r"Node\((server=[^)]*)?", f"Node(**{connection}, ", script)
@@ -388,7 +388,7 @@ class Peers(TwoNodes):
     def test_ctrl_c_ends_every_blocking_call(self):
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         script = SOURCE / "tests/embedding/programs/blocking_calls.py"
-        with subprocess.Popen([SYSTEM_PYTHON, script, str(silent.getsockname()[1])], text=True,
+        with subprocess.Popen([PACKAGE_PYTHON, script, str(silent.getsockname()[1])], text=True,
                               cwd=self.folder, env=ENVIRONMENT | FROM_SOURCE,
                               stdout=subprocess.PIPE) as child:
             calls = []

@@ -9,7 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from embedding_case import ENVIRONMENT, FROM_SOURCE, SYSTEM_PYTHON
+from embedding_case import ENVIRONMENT, FROM_SOURCE, PACKAGE_PYTHON
 from harness.process import Process
 from python_case import WAIT, AsClients, TwoNodes, canopy
 
@@ -36,7 +36,7 @@ class Workers(TwoNodes):
                   "jobs = node.subscribe('jobs', queue_group='w', prefetch=3)\n"
                   f"print('subscribed')\n{script}")
         worker = self.enterContext(Process(self.folder / "worker.log",
-                                           [SYSTEM_PYTHON, "-uc", script],
+                                           [PACKAGE_PYTHON, "-uc", script],
                                            env=ENVIRONMENT | FROM_SOURCE))
         worker.wait_for_log("subscribed")
         return worker

@@ -1,5 +1,7 @@
 """A minimal SQS client that never retries, so that its caller sees the outcome of every request."""
 
+from __future__ import annotations
+
 import contextlib
 import http.client
 import json

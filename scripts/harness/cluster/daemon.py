@@ -1,5 +1,7 @@
 """One canopyd process, and the `canopy` commands that talk to it."""
 
+from __future__ import annotations
+
 import json
 import re
 import subprocess

@@ -2,6 +2,7 @@
 
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
+#include "io/clock.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/join_kind.hpp"
@@ -11,6 +12,7 @@ namespace canopy::client {
 namespace {
 
 constexpr std::chrono::seconds rejoin_wait_max{1};
+constexpr std::chrono::seconds token_wait_max{20};
 
 RequestResult replies_in(const Calls::Answers& answers) {
   RequestResult result;
@@ -74,6 +76,7 @@ void Client::start(Done<> done) {
 }
 
 void Client::on_online() {
+  denied_since_ = never;
   hooks_.limit_payload(payload_limit());
   if (state_ == NodeState::joining) {
     state_ = NodeState::active;
@@ -102,11 +105,24 @@ void Client::on_round_failed(const Failure& problems) {
     failure_ = error_of(problems.code(), 0, problems.what());
     starting_->fail(failure_);
     close({});
-  } else if (problems.is(errc::denied)) {
-    // It keeps trying, because the token file may be replaced.
-    fail_all(error_of(problems.code(), 0, problems.what()));
-    stop_if_settled();
+    return;
   }
+  publisher_.drop_cancelled();
+  if (problems.is(errc::denied)) on_denied(error_of(problems.code(), 0, problems.what()));
+  stop_if_settled();
+}
+
+// The uplink keeps trying, because the token file may be replaced. Subscriptions wait for that as
+// long as they can resume without a loss.
+void Client::on_denied(error_code error) {
+  const MonoTime now = net::mono_now();
+  denied_since_ = std::min(denied_since_, now);
+  const bool may_resume =
+      !options_.client.token_file.empty() && now - denied_since_ < token_wait_max;
+  for (const auto& feed : std::set(subscriptions_.feeds))
+    if (!may_resume || !feed->has_joined()) feed->end(error);
+  calls_.fail_all(error);
+  publisher_.fail_all(error);
 }
 
 void Client::after_answer() {
@@ -125,6 +141,7 @@ void Client::stop(Done<> done) {
   state_ = NodeState::departing;
   uplink_.timers().after(options_.departure_time_max, [this] { close(errc::timed_out); });
   calls_.fail_requests(errc::shutting_down);
+  publisher_.drop_cancelled();
   for (const auto& feed : std::set(subscriptions_.feeds)) feed->stop();
   stop_if_settled();
 }
@@ -147,18 +164,14 @@ void Client::wait(Done<> done) {
   waiting_.push_back(done);
 }
 
-void Client::fail_all(error_code error) {
-  for (const auto& feed : std::set(subscriptions_.feeds)) feed->end(error);
-  calls_.fail_all(error);
-  publisher_.fail_all(error);
-}
-
 void Client::close(error_code outcome) {
   state_ = NodeState::stopped;
   uplink_.stop();
   publisher_.on_offline();
   publisher_.close();
-  fail_all(errc::shutting_down);
+  for (const auto& feed : std::set(subscriptions_.feeds)) feed->end(errc::shutting_down);
+  calls_.fail_all(errc::shutting_down);
+  publisher_.fail_all(errc::shutting_down);
   if (starting_) starting_->fail(errc::shutting_down);
   for (const auto& done : std::exchange(stopping_, {})) done->complete(outcome);
   for (const auto& done : std::exchange(waiting_, {})) done->complete(failure_);
@@ -195,7 +208,7 @@ void Client::publish(Publication terms, const wire::Batch& batch) {
   const error_code error = refusal(terms.named ? &any_name : &terms.group, terms.options.long_name);
   if (!error) return publisher_.publish(std::move(terms), batch);
   break_chain(terms.options.chain);
-  terms.done->report({terms.offset, batch.count, error});
+  terms.done->report({0, batch.count, error});
 }
 
 void Client::join(const GroupName& group, JoinOptions options, Done<Subscription> done) {

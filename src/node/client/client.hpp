@@ -58,7 +58,7 @@ class Client final : private Uplink::Events {
 
   std::size_t payload_limit() const;
   void stop_if_settled();
-  void fail_all(error_code error);
+  void on_denied(error_code error);
   // `outcome` is that of stop().
   void close(error_code outcome);
 
@@ -73,7 +73,8 @@ class Client final : private Uplink::Events {
   std::vector<std::shared_ptr<Promise<>>> stopping_;
   std::vector<std::shared_ptr<Promise<>>> waiting_;
   error_code failure_;
-  bool rejoining_ = false;  // publishes wait for this node's own subscriptions
+  MonoTime denied_since_ = never;  // by every daemon
+  bool rejoining_ = false;         // publishes wait for this node's own subscriptions
   bool saying_goodbye_ = false;
 };
 

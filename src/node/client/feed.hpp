@@ -36,6 +36,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void start();
   // Joins, if it has not and can.
   void subscribe();
+  bool has_joined() const noexcept { return queue_ != nullptr; }  // at any daemon so far
   void on_offline();
   // Offers its waiting jobs to other members, and then ends with shutting_down.
   void stop();

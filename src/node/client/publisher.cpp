@@ -77,10 +77,23 @@ void Publisher::publish(Publication terms, const wire::Batch& batch) {
 void Publisher::expire(std::uint64_t number) {
   Open& open = open_.at(number);
   open.timer = uplink_.timers().after(std::chrono::seconds(1), [this, number] { expire(number); });
+  withdraw(number, errc::timed_out);
+}
+
+void Publisher::drop_cancelled() {
+  std::vector<std::uint64_t> cancelled;
+  for (const auto& [number, open] : open_)
+    if (open.done->is_cancelled()) cancelled.push_back(number);
+  for (const std::uint64_t number : cancelled) withdraw(number, errc::cancelled);
+}
+
+// Fails the messages of this batch that are not in flight.
+void Publisher::withdraw(std::uint64_t number, error_code error) {
+  const Open& open = open_.at(number);
   auto unsent = pipeline_.withdraw(number, open.count);
   if (const auto lane = lanes_.find(open.group.name); lane != lanes_.end())
     unsent.merge(lane->second.overtaken.withdraw(number, open.count));
-  for (const auto& [first, batch] : unsent) settle(first, batch.count, errc::timed_out);
+  for (const auto& [first, batch] : unsent) settle(first, batch.count, error);
 }
 
 void Publisher::when_settled(std::function<void()> done) {
@@ -95,7 +108,7 @@ void Publisher::flush() {
     const auto lane = lanes_.find(name_of(open, batch));
     if (lane == lanes_.end() || lane->second.window.has_room()) {
       const error_code error = refusal(number, open);
-      error ? settle(number, batch.count, error) : send(number, batch);
+      error ? settle(number, batch.count, error) : send_wanted(number, batch);
     } else if (!lane->first.empty() && open.options.chain == 0 && open.options.sender == 0 &&
                has_stalled(lane->second)) {
       lane->second.overtaken.hold(number, batch);
@@ -140,6 +153,18 @@ error_code Publisher::refusal(std::uint64_t number, const Open& open) const {
     return errc::chain_broken;
   const char* const option = uplink_.version().library_options() ? nullptr : new_option_of(open);
   return option ? too_old_for(option) : error_code();
+}
+
+// Sends the messages before the first that was cancelled. Those after it take their turn again.
+void Publisher::send_wanted(std::uint64_t number, const wire::Batch& batch) {
+  const auto& [first, open] = *find(number);
+  const std::uint32_t wanted =
+      open.done->commit(static_cast<std::uint32_t>(number - first), batch.count);
+  if (wanted == batch.count) return send(number, batch);
+  if (wanted != 0) send(number, messages_of(batch, 0, wanted));
+  if (const std::uint32_t next = wanted + 1; next != batch.count)
+    pipeline_.hold(number + next, messages_of(batch, next, batch.count - next));
+  settle(number + wanted, 1, errc::cancelled);
 }
 
 void Publisher::send(std::uint64_t number, const wire::Batch& batch) {
@@ -236,8 +261,8 @@ void Publisher::settle(std::uint64_t number, std::uint32_t count, error_code err
   const auto found = find(number);
   Open& open = found->second;
   if (error) break_chain(open.options.chain, number);
-  open.done->report({open.offset + static_cast<std::uint32_t>(number - found->first), count, error,
-                     std::move(first)});
+  open.done->report(
+      {static_cast<std::uint32_t>(number - found->first), count, error, std::move(first)});
   open.unsettled -= count;
   if (open.unsettled != 0) return;
   uplink_.timers().cancel(open.timer);

@@ -1,5 +1,5 @@
 // Sends a client's batches to its daemon in their order, and again after a reconnection, until each
-// message has an outcome.
+// message has an outcome. A message whose publish was cancelled is not sent.
 //
 // One group gets a third of the window at most. If it stalls there, other groups overtake it,
 // except within a chain or a sender. For the node's thread.
@@ -21,7 +21,6 @@ struct Publication {
   bool to_one = false;
   bool wait_for_member = false;
   node::BatchObserverRef done = {};
-  std::uint32_t offset = 0;           // of the first message, for `done`
   std::vector<std::string> ids = {};  // empty, or one for each message
   bool named = false;                 // it is a named batch, and `group` has only the creator
 };
@@ -45,6 +44,8 @@ class Publisher {
   // After an outage, it first gives the subscribers of other clients time to reconnect.
   void on_offline();
   void resume();
+  // Frees the waiting batches that nobody wants any more.
+  void drop_cancelled();
   // Only while it is offline.
   void fail_all(error_code error);
   // Later batches fail with shutting_down.
@@ -79,6 +80,7 @@ class Publisher {
   bool has_stalled(const Lane& lane);
   void restore_overtaken(Lane& lane);
   error_code refusal(std::uint64_t number, const Open& open) const;
+  void send_wanted(std::uint64_t number, const wire::Batch& batch);
   void send(std::uint64_t number, const wire::Batch& batch);
   control::RequestEnvelope request_for(std::uint64_t number, const wire::Batch& batch);
   void on_answer(const Sent& sent, const control::AnswerEnvelope& answer, bool more);
@@ -86,6 +88,7 @@ class Publisher {
   void settle(std::uint64_t number, std::uint32_t count, error_code error,
               PublishResult first = {});
   void expire(std::uint64_t number);
+  void withdraw(std::uint64_t number, error_code error);
   void break_chain(std::uint64_t chain, std::uint64_t number);
 
   Uplink& uplink_;

@@ -64,6 +64,9 @@ std::vector<DaemonAddress> servers_of(const ClientOptions& options) {
     throw UsageError(fmt::format("give at most {} servers", servers_max));
   if (!options.token.empty() && !options.token_file.empty())
     throw UsageError("give either the server's token or its file");
+  if (options.silence_timeout < std::chrono::seconds(1) ||
+      options.silence_timeout > std::chrono::hours(1))
+    throw UsageError("the server's silence timeout must be between 1 s and 1 h");
   const std::string token = options.token.empty()
                                 ? read_server_token(options.token_file)
                                 : parse_server_token(options.token, "the server's token");
@@ -74,6 +77,7 @@ std::vector<DaemonAddress> servers_of(const ClientOptions& options) {
     if (!server.tls && !options.ca_file.empty())
       throw UsageError("the server's CA file needs an https:// URL");
     server.token = token;
+    server.silence_timeout = options.silence_timeout;
     server.token_file = fixed_path(options.token_file);
     server.ca_file =
         fixed_path(options.ca_file.empty() && ca_variable ? ca_variable : options.ca_file);

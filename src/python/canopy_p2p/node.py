@@ -80,7 +80,7 @@ class Node:
     def __init__(self, *, timeout: float | None = 30, **options: Unpack[NodeOptions]) -> None:
         """Connects to a daemon with `server` or `control`, and otherwise starts a peer.
 
-        A client also takes `server_token` or `server_token_file`, `server_ca`, `name` and `data`.
+        A client also takes the keys of `ClientOptions`, such as `server_token` and `name`.
         A peer takes the options of `canopyd`, such as `join`, `listen` and `tls_ca`. By default it
         makes up its name, and accepts connections from other hosts only if it joins one.
         """

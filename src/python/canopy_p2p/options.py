@@ -116,6 +116,7 @@ class ClientOptions(TypedDict, total=False):
     server_token: Text
     server_token_file: File
     server_ca: File
+    server_silence_timeout: Duration
     data: File
     name: Text
 

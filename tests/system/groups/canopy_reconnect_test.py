@@ -45,7 +45,8 @@ class ReconnectTest(RestartCase):
         self.subscribe(self.first, groups[0], group=groups[1])
         options = ("--count", 400, "--fail-on-loss", *PATIENT)
         readers = [self.subscribe(self.last, *options, group=group) for group in groups]
-        literal = [self.subscribe(self.last, "--pattern", *options, group=group) for group in groups]
+        literal = [self.subscribe(self.last, "--pattern", *options, group=group)
+                   for group in groups]
         watcher = self.subscribe(self.last, "--json", *PATIENT, group=groups[1])
         lines = self.lines(100)
         for restarts, how in enumerate((signal.SIGTERM, signal.SIGKILL), 1):

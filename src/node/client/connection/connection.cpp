@@ -97,6 +97,7 @@ void Connection::open_tunnel() {
       on_tunnel(problem);
     };
     tunnel_.emplace(address_.server.value(), net::keep_from_children(ends[1]),
+                    address_.connect_time_max,
                     [&io = io_, opened](const std::optional<Failure>& problem) {
                       boost::asio::post(io, std::bind_front(opened, problem));
                     });

@@ -9,12 +9,12 @@ auto number_range(std::uint64_t first, std::uint64_t count) {
   return boost::icl::interval<std::uint64_t>::right_open(first, first + count);
 }
 
+}  // namespace
+
 wire::Batch messages_of(const wire::Batch& batch, std::uint64_t offset, std::uint32_t count) {
   return {wire::slice_batch(batch.body, batch.count, static_cast<std::uint32_t>(offset), count),
           count};
 }
-
-}  // namespace
 
 void PublishBacklog::sent(std::uint64_t first, const wire::Batch& batch) {
   in_flight_[first] = {batch, Numbers(number_range(first, batch.count))};

@@ -11,6 +11,8 @@
 
 namespace canopy::client {
 
+wire::Batch messages_of(const wire::Batch& batch, std::uint64_t offset, std::uint32_t count);
+
 class PublishBacklog {
  public:
   void sent(std::uint64_t first, const wire::Batch& batch);

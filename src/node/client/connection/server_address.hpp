@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/peer.hpp"
+#include "base/time.hpp"
 
 namespace canopy::client {
 
@@ -18,6 +19,9 @@ struct ServerAddress {
   std::string token;
   std::string token_file;  // empty if the token is from the environment
   std::string ca_file;     // empty selects the system's authorities
+  // A reconnection can repeat messages, so the default outlasts the 20 s outage of
+  // docs/reference/failures.md, and TCP's backoff after it.
+  Duration silence_timeout = std::chrono::seconds(45);
 };
 
 // Reads http[s]://HOST[:PORT][/PATH]. Throws UsageError, which begins with `source`.

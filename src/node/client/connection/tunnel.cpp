@@ -18,6 +18,7 @@
 
 #include <canopy/error.hpp>
 
+#include "base/options/option_value.hpp"
 #include "base/text/excerpt.hpp"
 #include "base/user_file.hpp"
 #include "io/descriptors.hpp"
@@ -32,11 +33,10 @@ namespace {
 namespace asio = boost::asio;
 namespace websocket = boost::beast::websocket;
 using boost::system::error_code;
+using Clock = asio::steady_timer::clock_type;
 
-// A reconnection can lose and repeat messages, so the limit on silence outlasts the 20 s outage of
-// docs/reference/failures.md, and TCP's backoff after it.
-constexpr auto tunnel_ping_interval = std::chrono::seconds(5);
-constexpr int silent_intervals_max = 9;
+constexpr int pings_before_timeout_min = 9;
+constexpr Duration tunnel_ping_interval_max = std::chrono::seconds(5);
 constexpr std::size_t tunnel_chunk_bytes = std::size_t{64} << 10;
 
 // TCP with or without TLS. It erases the types of buffers and handlers, which keeps the templates
@@ -125,8 +125,9 @@ Failure refusal_of(const ServerAddress& server, const websocket::response_type& 
 
 class Tunnel::Relay {
  public:
-  Relay(ServerAddress server, int descriptor, Opened opened)
+  Relay(ServerAddress server, int descriptor, Duration connect_time, Opened opened)
       : server_(std::move(server)),
+        connect_by_(Clock::now() + connect_time),
         local_(io_, asio::local::stream_protocol(), descriptor),
         opened_(std::move(opened)) {}
 
@@ -138,7 +139,10 @@ class Tunnel::Relay {
   Relay& operator=(const Relay&) = delete;
 
   void open() {
-    if (server_.tls) prepare_tls();
+    if (server_.tls) {
+      context_.emplace(verifying_context(server_.ca_file));
+      prepare_tls();
+    }
     const node::SignalGuard guard;  // for the resolver's thread too
     resolver_.resolve(server_.endpoint, [this](auto, const net::Resolver::Addresses& found) {
       if (!found) return fail(found.error().message());
@@ -159,10 +163,9 @@ class Tunnel::Relay {
  private:
   ServerStream& stream() { return socket_.next_layer(); }
 
-  void note_activity() { silent_intervals_ = 0; }
+  void note_activity() { silence_ = {}; }
 
   void prepare_tls() {
-    context_.emplace(verifying_context(server_.ca_file));
     SSL* const session = stream().tls.emplace(stream().socket, *context_).native_handle();
     const char* const host = server_.endpoint.host.c_str();
     if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(session), host) == 1) return;
@@ -184,15 +187,31 @@ class Tunnel::Relay {
     stream().socket.close(problem);
     net::open_socket(stream().socket, addresses_[index].protocol(), problem);
     if (problem) return connect(index + 1, problem);
+    if (index != 0 && server_.tls) prepare_tls();
+    limit_attempt(index);
     stream().socket.async_connect(addresses_[index], [this, index](error_code error) {
       if (error) return connect(index + 1, error);
       stream().socket.set_option(asio::ip::tcp::no_delay(true), error);
-      if (!stream().tls) return upgrade();
-      stream().tls->async_handshake(asio::ssl::stream_base::client, [this](error_code failed) {
-        failed ? fail(tls_problem(failed)) : upgrade();
-      });
+      if (!stream().tls) return upgrade(index);
+      stream().tls->async_handshake(asio::ssl::stream_base::client,
+                                    [this, index](error_code failed) {
+                                      if (was_abandoned()) return connect(index + 1, failed);
+                                      failed ? fail(tls_problem(failed)) : upgrade(index);
+                                    });
     });
   }
+
+  // Each address but the last gets half of the remaining time, so a silent one hides no other.
+  void limit_attempt(std::size_t index) {
+    const bool is_last = index + 1 == addresses_.size();
+    timer_.expires_at(is_last ? Clock::time_point::max()
+                              : Clock::now() + (connect_by_ - Clock::now()) / 2);
+    timer_.async_wait([this](error_code error) {
+      // The timer may have been set anew since this handler became due.
+      if (!error && timer_.expiry() <= Clock::now()) stream().socket.close(error);
+    });
+  }
+  bool was_abandoned() { return !stream().socket.is_open(); }
 
   std::string tls_problem(const error_code& error) {
     const long verdict = SSL_get_verify_result(stream().tls->native_handle());
@@ -209,14 +228,16 @@ class Tunnel::Relay {
                        dated ? "" : ": name its authority with --server-ca or CANOPY_SERVER_CA");
   }
 
-  void upgrade() {
+  void upgrade(std::size_t index) {
     socket_.set_option(websocket::stream_base::decorator([this](websocket::request_type& request) {
       request.set(boost::beast::http::field::user_agent, "canopy");
       if (!server_.token.empty())
         request.set(boost::beast::http::field::authorization, "Bearer " + server_.token);
     }));
     socket_.async_handshake(
-        response_, server_.authority, server_.path + "/v1/control", [this](error_code error) {
+        response_, server_.authority, server_.path + "/v1/control",
+        [this, index](error_code error) {
+          if (was_abandoned()) return connect(index + 1, error);
           if (error == websocket::error::upgrade_declined)
             return opened_(refusal_of(server_, response_));
           if (error)
@@ -262,11 +283,15 @@ class Tunnel::Relay {
   }
 
   void keep_alive() {
-    timer_.expires_after(tunnel_ping_interval);
-    timer_.async_wait([this](error_code error) {
+    const Duration interval =
+        std::min(server_.silence_timeout / pings_before_timeout_min, tunnel_ping_interval_max);
+    timer_.expires_after(interval);
+    timer_.async_wait([this, interval](error_code error) {
       if (error) return;
-      if (receiving_ && ++silent_intervals_ > silent_intervals_max)
-        return end("nothing has arrived for 45 s");
+      // Counting intervals keeps a pause of this process from looking like the server's silence.
+      if (receiving_) silence_ += interval;
+      if (silence_ > server_.silence_timeout)
+        return end("nothing has arrived for " + format_duration(server_.silence_timeout));
       if (!std::exchange(pinging_, true))
         socket_.async_ping({}, [this](error_code) { pinging_ = false; });
       keep_alive();
@@ -284,6 +309,7 @@ class Tunnel::Relay {
   }
 
   ServerAddress server_;
+  const Clock::time_point connect_by_;
   std::optional<asio::ssl::context> context_;
   asio::io_context io_{1};
   asio::local::stream_protocol::socket local_;
@@ -296,15 +322,15 @@ class Tunnel::Relay {
   std::vector<char> outgoing_ = std::vector<char>(tunnel_chunk_bytes);
   bool receiving_ = false;
   bool pinging_ = false;
-  int silent_intervals_ = 0;
+  Duration silence_{};
   Opened opened_;
   mutable std::mutex mutex_;
   std::string problem_;
   std::thread thread_;
 };
 
-Tunnel::Tunnel(const ServerAddress& server, int descriptor, Opened opened)
-    : relay_(std::make_unique<Relay>(server, descriptor, std::move(opened))) {
+Tunnel::Tunnel(const ServerAddress& server, int descriptor, Duration connect_time, Opened opened)
+    : relay_(std::make_unique<Relay>(server, descriptor, connect_time, std::move(opened))) {
   relay_->open();
 }
 

@@ -18,8 +18,9 @@ class Tunnel {
   using Opened = std::function<void(std::optional<Failure>)>;
 
   // Starts to connect, and calls `opened` on its own thread. Takes the descriptor, a connected Unix
-  // socket, and closes it when the connection ends. Throws UsageError.
-  Tunnel(const ServerAddress& server, int descriptor, Opened opened);
+  // socket, and closes it when the connection ends. The server's addresses share `connect_time`,
+  // but the caller must end the attempt. Throws UsageError.
+  Tunnel(const ServerAddress& server, int descriptor, Duration connect_time, Opened opened);
   ~Tunnel();
   Tunnel(const Tunnel&) = delete;
   Tunnel& operator=(const Tunnel&) = delete;

@@ -32,6 +32,11 @@ class BatchObserver {
  public:
   virtual ~BatchObserver() = default;
   virtual void report(BatchOutcome&& outcome) = 0;
+  // Call it before each sending. Returns how many of these messages come before the first that was
+  // cancelled. Those can no longer be withdrawn.
+  virtual std::uint32_t commit(std::uint32_t /*offset*/, std::uint32_t count) { return count; }
+  // Whether all of its messages were cancelled.
+  virtual bool is_cancelled() const { return false; }
 };
 using BatchObserverRef = std::shared_ptr<BatchObserver>;
 
