@@ -3,6 +3,8 @@
 import time
 
 from harness.cluster import network
+from harness.paths import BIN
+from harness.process import Process
 from ring_case import RingCase, take
 from support.namespaces import main_in_namespaces, make_network
 from support.waiting import until
@@ -20,6 +22,9 @@ class CutOffDaemon(RingCase):
         a, b, c, d, _ = (daemon.console_url() for daemon in daemons)
         moving, staying = self.node(server=[a, b, c]), self.node(server=[a, b])
         subscription = self.node(server=d).subscribe("g")
+        command = self.enterContext(Process(self.folder / "join.log", [
+            BIN / "canopy", "--server", f"{a},{b},{c}", "join", "g"]))
+        command.wait_for_log("joined")
         moving.publish_confirmed("g", "before")
         time.sleep(4)  # daemons that joined just before a failure would count as replacements
 
@@ -38,6 +43,7 @@ class CutOffDaemon(RingCase):
         self.assertEqual(staying.status()["name"], "a")
         moving.publish_confirmed("g", "after")
         self.assertEqual(take(subscription, 2), [b"before", b"after"])
+        command.wait_for_log(r"(?s)before\n.*is cut off from most of its cluster.*after\n")
 
 
 if __name__ == "__main__":

@@ -40,8 +40,8 @@ int Command::execute(const GlobalOptions& globals) const {
   for (const auto& step : checks_) step();
   if (chosen_) return chosen_->execute(globals);
   if (run_alone_) return run_alone_(globals.json);
-  Client client(globals.daemon_addresses());
-  Context context{client, globals.json, globals.timeout(), Reconnector(client, globals.reconnect)};
+  Client client(globals.daemon_addresses(), globals.reconnect);
+  Context context{client, globals.json, globals.timeout()};
   if (prepare_) prepare_(context);
   return run_(context);
 }

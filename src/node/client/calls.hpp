@@ -8,7 +8,8 @@
 #include <array>
 #include <set>
 
-#include "node/client/uplink.hpp"
+#include "node/client/answers.hpp"
+#include "node/client/connection/uplink.hpp"
 
 namespace canopy::client {
 

@@ -3,6 +3,8 @@
 #include "base/error_cause.hpp"
 #include "base/text.hpp"
 #include "io/clock.hpp"
+#include "io/log.hpp"
+#include "node/client/connection/reconnecting.hpp"
 #include "overlay/peer/common/shared_content.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/peer/subscriptions/join_kind.hpp"
@@ -12,6 +14,7 @@ namespace canopy::client {
 namespace {
 
 constexpr std::chrono::seconds rejoin_wait_max{1};
+constexpr std::chrono::seconds reconnect_pause_max{1};
 constexpr std::chrono::seconds token_wait_max{20};
 
 RequestResult replies_in(const Calls::Answers& answers) {
@@ -57,7 +60,8 @@ Client::Client(boost::asio::io_context& io, NodeOptions options, std::vector<Dae
     : options_(std::move(options)),
       hooks_(std::move(hooks)),
       uplink_(io, std::move(daemons),
-              options_.cluster == NodeOptions().cluster ? "" : options_.cluster, *this),
+              options_.cluster == NodeOptions().cluster ? "" : options_.cluster,
+              reconnect_pause_max, *this),
       publisher_(uplink_, options_.mailbox_bytes_max),
       subscriptions_{uplink_, publisher_, std::move(host), std::move(executor)} {}
 
@@ -72,10 +76,23 @@ void Client::start(Done<> done) {
     return done->fail(state_ > NodeState::active ? errc::shutting_down : errc::busy);
   state_ = NodeState::joining;
   starting_ = done;
+  uplink_.prefer_majority();
   uplink_.start();
 }
 
+std::optional<Failure> Client::objection(const control::Status& status) {
+  if (!is_ready(status, DaemonService::groups))
+    return Failure("is not in its ring", static_cast<unsigned>(errc::not_active));
+  // Daemons up to 0.2.0 cannot take jobs back.
+  if (!uplink_.version().log_labels() || !uplink_.version().anycast_streams())
+    return Failure("is too old for a client: upgrade canopyd",
+                   static_cast<unsigned>(errc::version));
+  return std::nullopt;
+}
+
 void Client::on_online() {
+  if (!std::exchange(logged_, {}).empty())
+    log::info("connected to {}", uplink_.connection().address().name);
   denied_since_ = never;
   hooks_.limit_payload(payload_limit());
   if (state_ == NodeState::joining) {
@@ -83,7 +100,7 @@ void Client::on_online() {
     starting_->complete({});
   }
   for (const auto& feed : std::set(subscriptions_.feeds)) feed->subscribe();
-  rejoining_ = subscriptions_.joining != 0;
+  rejoining_ = std::ranges::any_of(subscriptions_.feeds, &Feed::is_joining);
   if (!rejoining_) return;
   uplink_.timers().after(rejoin_wait_max, [this] {
     rejoining_ = false;
@@ -91,7 +108,9 @@ void Client::on_online() {
   });
 }
 
-void Client::on_offline() {
+void Client::on_offline(const Failure& reason) {
+  logged_ = reason.what();
+  log::warn("{}; reconnecting", logged_);
   saying_goodbye_ = false;
   publisher_.on_offline();
   calls_.on_offline();
@@ -99,7 +118,12 @@ void Client::on_offline() {
   stop_if_settled();
 }
 
-void Client::on_round_failed(const Failure& problems) {
+void Client::on_round_failed(const Failure& problems, bool is_conclusive) {
+  if ((!logged_.empty() || !is_conclusive) && logged_ != problems.what()) {
+    logged_ = problems.what();
+    log::warn("{}; trying again", logged_);
+  }
+  if (!is_conclusive) return;
   if (state_ == NodeState::joining) {
     hooks_.failed(problems.what());
     failure_ = error_of(problems.code(), 0, problems.what());
@@ -126,7 +150,7 @@ void Client::on_denied(error_code error) {
 }
 
 void Client::after_answer() {
-  rejoining_ &= subscriptions_.joining != 0;
+  rejoining_ = rejoining_ && std::ranges::any_of(subscriptions_.feeds, &Feed::is_joining);
   if (uplink_.is_online() && !rejoining_) {
     publisher_.resume();
     calls_.flush();

@@ -51,9 +51,10 @@ class Client final : private Uplink::Events {
   Uplink& uplink() noexcept { return uplink_; }
 
  private:
+  std::optional<Failure> objection(const control::Status& status) override;
   void on_online() override;
-  void on_offline() override;
-  void on_round_failed(const Failure& problems) override;
+  void on_offline(const Failure& reason) override;
+  void on_round_failed(const Failure& problems, bool is_conclusive) override;
   void after_answer() override;
 
   std::size_t payload_limit() const;
@@ -73,6 +74,7 @@ class Client final : private Uplink::Events {
   std::vector<std::shared_ptr<Promise<>>> stopping_;
   std::vector<std::shared_ptr<Promise<>>> waiting_;
   error_code failure_;
+  std::string logged_;             // the latest problem of this outage
   MonoTime denied_since_ = never;  // by every daemon
   bool rejoining_ = false;         // publishes wait for this node's own subscriptions
   bool saying_goodbye_ = false;

@@ -46,13 +46,11 @@ Feed::Feed(FeedContext& context, const GroupName& group, JoinOptions options,
       options_(std::move(options)),
       join_(join_for(group, options_)),
       joined_(std::move(joined)),
+      request_(
+          uplink_,
+          {std::bind_front(&Feed::next_request, this), std::bind_front(&Feed::on_answer, this),
+           std::bind_front(&Feed::retries, this), std::bind_front(&Feed::on_interrupted, this)}),
       work_{.shares = !options_.queue_group.empty()} {}
-
-void Feed::set_state(State state) {
-  if (state_ == State::joining) --context_.joining;
-  if (state == State::joining) ++context_.joining;
-  state_ = state;
-}
 
 void Feed::set_timer(Duration time, void (Feed::*member)()) {
   uplink_.timers().cancel(timer_);
@@ -70,33 +68,34 @@ void Feed::start() {
 void Feed::time_out() { end(with_text(errc::timed_out, {}, "timed out waiting for a daemon")); }
 
 void Feed::subscribe() {
-  if (state_ != State::waiting || !uplink_.is_online()) return;
   if (joined_ && joined_->claimed()) return end(errc::cancelled);
+  try {
+    request_.start();
+  } catch (const Failure&) {
+    end(errc::too_large);
+  }
+}
+
+std::optional<control::Join> Feed::next_request() {
   const bool has_windows = uplink_.version().library_options();
   if (queue_ && queue_->charged_bytes() > (has_windows ? rejoin_bytes_max : join_.window() / 2))
-    return;
-  if (const char* option = has_windows ? nullptr : new_option_of(options_))
-    return end(too_old_for(option));
-  auto request = control::request(&control::Request::mutable_join, join_);
-  control::Join& join = *request.header.mutable_join();
-  resume_.prepare(join, net::wall_now());
+    return std::nullopt;
+  if (const char* option = has_windows ? nullptr : new_option_of(options_)) {
+    end(too_old_for(option));
+    return std::nullopt;
+  }
+  control::Join join = join_;
   if (log_end_ != 0 && has_windows) {
     join.set_until_end(false);
     join.set_until_kind(static_cast<std::uint32_t>(ReplayStart::Kind::position));
     join.set_until_value(log_end_);
   }
-  try {
-    id_ = uplink_.connection().start(std::move(request), weakly(&Feed::on_answer));
-  } catch (const Failure&) {
-    return end(errc::too_large);
-  }
-  set_state(State::joining);
+  return join;
 }
 
 void Feed::on_joined(const control::Answer& answer) {
-  set_state(State::joined);
   uplink_.timers().cancel(timer_);
-  replies_ = std::make_shared<OwedReplies>(uplink_, id_, weakly(&Feed::end_if_due));
+  replies_ = std::make_shared<OwedReplies>(uplink_, request_.id(), weakly(&Feed::end_if_due));
   // A daemon that does not continue the cursor ends it.
   if (queue_ && options_.cursor)
     queue_->skip_to(
@@ -133,16 +132,12 @@ void Feed::on_history(const control::AnswerEnvelope& answer, bool /*more*/) {
   log_end_ = answer.header.history().last();
 }
 
-void Feed::on_failure(const control::Failure& failure) {
-  if (uplink_.note_shutdown(failure)) return on_offline();
-  if (!queue_ || !is_temporary(Failure(failure.text(), failure.error())))
-    return end(error_of(failure));
-  on_offline();
-  set_timer(retry_pause, &Feed::subscribe);
+bool Feed::retries(const control::Failure& failure) const {
+  return is(failure, errc::shutting_down) ||
+         (queue_ && is_temporary(Failure(failure.text(), failure.error())));
 }
 
-void Feed::on_offline() {
-  set_state(State::waiting);
+void Feed::on_interrupted() {
   set_overfull(false);
   if (replies_) replies_->end_all();
   work_.disconnected();
@@ -152,15 +147,13 @@ void Feed::on_offline() {
 
 // --- Receiving ---
 
-void Feed::on_answer(const control::AnswerEnvelope& answer, bool /*more*/) {
+void Feed::on_answer(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
-  const bool may_have_missed = resume_.note(header, net::wall_now());
   work_.note(header);
-  if (header.has_failure()) return on_failure(header.failure());
+  if (header.has_failure()) return end(error_of(header.failure()));
   if (header.has_joined()) {
     on_joined(header);
-    if (may_have_missed) on_notice(ResumePoint::unknown_loss().header);
-  } else if (state_ != State::joined) {
+  } else if (!queue_ || is_joining()) {
     end(errc::protocol);
   } else if (message_count(header) != 0) {
     on_messages(answer);
@@ -236,8 +229,8 @@ void Feed::report() {
   work_.started = taken.jobs_started;
   const std::uint64_t finished = taken.jobs_done - std::min(taken.jobs_done, work_.done);
   work_.done += finished;
-  if (state_ == State::waiting && !ending_) set_timer({}, &Feed::subscribe);
-  if (state_ != State::joined || (finished == 0 && taken.freed_bytes == 0)) return;
+  if (request_.is(State::waiting) && !ending_) set_timer({}, &Feed::subscribe);
+  if (!request_.is(State::joined) || (finished == 0 && taken.freed_bytes == 0)) return;
   control::Progress progress;
   progress.set_bytes(taken.freed_bytes);
   progress.set_anycasts(static_cast<std::uint32_t>(finished));
@@ -246,7 +239,7 @@ void Feed::report() {
   const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
   if (work_.state == Work::open && last > work_.earlier)
     work.set_finished(last - work_.earlier - static_cast<std::uint64_t>(running));
-  work.set_join(id_);
+  work.set_join(request_.id());
   work.set_credit(taken.freed_bytes);
   uplink_.report(std::move(progress));
   if (queue_->charged_bytes() <= join_.window()) set_overfull(false);
@@ -269,16 +262,16 @@ void Feed::confirm_after_publishes() {
 
 void Feed::send_confirmation(const control::WorkDone& work, std::uint64_t earlier) {
   // The results have their outcomes, but another thread has yet to judge them.
-  if (state_ == State::joined && work_.state == Work::open && !queue_->may_confirm(confirmed_)) {
+  if (request_.is(State::joined) && work_.state == Work::open && !queue_->may_confirm(confirmed_)) {
     uplink_.timers().after(hold_interval,
                            std::bind_front(weakly(&Feed::send_confirmation), work, earlier));
     return;
   }
   confirming_ = false;
-  if (state_ != State::joined) return;
+  if (!request_.is(State::joined)) return;
   if (work_.state == Work::open && earlier == work_.earlier) {
     control::Progress progress;
-    (*progress.add_work() = work).set_join(id_);
+    (*progress.add_work() = work).set_join(request_.id());
     uplink_.report(std::move(progress));
   }
   confirm_after_publishes();
@@ -305,8 +298,7 @@ void Feed::set_overfull(bool overfull) {
 // It resumes as after an outage, once it has been read.
 void Feed::suspend() {
   if (work_.state == Work::open) hand_back(work_.received, false);
-  uplink_.connection().cancel(id_);
-  on_offline();
+  request_.interrupt();
 }
 
 // --- Ending ---
@@ -391,7 +383,6 @@ void Feed::end_if_due() {
 void Feed::end(error_code reason, const StreamPosition& reached) {
   const auto self = shared_from_this();
   if (context_.feeds.erase(self) == 0) return;
-  set_state(State::ended);
   set_overfull(false);
   uplink_.timers().cancel(timer_);
   if (work_.deleted) {
@@ -400,7 +391,7 @@ void Feed::end(error_code reason, const StreamPosition& reached) {
     work_.confirm(progress);
     uplink_.report(std::move(progress));
   }
-  uplink_.connection().cancel(id_);
+  request_.cancel();
   if (joined_) return joined_->fail(reason);
   replies_->end_all();
   // The daemon hands on its own jobs when the connection closes.

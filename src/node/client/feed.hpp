@@ -5,12 +5,11 @@
 #include <set>
 
 #include "node/client/abandoned_jobs.hpp"
-#include "node/client/connection/resume_point.hpp"
+#include "node/client/connection/resuming_join.hpp"
 #include "node/client/connection/work_account.hpp"
 #include "node/client/feed_queue.hpp"
 #include "node/client/owed_replies.hpp"
 #include "node/client/publisher.hpp"
-#include "node/client/uplink.hpp"
 #include "overlay/peer/common/host.hpp"
 
 namespace canopy::client {
@@ -24,7 +23,6 @@ struct FeedContext {
   std::shared_ptr<const peer::HostHandle> host;
   boost::asio::any_io_executor executor;
   std::set<std::shared_ptr<Feed>> feeds = {};  // each removes itself
-  std::size_t joining = 0;                     // their Join is in flight
   std::size_t overfull = 0;                    // they keep the connection from being read
 };
 
@@ -37,7 +35,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // Joins, if it has not and can.
   void subscribe();
   bool has_joined() const noexcept { return queue_ != nullptr; }  // at any daemon so far
-  void on_offline();
+  bool is_joining() const noexcept { return request_.is(State::joining); }
+  void on_offline() { request_.interrupt(); }
   // Offers its waiting jobs to other members, and then ends with shutting_down.
   void stop();
   // Ends at once. What is queued stays there.
@@ -45,7 +44,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
 
  private:
   using Jobs = std::vector<FeedQueue::Delivery>;
-  enum class State : std::uint8_t { waiting, joining, joined, ended };
+  using State = ResumingJoin::State;
 
   // Both return a function that calls the member if this object still exists. That of posting() is
   // for any thread.
@@ -53,15 +52,18 @@ class Feed : public std::enable_shared_from_this<Feed> {
   auto weakly(Member member);
   template <class Member>
   auto posting(Member member);
-  void set_state(State state);
   // Of the present answer. Only a subscriber that stores its cursor needs the marks.
-  wire::CursorMark mark() const { return options_.cursor ? resume_.mark() : wire::CursorMark{}; }
+  wire::CursorMark mark() const {
+    return options_.cursor ? request_.point().mark() : wire::CursorMark{};
+  }
   void set_timer(Duration time, void (Feed::*member)());
 
-  void on_answer(const control::AnswerEnvelope& answer, bool more);
+  std::optional<control::Join> next_request();
+  bool retries(const control::Failure& failure) const;
+  void on_interrupted();
+  void on_answer(const control::AnswerEnvelope& answer);
   void on_joined(const control::Answer& answer);
   void on_history(const control::AnswerEnvelope& answer, bool more);
-  void on_failure(const control::Failure& failure);
   void on_messages(const control::AnswerEnvelope& answer);
   void on_notice(const control::Answer& answer);
   void time_out();
@@ -88,10 +90,8 @@ class Feed : public std::enable_shared_from_this<Feed> {
   const control::Join join_;
   std::shared_ptr<Promise<Subscription>> joined_;  // until there is a queue
   std::shared_ptr<FeedQueue> queue_;
-  State state_ = State::waiting;
-  std::uint64_t id_ = 0;  // of the Join
+  ResumingJoin request_;
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
-  ResumePoint resume_;
   std::uint64_t log_end_ = 0;  // when it first joined, for `until_end`; 0 if unknown
   WorkAccount work_;
   std::set<std::uint64_t> unfinished_;  // as of the latest report

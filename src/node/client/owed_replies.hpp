@@ -3,7 +3,8 @@
 #pragma once
 
 #include "base/promise.hpp"
-#include "node/client/uplink.hpp"
+#include "node/client/answers.hpp"
+#include "node/client/connection/uplink.hpp"
 #include "overlay/peer/subscriptions/open_request.hpp"
 
 namespace canopy::client {

@@ -8,8 +8,9 @@
 #include <set>
 
 #include "base/fifo.hpp"
+#include "node/client/answers.hpp"
 #include "node/client/connection/publish_pipeline.hpp"
-#include "node/client/uplink.hpp"
+#include "node/client/connection/uplink.hpp"
 #include "overlay/peer/common/batch_outcome.hpp"
 
 namespace canopy::client {

@@ -12,6 +12,7 @@ namespace canopy::client {
 namespace {
 
 constexpr std::size_t servers_max = 64;
+constexpr std::chrono::seconds connect_time_max{10};
 
 bool is_tuned(const Tuning& tuning) {
   return tuning.leaf_heartbeat || tuning.lease || tuning.probe_timeout || tuning.probe_retries ||
@@ -81,7 +82,7 @@ std::vector<DaemonAddress> servers_of(const ClientOptions& options) {
     server.token_file = fixed_path(options.token_file);
     server.ca_file =
         fixed_path(options.ca_file.empty() && ca_variable ? ca_variable : options.ca_file);
-    daemons.push_back({server.url, server});
+    daemons.push_back({server.url, server, connect_time_max});
   }
   return daemons;
 }
@@ -97,7 +98,7 @@ std::vector<DaemonAddress> daemons_of(const NodeOptions& options) try {
   if (given.control.empty()) return {};
   if (given.control.find("://") != std::string::npos)
     throw UsageError("`control` takes the path of a socket: give a URL as a server");
-  return {{fixed_path(given.control)}};
+  return {{fixed_path(given.control), std::nullopt, connect_time_max}};
 } catch (const std::runtime_error& error) {
   throw StartError(error.what());
 }

@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 
 #include "canopy/daemon/client.hpp"
-#include "canopy/daemon/reconnector.hpp"
 #include "canopy/input/input.hpp"
 
 namespace canopy::tools {
@@ -17,7 +16,6 @@ struct Context {
   Client& client;
   bool json = false;
   std::optional<Duration> timeout;
-  Reconnector reconnector{client};
 
   InputLimit payload_limit() const;  // of the daemon
 

@@ -118,16 +118,12 @@ std::vector<DaemonAddress> GlobalOptions::daemon_addresses() const {
   if (!ca_file_.empty() && std::ranges::none_of(servers, &client::ServerAddress::tls))
     throw UsageError("--server-ca needs an https:// URL");
   const std::string token = client::read_server_token(token_file_);
-  // A silent daemon must leave time for the others.
-  const Duration patience = std::chrono::seconds(servers.size() == 1 ? 10 : 3);
   std::vector<DaemonAddress> daemons;
   for (client::ServerAddress& server : servers) {
     server.ca_file = ca_file_.empty() ? variable_or_empty("CANOPY_SERVER_CA") : ca_file_;
     server.token = token;
     server.token_file = token_file_;
-    const Duration time_max = timeout().value_or(patience);
-    daemons.push_back(
-        {server.url, server, servers.size() == 1 ? time_max : std::min(time_max, patience)});
+    daemons.push_back({server.url, server, timeout().value_or(std::chrono::seconds(10))});
   }
   return daemons;
 }

@@ -102,9 +102,10 @@ void Connection::open_tunnel() {
                       boost::asio::post(io, std::bind_front(opened, problem));
                     });
   } catch (const std::runtime_error& error) {
-    const bool is_usage = dynamic_cast<const UsageError*>(&error) != nullptr;
-    boost::asio::post(io_, [this, attempt, is_usage, problem = Failure(error.what())] {
-      if (!attempt.expired()) finish_opening(problem, is_usage);
+    Failure problem(error.what());
+    problem.set_usage(dynamic_cast<const UsageError*>(&error) != nullptr);
+    boost::asio::post(io_, [this, attempt, problem] {
+      if (!attempt.expired()) finish_opening(problem);
     });
   }
 }
@@ -118,12 +119,12 @@ void Connection::on_tunnel(const std::optional<Failure>& problem) {
   open_tunnel();
 }
 
-void Connection::finish_opening(const std::optional<Failure>& problem, bool is_usage) {
+void Connection::finish_opening(const std::optional<Failure>& problem) {
   const Opened opened = std::move(*std::exchange(opening_, nullptr));
   opening_timer_.cancel();
   if (problem) {
     disconnect();
-    return opened(problem, is_usage);
+    return opened(problem);
   }
   // What was requested meanwhile has gone to the closed channel.
   handlers_.clear();
@@ -140,7 +141,7 @@ void Connection::finish_opening(const std::optional<Failure>& problem, bool is_u
     if (observer_) observer_();
   };
   channel_->start(std::move(handlers));
-  opened(std::nullopt, false);
+  opened(std::nullopt);
 }
 
 std::uint64_t Connection::start(control::RequestEnvelope request, Handler handler) {

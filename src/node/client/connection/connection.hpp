@@ -28,8 +28,7 @@ struct DaemonAddress {
 class Connection {
  public:
   using Handler = std::function<void(const control::AnswerEnvelope& answer, bool more)>;
-  // `is_usage` is set if the problem is a UsageError.
-  using Opened = std::function<void(const std::optional<Failure>& problem, bool is_usage)>;
+  using Opened = std::function<void(const std::optional<Failure>& problem)>;
 
   // `observer` is called after each answer, and when the daemon hangs up.
   Connection(boost::asio::io_context& io, DaemonAddress address,
@@ -69,15 +68,13 @@ class Connection {
   }
 
   bool hung_up() const noexcept { return hung_up_; }
-  // Whether the daemon has given a reason for that, or has sent something malformed.
-  bool was_refused() const noexcept { return refusal_.has_value(); }
   Failure hangup() const;
 
  private:
   void open_socket();
   void open_tunnel();
   void on_tunnel(const std::optional<Failure>& problem);
-  void finish_opening(const std::optional<Failure>& problem, bool is_usage = false);
+  void finish_opening(const std::optional<Failure>& problem);
   void on_frame(const wire::Frame& frame);
   void flush();
 

@@ -30,6 +30,10 @@ class Failure : public std::runtime_error {
   bool disconnected() const noexcept { return disconnected_; }
   void set_disconnected(bool disconnected) noexcept { disconnected_ = disconnected; }
 
+  // It is a mistake in the options, although it may not have been thrown as a UsageError.
+  bool is_usage() const noexcept { return is_usage_; }
+  void set_usage(bool is_usage) noexcept { is_usage_ = is_usage; }
+
   bool is(errc error) const noexcept { return code_ == static_cast<unsigned>(error); }
   unsigned code() const noexcept { return code_; }
   unsigned cause() const noexcept { return cause_; }
@@ -40,6 +44,7 @@ class Failure : public std::runtime_error {
   unsigned cause_ = 0;
   std::string queue_code_;
   bool disconnected_ = false;
+  bool is_usage_ = false;
 };
 
 // A mistake in the options.

@@ -47,6 +47,7 @@ bool ReconnectWindow::accepts(const control::Status& status, DaemonService servi
 }
 
 void ReconnectWindow::reconnected(const control::Status& status, Time now) {
+  flapping_ = false;
   reconnected_at_ = now;
   incarnation_ = status.self().incarnation();
 }

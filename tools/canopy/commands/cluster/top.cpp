@@ -108,7 +108,7 @@ int run_top(Context& context, const TopCommand& command) {
   if (!on_screen && !command.watch) return show(measure(), "");
   const StopSignals signals(context.client.io());
   for (std::string_view separator; !stop_requested(); separator = "\n")
-    show(context.reconnector.retry(DaemonService::groups, measure, stop_requested, {}),
+    show(context.client.retry(DaemonService::groups, measure, stop_requested, {}),
          on_screen ? clear_screen : separator);
   return 0;
 }

@@ -31,11 +31,12 @@ DaemonEnv::DaemonEnv(Context& context, const GroupCommand& command)
       instance_(to_hex(LoopEnv::random_bytes(8))),
       signals_(context.client.io()) {
   if (context.timeout) deadline_ = context.deadline();
+  context.client.prefer_majority();
   reuse_large_buffers();
 }
 
 files::Problem DaemonEnv::run(files::Job& job, const char* role, const Task& on_tick) {
-  using Clock = Reconnector::Clock;
+  using Clock = Client::Clock;
   // What a receiver has installed in an earlier run must not count again.
   for (const FileTransfer& transfer : job.transfers()) reported_[transfer.id] = transfer;
   for (Clock::time_point report_at; !job.outcome();) {
@@ -58,14 +59,13 @@ files::Problem DaemonEnv::run(files::Job& job, const char* role, const Task& on_
 }
 
 // The job's calls fail once the daemon is back, and it repeats them as after any other failure.
-void DaemonEnv::serve_until(const std::function<bool()>& done,
-                            Reconnector::Clock::time_point until) {
+void DaemonEnv::serve_until(const std::function<bool()>& done, Client::Clock::time_point until) {
   try {
     context_.client.run(done, until);
   } catch (const Failure& failure) {
     connected_ = false;
     for (auto& [key, pending] : calls_) pending.id = 0;
-    if (!context_.reconnector.reconnect(failure, DaemonService::groups, stop_requested, deadline_))
+    if (!context_.client.reconnect(failure, DaemonService::groups, stop_requested, deadline_))
       throw;
     connected_ = true;
     for (const auto& [key, pending] : std::exchange(calls_, {}))

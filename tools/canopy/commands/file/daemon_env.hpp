@@ -38,7 +38,7 @@ class DaemonEnv final : public files::LoopEnv {
   std::uint64_t call(control::RequestEnvelope envelope, const Done& fail,
                      const OnAnswer& on_answer = nullptr);
   void deliver(const files::Interest& interest, const control::AnswerEnvelope& answer);
-  void serve_until(const std::function<bool()>& done, Reconnector::Clock::time_point until);
+  void serve_until(const std::function<bool()>& done, Client::Clock::time_point until);
   void report(const files::Job& job, const char* role);
 
   Context& context_;

@@ -48,7 +48,7 @@ class FileReceiving {
     });
     if (!problem || receiver.has_joined()) announce_joined();
     for (reap_command(); !stop_overdue() && receiver.run_commands(); reap_command())
-      context_.reconnector.pause();
+      context_.client.pause();
     if (running_) complain("--exec has not finished, and runs again when this receiver restarts");
     if (!problem || (receiver.has_enough() && problem.code == errc::timed_out))
       return command_failed_ ? 1 : 0;

@@ -38,7 +38,7 @@ int watch(Context& context, const std::string& group, const control::RequestEnve
   const StopSignals signals(client.io());
   std::optional<control::MemberCount> shown;
   while (true) {
-    const auto count = context.reconnector.retry(
+    const auto count = context.client.retry(
         DaemonService::groups, [&] { return ask_for_count(context, group, question); },
         stop_requested, end);
     if (!shown || count.members() != shown->members() || count.complete() != shown->complete())

@@ -58,7 +58,7 @@ void Backlog::regulate() {
   if (std::exchange(held_, holds) != holds) {
     control::Progress progress;
     progress.set_hold(holds);
-    client_.send(control::request(&control::Request::mutable_progress, std::move(progress)));
+    client_.uplink().report(std::move(progress));
   }
   const bool pauses =
       bytes_ > (daemon_can_hold_ || awaits_answer_ ? backlog_bytes_max : hold_bytes);

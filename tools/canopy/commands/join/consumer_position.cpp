@@ -88,8 +88,8 @@ void ConsumerPosition::store() {
       if (refusal_) throw Failure(*refusal_);
       return;
     } catch (const Failure& failure) {
-      if (!reconnector_.reconnect(failure, DaemonService::groups, gives_up)) throw;
-      reconnected();
+      if (!client_.reconnect(failure, DaemonService::groups, gives_up)) throw;
+      on_offline();
     }
   }
 }
@@ -108,7 +108,7 @@ void ConsumerPosition::processed(std::uint64_t epoch, std::uint64_t sequence,
       // Without the cause's flags, so that nobody tries to reconnect once more.
       if (!is_temporary(failure) || stop_requested() || late) throw Failure(not_stored(failure));
       if (first) complain(fmt::format("cannot commit: {}; trying again", failure.what()));
-      reconnector_.pause();
+      client_.pause();
     }
   }
 }

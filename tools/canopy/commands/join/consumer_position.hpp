@@ -7,21 +7,15 @@
 
 #include "canopy/commands/join/subscriber_output.hpp"
 #include "canopy/daemon/client.hpp"
-#include "canopy/daemon/reconnector.hpp"
 #include "node/client/connection/commit_tracker.hpp"
 
 namespace canopy::tools {
 
 class ConsumerPosition {
  public:
-  // `request` is a Commit without a position. `reconnector` belongs to `client`.
-  ConsumerPosition(Client& client, Reconnector& reconnector, const SubscriberOutput& output,
-                   control::RequestEnvelope request)
-      : client_(client),
-        reconnector_(reconnector),
-        output_(output),
-        request_(std::move(request)),
-        timer_(client.io()) {}
+  // `request` is a Commit without a position.
+  ConsumerPosition(Client& client, const SubscriberOutput& output, control::RequestEnvelope request)
+      : client_(client), output_(output), request_(std::move(request)), timer_(client.io()) {}
 
   // Everything up to this position has been appended to the output.
   void printed(std::uint64_t epoch, std::uint64_t sequence);
@@ -33,7 +27,7 @@ class ConsumerPosition {
   void processed(std::uint64_t epoch, std::uint64_t sequence, Client::Deadline deadline);
 
   // The client has forgotten its requests.
-  void reconnected() { commits_.failed(); }
+  void on_offline() { commits_.failed(); }
   // Commits what the reader has taken. Throws Failure.
   void finish();
 
@@ -50,7 +44,6 @@ class ConsumerPosition {
   void store();
 
   Client& client_;
-  Reconnector& reconnector_;
   const SubscriberOutput& output_;
   control::RequestEnvelope request_;
   boost::asio::steady_timer timer_;

@@ -1,7 +1,5 @@
 // join: subscribes to groups, also after an outage, and passes the answers to JoinDelivery.
 
-#include <set>
-
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -16,7 +14,6 @@
 #include "canopy/input/shared_options.hpp"
 #include "canopy/output/output.hpp"
 #include "canopy/output/values.hpp"
-#include "io/clock.hpp"
 
 namespace canopy::tools {
 namespace {
@@ -29,10 +26,8 @@ class Joining {
     // Where nobody reads standard output any more, the groups are left before
     // the next message comes.
     if (output_.works()) output_.wait([this] { state_.stop(JoinStop::output_closed); });
-    if (command_.exec && !command.consumer.empty()) {
-      committer_.emplace(context.client.addresses());
-      committer_reconnector_.emplace(*committer_, context.reconnector.window());
-    }
+    if (command_.exec && !command.consumer.empty())
+      committer_.emplace(context.client.uplink().daemons(), context.client.window());
   }
 
   int run() {
@@ -91,45 +86,51 @@ class Joining {
     member.work = &join_.work.add_account(join_.shares());
     member.given_creator = group.creator;
     member.label = display_name(group, "");
+    member.request = std::make_unique<client::ResumingJoin>(
+        context_.client.uplink(),
+        client::ResumingJoin::Hooks{
+            .request = [this, &member] { return next_request(member); },
+            .answered = [this, &member](const auto& answer) { arrive(member, answer); },
+            .retries = [this, &member](const auto& failure) { return retries(member, failure); },
+            .interrupted = [this, &member] { join_.work.interrupted(*member.work); }});
     if (command_.consumer.empty()) return;
     auto commit = control::group_request(&control::Request::mutable_commit, group, command_.token);
     commit.header.mutable_commit()->set_consumer(command_.consumer);
-    member.consumer.emplace(committer_ ? *committer_ : context_.client,
-                            committer_ ? *committer_reconnector_ : context_.reconnector,
-                            join_.lines, std::move(commit));
+    member.consumer.emplace(committer_ ? *committer_ : context_.client, join_.lines,
+                            std::move(commit));
   }
 
   // Receives across restarts of the daemon. Returns false if the deadline comes first.
   bool follow() {
+    Client& client = context_.client;
+    client.set_resumer({[this] { return on_offline(); }, [this] { on_online(); }});
+    client.prefer_majority();
+    for (Membership& member : join_.members) member.request->start();
+    const auto is_finished = [this] { return join_.finished(); };
     while (true) {
-      for (Membership& member : join_.members)
-        if (!state_.is_final(member.index)) subscribe(member);
       try {
-        const bool in_time = serve();
-        if (join_.finished() || !in_time || !join_.outage) return in_time;
+        return serve();
       } catch (const Failure& failure) {
         if (!is_outage(failure)) throw;
-        join_.outage = failure;
         if (command_.until) drop_deferred();
+        if (client.reconnect(failure, DaemonService::groups, is_finished, join_.deadline)) continue;
+        end_suspended();
+        if (state_.has_active() && !state_.has(JoinStop::output_closed)) throw;
+        return true;
       }
-      disconnected();
-      if (!context_.reconnector.reconnect(
-              *join_.outage, DaemonService::groups, [this] { return join_.finished(); },
-              join_.deadline))
-        break;
-      reconnected();
     }
-    for (Membership& member : join_.members) {
-      if (!state_.is(member.index, GroupState::suspended)) continue;
-      if (!join_.finished()) member.suspension.set_text("the daemon has shut down");
-      delivery_.end(member, member.suspension);
-    }
-    if (state_.has_active() && !state_.has(JoinStop::output_closed)) throw Failure(*join_.outage);
-    return true;
   }
 
-  // Handles answers until the daemon has gone and the backlog is done. Returns false if the
-  // deadline comes first.
+  void end_suspended() {
+    for (Membership& member : join_.members) {
+      if (!member.suspension || !state_.is_active(member.index)) continue;
+      if (!join_.finished()) member.suspension->set_text("the daemon has shut down");
+      delivery_.end(member, *member.suspension);
+    }
+  }
+
+  // Handles answers until the command is over. Returns false if the deadline comes first. Throws
+  // once the daemon has gone and the backlog is done.
   bool serve() {
     Client& client = context_.client;
     const auto has_task = [&] {
@@ -149,7 +150,6 @@ class Joining {
       } else if (join_.deadline && Clock::now() >= *join_.deadline) {
         break;
       } else {  // the answers wait for the output
-        rejoin_early();
         client.io().restart();
         client.io().run_one_for(std::chrono::milliseconds(50));
       }
@@ -161,7 +161,6 @@ class Joining {
   void attend() {
     join_.work.poll();
     if (!context_.json) delivery_.report_urgent();  // an event would cut into the command's output
-    rejoin_early();
     if (join_.backlog.urgent().empty()) busy_.ask_for_losses();
     busy_.report_working();
   }
@@ -178,32 +177,27 @@ class Joining {
     });
   }
 
-  void subscribe(Membership& member) {
-    state_.enter(member.index, GroupState::subscribed);
-    if (member.end.needs_log_end()) return find_end(member);
-    start_join(member);
+  std::optional<control::Join> next_request(Membership& member) {
+    if (join_.over() || !state_.is_active(member.index)) return std::nullopt;
+    member.suspension.reset();
+    if (!member.end.needs_log_end())
+      return join_request(context_, command_, member.group, messages_wanted());
+    find_end(member);
+    return std::nullopt;
   }
 
   void find_end(Membership& member) {
-    member.request = context_.client.start(
+    context_.client.start(
         control::group_request(&control::Request::mutable_history, member.group, command_.token),
         [this, &member](const control::AnswerEnvelope& answer, bool) {
           if (join_.over() || !member.end.needs_log_end()) return;
+          const control::Answer& header = answer.header;
           // A token may watch without seeing the history. The daemon's end then applies.
-          if (answer.header.failure().error() == static_cast<unsigned>(errc::denied))
-            return start_join(member);
-          if (answer.header.has_failure()) return arrive(member, answer);
-          member.end.set_log_end(answer.header.history().last());
-          start_join(member);
+          const bool is_denied = header.failure().error() == static_cast<unsigned>(errc::denied);
+          if (header.has_failure() && !is_denied) return member.request->take(answer);
+          member.end.set_log_end(is_denied ? UINT64_MAX : header.history().last());
+          member.request->start();
         });
-  }
-
-  void start_join(Membership& member) {
-    auto request = join_request(context_, command_, member.group, messages_wanted());
-    member.resume.prepare(*request.header.mutable_join(), net::wall_now());
-    member.request = context_.client.start(
-        std::move(request),
-        [this, &member](const control::AnswerEnvelope& answer, bool) { arrive(member, answer); });
   }
 
   // What --count still needs from the daemon.
@@ -225,13 +219,9 @@ class Joining {
       join_.backlog.drop_returned(member.index);
     if (join_.over() && join_.shares() && header.has_lost())
       join_.backlog.push({member.index, answer});
-    if (join_.over() || state_.is(member.index, GroupState::complete) ||
-        (header.has_failure() && retries(member, header.failure())))
-      return;
-    const bool may_have_missed = member.resume.note(header, net::wall_now());
+    if (join_.over() || state_.is(member.index, GroupState::complete)) return;
     if (header.has_joined()) join_.backlog.set_daemon_can_hold(header.joined().can_hold());
     admit(member, answer, is_work && member.work->state != State::own);
-    if (may_have_missed) admit(member, client::ResumePoint::unknown_loss(), false);
   }
 
   void admit(Membership& member, const control::AnswerEnvelope& answer, bool returnable) {
@@ -241,77 +231,49 @@ class Joining {
     // In a log, and among the lines of a plain subscriber, a notice has to keep its place.
     const control::Answer& header = answer.header;
     if ((header.has_joined() || header.has_lost() || header.has_gap()) && join_.is_worker() &&
-        member.resume.is_live() && join_.backlog.urgent().size() < urgent_notices_max)
+        member.request->point().is_live() && join_.backlog.urgent().size() < urgent_notices_max)
       return join_.backlog.urgent().push_back({member.index, answer});
     join_.backlog.push({member.index, answer, returnable});
   }
 
-  void disconnected() {
-    state_.on_disconnected();
+  // Returns whether to subscribe again without waiting for the end of the backlog.
+  bool on_offline() {
     join_.work.disconnected();
+    for (Membership& member : join_.members) {
+      member.request->interrupt();
+      if (member.consumer && !command_.exec) member.consumer->on_offline();
+    }
+    return !join_.over() && !state_.has(JoinStop::loss) &&
+           (command_.count == 0 || messages_wanted() != 0);
   }
 
-  void reconnected() {
-    join_.outage.reset();
+  void on_online() {
+    if (join_.over()) return;  // only a last commit needs the daemon
     join_.lines.reconnected();
     join_.backlog.reconnected();
-    for (Membership& member : join_.members)
-      if (member.consumer && !command_.exec) member.consumer->reconnected();
-  }
-
-  // Subscribes again without waiting for the end of the backlog. Only a log's readers have time.
-  void rejoin_early() {
-    const auto is_live = [](const Membership& member) { return member.resume.is_live(); };
-    if (!context_.client.hung_up() || join_.over() || state_.has(JoinStop::loss) ||
-        std::ranges::none_of(join_.members, is_live) ||
-        (command_.count != 0 && messages_wanted() == 0))
-      return;
-    disconnected();
-    if (!context_.reconnector.try_reconnect([this] { return join_.finished(); })) return;
-    reconnected();
-    join_.backlog.erase_if([](const Backlog::Entry& entry) {
-      return entry.answer.header.failure().error() == static_cast<unsigned>(errc::shutting_down);
-    });
-    std::set<std::size_t> ending;
-    for (const Backlog::Entry& entry : join_.backlog.entries())
-      if (entry.answer.header.has_failure()) ending.insert(entry.member);
-    for (Membership& member : join_.members) {
-      if (state_.is_final(member.index) || ending.contains(member.index)) continue;
-      subscribe(member);
-    }
+    for (Membership& member : join_.members) member.request->start();
   }
 
   // delivery_.find_until() may fail while answers are waiting. The next subscription brings them
   // again.
   void drop_deferred() {
     join_.backlog.erase_if([](const Backlog::Entry&) { return true; });
-    for (Membership& member : join_.members) member.resume.rewind(member.position);
+    for (Membership& member : join_.members) member.request->rewind(member.position);
   }
 
-  // Returns true if it will subscribe again. A subscription to a durable group outlasts an outage
-  // of the storage, and so must a resumption.
+  // A subscription to a durable group outlasts an outage of the storage, and so must a resumption.
   bool retries(Membership& member, const control::Failure& failure) {
+    if (join_.over() || !state_.is_active(member.index)) return false;
     const Failure cause(failure.text(), failure.error());
-    if (!(member.resume.is_in_log() && is_temporary(cause)) &&
-        !context_.reconnector.may_retry(cause))
-      return false;
-    retry_later(member, failure.text());
+    if (is_outage(cause)) {
+      member.suspension = failure;
+      return context_.client.reconnects();
+    }
+    const bool is_in_log = member.request->point().is_in_log();
+    if (!(is_in_log && is_temporary(cause)) && !context_.client.may_retry(cause)) return false;
+    if (std::exchange(member.retry_reason, failure.text()) != failure.text())
+      complain(fmt::format("{}: {}; trying again", member.label, failure.text()));
     return true;
-  }
-
-  void retry_later(Membership& member, const std::string& reason) {
-    if (std::exchange(member.retry_reason, reason) != reason)
-      complain(fmt::format("{}: {}; trying again", member.label, reason));
-    state_.enter(member.index, GroupState::retrying);
-    if (std::exchange(retry_timer_set_, true)) return;
-    retry_timer_.expires_after(Reconnector::retry_pause);
-    retry_timer_.async_wait([this](boost::system::error_code error) {
-      if (error) return;
-      retry_timer_set_ = false;
-      if (state_.has(JoinStop::closing)) return;
-      for (Membership& waiting : join_.members)
-        if (state_.is(waiting.index, GroupState::retrying)) subscribe(waiting);
-    });
   }
 
   Context& context_;
@@ -321,14 +283,11 @@ class Joining {
   // With --exec, commits have their own connection. On the other, their answers would wait behind
   // the messages that have not been processed yet.
   std::optional<Client> committer_;
-  std::optional<Reconnector> committer_reconnector_;
   JoinSession join_{context_, command_};
   JoinState& state_ = join_.state;
   JoinDelivery delivery_{join_, [this] { attend(); }};
   BusyReports busy_{context_.client};
   boost::asio::steady_timer clock_timer_{context_.client.io()};
-  boost::asio::steady_timer retry_timer_{context_.client.io()};
-  bool retry_timer_set_ = false;
 };
 
 int run_join(Context& context, const JoinCommand& command) {

@@ -40,7 +40,7 @@ void drop_unwritten_messages(JoinSession& join) {
 void await_reader(JoinSession& join) {
   boost::asio::io_context& io = join.context.client.io();
   std::uint64_t consumed = 0;
-  for (auto give_up_at = Reconnector::Clock::now() + reader_patience;;) {
+  for (auto give_up_at = Client::Clock::now() + reader_patience;;) {
     if (stop_requested()) drop_unwritten_messages(join);
     join.lines.count_read();
     if (join.lines.consumed() == join.lines.appended() || join.state.has(JoinStop::output_closed))
@@ -48,8 +48,8 @@ void await_reader(JoinSession& join) {
     // The rest of the buffer waits for the reader without a limit, as any output does.
     if (std::exchange(consumed, join.lines.consumed()) != join.lines.consumed() ||
         join.lines.written() < join.lines.appended())
-      give_up_at = Reconnector::Clock::now() + reader_patience;
-    if (stop_overdue() || Reconnector::Clock::now() >= give_up_at)
+      give_up_at = Client::Clock::now() + reader_patience;
+    if (stop_overdue() || Client::Clock::now() >= give_up_at)
       return complain("warning: the output has unread messages, which the next run repeats");
     try {
       io.restart();
@@ -94,7 +94,7 @@ void close_join(JoinSession& join, JoinDelivery& delivery) {
     }
   } else {
     for (Membership& member : join.members)
-      if (member.work->received == 0) join.context.client.cancel(member.request);
+      if (member.work->received == 0) member.request->cancel();
     join.context.client.set_reading(true);
     await_reader(join);
   }

@@ -62,8 +62,8 @@ void JoinDelivery::dispatch(Membership& member, const control::AnswerEnvelope& a
     case control::Answer::kPresence: return join_.printer.presence(member, header.presence());
     case control::Answer::kLost: return report_loss(member, header.lost());
     case control::Answer::kGap: return on(member, header.gap());
-    case control::Answer::kFailure: return on(member, header.failure());
-    case control::Answer::kDone: return state_.enter(member.index, GroupState::complete);
+    case control::Answer::kFailure: return end(member, header.failure());
+    case control::Answer::kDone: return state_.end(member.index, GroupState::complete);
     default: return;  // of a later version
   }
 }
@@ -112,16 +112,8 @@ void JoinDelivery::on(Membership& member, const control::Gap& gap) {
   join_.note_loss();
 }
 
-void JoinDelivery::on(Membership& member, const control::Failure& failure) {
-  const Failure cause(failure.text(), failure.error());
-  if (!is_outage(cause) || !join_.context.reconnector.enabled()) return end(member, failure);
-  state_.enter(member.index, GroupState::suspended);
-  member.suspension = failure;
-  join_.outage = cause;
-}
-
 void JoinDelivery::end(Membership& member, const control::Failure& failure) {
-  state_.enter(member.index, GroupState::failed);
+  state_.end(member.index, GroupState::failed);
   join_.printer.ended(member, failure, state_.has_joined(member.index));
 }
 
@@ -129,7 +121,7 @@ void JoinDelivery::end(Membership& member, const control::Failure& failure) {
 bool JoinDelivery::take(Membership& member, const control::Message& message,
                         const wire::Headers& headers, std::string_view payload) {
   if (member.end.excludes(message)) {
-    state_.enter(member.index, GroupState::complete);
+    state_.end(member.index, GroupState::complete);
     return false;
   }
   if (!exec_) {
@@ -242,7 +234,7 @@ void JoinDelivery::check_until(Membership& member) {
   if (!member.position || !member.end.reaches_until(member.position->sequence()) ||
       state_.is(member.index, GroupState::complete) || join_.finished())
     return;
-  state_.enter(member.index, GroupState::complete);
+  state_.end(member.index, GroupState::complete);
   member.end.warn_if_empty(member.label);
 }
 

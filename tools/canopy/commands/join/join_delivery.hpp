@@ -40,7 +40,6 @@ class JoinDelivery {
   void on(Membership& member, const control::Message& message, const wire::Content& content);
   void on(Membership& member, const control::MessageBatch& run, const Buffer& batch);
   void on(Membership& member, const control::Gap& gap);
-  void on(Membership& member, const control::Failure& failure);
   void count_progress(std::size_t bytes, std::uint32_t count, bool is_work);
   bool take(Membership& member, const control::Message& message, const wire::Headers& headers,
             std::string_view payload);

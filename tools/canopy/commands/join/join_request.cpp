@@ -20,10 +20,12 @@ void check_daemon(Context& context, const JoinCommand& command) {
                                       context.deadline());
 }
 
-control::RequestEnvelope join_request(const Context& context, const JoinCommand& command,
-                                      const wire::GroupName& group, std::uint64_t messages_max) {
-  auto request = control::group_request(&control::Request::mutable_join, group, command.token);
-  control::Join& join = *request.header.mutable_join();
+control::Join join_request(const Context& context, const JoinCommand& command,
+                           const wire::GroupName& group, std::uint64_t messages_max) {
+  control::Join join;
+  join.set_name(group.name);
+  join.set_creator(group.creator);
+  join.set_token(command.token);
   join.set_pattern(command.pattern);
   join.set_queue_group(command.queue_group);
   join.set_at_most_once(command.at_most_once);
@@ -48,7 +50,7 @@ control::RequestEnvelope join_request(const Context& context, const JoinCommand&
   join.set_work_window(context.client.address().server ? remote_work_window : local_work_window);
   join.set_messages_max(messages_max);
   join.set_prefetch(command.prefetch);
-  return request;
+  return join;
 }
 
 void check_joined(const JoinCommand& command, const std::string& label,

@@ -6,8 +6,8 @@
 namespace canopy::tools {
 
 void check_daemon(Context& context, const JoinCommand& command);
-control::RequestEnvelope join_request(const Context& context, const JoinCommand& command,
-                                      const wire::GroupName& group, std::uint64_t messages_max);
+control::Join join_request(const Context& context, const JoinCommand& command,
+                           const wire::GroupName& group, std::uint64_t messages_max);
 void check_joined(const JoinCommand& command, const std::string& label,
                   const control::Joined& joined);
 

@@ -8,7 +8,7 @@
 #include "canopy/commands/join/replay_end.hpp"
 #include "canopy/commands/join/work_ledger.hpp"
 #include "canopy/process/stop_signals.hpp"
-#include "node/client/connection/resume_point.hpp"
+#include "node/client/connection/resuming_join.hpp"
 
 namespace canopy::tools {
 
@@ -20,11 +20,10 @@ struct Membership : JoinedGroup {
 
   std::size_t index = 0;
   ReplayEnd end;
-  client::ResumePoint resume;
+  std::unique_ptr<client::ResumingJoin> request;
   std::optional<control::StreamPosition> position;  // of the last answer that was handled
-  control::Failure suspension;                      // the daemon's notice of its shutdown
+  std::optional<control::Failure> suspension;       // the daemon's notice of its shutdown
   std::optional<ConsumerPosition> consumer;
-  std::uint64_t request = 0;
   std::string retry_reason;  // as last reported
   WorkLedger::Account* work = nullptr;
 };
@@ -40,7 +39,6 @@ struct JoinSession {
   WorkLedger work{context.client, lines, !command.consumer.empty()};
   Backlog backlog{context.client};
   std::deque<Membership> members = {};
-  std::optional<Failure> outage = {};
 
   bool shares() const { return !command.queue_group.empty(); }
   bool is_worker() const { return command.exec || shares(); }
@@ -48,7 +46,7 @@ struct JoinSession {
     if (stop_requested()) state.stop(JoinStop::signal);
   }
   void note_time() {
-    if (deadline && Reconnector::Clock::now() >= *deadline) state.stop(JoinStop::timeout);
+    if (deadline && Client::Clock::now() >= *deadline) state.stop(JoinStop::timeout);
   }
   void note_loss() {
     if (command.fail_on_loss) state.stop(JoinStop::loss);
@@ -57,7 +55,7 @@ struct JoinSession {
     note_signal();
     return state.is_finished(is_worker() && backlog.has_earlier());
   }
-  // Whether nothing more is taken from this connection.
+  // Whether nothing more is taken from any daemon.
   bool over() { return state.has(JoinStop::closing) || finished() || !state.has_active(); }
 };
 

@@ -1,4 +1,4 @@
-// The state machine of `canopy join`: which groups need a subscription, when the command stops,
+// The state machine of `canopy join`: which groups are still read, when the command stops,
 // and with what result. Groups are numbered from 0. No I/O, and no clock.
 #pragma once
 
@@ -12,11 +12,9 @@ namespace canopy::tools {
 class JoinState {
  public:
   enum class Group : std::uint8_t {
-    subscribed,  // its request is open, or was when the connection ended
-    retrying,    // it subscribes again after a pause
-    suspended,   // it subscribes again when the daemon is back
-    complete,    // it has passed the end of its replay; final
-    failed,      // the reason has been reported; final
+    active,    // it is subscribed, or will be again
+    complete,  // it has passed the end of its replay
+    failed,    // the reason has been reported
   };
   // Why the command stops early. Several can apply.
   enum class Stop : std::uint8_t { signal, timeout, loss, output_closed, closing };
@@ -31,21 +29,18 @@ class JoinState {
   JoinState(std::size_t groups, std::uint64_t count, bool has_end)
       : groups_(groups), joined_(groups), active_(groups), count_(count), has_end_(has_end) {}
 
-  // Does nothing in a final state.
-  void enter(std::size_t group, Group next) {
-    if (is_final(group)) return;
-    if (is_active(group)) --active_;
-    groups_[group] = next;
-    if (is_active(group)) ++active_;
+  // Only the first call for a group has an effect.
+  void end(std::size_t group, Group outcome) {
+    if (!is_active(group)) return;
+    groups_[group] = outcome;
+    --active_;
   }
   void on_joined(std::size_t group) { joined_[group] = true; }
   void on_message() { ++received_; }
-  void on_disconnected() { std::ranges::replace(groups_, Group::retrying, Group::subscribed); }
   void stop(Stop reason) { stops_.set(static_cast<std::size_t>(reason)); }
 
   bool is(std::size_t group, Group state) const { return groups_[group] == state; }
-  bool is_active(std::size_t group) const { return groups_[group] <= Group::retrying; }
-  bool is_final(std::size_t group) const { return groups_[group] >= Group::complete; }
+  bool is_active(std::size_t group) const { return is(group, Group::active); }
   bool has_joined(std::size_t group) const { return joined_[group]; }
   bool is_joining(std::size_t group) const { return !joined_[group] && !is(group, Group::failed); }
   bool has_active() const { return active_ != 0; }

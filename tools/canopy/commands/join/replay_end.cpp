@@ -17,16 +17,16 @@ std::int64_t ms_until(std::uint64_t time_ms) {
   return static_cast<std::int64_t>(time_ms) - net::wall_now().time_since_epoch().count();
 }
 
-void wait_until_or_stopped(Duration time, const Reconnector::Stop& stop) {
-  const auto deadline = Reconnector::Clock::now() + time;
-  while (Reconnector::Clock::now() < deadline && !stop())
+void wait_until_or_stopped(Duration time, const Client::Stop& stop) {
+  const auto deadline = Client::Clock::now() + time;
+  while (Client::Clock::now() < deadline && !stop())
     ::poll(nullptr, 0, static_cast<int>(end_poll_interval.count()));
 }
 
 // The command has reached this daemon before, so a failure is an outage, unless the token is gone.
 Client connect_again(const DaemonAddress& address) {
   try {
-    return Client(address);
+    return Client({address});
   } catch (Failure& failure) {
     failure.set_disconnected(!failure.is(errc::denied));
     if (failure.disconnected()) complain(failure.what());
@@ -37,14 +37,14 @@ Client connect_again(const DaemonAddress& address) {
 // A subscription's first answer has the position before its first message.
 std::optional<std::uint64_t> ask_for_start(const DaemonAddress& address,
                                            const control::RequestEnvelope& join,
-                                           const Reconnector::Stop& stop) {
+                                           const Client::Stop& stop) {
   std::optional<control::AnswerEnvelope> first;
   Client client = connect_again(address);
   client.start(join, [&first](const control::AnswerEnvelope& answer, bool /*more*/) {
     if (!first) first = answer;
   });
   const auto is_answered = [&first] { return first.has_value(); };
-  while (!client.run(is_answered, Reconnector::Clock::now() + end_poll_interval))
+  while (!client.run(is_answered, Client::Clock::now() + end_poll_interval))
     if (stop()) return std::nullopt;
   throw_if_failure(*first);
   return first->header.position().sequence();
@@ -53,7 +53,7 @@ std::optional<std::uint64_t> ask_for_start(const DaemonAddress& address,
 std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
                                                   const wire::GroupName& group,
                                                   const std::string& token, std::uint64_t time_ms,
-                                                  const Reconnector::Stop& stop) {
+                                                  const Client::Stop& stop) {
   auto request = control::group_request(&control::Request::mutable_join, group, token);
   control::Join& join = *request.header.mutable_join();
   join.set_from_kind(static_cast<std::uint32_t>(ReplayStart::Kind::time));
@@ -73,7 +73,7 @@ std::optional<std::uint64_t> last_position_before(const DaemonAddress& address,
         complain(fmt::format("cannot find the position of --until: {}; trying again",
                              is_early ? "the gateway's clock is behind" : failure.what()));
     }
-    wait_until_or_stopped(Reconnector::retry_pause, stop);
+    wait_until_or_stopped(client::retry_pause, stop);
   }
   return std::nullopt;
 }
@@ -94,7 +94,7 @@ bool ReplayEnd::needs_until() const {
 }
 
 void ReplayEnd::find_until(const DaemonAddress& address, const wire::GroupName& group,
-                           const Reconnector::Stop& stop) {
+                           const Client::Stop& stop) {
   until_ = last_position_before(address, group, command_.token, command_.until->value, stop);
 }
 

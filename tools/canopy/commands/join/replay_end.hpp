@@ -30,7 +30,7 @@ class ReplayEnd {
   // its own. Outlasts an outage of the storage, and gives up once `stop` is true. Throws Failure,
   // which is an outage if the daemon cannot be reached.
   void find_until(const DaemonAddress& address, const wire::GroupName& group,
-                  const Reconnector::Stop& stop);
+                  const Client::Stop& stop);
 
   bool is_after_until(std::uint64_t position) const { return until_ && position > *until_; }
   bool reaches_until(std::uint64_t position) const { return until_ && position >= *until_; }

@@ -28,12 +28,9 @@ std::uint32_t WorkLedger::note(Account& account, const control::Answer& answer) 
   return count;
 }
 
-void WorkLedger::disconnected() {
-  for (Account& account : accounts_) {
-    account.disconnected();
-    keep(account);
-  }
-  recalled_at_.reset();
+void WorkLedger::interrupted(Account& account) {
+  account.disconnected();
+  keep(account);
 }
 
 void WorkLedger::keep(Account& account) {

@@ -27,7 +27,9 @@ class WorkLedger {
 
   // Call it for each answer to a join as soon as that arrives. Returns its messages of work.
   std::uint32_t note(Account& account, const control::Answer& answer);
-  void disconnected();
+  // Its Join has ended, and another will follow.
+  void interrupted(Account& account);
+  void disconnected() { recalled_at_.reset(); }
 
   // The output from `begin` on is the line of the next message.
   void printed(Account& account, std::uint64_t begin) {

@@ -126,7 +126,7 @@ class Publishing {
         if (!command_.lines || failure_ || !is_outage(failure)) throw;
         outage_ = failure;
         pipeline_.on_disconnected();
-        if (!context_.reconnector.reconnect(failure, DaemonService::groups)) throw;
+        if (!context_.client.reconnect(failure, DaemonService::groups)) throw;
       }
     }
     if (failure_) throw Failure(*failure_);
@@ -142,11 +142,12 @@ class Publishing {
     if (!has_ids || !in_durable_group_) warn_of_duplicates(unconfirmed);
     outage_.reset();
     progress_until_ = context_.deadline();
-    subscribers_due_ = context_.reconnector.window_end();
+    subscribers_due_ = context_.client.window_end();
     go_on();
   }
 
   void publish_lines() {
+    context_.client.prefer_majority();
     lines_.emplace(
         context_.client.io(), limit_,
         [this](std::string_view line) {
@@ -306,7 +307,7 @@ class Publishing {
       case errc::no_such_group:
       case errc::no_member:  // the subscribers may still be reconnecting
         if (!subscribers_due_ && had_recipient_)
-          subscribers_due_ = context_.reconnector.window_end() + outage_allowance(failure);
+          subscribers_due_ = context_.client.window_end() + outage_allowance(failure);
         if (command_.allow_empty || !subscribers_due_ || now >= *subscribers_due_) return false;
         break;
       default: return false;

@@ -112,15 +112,15 @@ class Receiving {
     // A connection counts as lost only after the daemon has answered on it.
     if (command_.wait_seconds != 0) queues_.context().client.version(queues_.context().deadline());
     while (received_ < command_.messages_max) {
-      Reconnector& reconnector = queues_.context().reconnector;
+      Client& client = queues_.context().client;
       const auto asked = steady_clock::now();
       const json::array messages =
-          reconnector.retry(DaemonService::queues, [this] { return receive(next_wait()); });
+          client.retry(DaemonService::queues, [this] { return receive(next_wait()); });
       quickest_ = std::min(quickest_, steady_clock::now() - asked);
       for (const json::value& message : messages)
         printer_.print(message.as_object(), !command_.remove);
       if (command_.remove && !messages.empty())
-        reconnector.retry(DaemonService::queues, [&] { remove(messages); });
+        client.retry(DaemonService::queues, [&] { remove(messages); });
       received_ += messages.size();
       if (messages.empty() && steady_clock::now() >= until_) break;
       if (messages.size() == batch_entries_max && should_stream()) stream();
@@ -144,8 +144,8 @@ class Receiving {
         name_of(queues_.queue()).ends_with(".fifo"))
       return false;
     if (!visibility_)
-      visibility_ = queues_.context().reconnector.retry(DaemonService::queues,
-                                                        [this] { return visibility(); });
+      visibility_ =
+          queues_.context().client.retry(DaemonService::queues, [this] { return visibility(); });
     return *visibility_ >= ReceiveStream::visibility_min;
   }
 

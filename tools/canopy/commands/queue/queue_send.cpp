@@ -143,7 +143,7 @@ class SendingLines {
         queues_.context().client.io(), limit_, [this](std::string_view line) { return take(line); },
         [this] { end(); });
     lines_ = &lines;
-    queues_.context().reconnector.retry(DaemonService::queues, [this] { serve(); });
+    queues_.context().client.retry(DaemonService::queues, [this] { serve(); });
     if (failure_) throw Failure(*failure_);
   }
 

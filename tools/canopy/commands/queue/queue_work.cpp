@@ -53,7 +53,7 @@ class QueueWorker {
   }
 
  private:
-  using Clock = Reconnector::Clock;
+  using Clock = Client::Clock;
   using Seconds = std::chrono::seconds;
   static constexpr Seconds poll_time{2};  // it must end within stop_time_max
   static constexpr Seconds pause_max{10};
@@ -97,10 +97,10 @@ class QueueWorker {
     const auto patience =
         answer_stop_grace + (has_message_ ? extra_stop_time() : std::chrono::milliseconds());
     const auto is_over = [&] { return reply->has_value() || stop_overdue(patience); };
-    const Reconnector& reconnector = context_.reconnector;
-    if (!context_.client.run(is_over, *context_.deadline() + poll_time) && reconnector.enabled()) {
+    const Client& client = context_.client;
+    if (!context_.client.run(is_over, *context_.deadline() + poll_time) && client.reconnects()) {
       complain("the daemon does not answer; waiting for it");
-      context_.client.run(is_over, reconnector.window_end());
+      context_.client.run(is_over, client.window_end());
       if (reply->has_value()) complain("the daemon answers again");
     }
     if (!reply->has_value())
@@ -110,20 +110,20 @@ class QueueWorker {
 
   // Waits for up to --reconnect while the daemon or the queue's storage is away.
   boost::json::object call(std::string_view action, const boost::json::object& parameters) {
-    Reconnector& reconnector = context_.reconnector;
-    for (std::optional<Clock::time_point> until;; reconnector.pause()) {
+    Client& client = context_.client;
+    for (std::optional<Clock::time_point> until;; client.pause()) {
       try {
-        return reconnector.retry(
+        return client.retry(
             DaemonService::queues, [&] { return ask(action, parameters); },
             [this] { return stops_waiting(); });
       } catch (const Failure& failure) {
         const std::string& code = failure.queue_code();
         if (code != "ServiceUnavailable" && code != "RequestThrottled" && code != "InternalFailure")
           throw;
-        if (stops_waiting() || Clock::now() >= until.value_or(reconnector.window_end())) throw;
+        if (stops_waiting() || Clock::now() >= until.value_or(client.window_end())) throw;
         if (until) continue;
         complain(fmt::format("{}; trying again", failure.what()));
-        until = reconnector.window_end();
+        until = client.window_end();
       }
     }
   }
@@ -166,8 +166,7 @@ class QueueWorker {
     const auto wait = [&] {
       return context_.client.run([this] { return job_->has_ended(); }, deadline);
     };
-    return context_.reconnector.retry(DaemonService::queues, wait,
-                                      [this] { return stops_waiting(); });
+    return context_.client.retry(DaemonService::queues, wait, [this] { return stops_waiting(); });
   }
 
   // Keeps the message hidden until the job has ended, or the queue refuses that.
@@ -211,7 +210,7 @@ class QueueWorker {
       if (!job_->has_ended()) await_job(std::nullopt);
     } catch (const Failure&) {
       job_->interrupt();
-      while (!job_->has_ended()) context_.reconnector.pause();
+      while (!job_->has_ended()) context_.client.pause();
       throw;
     }
     return job_->status();
@@ -245,8 +244,8 @@ class QueueWorker {
   // Otherwise one broken worker would soon use up the attempts of every job.
   void back_off() {
     for (const auto until = Clock::now() + pause_; Clock::now() < until && !stop_requested();)
-      context_.reconnector.pause();
-    pause_ = std::clamp<Duration>(2 * pause_, Reconnector::retry_pause, pause_max);
+      context_.client.pause();
+    pause_ = std::clamp<Duration>(2 * pause_, client::retry_pause, pause_max);
   }
 
   QueueClient& queues_;

@@ -44,7 +44,7 @@ ReceiveStream::ReceiveStream(QueueClient& queues, json::object parameters, bool 
 void ReceiveStream::run(std::uint64_t messages_max) {
   unasked_ = messages_max;
   bool reconnected = false;
-  queues_.context().reconnector.retry(DaemonService::queues, [&] {
+  queues_.context().client.retry(DaemonService::queues, [&] {
     if (std::exchange(reconnected, true)) {
       for (Deletion& deletion : deletions_)
         deletion.reply = queues_.start("DeleteMessageBatch", deletion.parameters);

@@ -52,9 +52,10 @@ class Replying {
   }
 
   int run() {
+    context_.client.prefer_majority();
     Client::Deadline deadline;
     if (context_.timeout) deadline = std::chrono::steady_clock::now() + *context_.timeout;
-    const bool in_time = context_.reconnector.retry(
+    const bool in_time = context_.client.retry(
         DaemonService::groups, [&] { return serve(deadline); }, stop_requested, deadline);
     running_.clear();
     if (enough() || (command_.count == 0 && joined_)) return 0;

@@ -9,22 +9,13 @@ using Group = JoinState::Group;
 using Stop = JoinState::Stop;
 using Result = JoinState::Result;
 
-TEST(JoinState, an_outage_resumes_only_the_groups_that_are_not_final) {
-  JoinState state(4, 0, true);
-  state.enter(0, Group::complete);
-  state.enter(1, Group::failed);
-  state.enter(2, Group::suspended);
-  state.enter(3, Group::retrying);
+TEST(JoinState, a_group_ends_once) {
+  JoinState state(2, 0, true);
+  state.end(0, Group::failed);
+  state.end(0, Group::complete);
+  EXPECT_TRUE(state.is(0, Group::failed));
   EXPECT_TRUE(state.has_active());
-  state.on_disconnected();
-  EXPECT_TRUE(state.is(3, Group::subscribed));
-  state.enter(3, Group::suspended);
-  EXPECT_FALSE(state.has_active());
-  for (std::size_t group = 0; group < 4; ++group) {
-    state.enter(group, Group::subscribed);
-    EXPECT_EQ(state.has_active(), group >= 2);
-  }
-  for (std::size_t group = 0; group < 4; ++group) state.enter(group, Group::complete);
+  state.end(1, Group::complete);
   EXPECT_FALSE(state.has_active());
   EXPECT_EQ(state.result(), Result::failure);
 }
@@ -40,7 +31,7 @@ TEST(JoinState, an_endless_join_succeeds_only_while_it_has_all_its_groups) {
     EXPECT_EQ(state.result(), reason == Stop::signal ? Result::failure : Result::not_joined);
     state.on_joined(1);
     EXPECT_EQ(state.result(), Result::success);
-    state.enter(1, Group::failed);
+    state.end(1, Group::failed);
     EXPECT_EQ(state.result(), Result::failure);
   }
 }
@@ -52,7 +43,7 @@ TEST(JoinState, a_timeout_fails_before_the_count_or_the_end) {
     state.on_message();
     state.stop(Stop::timeout);
     EXPECT_EQ(state.result(), Result::unfinished);
-    has_end ? state.enter(0, Group::complete) : state.on_message();
+    has_end ? state.end(0, Group::complete) : state.on_message();
     EXPECT_EQ(state.result(), Result::success);
   }
 }

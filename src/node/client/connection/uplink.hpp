@@ -1,13 +1,11 @@
-// Keeps a client connected to one of its daemons. It tries them in turn, and leaves one that hangs
-// up, shuts down or falls silent. It leaves one that lacks a majority only for one that has it,
-// because all daemons can be in minorities together. For the node's thread.
+// Keeps the library or the command connected to one of its daemons. It tries them in turn, and
+// leaves one that hangs up, shuts down or falls silent. For the thread of its io_context.
 #pragma once
 
 #include <vector>
 
 #include "base/backoff.hpp"
 #include "io/timer_queue.hpp"
-#include "node/client/answers.hpp"
 #include "node/client/connection/connection.hpp"
 
 namespace canopy::client {
@@ -16,23 +14,37 @@ class Uplink {
  public:
   class Events {
    public:
+    // Why this daemon will not do. If there is no reason, on_online() follows.
+    virtual std::optional<Failure> objection(const control::Status& status) = 0;
     virtual void on_online() = 0;
-    // The connection has forgotten its requests.
-    virtual void on_offline() = 0;
-    // Every daemon has failed once more. The error is `denied` only if they all say so.
-    virtual void on_round_failed(const Failure& problems) = 0;
+    // The connection has forgotten its requests. The next attempt follows, unless this stops it.
+    virtual void on_offline(const Failure& reason) = 0;
+    // Every daemon has failed once more. The error is `denied` only if they all say so. The round
+    // is not conclusive if a daemon was not ready yet, or had too little time.
+    virtual void on_round_failed(const Failure& problems, bool is_conclusive) = 0;
     virtual void after_answer() = 0;
 
    protected:
     ~Events() = default;
   };
 
-  // Without a `cluster`, that of the first daemon applies.
-  Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, std::string cluster,
-         Events& events);
+  enum class Greeting : std::uint8_t {
+    required,  // it asks for the daemon's version and status first
+    skipped,   // any daemon will do for the next connection, and version() is not known
+  };
 
-  void start() { attempt(); }
+  // Without a `cluster`, that of the first daemon that is greeted applies. The pauses between
+  // rounds of attempts grow up to `pause_max`.
+  Uplink(boost::asio::io_context& io, std::vector<DaemonAddress> daemons, std::string cluster,
+         std::chrono::milliseconds pause_max, Events& events);
+
+  void start(Greeting greeting = Greeting::required);
   void stop();
+  // Ends the connection, and turns to the next daemon.
+  void leave(const Failure& reason) { leave_for(successor(current_), reason); }
+  // From now on, it leaves a daemon that lacks a majority. It does so only for one that has it,
+  // because all daemons can be in minorities together. The reason's code is then `unreachable`.
+  void prefer_majority();
 
   // Whether new requests may start.
   bool is_online() const noexcept { return state_ == State::online; }
@@ -44,6 +56,7 @@ class Uplink {
   Connection& connection() noexcept { return connection_; }
   void report(control::Progress progress);
   node::TimerQueue& timers() noexcept { return timers_; }
+  const std::vector<DaemonAddress>& daemons() const noexcept { return daemons_; }
   // Of the latest daemon.
   const control::Version& version() const noexcept { return version_; }
   const std::string& cluster() const noexcept { return cluster_; }
@@ -57,18 +70,20 @@ class Uplink {
     std::string text = {};
     unsigned code = 0;
     bool is_conclusive = true;
+    bool is_usage = false;
   };
 
   void attempt();
   void greet();
   void on_status(const control::Status& status);
+  void go_online();
   void attempt_failed(const Failure& problem);
   void observe();
   void probe_next();
   void on_probe_status(const control::Status& status);
   std::size_t successor(std::size_t index) const { return (index + 1) % daemons_.size(); }
-  void lose(const std::string& reason) { leave_for(successor(current_), reason); }
-  void leave_for(std::size_t next, const std::string& reason);
+  Failure about_daemon(std::string_view text, errc code) const;
+  void leave_for(std::size_t next, const Failure& reason);
   void move_to(std::size_t next, Duration pause);
   void after(Duration time, std::function<void()> call);
 
@@ -80,13 +95,14 @@ class Uplink {
   Connection probe_;  // asks another daemon whether it has a majority
   node::TimerQueue::Entry timer_ = node::TimerQueue::none;
   State state_ = State::idle;
+  Greeting greeting_ = Greeting::required;
+  bool prefers_majority_ = false;
   std::size_t current_ = 0;
   std::size_t probed_ = 0;
   MonoTime next_probe_at_ = {};
   control::Version version_;
   Round round_;
   std::uint64_t failed_rounds_ = 0;
-  std::string logged_;  // the latest problem of this outage
   store::Backoff pauses_;
 };
 

@@ -1,0 +1,51 @@
+#include "node/client/connection/resuming_join.hpp"
+
+#include "io/clock.hpp"
+#include "node/client/connection/reconnecting.hpp"
+
+namespace canopy::client {
+
+void ResumingJoin::start() {
+  if (state_ != State::waiting || !uplink_.is_online()) return;
+  std::optional<control::Join> join = hooks_.request();
+  if (!join) return;
+  point_.prepare(*join, net::wall_now());
+  id_ = uplink_.connection().start(
+      control::request(&control::Request::mutable_join, std::move(*join)),
+      [this](const control::AnswerEnvelope& answer, bool) { take(answer); });
+  state_ = State::joining;
+}
+
+void ResumingJoin::interrupt() {
+  uplink_.connection().cancel(id_);
+  if (state_ != State::ended) state_ = State::waiting;
+  hooks_.interrupted();
+}
+
+void ResumingJoin::cancel() {
+  uplink_.connection().cancel(id_);
+  uplink_.timers().cancel(retry_);
+  state_ = State::ended;
+}
+
+void ResumingJoin::rewind(const std::optional<control::StreamPosition>& position) {
+  point_.rewind(position);
+  if (state_ == State::ended) state_ = State::waiting;
+}
+
+void ResumingJoin::take(const control::AnswerEnvelope& answer) {
+  const control::Answer& header = answer.header;
+  const bool may_have_missed = point_.note(header, net::wall_now());
+  if (header.has_failure() && hooks_.retries(header.failure())) {
+    uplink_.timers().cancel(retry_);
+    if (!uplink_.note_shutdown(header.failure()))
+      retry_ = uplink_.timers().after(retry_pause, [this] { start(); });
+    return interrupt();
+  }
+  if (header.has_joined()) state_ = State::joined;
+  if (header.has_failure() || header.has_done()) state_ = State::ended;
+  hooks_.answered(answer);
+  if (may_have_missed) hooks_.answered(ResumePoint::unknown_loss());
+}
+
+}  // namespace canopy::client
