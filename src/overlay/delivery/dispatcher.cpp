@@ -190,7 +190,7 @@ void Dispatcher::keep_for_silent_members(Copy& copy) {
 
 // The same for a queue group whose members are away. No peer needs a notice of that.
 void Dispatcher::keep_for_absent_members(Copy& copy) {
-  if (copy.kept || !may_keep_) return;
+  if (copy.kept || !may_keep_ || !keeps_jobs_) return;
   copy.kept = true;
   acknowledge_early(copy);
 }
@@ -517,9 +517,11 @@ bool Dispatcher::find_waiting_job(
           [&](const Copy& copy) { return visit(copy, copy.destination->queue); }))
     return true;
   for (const auto& [key, queue_group] : queue_groups_) {
-    for (const Copy& copy : queue_group.waiting)
-      if ((copy.kept || copy.pending->terms.sender != 0) && visit(copy, queue_group.queue))
+    for (const Copy& copy : queue_group.waiting) {
+      const bool is_owed = copy.kept || copy.pending->items[copy.item].wanted;
+      if ((is_owed || copy.pending->terms.sender != 0) && visit(copy, queue_group.queue))
         return true;
+    }
   }
   return false;
 }

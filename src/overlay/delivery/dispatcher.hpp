@@ -51,10 +51,12 @@ class Dispatcher final : private channel::Sender::Owner {
   void set_origin(std::uint64_t member, std::uint64_t origin);
   // Whether copies for overdue peers may be kept. Otherwise publishes wait for them.
   void set_may_keep(bool may_keep) noexcept { may_keep_ = may_keep; }
+  // This peer departs, and nobody will collect further waiting jobs. Their publishes must fail.
+  void stop_keeping_jobs() noexcept { keeps_jobs_ = false; }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
   // The jobs that wait for a member, and that their publishers will not send again. These have been
-  // acknowledged, or come from NATS clients, which cannot be told of a failure.
+  // acknowledged, or are about to be, or come from NATS clients, which cannot be told of a failure.
   struct Jobs {
     wire::GroupName name;              // of the first
     std::vector<wire::Batch> batches;  // named
@@ -129,6 +131,7 @@ class Dispatcher final : private channel::Sender::Owner {
   std::uint64_t queue_group_key_ = 0;  // of the latest queue_group_of()
   std::map<std::uint64_t, std::uint64_t> origins_;
   bool may_keep_ = false;
+  bool keeps_jobs_ = true;  // for absent members
   bool room_changed_ = false;
   MonoTime seeks_members_at_ = never;
   std::uint64_t reassigned_ = 0;

@@ -191,6 +191,7 @@ void Handbacks::finish_departure() {
 
 void Handbacks::close() {
   phase_ = Phase::closed;
+  hooks_.stop_keeping_jobs();
   transfer_at_ = close_at_ = never;
   departed_ = nullptr;
   bytes_ = 0;
@@ -308,6 +309,7 @@ void Handbacks::tick() {
   if (now >= transfer_at_) {
     transfer_at_ = never;
     phase_ = Phase::transferring;
+    hooks_.stop_keeping_jobs();
     hooks_.abandon_publishes();
     host_.scribe.abandon_anycasts();
     seek_successor();

@@ -35,7 +35,8 @@ class Handbacks {
     // Fails the publishes that wait for a member with shutting_down, after adding the jobs
     // that their publishers will not send again.
     std::function<void()> abandon_publishes;
-    std::function<bool()> has_waiting_jobs;  // that it would add
+    std::function<bool()> has_waiting_jobs;   // that it would add
+    std::function<void()> stop_keeping_jobs;  // it will add no more
     std::function<void(const Destination&, std::uint64_t count, errc reason)> discarded = {};
   };
 

@@ -86,7 +86,8 @@ Handbacks::Hooks Parts::handback_hooks() {
             distributor_.dispatcher().shut_down();
             flush();
           },
-          [this] { return distributor_.dispatcher().has_waiting_jobs(); }};
+          [this] { return distributor_.dispatcher().has_waiting_jobs(); },
+          [this] { distributor_.dispatcher().stop_keeping_jobs(); }};
 }
 
 void Parts::flush() {

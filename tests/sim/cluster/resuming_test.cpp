@@ -357,6 +357,31 @@ TEST_F(Resuming, JobsWaitForAWorkerThatIsAway) {
   }
 }
 
+// The other subscriber makes the publish a success, so the job must then be safe.
+TEST_F(Resuming, AJobThatIsPublishedAsItsPeerStopsIsPassedOnOrFails) {
+  for (const bool is_created : {false, true}) {
+    for (const NodeIndex node : {0U, 1U, 2U}) {
+      for (const Duration lead : {0ms, 1ms, 5ms, 30ms}) {
+        SCOPED_TRACE(testing::Message() << is_created << ", " << node << ", " << lead.count());
+        start(3);
+        if (is_created) ASSERT_FALSE(cluster->create(1, "jobs", {}));
+        join(node, "jobs", {.resumes = true});
+        VirtualSubscriber& worker = join(node, "jobs", {.queue_group = "q", .resumes = true});
+        publish_for(1s, node, "jobs");
+        cluster->run_for(1s);
+        cluster->send(node, {"jobs"});
+        cluster->run_for(lead);
+        cluster->stop(node);
+        cluster->run_for(10s);
+        worker.resume((node + 1) % 3);
+        cluster->run_for(5s);
+        if (sent().back().acknowledged()) EXPECT_EQ(numbers(worker).back(), sent().size() - 1);
+        TearDown();
+      }
+    }
+  }
+}
+
 // A NATS client gives a reply subject to get the log's acknowledgement.
 TEST_F(Resuming, SoDoStoredJobsWithAReplySubject) {
   start(5);
