@@ -263,9 +263,13 @@ class Operator:
         self._note(f"{pause.__name__} for {seconds} s")
         self._reset_topic_counters()
         self._hurry()
+        away = Period(self.pipelines.caught_up_at)
+        for reader in self.pipelines.readers:
+            promises.storage_is_away(reader, away, seconds)
         pause()
         time.sleep(seconds)
         resume()
+        away.end = now()
         self.testbed.wait_until_ready()
 
     def watch(self, group: Stage) -> None:

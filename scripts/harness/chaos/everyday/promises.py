@@ -66,6 +66,12 @@ def reader_is_flooded(reader: Reader, period: Period) -> None:
         reader.subscription.excuses.append(Excuse(period))
 
 
+def storage_is_away(reader: Reader, period: Period, seconds: float) -> None:
+    """delivery.md: only the log's readers get a message whose publish timed out, but was stored."""
+    if seconds > 20 and reader.stage.mode == "durable" and reader.kind in ("worker", "pattern"):
+        reader.subscription.excuses.append(Excuse(period))
+
+
 def group_is_deleted_under_reader(reader: Reader) -> None:
     """differences.md: from then on, a NATS subscription gets its messages like a queue member."""
     if reader.kind == "nats":

@@ -210,7 +210,8 @@ class NatsPublisher(Publisher):
             self.inbox = f"_INBOX.{messages[0].number}"
             self.connection.connect()
             self.connection.send(f"SUB {self.inbox} 1")
-        reply = self.inbox if self.stage.mode == "durable" else ""
+        # While its log is deleted, a subject has no reader, so a flush acknowledges nothing.
+        reply = self.inbox if self.stage.mode == "durable" or self.stage.subjects else ""
         self.connection.socket.settimeout(PATIENCE_S)
         self.connection.send(*(nats.pub(self.subject, each.data, reply, self._block(each))
                                for each in messages), "PING")
