@@ -131,6 +131,8 @@ int canopy_take_repeated_failures(canopy_node* publisher, uint64_t* failures);
 /* If the process exits with 0, it gets this status instead, and skips its remaining exit handlers.
  * This is for a language binding whose last flush fails after the program has chosen its status. */
 int canopy_fail_at_exit(int status);
+/* Like canopy_node_free(). If closing the node fails, it also calls canopy_fail_at_exit(). */
+void canopy_node_free_checked(int status, canopy_node* node);
 
 /* --- Receiving --- */
 

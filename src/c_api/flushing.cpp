@@ -32,7 +32,8 @@ const Publisher* begin_flush(const canopy_node& handle) {
 }
 
 std::string unacknowledged_text(std::size_t count) {
-  return fmt::format("{} messages are not yet acknowledged", count);
+  return fmt::format("{} {} not yet acknowledged", count,
+                     count == 1 ? "message is" : "messages are");
 }
 
 std::atomic<int> failure_status = 0;

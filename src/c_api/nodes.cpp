@@ -240,11 +240,15 @@ int canopy_start_close(canopy_node* node, int timeout_ms, canopy_call** call) {
   });
 }
 
-void canopy_node_free(canopy_node* node) {
+void canopy_node_free(canopy_node* node) { canopy_node_free_checked(0, node); }
+
+void canopy_node_free_checked(int status, canopy_node* node) {
   using namespace canopy::c_api;
   if (node != nullptr && !node->own_publisher && node->node->is_open() &&
-      canopy_close(node, implicit_close_ms) != CANOPY_OK)
+      canopy_close(node, implicit_close_ms) != CANOPY_OK) {
     canopy::log::warn("a node was freed without being closed: {}", canopy_error_message());
+    if (status != 0) canopy_fail_at_exit(status);
+  }
   free_handle(node);
 }
 

@@ -64,6 +64,13 @@ class Withdrawing(PythonCase):
 
         asyncio.run(main())
 
+    def test_withdrawn_messages_leave_room_for_others(self):
+        self.daemon.signal(signal.SIGSTOP)
+        for _ in range(150):  # twice the client's memory
+            self.assertRaises(canopy.Timeout, self.node.publish_confirmed, "g", bytes(900_000),
+                              timeout=0.01)
+        self.daemon.signal(signal.SIGCONT)
+
     def test_closing_does_not_wait_for_a_withdrawn_message(self):
         self.kill_daemon()
         self.assert_fails(Code.TIMED_OUT, WITHDRAWN, self.node.publish_confirmed, "g", timeout=0)
@@ -81,14 +88,50 @@ class Withdrawing(PythonCase):
         self.assertEqual(take(messages, 1), [b"sent"])
 
 
+class Ending(PythonCase):
+    def test_no_way_of_ending_hides_a_failed_publish(self):
+        daemon = self.start_daemon("a")
+        start = "import asyncio, sys, canopy_p2p as c\nat = {'control': sys.argv[1]}\n"
+        for status, script in (
+                (1, "with c.Node(**at) as n: n.publish('missing'); sys.exit(0)"),
+                (3, "with c.Node(**at) as n: n.publish('missing'); sys.exit(3)"),
+                (1, "with c.Node(**at) as n, n.batch() as b: b.publish('missing'); sys.exit()"),
+                (1, "async def main():\n async with c.AsyncNode(**at) as n:\n"
+                    "  await n.publish('missing'); sys.exit(0)\nasyncio.run(main())"),
+                (120, "c.Node(**at).publish('missing')"),
+                (0, "c.Node(**at).publish('missing', allow_empty=True)")):
+            with self.subTest(script):
+                self.run_python(start + script, daemon.control, status=status)
+
+    def test_the_later_of_open_and_close_counts(self):
+        async def main():
+            node = canopy.AsyncNode(control=daemon.control)
+            await asyncio.gather(node.open(), node.close())
+            with self.assertRaises(canopy.Closed):
+                await node.status()
+            await node.open()
+            await asyncio.gather(node.close(), node.open())
+            await node.create("g")
+            daemon.signal(signal.SIGSTOP)
+            await node.publish("g")
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(node.close(), 0.2)
+            daemon.signal(signal.SIGCONT)
+            async with node:
+                await node.publish_confirmed("g")
+
+        daemon = self.start_daemon("a")
+        asyncio.run(main())
+
+
 class Tokens(PythonCase):
     def subscribe_and_revoke(self):
         self.daemon = self.start_daemon("a")
-        self.token_file = self.secret_file("token", TOKENS["watch"])
-        node = self.enterContext(canopy.Node(server=self.daemon.console_url(),
+        self.token_file = self.secret_file("token", TOKENS["publish,watch"])
+        node = self.node = self.enterContext(canopy.Node(server=self.daemon.console_url(),
                                              server_token_file=self.token_file))
         messages = node.subscribe("g")
-        self.secret_file("a.tokens", f"{TOKENS['work']} work\n")
+        self.secret_file("a.tokens", f"{TOKENS['admin']} admin\n")
         self.daemon.signal(signal.SIGHUP)
         self.daemon.wait_for_log("refused an HTTP request")
         self.assert_fails(Code.DENIED, "token", node.subscribe, "other")
@@ -97,9 +140,10 @@ class Tokens(PythonCase):
     def test_a_subscription_resumes_when_the_token_file_changes_after_the_revocation(self):
         messages = self.subscribe_and_revoke()
         self.assertTrue(self.daemon.succeeds("publish", "g", "meanwhile", "--allow-empty"))
+        self.node.publish("g", "own")
         self.assertRaises(canopy.Timeout, messages.receive, 1.5)
-        self.token_file.write_text(TOKENS["work"])
-        self.assertEqual(take(messages, 1), [b"meanwhile"])
+        self.token_file.write_text(TOKENS["admin"])
+        self.assertEqual(take(messages, 2), [b"meanwhile", b"own"])
 
     @full_only
     def test_it_ends_if_the_file_does_not_change(self):
@@ -110,13 +154,13 @@ class SilentServers(PythonCase):
     def test_the_wait_for_a_silent_daemon_is_an_option(self):
         first = self.start_daemon("a")
         second = self.start_daemon("b", "--join", first.peer_address())
-        node = self.client(first, second, server_silence_timeout="2s")
+        node = self.client(first, second, server_silence_timeout=2)
         time.sleep(3)  # an idle daemon is not silent
         self.assertEqual(node.status()["name"], "a")
         first.signal(signal.SIGSTOP)
         node.publish_confirmed("g", allow_empty=True, timeout=WAIT)
         self.assertEqual(node.status()["name"], "b")
-        for wrong in "0s", "999ms", "61min", "soon":
+        for wrong in 0, 0.999, "61min", "soon":
             self.assertRaisesRegex(canopy.Error, "silence.timeout", self.client, second,
                                    server_silence_timeout=wrong)
 

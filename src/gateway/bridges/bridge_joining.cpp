@@ -24,8 +24,8 @@ constexpr std::chrono::milliseconds stand_in_overlap{250};
 // Why a bridge is no member, in BridgeInfo's words.
 std::string problem_of(const error_code& error) {
   if (error != errc::denied) return error ? error.message() : "";
-  return "access denied: joining this group is restricted: give canopyd an authorised token with "
-         "--bridge-token-file";
+  return "access denied: a restricted group needs an authorised token in --bridge-token-file, and "
+         "a client needs an API token with the right `watch`";
 }
 
 // Returns a test of whether a message is older than all of its publisher's among these events.

@@ -136,8 +136,8 @@ void Client::on_round_failed(const Failure& problems, bool is_conclusive) {
   stop_if_settled();
 }
 
-// The uplink keeps trying, because the token file may be replaced. Subscriptions wait for that as
-// long as they can resume without a loss.
+// The uplink keeps trying, because the token file may be replaced. Subscriptions and publishes
+// wait for that as long as the subscriptions can resume without a loss.
 void Client::on_denied(error_code error) {
   const MonoTime now = net::mono_now();
   denied_since_ = std::min(denied_since_, now);
@@ -146,7 +146,7 @@ void Client::on_denied(error_code error) {
   for (const auto& feed : std::set(subscriptions_.feeds))
     if (!may_resume || !feed->has_joined()) feed->end(error);
   calls_.fail_all(error);
-  publisher_.fail_all(error);
+  if (!may_resume) publisher_.fail_all(error);
 }
 
 void Client::after_answer() {

@@ -14,6 +14,7 @@ constexpr std::size_t batches_in_flight_max = 768;
 constexpr std::size_t bytes_in_flight_max = std::size_t{24} << 20;
 constexpr std::size_t lane_share = 3;
 constexpr std::chrono::milliseconds stall_time{250};
+constexpr std::chrono::milliseconds search_interval{10};
 constexpr std::chrono::milliseconds anycast_wait_max{5000};
 constexpr std::size_t broken_chains_max = 4096;
 // The pauses between a client's attempts to reconnect grow with the outage, up to this limit.
@@ -56,6 +57,7 @@ Publisher::Publisher(Uplink& uplink, std::size_t bytes_max)
       pipeline_({batches_in_flight_max, batches_in_flight_max, bytes_in_flight_max}) {}
 
 void Publisher::publish(Publication terms, const wire::Batch& batch) {
+  if (bytes_ >= bytes_max_) make_room();
   const std::uint64_t number = std::exchange(next_number_, next_number_ + batch.count);
   Open& open =
       open_.emplace_hint(open_.end(), number, Open{std::move(terms), batch.count, batch.count})
@@ -78,6 +80,14 @@ void Publisher::expire(std::uint64_t number) {
   Open& open = open_.at(number);
   open.timer = uplink_.timers().after(std::chrono::seconds(1), [this, number] { expire(number); });
   withdraw(number, errc::timed_out);
+}
+
+// The search takes long, so one that has failed is not repeated at once.
+void Publisher::make_room() {
+  const MonoTime now = net::mono_now();
+  if (now < next_search_at_) return;
+  drop_cancelled();
+  if (bytes_ >= bytes_max_) next_search_at_ = now + search_interval;
 }
 
 void Publisher::drop_cancelled() {

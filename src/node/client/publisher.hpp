@@ -76,6 +76,7 @@ class Publisher {
   };
 
   auto find(std::uint64_t number) { return std::prev(open_.upper_bound(number)); }
+  void make_room();
   void flush();
   bool goes_singly(const Open& open);
   bool has_stalled(const Lane& lane);
@@ -106,6 +107,7 @@ class Publisher {
   std::set<const Lane*> overtaken_;  // those with batches that are set aside
   MonoTime offline_since_ = never;
   MonoTime resumes_at_ = {};
+  MonoTime next_search_at_ = {};  // for cancelled batches
   bool paused_ = true;
   bool closed_ = false;
   bool watches_stall_ = false;

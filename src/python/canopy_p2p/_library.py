@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any, NoReturn, Union
 
 from .errors import Code, Error, InvalidArgument, error_for
+from .options import DURATIONS
 
 Data = Union[bytes, bytearray, memoryview, str]
 Headers = Union[Mapping[str, str], Sequence[tuple[str, str]]]
@@ -37,7 +38,8 @@ _ARGUMENTS = {
     "poller_open": "pp", "poller_add": "ppu", "poller_take": "pp", "poller_free": "p",
     "confirm": "pu", "confirm_and_unsubscribe": "ppz", "add_results": "pp",
     "hold_confirmations": "pi", "batch_open": "pp", "start_flush": "pipp", "fail_at_exit": "i",
-    "start_await_room": "pip", "start_bridge_remove": "psspip", "start_bridge_list": "pipp"}
+    "start_await_room": "pip", "start_bridge_remove": "psspip", "start_bridge_list": "pipp",
+    "node_free_checked": "ip"}
 
 
 def _declare(library: ctypes.CDLL) -> Any:
@@ -85,6 +87,8 @@ def c_data(data: Data) -> bytes:
 def _option_text(name: str, value: object) -> str:
     if isinstance(value, bool):
         return str(value).lower()
+    if isinstance(value, (int, float)) and name in DURATIONS:
+        value = timedelta(seconds=value)
     if isinstance(value, timedelta):
         return f"{value // timedelta(milliseconds=1)}ms"
     if isinstance(value, datetime):
@@ -111,6 +115,11 @@ def c_options(options: Mapping[str, Any], headers: Headers | None = None) -> Any
 
 def milliseconds(timeout: float | None) -> int:
     return -1 if timeout is None or timeout > 2e6 else max(math.ceil(timeout * 1000), 0)
+
+
+def is_success(exception: BaseException | None) -> bool:
+    """Whether a block that ends with this exception, if any, has succeeded."""
+    return exception is None or (isinstance(exception, SystemExit) and not exception.code)
 
 
 def take_text(text: c_void_p) -> str:

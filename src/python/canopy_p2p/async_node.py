@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 from ._callers import Caller, calling_task, with_caller
-from ._library import Data, Headers, c_text, lib
+from ._library import Data, Headers, c_text, is_success, lib
 from ._publishing import flush_call, publish_async
 from ._waiting import Turn
 from .batch import AsyncBatch
@@ -41,7 +41,7 @@ class AsyncNode:
         self._options = options
         self._node: Node | None = None
         self._timeout = timeout
-        self._opening: asyncio.Lock | None = None
+        self._lock: tuple[asyncio.AbstractEventLoop, asyncio.Lock] | None = None
         self._turn = Turn()
 
     @property
@@ -54,16 +54,15 @@ class AsyncNode:
     async def __aenter__(self) -> AsyncNode:
         return await self.open()
 
-    async def __aexit__(self, *exception: object) -> None:
-        if not exception[0]:
+    async def __aexit__(self, _: object, exception: BaseException | None, *__: object) -> None:
+        if is_success(exception):
             return await self.close()
         with _closing(self.node._handle, "while closing"):
             await self.close(HASTY_CLOSE_S)
 
     async def open(self) -> AsyncNode:
         """Starts the node unless it is open, however many tasks ask, and returns this object."""
-        self._opening = self._opening or asyncio.Lock()  # Python 3.9 needs the loop for this
-        async with self._opening:
+        async with self._changing():
             if not self._node or self._node._handle.is_closed:
                 call = Node.__new__(Node)._open(self._timeout, self._options)
                 self._node = await call.run_async()
@@ -73,11 +72,12 @@ class AsyncNode:
     async def close(self, timeout: float | None = Node.CLOSE_TIMEOUT_S, *,
                     _caller: Caller = None) -> None:
         """See `Node.close`."""
-        node, caller = self.node, _caller or calling_task()
-        self._opening = None  # it may be opened again in another loop
-        with _closing(node._handle):
-            await leave_before_close(node._handle, caller).run_async()
-            await node._close(node._publishers.of(caller), timeout).run_async()
+        async with self._changing():
+            node, caller = self.node, _caller or calling_task()
+            with _closing(node._handle):
+                await leave_before_close(node._handle, caller).run_async()
+                node._handle.is_closed = True  # the call goes on if it is cancelled
+                await node._close(node._publishers.of(caller), timeout).run_async()
 
     async def status(self) -> dict[str, Any]:
         """See `Node.status`."""
@@ -188,6 +188,12 @@ class AsyncNode:
     async def bridges(self, timeout: float | None = 30) -> list[dict[str, Any]]:
         """See `Node.bridges`."""
         return await self.node._bridges(timeout).run_async()
+
+    def _changing(self) -> asyncio.Lock:
+        """Opening and closing take turns. The node may be opened again in another loop."""
+        if not self._lock or self._lock[0] is not asyncio.get_running_loop():
+            self._lock = asyncio.get_running_loop(), asyncio.Lock()
+        return self._lock[1]
 
     @staticmethod
     async def _finish(job: Job, timeout: float | None, on_progress: OnProgress = None) -> Transfer:

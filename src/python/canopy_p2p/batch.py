@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from ._library import Data, Handle, Headers, check, quick
+from ._library import Data, Handle, Headers, check, is_success, quick
 from ._publishing import flush_call, publish, publish_async
 from ._waiting import Turn
 from .errors import Closed, Code
@@ -36,17 +36,17 @@ class Batch:
         self._handle = handle
         return self
 
-    def __exit__(self, kind: object, *_: object) -> None:
+    def __exit__(self, _: object, exception: BaseException | None, *__: object) -> None:
         handle, self._handle = self._publisher(), None
-        if not kind:
+        if is_success(exception):
             flush_call(handle, self._timeout).run()
 
     async def __aenter__(self) -> Batch:
         return self.__enter__()
 
-    async def __aexit__(self, kind: object, *_: object) -> None:
+    async def __aexit__(self, _: object, exception: BaseException | None, *__: object) -> None:
         handle, self._handle = self._publisher(), None
-        if not kind:
+        if is_success(exception):
             await flush_call(handle, self._timeout).run_async()
 
     def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,
@@ -73,7 +73,7 @@ class AsyncBatch:
         self.batch.__enter__()
         return self
 
-    async def __aexit__(self, *exception: object) -> None:
+    async def __aexit__(self, *exception: Any) -> None:
         await self.batch.__aexit__(*exception)
 
     async def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,

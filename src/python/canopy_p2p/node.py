@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import ctypes
+import functools
 import json
 import os
 import sys
@@ -14,8 +15,8 @@ from typing import TYPE_CHECKING, Any
 
 from ._call import Call, no_result, text_call
 from ._callers import Caller, calling_task, with_delegating_caller
-from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check, lib, log,
-                       milliseconds, quick)
+from ._library import (Data, Handle, Headers, c_data, c_options, c_text, c_texts, check,
+                       is_success, lib, log, milliseconds, quick)
 from ._publishing import Publishers, flush_call, publish
 from .batch import Batch
 from .errors import Code, Error, InvalidArgument, Lost
@@ -89,8 +90,8 @@ class Node:
     def __enter__(self) -> Node:
         return self
 
-    def __exit__(self, kind: object, *_: object) -> None:
-        if not kind:
+    def __exit__(self, _: object, exception: BaseException | None, *__: object) -> None:
+        if is_success(exception):
             return self.close()
         with _closing(self._handle, "while closing"):  # an error would hide the first one
             self.close(HASTY_CLOSE_S)
@@ -243,7 +244,8 @@ class Node:
         if not (is_client or options.get("join") or options.get("listen")):
             if "server" in options or "control" in options:  # it would silently start a lone peer
                 raise InvalidArgument("give at least one server, or control", Code.INVALID)
-        self._handle = Handle(lib.canopy_node_free)
+        self._handle = Handle(functools.partial(lib.canopy_node_free_checked,
+                                                FLUSH_FAILED_STATUS if is_client else 0))
         self._handle.is_client = is_client
         self._publishers = Publishers(self._handle)
         return Call(opened, lib.canopy_start_open, c_options(options), milliseconds(timeout),

@@ -11,7 +11,7 @@ Flag = Optional[bool]
 Text = Optional[str]
 Texts = Union[str, Sequence[str], None]
 Number = Union[int, str, None]  # also a size such as "64MiB", or a key
-Duration = Union[timedelta, str, int, None]
+Duration = Union[timedelta, str, float, None]  # a number counts seconds
 Position = Union[int, str, datetime, timedelta, None]
 File = Optional[PathLike]
 Files = Union[PathLike, Sequence[PathLike], None]
@@ -253,3 +253,7 @@ class GatewayOptions(TypedDict, total=False):
     sns_http_retention: Duration
     sns_suspension: Duration
     sns_suspension_failures: Number
+
+
+DURATIONS = frozenset(name for kind in (CreateOptions, NodeOptions, GatewayOptions)
+                      for name, hint in kind.__annotations__.items() if hint == Duration)

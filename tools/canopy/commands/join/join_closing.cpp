@@ -84,8 +84,10 @@ void close_join(JoinSession& join, JoinDelivery& delivery) {
   join.state.stop(JoinStop::closing);
   if (join.command.consumer.empty() || join.command.exec) {
     try {
-      if (!join.state.has(JoinStop::output_closed) && !join.lines.drain() && !join.shares())
+      if (!join.state.has(JoinStop::output_closed) && !join.lines.drain() && !join.shares()) {
         complain("warning: the output is full, so the last messages were not written");
+        join.note_loss();
+      }
     } catch (const OutputClosed&) {
       join.state.stop(JoinStop::output_closed);
       leave_work(join, delivery);

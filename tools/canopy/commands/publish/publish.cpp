@@ -214,7 +214,7 @@ class Publishing {
       const std::uint64_t before = answers_;
       const bool waiting = !idle();
       const auto progress = [&] { return done() || answers_ != before || waiting != !idle(); };
-      if (!context_.client.run(progress, waiting ? context_.deadline() : Client::Deadline())) {
+      if (!context_.client.run(progress, waiting ? answer_deadline() : Client::Deadline())) {
         throw Failure(
             command_.lines
                 ? "timed out"
@@ -223,6 +223,14 @@ class Publishing {
     }
     if (outage_ && !failure_) throw Failure(*outage_);
     if (!failure_) resumed_.compare(context_, group_, command_);
+  }
+
+  // A silent server must count as an outage before the default time is up.
+  Client::Deadline answer_deadline() const {
+    const auto& server = context_.client.address().server;
+    if (context_.timeout || !command_.lines || !server || !context_.client.reconnects())
+      return context_.deadline();
+    return Client::Clock::now() + server->silence_timeout + 10s;
   }
 
   void publish(std::string_view payload) {
@@ -277,6 +285,7 @@ class Publishing {
 
   bool retries(const client::PublishOutcome& outcome) {
     const auto& [number, count, published, failure] = outcome;
+    if (failure && static_cast<errc>(failure->error()) == errc::no_member) no_member_ = *failure;
     if (failure && lines_ && !failure_ && plan_retry(number, *failure)) {
       if (is_refusal(*failure)) tally_.refused(number, count);
       return true;
@@ -474,6 +483,10 @@ class Publishing {
     if (lines == 1 && is_in_log) window_ = std::min(window_ + 1, window_max);
     if (command_.options.require_storage && !is_in_log && !answer.has_taken())
       return fail(number, lines, storage_refusal());
+    // A created group accepts lines again once it has forgotten its last worker.
+    if (no_member_ && published.no_subscribers() && !command_.allow_empty)
+      return fail(number, lines, *no_member_);
+    no_member_.reset();
     done_with(number, lines);
     if (answer.has_taken()) return report_.taken(answer.taken());
     if (command_.to_one) return report_.taken(published, lines);
@@ -497,11 +510,12 @@ class Publishing {
   bool left_out_ = false;  // a line of it
   LineTally tally_;
   std::uint64_t answers_ = 0;
-  std::optional<Failure> outage_;         // nothing is sent until the daemon is back
-  std::optional<Failure> failure_;        // the first of the daemon's
-  std::optional<Failure> first_skipped_;  // see is_running_feed()
-  bool is_skipping_ = false;              // no line has been accepted since the latest of those
-  bool batches_ = false;                  // the daemon accepts them
+  std::optional<Failure> outage_;              // nothing is sent until the daemon is back
+  std::optional<Failure> failure_;             // the first of the daemon's
+  std::optional<Failure> first_skipped_;       // see is_running_feed()
+  std::optional<control::Failure> no_member_;  // until a line has a subscriber again
+  bool is_skipping_ = false;    // no line has been accepted since the latest of those
+  bool batches_ = false;        // the daemon accepts them
   bool streams_ = false;        // lines for one member do not expire while earlier ones are taken
   bool metered_ = false;        // the root seems to have a rate limit
   bool had_recipient_ = false;  // a line has been accepted
