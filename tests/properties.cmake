@@ -26,6 +26,7 @@ canopy_test_properties(TIMEOUT 2400 FILES
   compat/mixed_stream_test.py
   compat/package_upgrade_test.py
   compat/released_daemon_client_test.py
+  compat/released_daemon_command_test.py
   compat/replaced_hosts_test.py
   compat/rolling_restart_test.py)
 
