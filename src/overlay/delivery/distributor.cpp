@@ -440,6 +440,8 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
 void Distributor::stored(channel::PendingBatch& pending, std::span<const std::uint32_t> items,
                          const scribe::PublishOutcome& outcome) {
   const wire::GroupName log{outcome.stored_in, pending.creator};
+  // A member that the table still lacks is told of its loss when its entry arrives.
+  missed_.published().note(log.creator, log.name, host_.env.now(), false);
   const interest::Targets* targets = index_.find(log, true);
   if (!targets || !has_queues(targets)) return;
   if (pending.terms.labels && is_unknown_repeat(targets->hash, outcome)) {
