@@ -14,7 +14,7 @@ Caller = Optional["asyncio.Task[Any]"]
 
 def calling_task() -> Caller:
     try:
-        return asyncio.current_task()
+        return asyncio.current_task(asyncio.get_running_loop())  # this way it raises sooner
     except RuntimeError:  # this thread runs no event loop
         return None
 

@@ -53,6 +53,8 @@ lib = _declare(ctypes.CDLL(_PATH))
 # For calls that do not wait. They keep the interpreter's lock, because a busy thread would hold it
 # for 5 ms each time that it is released.
 quick = _declare(ctypes.PyDLL(_PATH))
+# Its caller passes C types, because converting the arguments would take a tenth of a publish.
+quick_publish = quick["canopy_publish"]
 VERSION: str = lib.canopy_version().decode()
 log = logging.getLogger("canopy_p2p")
 

@@ -9,12 +9,13 @@ import functools
 import time
 import weakref
 from collections.abc import Mapping
+from ctypes import c_size_t
 from typing import Any
 
 from ._call import Call, no_result
 from ._callers import Caller
 from ._library import (Data, Handle, Headers, c_data, c_options, c_text, check, lib, milliseconds,
-                       quick)
+                       quick, quick_publish)
 from ._waiting import Turn, slices
 from ._workers import end_worker
 from .errors import Code, Error
@@ -28,7 +29,7 @@ def publish(publisher: Handle, group: str, data: Data, headers: Headers | None,
         data = c_data(data)
     name = _c_name(group)
     given = c_options(options, headers) if options or headers else None
-    if code := quick.canopy_publish(publisher.pointer, name, data, len(data), given, 0):
+    if code := quick_publish(publisher.pointer, name, data, c_size_t(len(data)), given, 0):
         for wait_ms in slices(timeout):
             if code != Code.QUEUE_FULL:
                 break

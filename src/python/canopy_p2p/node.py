@@ -129,7 +129,8 @@ class Node:
         `flush` and `close` report failures. A group that does not exist is one, unless
         `allow_empty=True`. Further options are `key`, `id`, `ack`, `require_storage` and `token`.
         """
-        publisher = self._publishers.of(_caller or calling_task())
+        task = _caller or calling_task()
+        publisher = self._publishers.of(task) if task else self._handle
         publish(publisher, group, data, headers, timeout, options)
 
     def batch(self, timeout: float | None = None) -> Batch:
