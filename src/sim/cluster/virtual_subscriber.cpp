@@ -73,7 +73,9 @@ void VirtualSubscriber::join() {
         cursor_.empty())
       note_loss({0, cluster_.now(), LossCause::not_subscribed});
     const auto start = session_->queue().member_start();
-    const MonoTime wait_end = std::exchange(jobs_wait_until_, never);
+    const MonoTime wait_end = jobs_wait_until_;
+    // A join that a stopping peer completes does not end the absence.
+    if (record_.ended_at == never) jobs_wait_until_ = never;
     if (!setup_.queue_group.empty() && wait_end != never &&
         (wait_end < cluster_.now() || !start.have_jobs_waited))
       note_loss({0, cluster_.now(), LossCause::not_subscribed});
