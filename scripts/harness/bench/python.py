@@ -18,6 +18,7 @@ from harness.paths import SOURCE
 from harness.process import stop_with_parent
 
 LIBRARY = "../lib/libcanopy.so.1"  # relative to the programs
+PACKAGE = "../../../src/python"  # likewise; a baseline's library needs its own
 # It ends at an empty message. A loss would raise.
 SUBSCRIBER = """
 with canopy.Node(**json.loads(sys.argv[1])) as node:
@@ -45,7 +46,7 @@ print(json.dumps([count, start]))
 
 def program(case: Case, text: str, *words: object) -> "subprocess.Popen[str]":
     variables = {"CANOPY_LIBRARY": str(case.programs / LIBRARY),
-                 "PYTHONPATH": str(SOURCE / "src/python")}
+                 "PYTHONPATH": f"{case.programs / PACKAGE}:{SOURCE / 'src/python'}"}
     command = [sys.executable, "-B", "-c", "import json, sys, time, canopy_p2p as canopy" + text]
     process = case.cleanup.enter_context(subprocess.Popen(
         [*command, *map(str, words)], env=os.environ | variables, stdin=subprocess.PIPE,

@@ -91,6 +91,14 @@ class RunTest(unittest.TestCase):
         self.assertGreater(run["published"], 1000)
         self.assertGreaterEqual(run["quiet_p99_ms"], 80)  # the router does delay packets
 
+    def test_measures_processor_time_beside_a_relay(self):
+        runs = bench("cost --rows tls --hosts 3 --rate 20 --seconds 5")
+        self.assertEqual([run["system"] for run in runs], ["relay", "canopy"])
+        for run in runs:
+            self.assertEqual([run[fault] for fault in FAULTS], [0] * len(FAULTS))
+            self.assertTrue(0 < run["busiest_s_per_gb"] <= run["total_s_per_gb"], run)
+        self.assertIn("member canopyd/canopy-overlay", runs[1])
+
     def test_fails_if_the_output_differs(self):
         (run,) = bench("links --systems canopy --rows 16-hosts --hosts 2 --seconds 0.2 --drain 1",
                        "--daemon-flags=--limit-payload 500", status=1)

@@ -35,10 +35,10 @@ def trunk(zone: int, other: int) -> str:
     return f"trunk-{zone}-{other}"
 
 
-def shaping(device: str, mbit_per_s: float) -> Iterator[str]:
+def shaping(device: str, mbit_per_s: float, burst_kb: int = Row.burst_kb) -> Iterator[str]:
     if mbit_per_s:
         yield (f"qdisc add dev {device} root tbf rate {mbit_per_s * 1e6:.0f}bit "
-               "burst 32kb latency 50ms")
+               f"burst {burst_kb}kb latency 50ms")
 
 
 def move_router_ports(row: Row) -> Iterator[str]:
@@ -81,7 +81,7 @@ def configure_host(row: Row, host: int) -> Iterator[str]:
 
 def shape_ports(row: Row) -> Iterator[str]:
     for host in range(row.hosts):
-        yield from shaping(Network.port(host), row.rate)
+        yield from shaping(Network.port(host), row.rate, row.burst_kb)
     for one, other in itertools.permutations(range(row.zones), 2):
         yield from shaping(trunk(one, other), row.zone_rate)
 
@@ -100,7 +100,7 @@ def test_bed(row: Row, programs: Path) -> Iterator[Router | None]:
             batch("tc", lines=shape_ports(row))
         for host in range(row.hosts):
             batch("ip", "-n", host_name(host), lines=configure_host(row, host))
-            batch("tc", "-n", host_name(host), lines=shaping("eth0", row.rate))
+            batch("tc", "-n", host_name(host), lines=shaping("eth0", row.rate, row.burst_kb))
         yield router
 
 

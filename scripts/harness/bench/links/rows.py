@@ -20,6 +20,7 @@ class Row:
     title: str
     hosts: int = 16
     rate: float = 50  # Mbit/s; 0 means unshaped
+    burst_kb: int = 32  # below 64, the shaper cuts the kernel's large segments into packets
     message_bytes: int = 1000
     mode: str = "best-effort"
     seconds: float = 10
@@ -34,6 +35,7 @@ class Row:
     root: int | None = None  # the host that is the root of the busy groups; None draws one
     kill: int = 0  # this many of the busiest relays are killed in mid-stream
     drain: float = 30  # seconds after the feeding time at which a run is cut off
+    tls: bool = False  # between the daemons
     daemon_flags: list[str] = field(default_factory=list)
     systems: tuple[str, ...] = ("canopy", "libnats", "nats", "zenoh", "tcp")
     # The rows of `names` have a workload: feed, subsets or each. See names/workload.py.

@@ -14,6 +14,7 @@ from harness.bench.links.router import Router
 from harness.bench.links.rows import Row, host_name
 from harness.bench.links.streams import PROBE, START, Stream
 from harness.bench.workers import Worker, ask_all, optional_worker, stop_all
+from harness.cluster.certificates import issue_certificate
 from harness.cluster.daemon import ANY_PORT, Daemon
 from harness.cluster.nats import RAISED_LIMITS, Nats
 from harness.cluster.network import Network
@@ -57,7 +58,7 @@ class Deployment:
     def start(self) -> None:
         """Returns when every subscriber has received a probe from its publisher."""
         {"canopy": start_canopy, "nats": start_nats, "libnats": start_libnats,
-         "zenoh": start_zenoh, "tcp": start_tcp}[self.system](self)
+         "zenoh": start_zenoh, "tcp": start_tcp, "relay": start_tcp}[self.system](self)
         for worker in self.publishing_workers:
             worker.send("publish")
         for stream in self.streams:
@@ -141,6 +142,10 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
             flags += ["--zone", zone]
         if run.system == "libnats":
             flags += ["--nats", f"127.0.0.1:{NATS_PORT}", "--nats-allow-anonymous"]
+        if run.row.tls:
+            files = issue_certificate(run.programs, SCRATCH / "pki", host_name(host))
+            for option, path in zip(("--tls-ca", "--tls-certificate", "--tls-key"), files):
+                flags += [option, str(path)]
         if host in run.row.gateway_hosts():
             flags += ["--gateway", ANY_PORT, "--data", str(SCRATCH / host_name(host))]
         run.daemons[host] = run.add(host, Daemon(
@@ -215,6 +220,11 @@ def start_tcp(run: Deployment) -> None:
     to = Network.address(receiver.host)
     run.spawn(receiver.host, "receive", [*program, "receive", to, str(PORT)],
               stdout=receiver.child_end).wait_for_log("listening")
+    for host in range(receiver.host - 1, stream.publisher, -1) if run.system == "relay" else ():
+        own = Network.address(host)
+        run.spawn(host, f"relay-{host}",
+                  [*program, "relay", own, str(PORT), to]).wait_for_log("listening")
+        to = own
     run.spawn(stream.publisher, "send", [*program, "send", to, str(PORT)], stdin=stream.child_end)
 
 
