@@ -1,12 +1,34 @@
 #include "common/escaped.hpp"
 
 #include <algorithm>
+#include <array>
+#include <cstdint>
+#include <cstring>
 
 #include <fmt/format.h>
 
 #include "base/text.hpp"
 
 namespace canopy::tools {
+namespace {
+
+// Each lane collects its own finding, so the lanes are combined only once, at the end.
+bool is_printable_ascii(std::string_view text) {
+  using Lanes = unsigned char __attribute__((vector_size(16)));
+  Lanes special{};
+  std::size_t at = 0;
+  for (; at + sizeof(Lanes) <= text.size(); at += sizeof(Lanes)) {
+    Lanes bytes;
+    std::memcpy(&bytes, text.data() + at, sizeof bytes);
+    special |= static_cast<Lanes>((bytes - ' ') > ('~' - ' '));
+  }
+  std::array<std::uint64_t, 2> halves{};
+  std::memcpy(halves.data(), &special, sizeof special);
+  return (halves[0] | halves[1]) == 0 &&
+         std::ranges::all_of(text.substr(at), [](char byte) { return byte >= ' ' && byte <= '~'; });
+}
+
+}  // namespace
 
 std::string escaped(std::string_view text) {
   std::string out;
@@ -31,20 +53,10 @@ std::string escaped(std::string_view text) {
 }
 
 void append_escaped(std::string& out, std::string_view text) {
-  const auto is_special = [](char byte) {
-    return static_cast<unsigned char>(byte - ' ') > '~' - ' ';
-  };
-  // The compiler vectorises blocks of a fixed size.
-  constexpr std::size_t block = 16;
-  unsigned char special = 0;
-  std::size_t at = 0;
-  for (; at + block <= text.size(); at += block)
-    for (std::size_t i = 0; i < block; ++i) special |= is_special(text[at + i]);
-  for (; at < text.size(); ++at) special |= is_special(text[at]);
-  if (special != 0)
-    out += escaped(text);
-  else
+  if (is_printable_ascii(text))
     out += text;
+  else
+    out += escaped(text);
 }
 
 }  // namespace canopy::tools
