@@ -104,7 +104,7 @@ class Fuzz(unittest.TestCase):
                  (91319, "a worker joined in a partition, and was away when that ended"),
                  (91821, "the checker expected a report from a peer outside the tree"),
                  (93477, "a log's worker joined in a partition, and missed a subject"),
-                 (94926, "the simulated client forgot its absence when a stopping peer let it join")]
+                 (94926, "a simulated client forgot its absence at a stopping peer")]
         for seed, fault in sample(seeds):
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")

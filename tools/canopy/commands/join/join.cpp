@@ -105,6 +105,7 @@ class Joining {
     Client& client = context_.client;
     client.set_resumer({[this] { return on_offline(); }, [this] { on_online(); }});
     client.prefer_majority();
+    if (committer_) committer_->prefer_majority();
     for (Membership& member : join_.members) member.request->start();
     const auto is_finished = [this] { return join_.finished(); };
     while (true) {
