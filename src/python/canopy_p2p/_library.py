@@ -119,9 +119,9 @@ def milliseconds(timeout: float | None) -> int:
     return -1 if timeout is None or timeout > 2e6 else max(math.ceil(timeout * 1000), 0)
 
 
-def is_success(exception: BaseException | None) -> bool:
-    """Whether a block that ends with this exception, if any, has succeeded."""
-    return exception is None or (isinstance(exception, SystemExit) and not exception.code)
+def is_success(kind: object, exception: object = None, *_: object) -> bool:
+    """Whether a `with` block has succeeded, given the arguments of `__exit__`."""
+    return not kind or (isinstance(exception, SystemExit) and not exception.code)
 
 
 def take_text(text: c_void_p) -> str:

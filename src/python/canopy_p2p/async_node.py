@@ -54,8 +54,8 @@ class AsyncNode:
     async def __aenter__(self) -> AsyncNode:
         return await self.open()
 
-    async def __aexit__(self, _: object, exception: BaseException | None, *__: object) -> None:
-        if is_success(exception):
+    async def __aexit__(self, *exception: object) -> None:
+        if is_success(*exception):
             return await self.close()
         with _closing(self.node._handle, "while closing"):
             await self.close(HASTY_CLOSE_S)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ._library import Data, Handle, Headers, check, is_success, quick
 from ._publishing import flush_call, publish, publish_async
@@ -36,17 +36,17 @@ class Batch:
         self._handle = handle
         return self
 
-    def __exit__(self, _: object, exception: BaseException | None, *__: object) -> None:
+    def __exit__(self, *exception: object) -> None:
         handle, self._handle = self._publisher(), None
-        if is_success(exception):
+        if is_success(*exception):
             flush_call(handle, self._timeout).run()
 
     async def __aenter__(self) -> Batch:
         return self.__enter__()
 
-    async def __aexit__(self, _: object, exception: BaseException | None, *__: object) -> None:
+    async def __aexit__(self, *exception: object) -> None:
         handle, self._handle = self._publisher(), None
-        if is_success(exception):
+        if is_success(*exception):
             await flush_call(handle, self._timeout).run_async()
 
     def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,
@@ -73,7 +73,7 @@ class AsyncBatch:
         self.batch.__enter__()
         return self
 
-    async def __aexit__(self, *exception: Any) -> None:
+    async def __aexit__(self, *exception: object) -> None:
         await self.batch.__aexit__(*exception)
 
     async def publish(self, group: str, data: Data = b"", headers: Headers | None = None, *,

@@ -90,8 +90,8 @@ class Node:
     def __enter__(self) -> Node:
         return self
 
-    def __exit__(self, _: object, exception: BaseException | None, *__: object) -> None:
-        if is_success(exception):
+    def __exit__(self, kind: object, *details: object) -> None:
+        if is_success(kind, *details):
             return self.close()
         with _closing(self._handle, "while closing"):  # an error would hide the first one
             self.close(HASTY_CLOSE_S)
