@@ -26,9 +26,9 @@ Catalogue::Catalogue(Loop& loop, Dispatcher& dispatcher, std::unique_ptr<Catalog
     pools_ = store_->pools();
   } catch (const postgres::SetupError&) {
     throw;
-  } catch (const postgres::Error&) {
+  } catch (const postgres::Error& error) {
     pools_.by_name[placement::first_pool].weight = 1;
-    away_ = true;
+    note_outage(error);
   }
   refresh();
   loop_.every(std::chrono::seconds(1), [this] {
@@ -36,6 +36,12 @@ Catalogue::Catalogue(Loop& loop, Dispatcher& dispatcher, std::unique_ptr<Catalog
       find_twin(
           twin, [](const Lookup&) {}, [] {});
   });
+}
+
+// Logs the reason once per outage.
+void Catalogue::note_outage(const std::exception& error) {
+  if (!away_) log::warn("the catalogue is unavailable: {}", error.what());
+  away_ = true;
 }
 
 void Catalogue::set_pools(placement::Pools pools) {
@@ -54,8 +60,8 @@ void Catalogue::refresh() {
     try {
       read_pools();
       away_ = false;
-    } catch (const postgres::Error&) {
-      away_ = true;
+    } catch (const postgres::Error& error) {
+      note_outage(error);
     }
     loop_.post([this] { loop_.after(catalogue_refresh_interval, [this] { refresh(); }); });
   });
@@ -68,8 +74,7 @@ void Catalogue::query(std::function<Lookup()> statements, Found found) {
     try {
       if (!away_) result = statements();
     } catch (const postgres::Error& error) {
-      log::warn("the catalogue is unavailable: {}", error.what());
-      away_ = true;
+      note_outage(error);
     }
     loop_.post([result = std::move(result), found = std::move(found)] { found(result); });
   });

@@ -42,6 +42,7 @@ class Catalogue final : public Directory {
   void query(std::function<Lookup()> statements, Found found);
   placement::Pools read_pools();
   void refresh();
+  void note_outage(const std::exception& error);
   bool serves_twin(const QueueName& name) const;
   void find_twin(const QueueName& name, Found found, Loop::Task gone);
   void reconsider(const QueueName& name, const Home& entry, const placement::Penalties& penalties,
