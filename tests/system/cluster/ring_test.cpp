@@ -81,8 +81,10 @@ TEST(Ring, TakesADaemonBackThatHungForAWhile) {
   cluster.start(6);
   ASSERT_TRUE(cluster.becomes_one_ring(seconds(15) * slowness)) << cluster.logs();
   cluster[2].process().signal(SIGSTOP);
-  // The others close their ranks.
-  EXPECT_TRUE(cluster.until(seconds(15) * slowness, [&] { return cluster[0].ring().size() == 5; }));
+  // Eviction takes about 5 s. On a busy machine, a peer whose own timers run late waits up to eight
+  // more probe timeouts.
+  EXPECT_TRUE(cluster.until(seconds(40) * slowness, [&] { return cluster[0].ring().size() == 5; }))
+      << cluster.logs();
   cluster[2].process().signal(SIGCONT);
   EXPECT_TRUE(cluster.becomes_one_ring(seconds(15) * slowness)) << cluster.logs();
 }

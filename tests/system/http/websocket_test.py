@@ -71,8 +71,11 @@ class WebSocket(WebCase, unittest.IsolatedAsyncioTestCase):
         await first.send("confirm", subscription="recalled", count=1)
         await first.send("unsubscribe", subscription="recalled")
         self.assertEqual((await second.next())["payload"], "open")
-        async for _ in first.socket:  # unread frames would delay the closing
-            pass
+        # Unread frames would delay the closing. The daemon may exit before it has been answered.
+        with self.assertRaises(websockets.ConnectionClosed) as closed:
+            while True:
+                await first.socket.recv()
+        self.assertEqual(closed.exception.rcvd.code, 1001)
 
     async def test_many_subscriptions_and_unsubscribe(self):
         reader, writer = await self.connect(self.b), await self.connect(self.a)
