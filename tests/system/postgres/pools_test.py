@@ -182,7 +182,9 @@ class Shards(PostgresCase):
         changed = a.call("ChangeMessageVisibilityBatch", "q", Entries=[
             {"Id": message["Body"], "ReceiptHandle": message["ReceiptHandle"],
              "VisibilityTimeout": 0} for message in received])
-        self.assertEqual((len(changed["Successful"]), b.depth("q")), (4, 4))
+        self.assertEqual(len(changed["Successful"]), 4)
+        # The last long poll may still wait at another shard, which takes a message and returns it.
+        self.wait(lambda: b.depth("q") == 4)
 
         b.call("SetQueueAttributes", "q",
                Attributes={"NumberOfShards": "1", "RedrivePolicy": redrive_to("dead")})
