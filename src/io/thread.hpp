@@ -1,6 +1,8 @@
 // How the threads that serve requests begin.
 #pragma once
 
+#include <cstddef>
+
 namespace canopy::net {
 
 // Names the calling thread, for those who look at the process, and asks the
@@ -15,5 +17,9 @@ void begin_serving_thread(const char* name) noexcept;
 // threads that it wakes then run before other such threads do, and it writes a message to all its
 // links before it is preempted. See the latency row in docs/reference/benchmarks.md.
 void begin_forwarding_thread(const char* name) noexcept;
+
+// The cores that this process may use, by its affinity and its container's quota, as they were at
+// the first call. At least 1.
+std::size_t usable_cores();
 
 }  // namespace canopy::net

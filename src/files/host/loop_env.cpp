@@ -6,10 +6,10 @@
 #include <boost/asio/post.hpp>
 #include <openssl/rand.h>
 #include <pthread.h>
-#include <sched.h>
 
 #include "io/clock.hpp"
 #include "io/signal_guard.hpp"
+#include "io/thread.hpp"
 
 namespace canopy::files {
 
@@ -24,11 +24,7 @@ Locality with_machine(Locality here) {
 }
 
 // With two threads, one can wait for the disk even on a single core.
-std::size_t pool_threads() {
-  cpu_set_t cores;
-  const int count = ::sched_getaffinity(0, sizeof(cores), &cores) == 0 ? CPU_COUNT(&cores) : 8;
-  return static_cast<std::size_t>(std::clamp(count, 2, 8));
-}
+std::size_t pool_threads() { return std::clamp<std::size_t>(net::usable_cores(), 2, 8); }
 
 }  // namespace
 

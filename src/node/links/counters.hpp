@@ -78,6 +78,8 @@ struct ClassCounts {
   COUNTER(foreign_clusters, {"link.foreign_clusters", "Contacts with peers of another cluster."})  \
   COUNTER(handshakes,                                                                              \
           {"link.handshakes", "Unfinished handshakes with peers.", as_gauge("link_handshakes")})   \
+  COUNTER(on_io_threads, {"link.on_io_threads", "Busy links that have moved to an I/O thread.",    \
+                          as_gauge("links_on_io_threads")})                                        \
   COUNTER(queued_messages, {"link.queued_messages", "Messages waiting to be sent to peers.",       \
                             as_gauge("link_queued_messages")})                                     \
   COUNTER(queued_bytes, {"link.queued_bytes", "Bytes waiting to be sent to peers.",                \

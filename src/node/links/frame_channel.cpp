@@ -7,7 +7,7 @@ namespace canopy::net {
 FrameChannel::FrameChannel(Socket socket, std::shared_ptr<StreamPool> pool, ChannelOptions options)
     : FrameStream(std::move(socket), std::move(pool), options.frame_bytes_max),
       options_(options),
-      finish_timer_(FrameStream::socket().get_executor()) {}
+      finish_timer_(executor()) {}
 
 void FrameChannel::start(ChannelHandlers handlers) {
   handlers_ = std::make_shared<ChannelHandlers>(std::move(handlers));

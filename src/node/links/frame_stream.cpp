@@ -1,20 +1,31 @@
 #include "node/links/frame_stream.hpp"
 
-#include <span>
+#include <sys/socket.h>
 #include <utility>
 
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
+#include <unistd.h>
 
 #include "base/assert.hpp"
 #include "io/clock.hpp"
 #include "io/completion_scope.hpp"
+#include "node/links/socket_io.hpp"
 #include "node/links/tls/session.hpp"
 
 namespace canopy::net {
 
 namespace asio = boost::asio;
 using boost::system::error_code;
+
+namespace {
+
+// The waits of an open stream are cancelled only when it moves to an I/O thread.
+bool is_failure(const error_code& wait_error) {
+  return wait_error && wait_error != asio::error::operation_aborted;
+}
+
+}  // namespace
 
 std::unique_ptr<WriteBatch> StreamPool::take() {
   if (spares_.empty()) return std::make_unique<WriteBatch>();
@@ -35,18 +46,25 @@ FrameStream::FrameStream(Socket socket, std::shared_ptr<StreamPool> pool,
       pool_(std::move(pool)),
       parser_(frame_bytes_max) {
   error_code ignored;
-  const auto protocol = socket.local_endpoint(ignored).protocol();
-  socket_.assign(protocol, socket.release(ignored), ignored);
+  protocol_ = socket.local_endpoint(ignored).protocol();
+  descriptor_ = socket.release(ignored);
+  socket_.assign(protocol_, descriptor_, ignored);
   socket_.non_blocking(true, ignored);
 }
 
-FrameStream::~FrameStream() = default;
+FrameStream::~FrameStream() { close(); }
 
 void FrameStream::close() {
   if (!open_) return;
   open_ = false;
+  ReceivedFrames undelivered;
+  if (pump_) stop_pump(undelivered);
   error_code ignored;
-  socket_.close(ignored);
+  if (socket_.is_open())
+    socket_.close(ignored);
+  else
+    ::close(descriptor_);
+  descriptor_ = -1;
   batch_.reset();
 }
 
@@ -54,8 +72,8 @@ void FrameStream::close() {
 
 void FrameStream::connect_tls(std::shared_ptr<const TlsCredentials> credentials) {
   write_state_ = WriteState::writing;
-  tls_ = std::make_unique<TlsSession>(std::move(credentials), socket_.native_handle(),
-                                      TlsSession::Role::client);
+  tls_ =
+      std::make_unique<TlsSession>(std::move(credentials), descriptor_, TlsSession::Role::client);
   asio::post(socket_.get_executor(), [this, self = shared_from_this()] { handshake_turn(); });
 }
 
@@ -68,8 +86,7 @@ void FrameStream::accept_tls(std::shared_ptr<const TlsCredentials> credentials) 
     socket_.receive(asio::buffer(&first, 1), Socket::message_peek, error);
     if (error == asio::error::would_block) return accept_tls(credentials);
     if (first != TlsSession::first_byte) return start_frames();
-    tls_ = std::make_unique<TlsSession>(credentials, socket_.native_handle(),
-                                        TlsSession::Role::server);
+    tls_ = std::make_unique<TlsSession>(credentials, descriptor_, TlsSession::Role::server);
     handshake_turn();
   });
 }
@@ -119,7 +136,7 @@ void FrameStream::wait_readable() {
   socket_.async_wait(Socket::wait_read, [this, self = shared_from_this()](error_code error) {
     read_pending_ = false;
     if (!open_) return;
-    if (error)
+    if (is_failure(error))
       end({StreamEnd::Kind::failed, error.message()});
     else
       read_turn();
@@ -137,23 +154,32 @@ void FrameStream::post_read_turn() {
 
 void FrameStream::read_turn() {
   if (!deliver_parsed()) return;
-  const std::span<char> room = parser_.prepare();
-  error_code error;
-  const std::uint64_t tls_reads = tls_ ? tls_->reads() : 0;
-  const std::size_t size = tls_ ? tls_->read_some(room, error)
-                                : socket_.read_some(asio::buffer(room.data(), room.size()), error);
-  if (size != 0 || (tls_ && tls_->reads() != tls_reads)) read_at_ = mono_now();
-  if (error == asio::error::would_block || error == asio::error::interrupted)
-    return wait_readable();
-  if (error == asio::error::eof) return end_of_input();
-  if (error) return end({StreamEnd::Kind::failed, describe_failure(error.message())});
-  stream_counters().bytes_in += size;
-  parser_.commit(size);
+  if (pump_) {
+    pump_->take_input(*pumped_);
+    count_input(pumped_->bytes);
+    deliver_parsed();
+    return;
+  }
+  pumped_.reset();
+  const ReadResult read = read_socket(descriptor_, tls_.get(), parser_);
+  if (read.has_heard) read_at_ = mono_now();
+  if (read.end) return end_of_input(read.end);
+  count_input(read.bytes);
   if (!deliver_parsed()) return;
-  if (size == room.size() || (tls_ && tls_->input_ended()))
+  if (read.has_more)
     post_read_turn();
   else
     wait_readable();
+}
+
+void FrameStream::count_input(std::size_t bytes) {
+  bytes_read_ += bytes;
+  stream_counters().bytes_in += bytes;
+}
+
+std::optional<wire::Frame> FrameStream::next_frame() {
+  if (pumped_ && !pumped_->empty()) return pumped_->next();
+  return pump_ ? std::nullopt : parser_.next();
 }
 
 // Whether reading may go on now; if not, whoever stopped it arranged the rest.
@@ -164,22 +190,28 @@ bool FrameStream::deliver_parsed() {
       post_read_turn();
       return false;
     }
-    const auto frame = parser_.next();
+    const auto frame = next_frame();
     if (!frame) break;
     ++stream_counters().frames_in;
     on_frame(*frame);
     if (!open_) return false;
   }
   if (paused_) return false;
+  // A pump that has reported the end no longer uses the parser.
+  const error_code pump_end = pumped_ ? pumped_->end : error_code();
+  if (pump_ && !pump_end) return true;
   if (const auto& malformed = parser_.error()) {
     ++stream_counters().malformed;
     end({StreamEnd::Kind::malformed, malformed->reason});
     return false;
   }
-  return true;
+  if (pump_end) end_of_input(pump_end);
+  return !pump_end;
 }
 
-void FrameStream::end_of_input() {
+void FrameStream::end_of_input(const error_code& error) {
+  if (error != asio::error::eof)
+    return end({StreamEnd::Kind::failed, describe_failure(error.message())});
   if (!write_error_.empty()) return end({StreamEnd::Kind::failed, std::move(write_error_)});
   if (parser_.pending() == 0) return end({StreamEnd::Kind::closed, "closed by the other side"});
   ++stream_counters().truncated;
@@ -211,10 +243,12 @@ void FrameStream::post_write_turn() {
 }
 
 void FrameStream::wait_writable() {
+  write_state_ = WriteState::waiting;
   if (write_blocked_since_ == never) write_blocked_since_ = mono_now();
+  if (pump_) return pump_->await_room();
   socket_.async_wait(Socket::wait_write, [this, self = shared_from_this()](error_code error) {
-    if (!open_) return;
-    if (error)
+    if (!open_ || write_state_ != WriteState::waiting) return;
+    if (is_failure(error))
       write_failed(error);
     else
       write_turn();
@@ -222,6 +256,8 @@ void FrameStream::wait_writable() {
 }
 
 void FrameStream::write_turn() {
+  write_state_ = WriteState::writing;
+  if (pump_) return write_through_pump();
   if (!batch_) batch_ = pool_->take();
   if (batch_->empty() && !gather_next()) return;
   if (!write_some()) return;
@@ -239,33 +275,28 @@ bool FrameStream::gather_next() {
   write_blocked_since_ = never;
   gather(*batch_);
   if (!open_) return false;
-  if (!batch_->empty()) return true;
-  all_written();
-  return false;
+  if (batch_->empty()) {
+    all_written();
+    return false;
+  }
+  bytes_gathered_ += batch_->bytes();
+  stream_counters().bytes_out += batch_->bytes();
+  stream_counters().frames_out += batch_->frames();
+  return true;
 }
 
 // Whether the whole batch is in the socket; if not, the rest is arranged.
 bool FrameStream::write_some() {
-  while (!batch_->written()) {
-    error_code error;
-    const std::size_t size = tls_ ? tls_->write_some(batch_->pieces(), error)
-                                  : socket_.write_some(batch_->pieces(), error);
-    if (error == asio::error::would_block || error == asio::error::interrupted) {
-      wait_writable();
-      return false;
-    }
-    if (error) {
-      write_failed(error);
-      return false;
-    }
-    write_blocked_since_ = never;
-    ++stream_counters().writes;
-    stream_counters().bytes_out += size;
-    bytes_written_ += size;
-    batch_->consume(size);
-  }
-  stream_counters().frames_out += batch_->frames();
-  return true;
+  const WriteResult write = write_socket(descriptor_, tls_.get(), *batch_);
+  if (write.calls != 0) write_blocked_since_ = never;
+  stream_counters().writes += write.calls;
+  bytes_written_ += write.bytes;
+  if (batch_->written()) return true;
+  if (write.error)
+    write_failed(write.error);
+  else
+    wait_writable();
+  return false;
 }
 
 // What the other side sent before the connection broke is still read; the end
@@ -282,10 +313,80 @@ void FrameStream::all_written() {
   write_state_ = WriteState::idle;
   if (finishing_) {
     write_state_ = WriteState::finished;
-    error_code ignored;
-    socket_.shutdown(Socket::shutdown_send, ignored);
+    ::shutdown(descriptor_, SHUT_WR);
   }
   on_flushed();
+}
+
+// --- I/O threads ---
+
+void FrameStream::move_to_io_thread(const IoThreadOptions& options) {
+  // A pump reads only behind frames that have been delivered, so none may wait in the parser.
+  const bool is_flowing = open_ && !input_ended_ && !paused_ && !finishing_;
+  if (!is_flowing || pump_ || pumped_ || !write_error_.empty() || parser_.has_frame()) return;
+  auto thread = pool_->threads.choose(options);
+  if (!thread) return;
+  const auto wake = [loop = executor(), weak = weak_from_this()] {
+    asio::post(loop, [weak] {
+      if (const auto self = weak.lock()) self->on_pump_ready();
+    });
+  };
+  auto pump = std::make_shared<StreamPump>(thread->context(), tls_.get(), parser_, wake);
+  if (!pump->start(descriptor_)) return;
+  io_thread_ = std::move(thread);
+  pump_ = std::move(pump);
+  pumped_ = std::make_unique<ReceivedFrames>();
+  // This cancels the waits for the socket, whose handlers then continue with the pump.
+  socket_.release();
+}
+
+void FrameStream::return_from_io_thread() {
+  if (!pump_ || input_ended_ || !pumped_->empty() || pumped_->end) return;
+  const auto self = shared_from_this();
+  pumped_->clear();
+  StreamPump::Output output = stop_pump(*pumped_);
+  count_input(pumped_->bytes);
+  error_code error;
+  socket_.assign(protocol_, descriptor_, error);
+  if (error) return end({StreamEnd::Kind::failed, error.message()});
+  post_read_turn();
+  if (output.error) write_error_ = output.error.message();
+  if (write_state_ == WriteState::finished) return;
+  if (output.batch) batch_ = std::move(output.batch);
+  if (write_state_ != WriteState::writing) post_write_turn();
+}
+
+StreamPump::Output FrameStream::stop_pump(ReceivedFrames& input) {
+  StreamPump::Output output = pump_->stop(input);
+  stream_counters().writes += output.writes;
+  bytes_written_ = bytes_written();
+  read_at_ = read_at();
+  write_blocked_since_ = write_blocked_since();
+  pump_.reset();
+  io_thread_.reset();
+  return output;
+}
+
+void FrameStream::on_pump_ready() {
+  if (pump_ && !input_ended_ && !read_pending_) read_turn();
+  if (pump_ && write_state_ == WriteState::waiting) write_turn();
+}
+
+// Nothing is gathered while the pump writes, so a backlog stays in the owner's queue.
+void FrameStream::write_through_pump() {
+  std::optional<StreamPump::Output> output = pump_->take_output();
+  if (!output) {
+    write_state_ = WriteState::waiting;
+    return;
+  }
+  stream_counters().writes += output->writes;
+  if (output->error) return write_failed(output->error);
+  if (!batch_) batch_ = output->batch ? std::move(output->batch) : pool_->take();
+  if (batch_->empty() && !gather_next()) return;
+  write_blocked_since_ = never;
+  pump_->write(std::move(batch_));
+  write_state_ = WriteState::idle;
+  if (finishing_ || has_more_to_gather()) post_write_turn();
 }
 
 }  // namespace canopy::net

@@ -8,13 +8,18 @@
 // waits stays in the owner's bounded queue. An idle stream owns no write
 // buffers.
 //
+// A busy stream can leave its system calls and TLS to a pump on another thread
+// (stream_pump.hpp). Its hooks and guarantees stay the same.
+//
 // Ownership: by shared_ptr; operations under way hold one too. close() ends
 // everything at once and no hook is called after it. All calls and hooks on one
 // thread, the one that runs the socket's executor.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +30,8 @@
 #include "base/time.hpp"
 #include "io/handler_memory.hpp"
 #include "node/links/counters.hpp"
+#include "node/links/io_threads.hpp"
+#include "node/links/stream_pump.hpp"
 #include "node/links/write_batch.hpp"
 #include "overlay/wire/frame.hpp"
 
@@ -33,10 +40,11 @@ namespace canopy::net {
 class TlsCredentials;
 class TlsSession;
 
-// What streams of one loop share: counters and spare write batches.
+// What streams of one loop share: counters, I/O threads and spare write batches.
 class StreamPool {
  public:
   StreamCounters counters;
+  IoThreads threads;
 
   std::unique_ptr<WriteBatch> take();
   void give_back(std::unique_ptr<WriteBatch> batch);
@@ -70,7 +78,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   bool is_open() const noexcept { return open_; }
 
-  // Null on a plain connection.
+  bool uses_io_thread() const noexcept { return pump_ != nullptr; }
+
+  // Null on a plain connection. While an I/O thread has the stream, only what the handshake has
+  // settled may be read, unless the input has ended.
   const TlsSession* tls() const noexcept { return tls_.get(); }
 
   // Stops handing over frames, and resumes. A frame being handed over is the
@@ -87,6 +98,9 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
 
   // The next frames to write, until batch.full(). None: there is nothing.
   virtual void gather(WriteBatch& batch) = 0;
+
+  // Whether gather() may have left something. False saves an I/O thread's report of the write.
+  virtual bool has_more_to_gather() { return true; }
 
   // Whether to wait until the socket is writable before the next gather().
   virtual bool socket_is_full() { return false; }
@@ -114,26 +128,41 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   // the direction outwards is closed. on_flushed() follows.
   void finish_writing();
 
+  // These move the socket to an I/O thread and back, if that is possible now. They must not be
+  // called from a hook. The owner must keep the stream alive while an I/O thread has it.
+  void move_to_io_thread(const IoThreadOptions& options);
+  void return_from_io_thread();
+
   // Since when the socket takes no more; `never` if it does.
-  MonoTime write_blocked_since() const noexcept { return write_blocked_since_; }
+  MonoTime write_blocked_since() const noexcept {
+    return std::min(write_blocked_since_, pump_ ? pump_->write_blocked_since() : never);
+  }
 
   // When bytes were last read from the socket.
-  MonoTime read_at() const noexcept { return read_at_; }
+  MonoTime read_at() const noexcept {
+    return std::max(read_at_, pump_ ? pump_->read_at() : MonoTime{});
+  }
 
-  std::uint64_t bytes_written() const noexcept { return bytes_written_; }
-  // Gathered, but not yet accepted by the socket.
-  std::size_t bytes_unwritten() const noexcept { return batch_ ? batch_->unwritten() : 0; }
+  std::uint64_t bytes_read() const noexcept { return bytes_read_; }
+  std::uint64_t bytes_gathered() const noexcept { return bytes_gathered_; }
+  // Those that the socket has accepted. With an I/O thread, this can grow at any moment.
+  std::uint64_t bytes_written() const noexcept {
+    return bytes_written_ + (pump_ ? pump_->bytes_written() : 0);
+  }
 
   bool finished_writing() const noexcept { return write_state_ == WriteState::finished; }
 
   void set_frame_bytes_max(std::size_t bytes) noexcept { parser_.set_max_frame(bytes); }
   StreamCounters& stream_counters() noexcept { return pool_->counters; }
-  auto& socket() noexcept { return socket_; }
+  auto executor() noexcept { return socket_.get_executor(); }
+  // -1 once the stream is closed.
+  int descriptor() const noexcept { return descriptor_; }
 
  private:
   enum class WriteState {
     idle,      // nothing gathered
-    writing,   // write_turn() runs, or will
+    writing,   // write_turn() runs, or is posted
+    waiting,   // for room in the socket, or for the pump
     finished,  // the direction outwards is closed, or broken
   };
   static constexpr int frames_per_turn = 512;
@@ -145,8 +174,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void read_turn();
   void post_read_turn();
   bool deliver_parsed();
+  std::optional<wire::Frame> next_frame();
+  void count_input(std::size_t bytes);
   void end(StreamEnd end);
-  void end_of_input();
+  void end_of_input(const boost::system::error_code& error);
   void post_write_turn();
   void write_turn();
   void wait_writable();
@@ -154,12 +185,20 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool write_some();
   void write_failed(const boost::system::error_code& error);
   void all_written();
+  void write_through_pump();
+  void on_pump_ready();
+  StreamPump::Output stop_pump(ReceivedFrames& input);
 
   // A concrete executor saves copying a polymorphic one for every read and write.
   Socket::rebind_executor<boost::asio::io_context::executor_type>::other socket_;
+  Socket::protocol_type protocol_{0, 0};
+  int descriptor_ = -1;  // `socket_` has it, unless the pump has
   std::shared_ptr<StreamPool> pool_;
   std::unique_ptr<TlsSession> tls_;
   wire::FrameParser parser_;
+  std::shared_ptr<node::EventLoop> io_thread_;
+  std::shared_ptr<StreamPump> pump_;
+  std::unique_ptr<ReceivedFrames> pumped_;  // these come before the parser's frames
   std::unique_ptr<WriteBatch> batch_;
   HandlerMemory write_turn_memory_;
   WriteState write_state_ = WriteState::idle;
@@ -171,8 +210,10 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   bool finishing_ = false;
   MonoTime write_blocked_since_ = never;
   MonoTime read_at_{};
-  std::uint64_t bytes_written_ = 0;
-  std::string write_error_;  // what broke the direction outwards
+  std::uint64_t bytes_read_ = 0;
+  std::uint64_t bytes_gathered_ = 0;
+  std::uint64_t bytes_written_ = 0;  // without those of the current pump
+  std::string write_error_;          // what broke the direction outwards
 };
 
 }  // namespace canopy::net

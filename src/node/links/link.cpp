@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/asio/post.hpp>
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
@@ -42,7 +43,7 @@ Link::Link(std::uint64_t number, Side side, boost::asio::ip::tcp::socket socket,
       options_(options),
       host_(&host),
       remote_(std::move(remote)),
-      leaves_machine_(!is_within_machine(this->socket().native_handle())) {
+      leaves_machine_(!is_within_machine(descriptor())) {
   apply_budget();
 }
 
@@ -81,23 +82,24 @@ void Link::leave() {
 void Link::fail(StreamEnd end) {
   if (state_ == State::gone) return;
   const auto self = shared_from_this();
+  close();  // the host may look at the TLS session, which an I/O thread must have left by then
   if (state_ != State::leaving) host_->link_lost(*this, end);
   finish();
 }
 
 void Link::reset_connection() {
-  reset_on_close(socket().native_handle());
+  reset_on_close(descriptor());
   fail({StreamEnd::Kind::failed, "replaced by a new connection after an outage"});
 }
 
 OutageDetector::State Link::check_for_outage() {
-  const int descriptor = socket().native_handle();
   if (outage_.state() == OutageDetector::State::answering) {
     if (delivered_ == bytes_written() || read_at() > mono_now() - std::chrono::milliseconds(500))
       return outage_.state();
-    if (undelivered_bytes(descriptor) == 0) delivered_ = bytes_written();
+    const std::uint64_t written = bytes_written();
+    if (undelivered_bytes(descriptor()) == 0) delivered_ = written;
   }
-  return outage_.update(path_state(descriptor).value_or(PathState{}));
+  return outage_.update(path_state(descriptor()).value_or(PathState{}));
 }
 
 void Link::abandon() {
@@ -108,7 +110,7 @@ void Link::abandon() {
 }
 
 Duration Link::socket_round_trip() {
-  return path_state(socket().native_handle()).value_or(PathState{}).round_trip;
+  return path_state(descriptor()).value_or(PathState{}).round_trip;
 }
 
 void Link::ask_alive() { send_own(wire::make_frame(wire::frame_kind::link_ping, 0)); }
@@ -118,7 +120,7 @@ void Link::ask_alive() { send_own(wire::make_frame(wire::frame_kind::link_ping, 
 void Link::on_frame(const wire::Frame& frame) {
   switch (state_) {
     case State::handshaking: return on_handshake_frame(frame);
-    case State::established: return on_established_frame(frame);
+    case State::established: review_load(read_at()); return on_established_frame(frame);
     case State::leaving:
       if (deliver_) on_established_frame(frame);
       return;
@@ -188,16 +190,34 @@ void Link::gather(WriteBatch& batch) {
     batch.add(use.large_frame.next(SendBudget::bytes_max));
 }
 
+bool Link::has_more_to_gather() {
+  return state_ != State::established || !own_frames_.empty() || host_->link_has_more(*this);
+}
+
+void Link::review_load(MonoTime now) {
+  const IoThreadOptions& threads = options_.io_threads;
+  if (!(leaves_machine_ || threads.includes_local_links) || !load_.is_due(threads, now)) return;
+  load_.update(threads, bytes_read() + bytes_gathered(), now);
+  const bool is_busy = load_.level() == LinkLoad::Level::busy && threads.threads_max != 0;
+  if (is_busy == uses_io_thread()) return;
+  boost::asio::post(executor(), [this, is_busy, self = shared_from_this()] {
+    if (state_ != State::established) return;
+    if (is_busy)
+      move_to_io_thread(options_.io_threads);
+    else
+      return_from_io_thread();
+  });
+}
+
 // A backlog stays in the outbox, where heartbeats, credit and other groups can overtake it. The
 // kernel reports the socket as writable while it holds less than half of this limit.
 void Link::apply_budget() {
-  set_unsent_limit(socket().native_handle(), std::min(2 * budget(), SendBudget::bytes_max / 2));
+  set_unsent_limit(descriptor(), std::min(2 * budget(), SendBudget::bytes_max / 2));
 }
 
 void Link::follow_path(MonoTime now) {
-  const int descriptor = socket().native_handle();
-  const PathState path = path_state(descriptor).value_or(PathState{});
-  const bool backlogged = unsent_bytes(descriptor) != 0 || write_blocked_since() != never;
+  const PathState path = path_state(descriptor()).value_or(PathState{});
+  const bool backlogged = unsent_bytes(descriptor()) != 0 || write_blocked_since() != never;
   const bool beside_distant = host_ && host_->has_distant_traffic();
   length_.update({path.round_trip, path.shortest_round_trip, bytes_written(), path.retransmissions,
                   backlogged},
@@ -206,10 +226,10 @@ void Link::follow_path(MonoTime now) {
                           path.slow_start, path.retransmissions, beside_distant},
                          now))
     apply_congestion_control();
-  if (flight_.update({path.round_trip, undelivered_bytes(descriptor), bytes_written(),
+  if (flight_.update({path.round_trip, undelivered_bytes(descriptor()), bytes_written(),
                       path.retransmissions, round_trip(), beside_distant},
                      now)) {
-    set_undelivered_limit(descriptor, flight_.bytes());
+    set_undelivered_limit(descriptor(), flight_.bytes());
     apply_budget();
   }
 }
@@ -217,37 +237,36 @@ void Link::follow_path(MonoTime now) {
 // If the kernel refuses an algorithm, the connection keeps the one before.
 void Link::apply_congestion_control() {
   using Algorithm = CongestionChoice::Algorithm;
-  const int descriptor = socket().native_handle();
-  if (system_algorithm_.empty()) system_algorithm_ = congestion_control(descriptor);
+  if (system_algorithm_.empty()) system_algorithm_ = congestion_control(descriptor());
   switch (congestion_.algorithm()) {
-    case Algorithm::system: set_congestion_control(descriptor, system_algorithm_); break;
+    case Algorithm::system: set_congestion_control(descriptor(), system_algorithm_); break;
     case Algorithm::system_but_bbr:
-      if (system_algorithm_ != "bbr" || !set_congestion_control(descriptor, "cubic"))
-        set_congestion_control(descriptor, system_algorithm_);
+      if (system_algorithm_ != "bbr" || !set_congestion_control(descriptor(), "cubic"))
+        set_congestion_control(descriptor(), system_algorithm_);
       break;
     case Algorithm::cubic:
-      if (!set_congestion_control(descriptor, "cubic"))
-        set_congestion_control(descriptor, system_algorithm_);
+      if (!set_congestion_control(descriptor(), "cubic"))
+        set_congestion_control(descriptor(), system_algorithm_);
       break;
-    case Algorithm::bbr: set_congestion_control(descriptor, "bbr"); break;
+    case Algorithm::bbr: set_congestion_control(descriptor(), "bbr"); break;
     case Algorithm::restarted_cubic:
       // Starting BBR clears the slow start threshold. Linux lets every process use Reno.
       for (const char* name : {"reno", "bbr", "reno", "cubic"})
-        set_congestion_control(descriptor, name);
+        set_congestion_control(descriptor(), name);
       break;
   }
 }
 
 // The kernel would accept up to 64 KiB beyond its limit, so the unsent bytes are checked here.
 bool Link::socket_is_full() {
-  if (!leaves_machine_) return false;
-  const int descriptor = socket().native_handle();
+  if (!leaves_machine_ && !options_.io_threads.includes_local_links) return false;
   const MonoTime now = mono_now();
+  review_load(now);
   if (budget_.update(bytes_written(), now)) apply_budget();
   if (flight_.is_due(now)) follow_path(now);
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;
   written_when_checked_ = bytes_written();
-  unsent_when_checked_ = unsent_bytes(descriptor);
+  unsent_when_checked_ = unsent_bytes(descriptor());
   if (unsent_when_checked_ < std::min(budget(), SendBudget::bytes_max / 4)) return false;
   budget_.socket_full();
   // A broken connection keeps its unsent bytes and is always writable; writing reveals the error.
@@ -255,13 +274,12 @@ bool Link::socket_is_full() {
 }
 
 wire::LinkProgress Link::progress() {
-  const int descriptor = socket().native_handle();
+  // Bytes that an I/O thread writes between these two readings must not count as delivered.
+  const std::uint64_t written = bytes_written();
   // With TLS, the socket holds slightly more bytes than were written to it.
-  const std::uint64_t held =
-      std::min<std::uint64_t>(undelivered_bytes(descriptor), bytes_written());
-  delivered_ = std::max(delivered_, bytes_written() - held);
-  return {bytes_written() + bytes_unwritten(), delivered_,
-          last_sign_of_life(descriptor, flight_, read_at())};
+  const std::uint64_t held = std::min<std::uint64_t>(undelivered_bytes(descriptor()), written);
+  delivered_ = std::max(delivered_, written - held);
+  return {bytes_gathered(), delivered_, last_sign_of_life(descriptor(), flight_, read_at())};
 }
 
 void Link::on_flushed() {
@@ -296,7 +314,7 @@ void Link::begin_leaving() {
 }
 
 void Link::limit_time(Duration time_max) {
-  timer_ = std::make_unique<boost::asio::steady_timer>(socket().get_executor(), time_max);
+  timer_ = std::make_unique<boost::asio::steady_timer>(executor(), time_max);
   timer_->async_wait([this, self = shared_from_this(), state = state_](auto error) {
     if (error || state_ == State::gone) return;
     // A link keeps the limit of its handshake while its host decides.

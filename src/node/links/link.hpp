@@ -58,6 +58,9 @@ class LinkHost {
   // Room to write. Not asked before the link is established, nor while leaving.
   virtual void link_gather(Link& link, WriteBatch& batch) = 0;
 
+  // Whether link_gather() may have left something.
+  virtual bool link_has_more(Link& link) = 0;
+
   // A link that was not leaving has ended, or ends: nothing more can be sent.
   virtual void link_lost(Link& link, const StreamEnd& end) = 0;
 
@@ -143,6 +146,7 @@ class Link final : public FrameStream {
  private:
   void on_frame(const wire::Frame& frame) override;
   void gather(WriteBatch& batch) override;
+  bool has_more_to_gather() override;
   void on_flushed() override;
   bool socket_is_full() override;
   void on_end(const StreamEnd& end) override;
@@ -152,6 +156,7 @@ class Link final : public FrameStream {
   void on_established_frame(const wire::Frame& frame);
   void on_reject(const wire::Frame& frame);
   void on_fragment(const wire::Frame& frame);
+  void review_load(MonoTime now);
   void apply_budget();
   void follow_path(MonoTime now);
   void apply_congestion_control();
@@ -170,6 +175,7 @@ class Link final : public FrameStream {
   Endpoint remote_;
   const bool leaves_machine_;
   SendBudget budget_{leaves_machine_};
+  LinkLoad load_;
   FlightLimit flight_;
   PathLength length_;
   OutageDetector outage_;

@@ -149,6 +149,12 @@ void Links::link_gather(Link& link, WriteBatch& batch) {
   if (shutting_down_ && has_room() && outbox.empty() && link.use.split_batch.empty()) link.leave();
 }
 
+bool Links::link_has_more(Link& link) {
+  const LinkUse& use = link.use;
+  return shutting_down_ || use.large_frame.bytes_left() != 0 || !use.split_batch.empty() ||
+         (use.entry && !use.entry->outbox.empty());
+}
+
 bool Links::has_distant_traffic() const {
   return mono_now() < distant_used_at_ + options_.idle_time_max;
 }
@@ -425,6 +431,7 @@ LinkCounters Links::counters() const {
   counters.peers = book_.size();
   book_.for_each([&](const PeerEntry& entry) {
     if (entry.link && entry.link->tls()) ++counters.encrypted;
+    if (entry.link && entry.link->uses_io_thread()) ++counters.on_io_threads;
     counters.queued_messages += entry.outbox.messages();
     counters.queued_bytes += entry.outbox.bytes();
   });

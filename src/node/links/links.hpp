@@ -105,6 +105,7 @@ class Links final : private LinkHost {
   void link_frame(Link& link, const wire::Frame& frame) override;
   void link_alive(Link& link) override;
   void link_gather(Link& link, WriteBatch& batch) override;
+  bool link_has_more(Link& link) override;
   void link_lost(Link& link, const StreamEnd& end) override;
   void link_gone(Link& link) override;
   bool has_distant_traffic() const override;

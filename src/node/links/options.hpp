@@ -5,6 +5,7 @@
 #include <cstddef>
 
 #include "base/time.hpp"
+#include "io/thread.hpp"
 #include "node/links/outbox.hpp"
 #include "overlay/wire/frame.hpp"
 
@@ -17,8 +18,18 @@ struct DialOptions {
   std::size_t addresses_max = 16;                     // tried of one peer
 };
 
+// When a link's socket and TLS move to an I/O thread (io_threads.hpp).
+struct IoThreadOptions {
+  std::size_t threads_max = usable_cores() > 1 ? usable_cores() : 0;
+  double busy_bytes_per_second = 8e6;
+  Duration period = std::chrono::milliseconds(250);  // over which that rate is measured
+  // Peers on one machine already share its cores, so their links would only pay for the hand-over.
+  bool includes_local_links = false;
+};
+
 struct LinkOptions {
   DialOptions dial;
+  IoThreadOptions io_threads;
   OutboxLimits outbox;  // for each peer
 
   Duration handshake_time_max = std::chrono::seconds(3);    // from connected to agreed

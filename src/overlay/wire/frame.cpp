@@ -154,6 +154,8 @@ std::span<char> FrameParser::prepare() {
     const std::size_t frames =
         streaming ? std::max<std::size_t>(large_frames_bytes_max / wanted(), 1) : 1;
     renew_slab(frames * wanted() + lookahead_size);
+  } else if (pending() == 0 && room < expected_) {
+    renew_slab(expected_ + lookahead_size);
   } else if (!fits || worn_out || outgrown) {
     renew_slab(std::max(slab_size_, wanted()));
   }
@@ -219,6 +221,7 @@ std::optional<Frame> FrameParser::next() {
   }
   begin_ += size;
   if (size >= large_frame_size) slab_size_ = idle_slab_size;
+  expected_ = size >= large_frame_size && size <= large_frames_bytes_max ? size : 0;
   return frame;
 }
 

@@ -134,6 +134,9 @@ class FrameParser {
   // the stream means that it was cut in the middle of a frame.
   std::size_t pending() const noexcept { return end_ - begin_; }
 
+  // Whether next() may return a frame or find an error without further bytes.
+  bool has_frame() const noexcept { return pending() >= wanted(); }
+
   // Memory held for reading.
   std::size_t memory() const noexcept { return capacity_; }
 
@@ -146,10 +149,11 @@ class FrameParser {
   std::size_t max_frame_;
   std::shared_ptr<char[]> slab_;
   std::size_t capacity_ = 0;
-  std::size_t begin_ = 0;  // of what is not parsed yet
-  std::size_t end_ = 0;    // of what was received
-  std::size_t slab_size_;  // for the next slab
-  bool shared_ = false;    // a body of this slab was handed out
+  std::size_t begin_ = 0;     // of what is not parsed yet
+  std::size_t end_ = 0;       // of what was received
+  std::size_t slab_size_;     // for the next slab
+  std::size_t expected_ = 0;  // the size of the latest frame, if that was large
+  bool shared_ = false;       // a body of this slab was handed out
   std::optional<Malformed> error_;
 };
 
