@@ -4,6 +4,7 @@
 
 #include "base/find.hpp"
 #include "overlay/scribe/common/crowding.hpp"
+#include "overlay/scribe/common/receiver_pace.hpp"
 
 namespace canopy::channel {
 namespace {
@@ -181,6 +182,7 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   Recipient& recipient = recipients_[from];
   if (recipient.standing == Standing::outside) return dismiss(from, recipient);
   recipient.standing = Standing::member;
+  if (phase_ == Phase::forming) limit_wait_for_members();
   if (!recipient.first_load) recipient.first_load = next_load();
   if (frame.next_load() <= recipient.next_load) return;
   recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
@@ -189,6 +191,18 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   for (; !unreported_.empty() && unreported_.front().number < recipient.next_load;
        unreported_.pop_front())
     delivered_.add(unreported_.front().bytes, host_.env.now());
+}
+
+// Once most have joined, the loads do not wait for a peer that is late. It gets direct copies.
+void Carrier::limit_wait_for_members() {
+  const auto has_joined = [](const auto& one) { return one.second.standing == Standing::member; };
+  if (2 * static_cast<std::size_t>(std::ranges::count_if(recipients_, has_joined)) <= members_)
+    return;
+  using scribe::ReceiverPace;
+  const Duration usual = host_.env.now() - forming_since_;
+  starts_by_ =
+      std::min(starts_by_, forming_since_ + ReceiverPace::grace + ReceiverPace::factor * usual);
+  host_.env.wake_at(starts_by_);
 }
 
 void Carrier::doubt(PeerRef peer) {
@@ -208,6 +222,7 @@ void Carrier::start() {
   id_ = host_.env.random().next();
   for (int tries = 0; tries < name_tries_max && !is_own(); ++tries) ++id_;
   phase_ = Phase::forming;
+  forming_since_ = host_.env.now();
   starts_by_ = host_.env.now() + 2 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
   members_ = 0;
   idle_reviews_ = wasteful_reviews_ = 0;

@@ -82,6 +82,7 @@ class Carrier final : public scribe::LoanCarrier {
 
   bool is_worthwhile(std::size_t bytes) const;
   void start();
+  void limit_wait_for_members();
   void stop();
   void give_way();
   void invite(PeerRef peer, Recipient& recipient);
@@ -114,6 +115,7 @@ class Carrier final : public scribe::LoanCarrier {
   MonoTime review_at_ = never;
   MonoTime barred_until_ = MonoTime::min();
   Duration bar_ = {};
+  MonoTime forming_since_{};
   MonoTime starts_by_ = never;
   int reviews_ = 0;  // in the current heartbeat
   int idle_reviews_ = 0;

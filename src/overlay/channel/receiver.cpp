@@ -72,9 +72,9 @@ void Receiver::room_changed(std::uint64_t id) {
   }
 }
 
-void Receiver::report_missed(std::uint64_t id, std::uint64_t count) {
+void Receiver::report_missed(std::uint64_t id, std::uint64_t count, LossCause cause) {
   if (const auto found = members_.find(id); found != members_.end())
-    found->second.member->missed(count);
+    found->second.member->missed(count, cause);
 }
 
 void Receiver::report_missed_to_all(bool routes, bool direct) {
@@ -108,7 +108,8 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
 
   const auto has_ample_room = [](const auto& one) {
     const Room room = one.second->member->room();
-    return room.messages >= interest::ample_room / 2 && !room.lagging;
+    return room.messages >= interest::ample_room / 2 && !room.lagging && !room.drops &&
+           !one.second->has_dropped;
   };
   if (delivery.unhurried() && !stream.refused && absent_.empty() &&
       std::ranges::all_of(touched_, has_ample_room)) {
@@ -131,7 +132,9 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
   // A route that a receipt does not name has room.
   for (const auto& [id, inlet] : touched_) {
     const Room room = inlet->member->room();
-    if (!inlet->is_route || room.messages == 0) describe({id, from, true}, room, frame);
+    inlet->has_dropped |= room.drops;
+    if (!inlet->is_route || room.messages == 0 || inlet->has_dropped)
+      describe({id, from, true}, room, frame);
   }
   for (const std::uint64_t id : absent_)
     describe({id, from, true}, {.gone = true}, frame).set_discarded(!is_worker(delivery, id));
@@ -233,6 +236,7 @@ interest::pb::Receipt& Receiver::describe(const Address& member, const Room& roo
   state.set_room(room.messages);
   state.set_gone(room.gone);
   state.set_lagging(room.lagging);
+  state.set_drops(room.drops);
   return state;
 }
 

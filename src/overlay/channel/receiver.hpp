@@ -20,6 +20,7 @@ class Receiver {
     bool lagging = false;     // it takes messages only by dropping others
     bool gone = false;        // it will never take another
     bool overshoots = false;  // it takes what is in flight even without room
+    bool drops = false;       // it is a route, and all its subscribers have the policy `drop`
   };
 
   // Consecutive messages of one delivery, all well-formed.
@@ -39,7 +40,7 @@ class Receiver {
     // Follows a delivery's shares. It may return false for a refusable one, if it has just left.
     virtual bool commit() = 0;
     // A publisher has dropped so many messages for it. With 0, it may have.
-    virtual void missed(std::uint64_t /*count*/) {}
+    virtual void missed(std::uint64_t /*count*/, LossCause /*cause*/) {}
     // A publisher sends the messages of its route through the tree.
     virtual void diverted() {}
 
@@ -60,7 +61,8 @@ class Receiver {
   MonoTime reusable_at(std::uint64_t id) const;
   // Tells the publishers that are waiting for this member.
   void room_changed(std::uint64_t id);
-  void report_missed(std::uint64_t id, std::uint64_t count = 0);
+  void report_missed(std::uint64_t id, std::uint64_t count = 0,
+                     LossCause cause = LossCause::peer_failure);
   void report_missed_to_all(bool routes, bool direct);
   void report_diverted(std::uint64_t id);
 
@@ -72,8 +74,9 @@ class Receiver {
   struct Inlet {
     Member* member = nullptr;
     bool is_route = false;
-    bool touched = false;    // by the current delivery
-    std::uint32_t left = 0;  // what it would still take of that
+    bool has_dropped = false;  // from then on, every receipt says whether it drops
+    bool touched = false;      // by the current delivery
+    std::uint32_t left = 0;    // what it would still take of that
   };
   struct Stream {
     std::uint64_t attempt = 0;

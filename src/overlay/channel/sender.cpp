@@ -61,7 +61,7 @@ void Sender::add(Destination& destination, Copy copy) {
   destination.receiver.bytes += size;
   bytes_ += size;
   if (copy.kept) ++destination.receiver.kept;
-  if (destination.receiver.overdue) keep(copy);
+  if (destination.receiver.overdue || destination.is_passed_over()) keep(copy);
   Channel& channel =
       channel_of(destination.receiver, destination.shared,
                  destination.shared ? copy.pending->terms.sender : destination.member);
@@ -123,11 +123,23 @@ void Sender::note_loss(Destination& destination, bool is_certain) {
   destination.dropped += is_certain ? 1 : 0;
 }
 
+void Sender::note_overrun(Destination& destination) {
+  ++destination.overrun;
+  destination.receiver.has_losses = true;
+  destination.receiver.unsettled = true;
+}
+
 // Releases up to 0.3.0 know only Missed::filters.
 void Sender::settle(Remote& receiver) {
   interest::pb::Frame frame;
   if (std::exchange(receiver.has_losses, false)) {
     for (auto& [id, destination] : receiver.destinations) {
+      if (destination.overrun != 0) {
+        interest::pb::Dropped& overrun = *frame.mutable_missed()->add_dropped();
+        overrun.set_filter(id);
+        overrun.set_count(std::exchange(destination.overrun, 0));
+        overrun.set_congestion(true);
+      }
       const std::uint64_t count = std::exchange(destination.dropped, 0);
       if (!std::exchange(destination.missed, false) || destination.gone) continue;
       frame.mutable_missed()->add_filters(id);
@@ -143,6 +155,14 @@ void Sender::settle(Remote& receiver) {
       frame.mutable_missed()->set_settled(number);
   }
   if (frame.has_missed()) send_(receiver.peer, frame, {});
+}
+
+// A peer that does not answer has an outage, and not a slow link.
+bool Sender::is_overrun(const Destination& destination) const {
+  if (!destination.is_passed_over() || destination.is_suspected()) return false;
+  const Remote& receiver = destination.receiver;
+  return receiver.bytes > receiver.outage_bytes + host_.config.lagging_backlog_max ||
+         !owner_.may_keep();
 }
 
 bool Sender::has_copies(PeerRef peer, std::uint64_t member) const {
@@ -281,7 +301,10 @@ void Sender::send_frame(Channel& channel) {
   if (may_skip && previous->place.index >= first.index + count)
     delivery.set_load_mask(std::move(mask));
   send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
-  channel.frames.push({channel.oldest + channel.sent, {host_.env.now(), channel.sent_bytes}});
+  const MonoTime now = host_.env.now();
+  const std::uint64_t number = ++channel.receiver.frames;
+  channel.frames.push({channel.oldest + channel.sent, number, {now, channel.sent_bytes}});
+  channel.receiver.probe.sent(number, now);
   if (check_at_ == never && channel.receiver.peer != host_.self())
     check_at_ = host_.env.wake_after(check_interval);
 }
@@ -310,6 +333,8 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
   };
 
   if (!std::exchange(receiver.has_answered, true)) measure(receiver);  // the link may be new
+  receiver.outage_bytes =
+      receiver.suspected ? receiver.bytes : std::min(receiver.outage_bytes, receiver.bytes);
   receiver.silent_ticks = receiver.link_failures = receiver.late_checks = 0;
   receiver.overdue = receiver.suspected = receiver.silent = receiver.down = false;
   for_each_state(
@@ -336,6 +361,8 @@ void Sender::unblock(Remote& receiver) {
 
 void Sender::update(Destination& destination, const interest::pb::Receipt& state) {
   destination.lagging = state.lagging();
+  destination.drops = state.drops();
+  destination.receiver.may_drop |= state.drops();
   destination.gone = state.gone();
   destination.discards = state.discarded();
   // Its peer discards what is left for it, so the channel need not stop.
@@ -363,8 +390,13 @@ void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {
   sent_bytes_ -= bytes;
   channel.silent_ticks = 0;
   std::optional<TransferWindow::Mark> mark;
-  while (!channel.frames.empty() && channel.frames.front().first <= channel.oldest)
-    mark = channel.frames.pop().second;
+  while (!channel.frames.empty() && channel.frames.front().end <= channel.oldest) {
+    const SentFrame frame = channel.frames.pop();
+    mark = frame.mark;
+    // The frames of different channels overtake each other.
+    scribe::DelayProbe& probe = channel.receiver.probe;
+    if (frame.number == probe.position()) probe.confirmed(frame.number, host_.env.now());
+  }
   if (mark && !receipt.refused()) channel.window.acknowledged(*mark, bytes, host_.env.now());
   channel.receiver.window = channel.window.size();
   if (channel.sent < channel.copies.size() || !channel.turns.empty()) schedule(channel);
@@ -389,6 +421,7 @@ void Sender::take_back(Channel& channel) {
   channel.attempt = ++last_attempt_;
   channel.window.reset();
   channel.frames = {};
+  channel.receiver.probe = {};
   sent_bytes_ -= channel.sent_bytes;
   channel.oldest = channel.sent = channel.bytes = channel.sent_bytes = 0;
   std::vector<Copy> returned;

@@ -8,6 +8,9 @@
 // A peer that does not answer is first *overdue*: publishes stop waiting for it, and its copies are
 // kept. Once it is *silent*, work that may run twice goes to other members. After the retention
 // time it is *down*, and the kept copies are dropped.
+//
+// A route whose subscribers all drop is *passed over* while its peer is late
+// (scribe/common/receiver_pace.hpp). Its copies are kept too, and it loses those beyond a limit.
 #pragma once
 
 #include <deque>
@@ -17,6 +20,7 @@
 #include "overlay/channel/carrier.hpp"
 #include "overlay/channel/pending_batch.hpp"
 #include "overlay/interest/table.hpp"
+#include "overlay/scribe/common/receiver_pace.hpp"
 
 namespace canopy::channel {
 
@@ -56,6 +60,7 @@ class Sender {
     bool worker = false;   // it has a queue
     bool repeats = false;  // a worker whose messages may go to a second member
     bool lagging = false;
+    bool drops = false;     // a route whose subscribers all have the flow policy `drop`
     bool gone = false;      // it has left
     bool missed = false;    // it is to be told of a possible loss when its peer answers
     bool discards = false;  // what the current receipt confirms came after it had left
@@ -65,12 +70,14 @@ class Sender {
     std::size_t bytes = 0;        // of those
     std::size_t charged = 0;      // those that count against `room`
     std::uint64_t dropped = 0;    // like `missed`, for a certain loss
+    std::uint64_t overrun = 0;    // the same, for copies that its link had no room for
     std::string queue = {};
     Fifo<Copy> waiting = {};  // for its turn in the common channel
 
     PeerRef peer() const noexcept { return receiver.peer; }
     bool is_suspected() const noexcept { return receiver.suspected; }
     bool is_overdue() const noexcept { return receiver.overdue; }
+    bool is_passed_over() const noexcept { return drops && receiver.late; }
     bool is_down() const noexcept { return receiver.down || (repeats && receiver.silent); }
     bool may_return() const noexcept { return !receiver.down && !gone; }
     bool is_remote() const noexcept { return receiver.remote; }
@@ -111,6 +118,8 @@ class Sender {
   bool is_window_open(const Destination& destination) const noexcept {
     return destination.bytes < within_budget(destination.receiver.window);
   }
+  // Whether a destination that is passed over has no room for another copy.
+  bool is_overrun(const Destination& destination) const;
   bool has_copies(PeerRef peer, std::uint64_t member) const;
   std::size_t backlog() const noexcept { return bytes_; }
   bool is_machine_local() const noexcept { return !has_used_network_ && !receivers_.empty(); }
@@ -118,6 +127,7 @@ class Sender {
 
   // The destination is told when its peer answers.
   static void note_loss(Destination& destination, bool is_certain);
+  static void note_overrun(Destination& destination);
   // A copy is kept for it outside the channels.
   static void note_kept(Destination& destination) { destination.receiver.unsettled = true; }
   std::size_t kept_copies() const;
@@ -135,6 +145,12 @@ class Sender {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
+  struct SentFrame {
+    std::uint64_t end = 0;     // the number of the copy after it
+    std::uint64_t number = 0;  // among all frames for its peer
+    TransferWindow::Mark mark;
+  };
+
   struct Channel {
     Remote& receiver;
     bool shared = false;
@@ -146,7 +162,7 @@ class Sender {
     std::size_t bytes = 0;
     std::size_t sent_bytes = 0;
     TransferWindow window{window_min, window_max};
-    Fifo<std::pair<std::uint64_t, TransferWindow::Mark>> frames = {};  // by where they end
+    Fifo<SentFrame> frames = {};
     Fifo<Destination*> turns = {};
     unsigned silent_ticks = 0;
     unsigned idle_ticks = 0;
@@ -168,9 +184,15 @@ class Sender {
     std::size_t confirmed_bytes = 0;  // during `congested_ticks`
     unsigned congested_ticks = 0;
     unsigned silent_ticks = 0;
-    unsigned link_failures = 0;  // since its last receipt
-    unsigned late_checks = 0;    // since then, with copies in flight
-    std::size_t kept = 0;        // copies
+    unsigned link_failures = 0;     // since its last receipt
+    unsigned late_checks = 0;       // since then, with copies in flight
+    std::size_t kept = 0;           // copies
+    std::uint64_t frames = 0;       // that have been sent
+    scribe::DelayProbe probe = {};  // its positions are values of `frames`
+    std::size_t outage_bytes = 0;   // the part of `bytes` that an outage has left
+    MonoTime late_at = {};
+    bool late = false;      // now, or within the recovery time
+    bool may_drop = false;  // one of its routes has said so
     bool has_answered = false;
     bool overdue = false;
     bool unsettled = false;  // copies have been kept or dropped since it was last told
@@ -213,7 +235,9 @@ class Sender {
   void review_congestion(Remote& receiver, bool congested);
   void shed(Remote& receiver);
   void check_receipts();
+  void find_late_peers();
   void pass_over(Remote& receiver);
+  void keep_copies(Remote& receiver);
   template <class Predicate>
   void give_up(Remote& receiver, const Predicate& selects);
   void start_ticks();

@@ -98,14 +98,41 @@ void Sender::pass_over(Remote& receiver) {
       return !is_sent && to.worker && !to.repeats && copy.entry().number == 0;
     });
   }
+  keep_copies(receiver);
+}
+
+// Keeps the copies that publishes no longer wait for.
+void Sender::keep_copies(Remote& receiver) {
   if (!owner_.may_keep()) return;
+  const auto keep_unless_awaited = [&](Copy& copy) {
+    if (receiver.overdue || copy.destination->is_passed_over()) keep(copy);
+  };
   for (auto& [key, channel] : receiver.channels)
-    for (Copy& copy : channel.copies) keep(copy);
+    for (Copy& copy : channel.copies) keep_unless_awaited(copy);
   for (auto& [id, destination] : receiver.destinations) {
     for (std::size_t left = destination.waiting.size(); left > 0; --left) {
       Copy copy = destination.waiting.pop();
-      keep(copy);
+      keep_unless_awaited(copy);
       destination.waiting.push(copy);
+    }
+  }
+}
+
+void Sender::find_late_peers() {
+  if (std::ranges::none_of(receivers_, [](const auto& one) { return one.second.may_drop; })) return;
+  const MonoTime now = host_.env.now();
+  scribe::ReceiverPace pace(now);
+  for (const auto& [peer, receiver] : receivers_) {
+    if (peer != host_.self()) pace.add(receiver.probe, receiver.remote);
+  }
+  for (auto& [peer, receiver] : receivers_) {
+    if (!receiver.may_drop || peer == host_.self()) continue;
+    if (receiver.probe.is_waiting() && !receiver.down) check_at_ = now + check_interval;
+    if (pace.is_late(receiver.probe, receiver.remote, host_.pastry.link_status(peer).round_trip)) {
+      receiver.late_at = now;
+      if (!std::exchange(receiver.late, true)) keep_copies(receiver);
+    } else if (now >= receiver.late_at + host_.config.flow.recovery_time) {
+      receiver.late = false;
     }
   }
 }
@@ -113,6 +140,7 @@ void Sender::pass_over(Remote& receiver) {
 // A frame that refers to a carrier is confirmed only when the relays have brought its body.
 void Sender::check_receipts() {
   check_at_ = never;
+  find_late_peers();
   for (auto& [peer, receiver] : receivers_) {
     if (receiver.overdue || receiver.bytes == 0 || peer == host_.self()) continue;
     std::size_t bytes = 0;
@@ -278,7 +306,8 @@ void Sender::shed(Remote& receiver) {
   };
   if (2 * std::ranges::count_if(receivers_, is_slow) > std::ssize(receivers_)) return;
   give_up(receiver, [](const Copy& copy, bool) {
-    return copy.destination->route && copy.pending->items[copy.item].wanted;
+    const Destination& to = *copy.destination;
+    return to.route && !to.is_passed_over() && copy.pending->items[copy.item].wanted;
   });
 }
 

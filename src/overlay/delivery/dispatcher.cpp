@@ -224,7 +224,10 @@ void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
   if (destination.is_down()) return skip(copy, destination);
   copy.pending->has_direct_copies = true;
   ++copy.pending->items[copy.item].copies;
-  channels_.add(destination, copy);
+  if (!channels_.is_overrun(destination)) return channels_.add(destination, copy);
+  channel::Sender::note_overrun(destination);
+  if (!copy.pending->tallies.empty()) copy.pending->tallies[copy.item].complete = false;
+  finish(copy, {});
 }
 
 void Dispatcher::skip(const Copy& copy, Destination& destination) {

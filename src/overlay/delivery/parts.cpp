@@ -365,8 +365,10 @@ void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
     on_missed_.filter(filter);
     receiver_.report_missed(filter);
   }
-  for (const interest::pb::Dropped& dropped : missed.dropped())
-    receiver_.report_missed(dropped.filter(), dropped.count());
+  for (const interest::pb::Dropped& dropped : missed.dropped()) {
+    const LossCause cause = dropped.congestion() ? LossCause::congestion : LossCause::peer_failure;
+    receiver_.report_missed(dropped.filter(), dropped.count(), cause);
+  }
   for (const std::uint64_t route : missed.diverted()) receiver_.report_diverted(route);
   for (const interest::pb::Overdue& notice : missed.overdue()) notices_.on_notice(notice, true);
   if (missed.settled() != 0) notices_.on_settled(from, missed.settled());

@@ -255,6 +255,16 @@ void Peer::request_end_of_turn() {
   host_.after(Duration::zero(), [this] { scribe().end_turn(); });
 }
 
+void Peer::root_is_slow(const wire::GroupName& group, PeerRef root) {
+  if (host_.now() < slow_root_logged_at_ + std::chrono::minutes(1)) return;
+  slow_root_logged_at_ = host_.now();
+  host_.warn(
+      fmt::format("group '{}': publishes wait for the link to its root '{}'. If that host has a "
+                  "slow link, stop "
+                  "its daemon, and run its programs as clients of another one.",
+                  group.name, context_.peers[root].name));
+}
+
 void Peer::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {
   if (!lagging_log_.allow(host_.now())) return;
   if (lagging) {

@@ -105,6 +105,7 @@ class Peer final : private scribe::Events {
     return true;
   }
   void child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) override;
+  void root_is_slow(const wire::GroupName& group, PeerRef root) override;
   std::vector<SlowConsumer> slow_subscribers(const Id& group) override {
     return memberships_.slow_subscribers(group);
   }
@@ -179,6 +180,7 @@ class Peer final : private scribe::Events {
   node::Messaging messaging_{context_,       memberships_, patterns_,
                              queue_members_, interest_,    offline_};
   LogRate lagging_log_;
+  MonoTime slow_root_logged_at_ = MonoTime::min();
 };
 
 }  // namespace canopy::peer

@@ -198,6 +198,17 @@ void Scribe::set_subscribers_full(const Id& group, bool full) {
   if (found && std::exchange(found->subscribers_full, full) != full) parts_->room_changed(group);
 }
 
+void Scribe::set_subscribers_drop(const Id& id, bool drop) {
+  Group* group = parts_->table.find(id);
+  if (!group || group->subscribers_drop == drop) return;
+  const auto parts = parts_->operation();
+  group->subscribers_drop = drop;
+  if (drop && (is_user_group(*group->name()) || is_filter_group(*group->name())))
+    parts->core.has_had_dropping_subscribers = true;
+  parts->table.members_changed(id);
+  if (group->loan && group->member) parts->loans->enrolments().report(*group, id, group->loan);
+}
+
 bool Scribe::ignores_subscribers(const Id& id) const {
   const Group* group = parts_->table.find(id);
   return group && group->ignore_subscribers;

@@ -129,6 +129,9 @@ class Scribe final : public pastry::Application {
 
   // While set, this node returns no credit for the group. Takes effect with the next flush().
   void set_subscribers_full(const Id& group, bool full);
+  // Whether all local subscribers have the flow policy `drop`. No sender then waits for this node
+  // while it is late (common/receiver_pace.hpp).
+  void set_subscribers_drop(const Id& id, bool drop);
   bool ignores_subscribers(const Id& group) const;
   // The latest position of an ordered group; in a best-effort one, epoch 0 and a loss number.
   wire::Position position(const Id& group) const;

@@ -130,7 +130,7 @@ FIELDS_OF(Reach) {
   SCALARS(more);
 }
 
-FIELDS_OF(Membership) { SCALARS(members, complete, itself, watched); }
+FIELDS_OF(Membership) { SCALARS(members, complete, itself, watched, drops); }
 
 FIELDS_OF(MemberChanges) {
   LIST(joined, limit::member_names);
@@ -496,7 +496,7 @@ FIELDS_OF(AckRequest) {
 
 FIELDS_OF(CreditRequest) { SCALARS(group, mark, ignore_subscribers, draining); }
 
-FIELDS_OF(Credit) { SCALARS(group, mark, window, slow); }
+FIELDS_OF(Credit) { SCALARS(group, mark, window, slow, drops); }
 
 FIELDS_OF(PublishHeld) { SCALARS(group, first, overflow); }
 
@@ -510,7 +510,7 @@ FIELDS_OF(StreamUpdate) {
 
 FIELDS_OF(LoanCall) {
   SCALARS(group, serial, step, count, number, reign, last_id, ignore_subscribers);
-  SCALARS(takes_chains);
+  SCALARS(takes_chains, drops);
   chain_fields(codec, value, proto);
   PART(origin);
   LIST(children, limit::peers);
@@ -665,7 +665,7 @@ FIELDS_OF(PlanEntry) {
   PART(peer);
   SCALARS(status, version, from);
   codec.bound(value.from, chunk_number_max, "from");
-  SCALARS(invited, relays, uplink, saturated, site);
+  SCALARS(invited, relays, uplink, saturated, site, drops);
 }
 
 FIELDS_OF(PlanReport) {

@@ -45,6 +45,7 @@ struct LoanCall {
   Peers children = {};
   Chain chain = {};           // of the message `last_id`
   bool takes_chains = false;  // in a report, since 0.5.0
+  bool drops = false;         // in a report: see loan::spares_link()
 
   LoanRef loan() const noexcept { return {origin, serial}; }
 };

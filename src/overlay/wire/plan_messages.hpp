@@ -49,6 +49,7 @@ struct PlanEntry {
   std::uint64_t uplink = 0;   // bytes per second that it has been seen to send
   bool saturated = false;     // it cannot send faster than that
   std::uint64_t site = 0;     // see scribe/plan/sites.hpp; 0 from releases before 0.3.0
+  bool drops = false;  // its link may be too slow for the stream, which nobody is to wait for
 };
 
 // Travels up the Scribe tree.

@@ -141,6 +141,7 @@ struct Membership {
   bool complete = false;
   bool itself = false;   // the node is one of them
   bool watched = false;  // it, or somebody below, wants PresenceUpdates
+  bool drops = false;    // all of their subscribers have the flow policy `drop`
   friend bool operator==(const Membership&, const Membership&) = default;
 };
 
@@ -769,6 +770,7 @@ struct Credit {
   std::uint64_t mark = 0;
   std::uint32_t window = 0;  // the most bytes in flight that the subtree has memory for
   bool slow = false;         // the sender waits for chunks that arrive below the minimum rate
+  bool drops = false;        // as in Membership
 };
 
 // The root holds the receiver's publishes, from sequence number `first`, until it has credit.

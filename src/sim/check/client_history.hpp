@@ -68,6 +68,7 @@ struct SubscriberRecord {
   bool responds = false;
   bool takes_to_one = true;
   bool may_drop = false;      // its queue and flow policy allow it to lose messages
+  bool is_unawaited = false;  // its policy is `drop`, so nobody waits for its peer's link
   bool is_slow = false;       // it may read a message seconds after its peer has got it
   bool is_live_only = false;  // its subscription has had another mode than durable
   bool has_resumed = false;

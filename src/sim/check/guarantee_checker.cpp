@@ -373,6 +373,7 @@ class GuaranteeChecker {
     // Counts of members stay uncertain for a minute, which can raise a false alarm.
     if (has_failure(one.asked_at - failure_aftermath, loss.at)) return true;
     if (loss.cause == LossCause::slow_subscriber) return one.may_drop;
+    if (loss.cause == LossCause::congestion && one.is_unawaited) return true;
     if (one.has_resumed && loss.cause == LossCause::not_subscribed) return true;
     // Its own peer has stopped before it had caught up, or has discarded its work.
     if (has(FaultKind::stop, one.asked_at, loss.at,

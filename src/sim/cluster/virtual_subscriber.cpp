@@ -38,6 +38,7 @@ VirtualSubscriber::VirtualSubscriber(PeerCluster& cluster, SubscriberSetup setup
   record_.is_slow = setup_.pause != Duration::zero();
   record_.may_drop = setup_.flow != FlowPolicy::wait &&
                      setup_.queue_messages_max < SubscriberSetup().queue_messages_max;
+  record_.is_unawaited = setup_.flow == FlowPolicy::drop;
   record_.asked_at = cluster_.now();
   join();
 }

@@ -59,6 +59,9 @@ class Deployment:
         """Returns when every subscriber has received a probe from its publisher."""
         {"canopy": start_canopy, "nats": start_nats, "libnats": start_libnats,
          "zenoh": start_zenoh, "tcp": start_tcp, "relay": start_tcp}[self.system](self)
+        self.probe()
+
+    def probe(self) -> None:
         for worker in self.publishing_workers:
             worker.send("publish")
         for stream in self.streams:
@@ -135,9 +138,11 @@ def zone_name(row: Row, host: int) -> str:
     return f"zone-{row.zone_of(host)}" if row.zones > 1 and not row.unnamed_zones else ""
 
 
-def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
+def start_daemons(run: Deployment, hosts: Sequence[int], own_flags: Sequence[str] = ()) -> None:
+    """Starts a ring on these hosts, or adds them to the one that runs."""
+    first = next(iter(run.daemons), hosts[0])
     for host in hosts:
-        flags = [] if host == hosts[0] else ["--join", endpoint(hosts[0])]
+        flags = [*own_flags] if host == first else [*own_flags, "--join", endpoint(first)]
         if zone := zone_name(run.row, host):
             flags += ["--zone", zone]
         if run.system == "libnats":
@@ -154,7 +159,7 @@ def start_daemons(run: Deployment, hosts: Sequence[int]) -> None:
         run.daemons[host].wait_for_log("control socket")
     wait_until(lambda: all(status["state"] == "active" for status in run.statuses().values()),
                "every daemon to enter the ring")
-    wait_until(lambda: len(run.ask(hosts[0], "ring")["peers"]) == len(hosts), "a complete ring")
+    wait_until(lambda: len(run.ask(first, "ring")["peers"]) == len(run.daemons), "a complete ring")
 
 
 def create_group(run: Deployment, stream: Stream) -> None:

@@ -76,6 +76,8 @@ class Follower {
   WallTime current_from = {};
   std::unique_ptr<Resuming> resuming;
 
+  // Whether its subscriber has chosen the policy `drop`. A log's reader always has it in `lag`.
+  bool drops() const noexcept { return (reader ? live_policy : lag.policy()) == FlowPolicy::drop; }
   bool is_catching_up() const;
   // Adapts the mark of an event to this subscription.
   wire::CursorMark own(wire::CursorMark mark) const {

@@ -27,6 +27,7 @@ class LagDetector {
 
   void update(const QueueSample& sample, const FlowOptions& options, MonoTime now) noexcept;
 
+  FlowPolicy policy() const noexcept { return policy_; }
   bool lagging() const noexcept { return lagging_; }
   // Whether publishers wait when the queue is full, and whether they do so now.
   bool paced() const noexcept { return policy_ != FlowPolicy::drop && !lagging_; }

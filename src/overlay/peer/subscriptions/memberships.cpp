@@ -359,6 +359,7 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     begin_last(id, follower);
   }
   if (waiting.options.presence) begin_presence(id, *subscription);
+  review_flow(id);
   if (!reads_log) waiting.join->finish({}, Subscription(std::move(subscription)));
 }
 

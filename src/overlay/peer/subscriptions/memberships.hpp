@@ -72,6 +72,7 @@ class Memberships {
   using Adopt = std::function<void(const wire::GroupName&, Follower)>;
   void on_orphan(Adopt adopt) { adopt_ = std::move(adopt); }
   // An observer's queue has room again.
+  void review_flow(const Id& id);
   void review_full_groups();
   // Decides whether publishers wait for the subscriber, and logs a change.
   void review_lag(Follower& follower, const QueueSample& sample, MonoTime now);
@@ -218,7 +219,6 @@ class Memberships {
                               LossCause cause);
   void verify_position(const Id& id, const Group& group, const Follower& follower,
                        const wire::Position& after);
-  void review_flow(const Id& id);
   void update_access_version(const Id& id, const Group& group) const;
   void begin_presence(const Id& id, State& subscription);
   void begin_last(const Id& id, Follower& follower);

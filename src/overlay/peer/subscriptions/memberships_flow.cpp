@@ -13,7 +13,10 @@ void Memberships::review_flow(const Id& id) {
   const MonoTime now = host_.now();
   bool full = false;
   bool lagging = false;
+  bool any_drops = false;
+  bool any_waits = false;
   const auto review = [&](Follower& follower, bool may_pace) {
+    (follower.drops() || ignored ? any_drops : any_waits) = true;
     if (follower.reader) return;
     follower.burst_until = std::max(follower.burst_until, position->second.burst_until);
     review_lag(follower, follower.subscription().sample(), now);
@@ -28,6 +31,7 @@ void Memberships::review_flow(const Id& id) {
     for (Follower& follower : observer->followers()) review(follower, true);
   }
   scribe_.set_subscribers_full(id, full);
+  scribe_.set_subscribers_drop(id, any_drops && !any_waits);
   if (!full && !lagging) return;
   if (under_pressure_.empty()) {
     host_.after(std::chrono::milliseconds(50), [this] {

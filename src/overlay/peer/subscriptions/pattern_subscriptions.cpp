@@ -210,6 +210,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (is_early) owner_.memberships_.head_starts().mark(*state);
     followers_.back().takes_route = !positions_;
     if (route_) route_->followers_changed();
+    owner_.memberships_.review_flow(tree_);
     peer::Host& host = owner_.memberships_.host();
     if (owner_.memberships_.begin_cursor(followers_.back(), true)) {
       resume(followers_.back());

@@ -40,8 +40,8 @@ class QueueMembers::Member final : public channel::Receiver::Member,
     return !std::exchange(refused_, false);
   }
 
-  void missed(std::uint64_t count) override {
-    if (!join) follower.subscription().push(Lost{count, true, LossCause::peer_failure});
+  void missed(std::uint64_t count, LossCause cause) override {
+    if (!join) follower.subscription().push(Lost{count, true, cause});
   }
 
   Follower follower;

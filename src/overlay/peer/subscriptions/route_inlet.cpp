@@ -28,7 +28,9 @@ RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
 void RouteInlet::followers_changed() {
   readers_.clear();
   has_queues_ = false;
+  drops_ = !followers_.empty();
   for (const Follower& follower : followers_) {
+    if (follower.takes_route && !follower.drops()) drops_ = false;
     if (follower.takes_route && follower.order) readers_.emplace_back(follower.order, follower.tag);
     has_queues_ |= follower.takes_route && !follower.order;
   }
@@ -45,7 +47,7 @@ bool RouteInlet::is_pressed() const {
 }
 
 channel::Receiver::Room RouteInlet::room() {
-  channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true};
+  channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true, .drops = drops_};
   // The review below passes over the lagging subscribers of a client's shared queue.
   if (const bool is_watched = !memberships_.traffic().empty(); is_watched || was_watched_) {
     for (Follower& follower : followers_) {

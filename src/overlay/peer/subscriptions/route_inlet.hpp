@@ -40,7 +40,7 @@ class RouteInlet final : private channel::Receiver::Member {
   channel::Receiver::Room room() override;
   void add(const channel::Receiver::Share& share) override;
   bool commit() override;
-  void missed(std::uint64_t count) override { report({count, true, LossCause::peer_failure}); }
+  void missed(std::uint64_t count, LossCause cause) override { report({count, true, cause}); }
   void report(const Lost& lost);
 
   bool is_pressed() const;
@@ -48,6 +48,7 @@ class RouteInlet final : private channel::Receiver::Member {
   // While every follower is one of these and has room, a delivery touches nothing else.
   boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> readers_;
   bool has_queues_ = false;
+  bool drops_ = false;  // all of its subscribers do
   bool was_full_ = false;
   bool was_watched_ = false;  // by a traffic meter
   std::uint64_t received_ = 0;

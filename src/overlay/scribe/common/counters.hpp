@@ -88,6 +88,11 @@ namespace canopy::scribe {
           {"flow.peers_lagging", "Times a child peer was declared lagging.",                       \
            warns("limit", "publishers stopped waiting for a lagging peer",                         \
                  "The log names the group and the peer. Check that peer's link and load.")})       \
+  COUNTER(slow_root_waits,                                                                         \
+          {"flow.slow_root_waits", "Messages that waited for seconds on the link to their root.",  \
+           warns("limit", "messages waited for seconds on the link to their group's root",         \
+                 "The log names the group and its root. If that host has a slow link, stop its "   \
+                 "daemon, and run its programs as clients of another one.")})                      \
   COUNTER(congestion_drops,                                                                        \
           {"flow.congestion_drops", "Best-effort messages not sent to a congested child."})        \
   COUNTER(requests, {"tree.requests", "Requests sent through this peer."})                         \

@@ -38,6 +38,7 @@ struct Environment {
   std::unique_ptr<Crowding> crowding{};  // from its first use on
   RingChanges ring_changes{};
   bool departing = false;
+  bool has_had_dropping_subscribers = false;
   std::uint64_t last_sequence = 0;  // of the message ids that this node has assigned
 
   MonoTime now() const { return env.now(); }

@@ -116,6 +116,8 @@ class Events : public NameMemory {
   // A child started or stopped lagging. These three must not call Scribe.
   virtual void child_lagging(const wire::GroupName& /*group*/, PeerRef /*child*/,
                              bool /*lagging*/) {}
+  // This node's publishes have waited for seconds on the link to their group's root.
+  virtual void root_is_slow(const wire::GroupName& /*group*/, PeerRef /*root*/) {}
   virtual std::vector<SlowConsumer> slow_subscribers(const Id& /*group*/) { return {}; }
   // How many messages have reached this node without the group's tree.
   virtual std::uint64_t routed_messages(const Id& /*group*/) { return 0; }

@@ -5,6 +5,8 @@
 #include "base/find.hpp"
 #include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/housekeeping.hpp"
+#include "overlay/scribe/common/receiver_rules.hpp"
+#include "overlay/scribe/state/membership.hpp"
 #include "overlay/wire/codec.hpp"
 
 namespace canopy::scribe {
@@ -164,7 +166,7 @@ void FlowControl::on_data(PeerRef from, const Id& id, std::size_t bytes) {
 void FlowControl::offer_window(const Group& group, const Id& id, Stream& stream) {
   if (!group.parent() || core_.now() < stream.offered_at + core_.config.flow.period / 2) return;
   stream.offered_at = core_.now();
-  core_.send(group.parent(), wire::Credit{id, 0, offered_window});
+  send_credit(group.parent(), id, 0, offered_window);
 }
 
 bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publish) const {
@@ -201,6 +203,7 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
       child.waiting_since = child.asked_at = child.advanced_at = now;
     }
     child.sent = mark.number;
+    child.probe.sent(mark.number, now);
     table_.send_in_order(
         group, entry.peer,
         wire::CreditRequest{id, mark.number, group.ignore_subscribers, group.draining});
@@ -227,12 +230,20 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
   if (oldest == stream.marks.end()) return;
   if (!repeated && core_.now() < stream.answered_at + review_interval()) return;
   stream.answered_at = core_.now();
-  core_.send(from, wire::Credit{id, oldest->parent_number - 1,
-                                static_cast<std::uint32_t>(window_limit(stream))});
+  send_credit(from, id, oldest->parent_number - 1, window_limit(stream));
+}
+
+void FlowControl::send_credit(PeerRef parent, const Id& id, std::uint64_t mark,
+                              std::size_t window) {
+  const Group* group = table_.find(id);
+  core_.send(parent, wire::Credit{.group = id,
+                                  .mark = mark,
+                                  .window = static_cast<std::uint32_t>(window),
+                                  .drops = group && only_drops(*group)});
 }
 
 void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
-  const Group* group = table_.find(credit.group);
+  Group* group = table_.find(credit.group);
   if (const auto link = links_.find(from); link != links_.end() && !credit.slow)
     link->second.at = core_.now();
   if (credit.group == Id{}) crowding_of(core_).note_shared_downlink(from);
@@ -254,7 +265,13 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   }
   if (const std::uint64_t mark = std::min(credit.mark, child.sent); mark > child.returned) {
     child.returned = mark;
+    child.probe.confirmed(mark, now);
     child.slow &= now >= std::exchange(child.advanced_at, now) + core_.config.flow.period / 2;
+  }
+  if (Child* entry = group->children.find(from); entry && credit.window != 0) {
+    MemberTally below = entry->below;
+    below.drops = credit.drops;
+    take_tally(table_, *group, credit.group, *entry, below);
   }
   if (credit.mark != 0 || credit.window != 0) child.window = credit.window;
   child.waiting_since = child.asked_at = links_[from].at = now;
@@ -289,8 +306,7 @@ void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) 
     if (i + 1 < count && stream.marks[i + 1].parent == mark.parent) continue;
     if (mark.parent) {
       stream.answered_at = core_.now();
-      core_.send(mark.parent, wire::Credit{id, mark.parent_number,
-                                           static_cast<std::uint32_t>(window_limit(stream))});
+      send_credit(mark.parent, id, mark.parent_number, window_limit(stream));
     } else if (stream.returned_bytes != returned_before) {
       stream.window.update(
           core_.config,
@@ -355,6 +371,7 @@ void FlowControl::forward(const Group& group, PeerRef child, const wire::Multica
 
 void FlowControl::set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging) {
   if (lagging) child.behind_at = core_.now();
+  if (!lagging) child.passed_over = false;
   if (std::exchange(child.lagging, lagging) == lagging) return;
   if (lagging) ++core_.counters.children_lagging;
   core_.events.child_lagging(*group.name(), peer, lagging);
@@ -370,6 +387,28 @@ MonoTime FlowControl::progress_of(PeerRef child) {
     link = {core_.now(), sent};
   }
   return link.at;
+}
+
+void FlowControl::pass_over_late_children(const Group& group, Stream& stream) {
+  if (core_.clock.is_stale(core_.now())) return;
+  const PeerTable& peers = core_.env.peers();
+  const auto uses_network = [&](PeerRef peer) {
+    return is_remote(core_.config, core_.pastry.link_status(peer), peers[core_.self], peers[peer]);
+  };
+  ReceiverPace pace(core_.now());
+  for (const auto& [peer, child] : stream.children) pace.add(child.probe, uses_network(peer));
+  for (const Child& entry : group.children) {
+    ChildCredit* child = find_mapped(stream.children, entry.peer);
+    if (!child) continue;
+    const Duration round_trip = core_.pastry.link_status(entry.peer).round_trip;
+    if (entry.below.drops == 0) {
+      // A subscriber has come that wants publishers to wait.
+      if (child->passed_over) set_lagging(group, entry.peer, *child, false);
+    } else if (pace.is_late(child->probe, uses_network(entry.peer), round_trip)) {
+      set_lagging(group, entry.peer, *child, true);
+      child->passed_over = true;
+    }
+  }
 }
 
 // Notes whether a child that is below the minimum rate still receives anything.
@@ -450,6 +489,7 @@ bool FlowControl::review(const Id& id, Stream& stream) {
   std::erase_if(stream.children,
                 [&](const auto& child) { return !group->children.contains(child.first); });
   if (group->serves_as_root()) stream.distance = distance_of(*group);
+  pass_over_late_children(*group, stream);
   bool any_lagging = false;
   for (auto& [peer, child] : stream.children) watch_slow_child(peer, child);
   const bool bottleneck = is_bottleneck(*group, id, stream);

@@ -15,7 +15,8 @@
 // A waiting node answers the repeats, which tells its parent that the delay lies further down. A
 // child that neither answers nor drains its link at the minimum rate is lagging: nobody waits for
 // it, and it loses what its link cannot hold. If most children are slow together, they are waited
-// for as long as their links move. An idle group has no state. Not thread-safe.
+// for as long as their links move. A child whose subscribers all drop lags as soon as it is late
+// (../common/receiver_pace.hpp). An idle group has no state. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -23,6 +24,7 @@
 #include <optional>
 #include <vector>
 
+#include "overlay/scribe/common/receiver_pace.hpp"
 #include "overlay/scribe/flow/credit_window.hpp"
 #include "overlay/scribe/flow/intake_meter.hpp"
 #include "overlay/scribe/state/group_table.hpp"
@@ -113,11 +115,13 @@ class FlowControl {
     MonoTime behind_at{};  // when it was last silent or congested
     MonoTime recovered_at = MonoTime::min();
     bool lagging = false;
-    bool slow = false;  // it receives below the minimum rate, and has not been faster since
+    bool passed_over = false;  // it is lagging because it was late
+    bool slow = false;         // it receives below the minimum rate, and has not been faster since
     std::uint64_t delivered = 0;  // as in wire::LinkProgress
     MonoTime advanced_at{};       // when `returned` last grew
     MonoTime moved_at{};          // when it was last seen to receive anything while it was slow
     MonoTime excused_at{};        // when it was last slow because of this node
+    DelayProbe probe;             // of its marks
     // The newest dropped message. It is sent once the link has room, to reveal the loss.
     std::optional<wire::Multicast> dropped;
   };
@@ -148,12 +152,14 @@ class FlowControl {
   void add_mark(const Group& group, const Id& id, Stream& stream, Mark mark);
   void release(const Group& group, const Id& id, Stream& stream);
   void return_marks(const Id& id, Stream& stream, std::size_t count);
+  void send_credit(PeerRef parent, const Id& id, std::uint64_t mark, std::size_t window);
   std::size_t window_limit(const Stream& stream) const;
   bool is_congested(PeerRef child, bool paced) const;
   MonoTime progress_of(PeerRef child);
   bool review(const Id& id, Stream& stream);
   void review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child,
                     bool bottleneck);
+  void pass_over_late_children(const Group& group, Stream& stream);
   void watch_slow_child(PeerRef peer, ChildCredit& child);
   bool is_moving(const ChildCredit& child) const;
   bool is_bottleneck(const Group& group, const Id& id, const Stream& stream) const;

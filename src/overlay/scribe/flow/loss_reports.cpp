@@ -93,8 +93,9 @@ void LossReports::received(Group& group, const wire::Multicast& message) {
   schedule_report(group, message.group);
 }
 
-void LossReports::received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count) {
-  meter_of(group).note(last, core_.now(), count);
+void LossReports::received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count,
+                           LossCause cause) {
+  meter_of(group).note(last, core_.now(), count, cause);
   schedule_report(group, id);
 }
 

@@ -50,7 +50,8 @@ class LossReports {
   void begin_membership(Group& group);
   void received(Group& group, const wire::Multicast& message);
   // With a count of 0, the messages up to `last` have been sent.
-  void received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count);
+  void received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count,
+                LossCause cause = LossCause::peer_failure);
   // As expect(), with what the parent knows of a loan.
   void follow(Group& group, const Id& id, const wire::StreamState& stream,
               const wire::LoanRef& loan);

@@ -14,6 +14,7 @@ constexpr std::size_t tree_peers_max = 256;
 constexpr std::size_t carried_groups_min = 8;
 // In heartbeat intervals:
 constexpr int start_heartbeats = 2;
+constexpr int slow_start_heartbeats = 60;
 constexpr int idle_heartbeats = 10;
 constexpr int crowded_idle_heartbeats = 60;
 constexpr int claim_heartbeats = 10;  // longer than a failed root takes to be replaced
@@ -103,9 +104,10 @@ void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
   loan.has_older_peer |= !call.takes_chains;
+  if (from == loan.root) loan.spares_root = call.drops;
   if (call.count != 0) {
     sender_.contact(from).takes_chains = call.takes_chains;
-    sender_.add_member(loan, from);
+    sender_.add_member(loan, from, call.drops);
   }
   review_audience(loan);
   if (loan.feeds.size() > core_.config.loan_members_max ||
@@ -187,9 +189,9 @@ bool Borrower::is_eager() const {
 bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
   const bool is_burst = loan.load->is_burst(core_.config, bytes, core_.now());
   if (loan.has_older_peer && (is_burst || is_crowded(core_) || prefers_carrier())) return true;
-  if (is_burst && prefers_carrier()) crowding_of(core_).expect_burst();
-  return !(is_crowded(core_) && prefers_carrier()) &&
-         loan.load->is_busy(core_.config, bytes, core_.now());
+  const bool may_carry = prefers_carrier() || (loan.spares_root && core_.events.carrier());
+  if (is_burst && may_carry) crowding_of(core_).expect_burst();
+  return !(is_crowded(core_) && may_carry) && loan.load->is_busy(core_.config, bytes, core_.now());
 }
 
 // The root may revoke such a loan and admit new members. If this node then failed, no peer could
@@ -203,7 +205,7 @@ bool Borrower::is_cut_off(const Loan& loan) const {
 
 Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
   if (loan.phase == Phase::asking) {
-    const bool waits = loan.waited_for = !needs_root && is_eager();
+    const bool waits = loan.waited_for = !needs_root && (is_eager() || loan.spares_root);
     if (needs_root) end(loan);
     return waits ? Way::wait : Way::tree;
   }
@@ -442,7 +444,12 @@ void Borrower::abandon_all() {
 // --- Time ---
 
 void Borrower::check_receipts() {
-  if (sender_.check_receipts()) for_each([this](Loan& loan) { sender_.settle(loan); });
+  if (!sender_.check_receipts()) return;
+  for_each([this](Loan& loan) {
+    const wire::Peers lagging = sender_.pass_over_late_members(loan);
+    for (const PeerRef member : lagging) core_.events.child_lagging(loan.name, member, true);
+    if (!lagging.empty()) proceed(loan);
+  });
 }
 
 bool Borrower::review() {
@@ -469,7 +476,10 @@ void Borrower::review(Loan& loan) {
   const auto has_lasted = [&](Duration span) { return loan.reviews > post_.reviews_in(span); };
   ++loan.reviews;
   if (loan.phase < Phase::numbering) {
-    if (has_lasted(start_heartbeats * config.heartbeat_interval)) return end(loan);
+    // The publishes that are on their way must first pass the root's link, which may be slow.
+    const bool may_be_slow = loan.spares_root && tree_.last_in_flight(loan.group) != 0;
+    const int heartbeats = may_be_slow ? slow_start_heartbeats : start_heartbeats;
+    if (has_lasted(heartbeats * config.heartbeat_interval)) return end(loan);
     if (loan.phase == Phase::taking && loan.reviews > 1) take(loan);
     return;
   }
@@ -491,7 +501,7 @@ void Borrower::review(Loan& loan) {
   sender_.review(loan);
   if ((reviews_ + loan.serial) % post_.reviews_in(config.heartbeat_interval) == 0)
     deposit_last(loan);
-  if (loan.waited_for) loan.reviews = 0;
+  if (loan.waited_for || sender_.has_lagging_backlog(loan)) loan.reviews = 0;
   if (loan.claiming &&
       core_.now() >
           loan.claimed_at + core_.operation_time(claim_heartbeats * config.heartbeat_interval))

@@ -38,6 +38,7 @@ class Borrower {
     bool waited_for = false;      // by a publish
     bool claiming = false;        // the root that knows of it may have gone
     bool has_older_peer = false;  // in its tree, of version 0.4.0 or earlier
+    bool spares_root = false;     // it is never given back for a relay plan (spares_link())
     bool takes_early = false;     // the latest `take` followed unacknowledged publishes
     std::uint32_t claims = 0;
     unsigned reviews = 0;  // in this phase, or since the latest publish

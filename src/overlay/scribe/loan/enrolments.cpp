@@ -32,6 +32,7 @@ void Enrolments::report(const Group& group, const Id& id, const wire::LoanRef& l
   wire::LoanCall call = call_of(id, loan, step::report);
   call.count = group.member ? 1 : 0;
   call.takes_chains = true;
+  call.drops = spares_link(core_.config, group);
   for (const Child& child : group.children)
     if (group.may_get(child) && call.children.size() < wire::limit::peers)
       call.children.push_back(child.peer);
@@ -221,6 +222,7 @@ void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
   Group* group = enrolment ? group_of(*enrolment) : nullptr;
   if (!group || batch.index < enrolment->next || body.size() > core_.config.body_max) return;
   enrolment->quiet_reviews = 0;
+  if ((batch.flags & Batch::skips) != 0 && enrolment->welcomed) skip_to(*group, *enrolment, batch);
   if (!enrolment->welcomed || batch.index != enrolment->next ||
       is_ahead_of_tree(*group, *enrolment, batch)) {
     if (held_bytes_ < core_.config.held_bytes_max &&
@@ -239,8 +241,19 @@ void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
   core_.upcalls.call([this] { send_receipts(); });
 }
 
+// The borrower has left out what this node's link could not take, and will not send it again.
+void Enrolments::skip_to(Group& group, Enrolment& enrolment, const Batch& batch) {
+  // The report that withdrew the policy may have been lost.
+  if (!group.subscribers_drop) report(group, enrolment.group, enrolment.loan);
+  if (batch.index == enrolment.next) return;
+  enrolment.next = batch.index;
+  enrolment.follows_tree = false;
+}
+
 void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch, Buffer body) {
-  if (enrolment.number != batch.number - batch.count) enrolment.unnoted = 0;
+  const bool follows_gap = enrolment.number != batch.number - batch.count;
+  const bool after_congestion = follows_gap && (batch.flags & Batch::skips) != 0;
+  if (follows_gap) enrolment.unnoted = 0;
   const bool is_reported_lost = group.losses && group.losses->has_accounted_for(batch.number);
   ++enrolment.next;
   enrolment.follows_tree = false;
@@ -248,7 +261,7 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
   enrolment.unnoted += batch.count;
   enrolment.orphaned =
       group.loan != enrolment.loan && !same_reign(batch.number, LossReports::state(group).latest);
-  note(group, enrolment);
+  note(group, enrolment, after_congestion ? LossCause::congestion : LossCause::peer_failure);
   if (is_reported_lost) return;
   const PeerDescriptor& borrower = table_.peers()[enrolment.loan.holder];
   wire::Multicast message{.group = enrolment.group,
@@ -257,6 +270,7 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
                           .body = std::move(body),
                           .reign = batch.reign,
                           .count = batch.count,
+                          .after_congestion = after_congestion,
                           .in_filters = (batch.flags & Batch::in_filters) != 0,
                           .in_routes = (batch.flags & Batch::in_routes) != 0,
                           .chain = batch.chain};
@@ -268,9 +282,11 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
 }
 
 // The meter would take a reign that it does not know for the latest one.
-void Enrolments::note(Group& group, Enrolment& enrolment) {
-  if (enrolment.unnoted != 0 && group.losses && group.losses->knows_reign_of(enrolment.number))
-    losses_.received(group, enrolment.group, enrolment.number, std::exchange(enrolment.unnoted, 0));
+void Enrolments::note(Group& group, Enrolment& enrolment, LossCause cause) {
+  if (enrolment.unnoted == 0 || !group.losses || !group.losses->knows_reign_of(enrolment.number))
+    return;
+  losses_.received(group, enrolment.group, enrolment.number, enrolment.unnoted, cause);
+  enrolment.unnoted = 0;
 }
 
 void Enrolments::deliver_held(Group& group, Enrolment& enrolment) {
@@ -300,8 +316,12 @@ void Enrolments::on_sync(PeerRef from, const Sync& sync) {
     enrolment->lacks_last = true;
     if (find_by(fetches_, enrolment->loan, &LastFetch::loan))
       post_.send(from, call_of(enrolment->group, enrolment->loan, step::want_last));
+    // A loan ends without waiting for a lagging member. Fetching would add to its congestion.
+    const bool is_congested = sync.closed && group->subscribers_drop;
+    if (is_congested) losses_.recovery()->receiver().loosen(*group, enrolment->group);
     if (group->losses && group->losses->knows_reign_of(sync.number)) {
-      losses_.received(*group, enrolment->group, sync.number, 0);
+      losses_.received(*group, enrolment->group, sync.number, 0,
+                       is_congested ? LossCause::congestion : LossCause::peer_failure);
     } else if (enrolment->joining == Joining::no) {
       losses_.tell(*group, enrolment->group, 0, LossCause::peer_failure);
     }

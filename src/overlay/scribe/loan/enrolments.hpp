@@ -29,6 +29,8 @@ class Enrolments {
   // As Receiver::survey_start(), but asks the borrower if the root cannot know.
   void survey_start(Group& group, const Id& id);
   void room_changed(const Group& group);
+  // Tells the borrower of this node's children, and of its own subscribers.
+  void report(const Group& group, const Id& id, const wire::LoanRef& loan);
   // Calls `then` once this node or its tree has the last message; with false if that takes too
   // long.
   void fetch_last(const Group& group, const Id& id, std::function<void(bool)> then);
@@ -89,13 +91,13 @@ class Enrolments {
 
   Enrolment* find(const wire::LoanRef& loan) { return find_mapped(enrolments_, key_of(loan)); }
   Enrolment& enrol(const Group& group, const Id& id);
-  void report(const Group& group, const Id& id, const wire::LoanRef& loan);
   Group* group_of(Enrolment& enrolment);
   void finish_join(Group& group, Enrolment& enrolment);
   static bool is_ahead_of_tree(const Group& group, const Enrolment& enrolment, const Batch& batch);
   void deliver(Group& group, Enrolment& enrolment, const Batch& batch, Buffer body);
   void deliver_held(Group& group, Enrolment& enrolment);
-  void note(Group& group, Enrolment& enrolment);
+  void note(Group& group, Enrolment& enrolment, LossCause cause = LossCause::peer_failure);
+  void skip_to(Group& group, Enrolment& enrolment, const Batch& batch);
   void confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe = 0);
   static bool awaits_last(const Enrolment& enrolment);
   void finish_fetches();

@@ -45,6 +45,12 @@ bool Lender::may_lend(const Group& group, const wire::LoanCall& call) {
              core_.now();
 }
 
+// A loan's batches would overtake those that wait for the child. But if this node's own link is not
+// to limit the group, that may be why the child lags.
+bool Lender::keeps_for_lagging_child(const Group& group, const Id& id) const {
+  return flow_.has_lagging_child(id) && !spares_link(core_.config, group);
+}
+
 void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_t call_step) {
   wire::LoanCall reply = call_of(call.group, call.loan(), call_step);
   reply.count = call_step == step::grant ? tally_of(group, core_.now()).members : call.count;
@@ -60,8 +66,9 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
   switch (call.step) {
     case step::ask:
       if ((!group.member && group.children.empty()) ||
-          (group.has_plans && (call.count & ask_flag::replaces_plan) == 0) ||
-          flow_.has_lagging_child(call.group) ||
+          (group.has_plans && (call.count & ask_flag::replaces_plan) == 0 &&
+           !spares_link(core_.config, group)) ||
+          keeps_for_lagging_child(group, call.group) ||
           tally_of(group, core_.now()).members > core_.config.loan_members_max ||
           !may_lend(group, call))
         return answer(group, call, step::recall);
@@ -69,8 +76,9 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
       return losses_.set_loan(group, call.group, call.loan());
     case step::take: {
       const PeerDescriptor& borrower = table_.peers()[call.origin];
-      if (!is_current || (!group.lent && LossReports::state(group).latest != group.last_number))
-        return answer(group, call, step::recall);
+      const bool is_refused = LossReports::state(group).latest != group.last_number ||
+                              keeps_for_lagging_child(group, call.group);
+      if (!is_current || (!group.lent && is_refused)) return answer(group, call, step::recall);
       if (is_busy ||
           (call.last_id != 0 && !group.has_seen({borrower.id, borrower.incarnation, call.last_id})))
         return;

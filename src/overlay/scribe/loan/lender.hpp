@@ -67,6 +67,7 @@ class Lender {
 
   Group* group_of(const Lent& lent);
   bool may_lend(const Group& group, const wire::LoanCall& call);
+  bool keeps_for_lagging_child(const Group& group, const Id& id) const;
   void answer(const Group& group, const wire::LoanCall& call, std::uint32_t step);
   void on_claim(Group& group, const wire::LoanCall& call);
   void take_back(Group& group, const wire::LoanCall& call);

@@ -25,6 +25,12 @@ inline wire::LoanCall call_of(const Id& group, const wire::LoanRef& loan, std::u
   return {group, loan.holder, loan.serial, step};
 }
 
+// Whether this node's link is not to limit the group: its subscribers all have the flow policy
+// `drop`, or it has none and does not relay.
+inline bool spares_link(const Config& config, const Group& group) {
+  return group.member ? group.subscribers_drop : config.relay == RelayPolicy::receive_only;
+}
+
 // Whether nothing needs the root to see each message.
 inline bool is_lendable(const Group& group) {
   return !group.order && !group.durable &&

@@ -18,6 +18,7 @@ struct Batch {
   static constexpr std::uint32_t unhurried = 4;            // nobody waits for the receipt
   static constexpr std::uint32_t ignores_subscribers = 8;  // as in wire::GroupState
   static constexpr std::uint32_t chained = 16;             // only for members since 0.5.0
+  static constexpr std::uint32_t skips = 32;  // the member is not to wait for earlier batches
 
   std::uint32_t serial = 0;
   std::uint64_t index = 0;  // counts the loan's batches from 0

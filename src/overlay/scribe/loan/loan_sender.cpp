@@ -1,5 +1,6 @@
 #include "overlay/scribe/loan/loan_sender.hpp"
 
+#include "base/lazy.hpp"
 #include "base/prefetch.hpp"
 #include "overlay/scribe/common/crowding.hpp"
 #include "overlay/scribe/common/loan_carrier.hpp"
@@ -23,20 +24,31 @@ Sender::Feed* Sender::Stream::find(PeerRef peer) {
 
 // --- Members ---
 
-void Sender::add_member(Stream& stream, PeerRef peer) {
-  const Feed* feed = stream.find(peer);
-  if (!feed) {
+void Sender::add_member(Stream& stream, PeerRef peer, bool drops) {
+  Feed* feed = stream.find(peer);
+  const bool is_new = !feed;
+  if (is_new) {
     feed = &stream.feeds.emplace_back(Feed{&contact(peer), stream.end(), stream.end()});
     ++feed->contact->feeds;
   }
-  sync(stream, *feed, false);
+  // A Sync would overtake what was sent to a lagging member, and so discard it.
+  const bool may_overtake =
+      feed->contact->may_drop && !is_new && core_.pastry.group_backlog(peer, stream.group) != 0;
+  feed->contact->may_drop |= drops;
+  if (feed->pacing != Pacing::lagging) {
+    feed->pacing = drops ? Pacing::dropping : Pacing::awaited;
+  } else if (!drops) {
+    send_skipped(stream, *feed);
+    feed->pacing = Pacing::awaited;
+  }
+  if (!may_overtake) sync(stream, *feed, false);
 }
 
 void Sender::remove_member(Stream& stream, PeerRef peer) {
   Feed* feed = stream.find(peer);
   if (!feed) return;
   advance(stream, *feed, stream.end());
-  --feed->contact->feeds;
+  if (--feed->contact->feeds == 0) feed->contact->may_drop = false;
   stream.feeds.erase(stream.feeds.begin() + (feed - stream.feeds.data()));
   settle(stream);
 }
@@ -62,7 +74,7 @@ bool Sender::has_room(const Stream& stream) const {
   const Config& config = core_.config;
   const auto has_room_for = [&](const Feed& feed) {
     const Contact& member = *feed.contact;
-    if (member.silent) return true;
+    if (member.silent || feed.pacing == Pacing::lagging) return true;
     const std::size_t in_flight = stream.cost_from(feed.confirmed);
     if (feed.full || in_flight * busy_streams_ >= config.window_budget / 2) return false;
     // While the carrier is the limit, its groups take turns.
@@ -83,6 +95,7 @@ PeerRef Sender::choose_witness(const Stream& stream) const {
   for (const Feed& feed : stream.feeds) {
     const Contact& member = *feed.contact;
     if (member.remote || member.peer == core_.self || member.overdue) continue;
+    if (feed.pacing == Pacing::lagging) continue;
     if (member.bytes > bundle_bytes) return {};
     witness = member.peer;
   }
@@ -114,12 +127,18 @@ void Sender::send(Stream& stream, Outgoing&& message) {
   stream.cost += cost;
   kept_cost_ += cost;
   if (stream.is_wide) offer_to_carrier(stream);
+  const MonoTime now = core_.now();
   for (Feed& feed : stream.feeds) {
-    if (feed.contact->batches++ == 0) feed.contact->advanced_at = core_.now();
+    if (feed.contact->batches++ == 0) feed.contact->advanced_at = now;
     feed.contact->bytes += size;
+    if (feed.pacing == Pacing::lagging) {
+      transmit_to_lagging(stream, feed);
+      continue;
+    }
+    feed.contact->probe.sent(feed.contact->passed + feed.contact->batches, now);
     if (!feed.contact->silent) transmit(stream, feed);
   }
-  if (check_at_ == never) check_at_ = core_.start_timer(core_.now() + receipt_time_min);
+  if (check_at_ == never) check_at_ = core_.start_timer(now + receipt_time_min);
   settle(stream);
 }
 
@@ -186,6 +205,25 @@ void Sender::transmit(const Stream& stream, Feed& feed) {
   }
 }
 
+// For the newest batch. As in a tree, the link's backlog has a limit.
+void Sender::transmit_to_lagging(Stream& stream, Feed& feed) {
+  const Outgoing& message = stream.kept.back().message;
+  const Batch batch =
+      batch_of(stream, stream.end() - 1, Batch::unhurried | Batch::chained | Batch::skips);
+  if (feed.skipped) core_.counters.congestion_drops += message.count;
+  get_or_make(stream.newest) = {encoder_.encode(batch), message.body, stream.group};
+  advance(stream, feed, stream.end());
+  feed.skipped = true;
+  if (core_.pastry.backlog(feed.contact->peer) > core_.config.lagging_backlog_max) return;
+  core_.counters.multicasts_sent += message.count;
+  send_skipped(stream, feed);
+}
+
+// The newest batch reveals the loss of those that were left out before it.
+void Sender::send_skipped(const Stream& stream, Feed& feed) {
+  if (std::exchange(feed.skipped, false)) post_.send(feed.contact->peer, *stream.newest);
+}
+
 void Sender::send_bundle(Contact& contact) {
   if (contact.bundle.size() != 0) post_.send(contact.peer, contact.bundle.finish());
 }
@@ -203,6 +241,9 @@ void Sender::send_bundles() {
 // Returns the bytes of the batches that it has passed.
 std::size_t Sender::advance(const Stream& stream, Feed& feed, std::uint64_t next) {
   std::size_t bytes = 0;
+  feed.contact->passed += next - feed.confirmed;
+  if (feed.pacing != Pacing::lagging)
+    feed.contact->probe.confirmed(feed.contact->passed, core_.now());
   for (; feed.confirmed < next; ++feed.confirmed, --feed.contact->batches)
     bytes += stream.kept[feed.confirmed - stream.first].message.body.size();
   feed.contact->bytes -= bytes;
@@ -219,7 +260,7 @@ void Sender::on_receipt(Stream& stream, PeerRef from, const Receipt& receipt) {
     feed->contact->overdue = false;
   }
   feed->full = receipt.full;
-  feed->skipped = false;
+  if (feed->pacing != Pacing::lagging) feed->skipped = false;
   if (receipt.failed_probe == feed->probe) {
     ++core_.counters.publish_retries;
     ++feed->probe;
@@ -354,6 +395,9 @@ bool Sender::check_receipts() {
   bool any = false;
   check_at_ = never;
   for (auto& [peer, contact] : contacts_) {
+    const bool may_be_late = contact.may_drop && contact.batches != 0 && !contact.silent;
+    if (may_be_late) check_at_ = now + receipt_time_min / 2;
+    any |= may_be_late && contact.probe.waited(now) > ReceiverPace::grace;
     if (contact.batches == 0 || contact.overdue) continue;
     const MonoTime due = contact.advanced_at + receipt_time(contact.round_trip, contact.bytes);
     // Carried batches may not even have left this node.
@@ -361,6 +405,52 @@ bool Sender::check_receipts() {
     if (!contact.overdue) check_at_ = now + receipt_time_min / 2;
   }
   return any;
+}
+
+wire::Peers Sender::pass_over_late_members(Stream& stream) {
+  wire::Peers lagging;
+  ReceiverPace pace(core_.now());
+  for (const Feed& feed : stream.feeds) {
+    if (feed.contact->peer != core_.self) pace.add(feed.contact->probe, feed.contact->remote);
+  }
+  for (Feed& feed : stream.feeds) {
+    const Contact& member = *feed.contact;
+    const bool is_behind = feed.pacing == Pacing::dropping && feed.confirmed != stream.end();
+    if (!is_behind || member.peer == core_.self || member.silent ||
+        !pace.is_late(member.probe, member.remote, member.round_trip))
+      continue;
+    ++core_.counters.children_lagging;
+    lagging.push_back(member.peer);
+    transmit(stream, feed);
+    feed.pacing = Pacing::lagging;
+    feed.calm_reviews = 0;
+    feed.full = false;
+    feed.skipped = false;
+    advance(stream, feed, stream.end());
+  }
+  settle(stream);
+  return lagging;
+}
+
+bool Sender::has_lagging_backlog(const Stream& stream) const {
+  return std::ranges::any_of(stream.feeds, [&](const Feed& feed) {
+    return feed.pacing == Pacing::lagging && feed.calm_reviews == 0 && !feed.contact->silent;
+  });
+}
+
+void Sender::review_lagging(const Stream& stream, Feed& feed) {
+  const PeerRef peer = feed.contact->peer;
+  if (core_.pastry.backlog(peer) <= core_.config.lagging_backlog_max) send_skipped(stream, feed);
+  if (feed.skipped || core_.pastry.group_backlog(peer, stream.group) != 0) {
+    feed.calm_reviews = 0;
+    return;
+  }
+  // A connection that broke may have lost the last batches.
+  sync(stream, feed, false);
+  const unsigned recovery = post_.reviews_in(core_.config.flow.recovery_time);
+  if (++feed.calm_reviews < std::min<unsigned>(recovery, UINT8_MAX)) return;
+  feed.pacing = Pacing::dropping;
+  feed.contact->probe = {};
 }
 
 bool Sender::review_contacts() {
@@ -403,6 +493,10 @@ void Sender::review_rate(Contact& contact) {
 void Sender::review(Stream& stream) {
   for (Feed& feed : stream.feeds) {
     if (feed.contact->silent) continue;
+    if (feed.pacing == Pacing::lagging) {
+      review_lagging(stream, feed);
+      continue;
+    }
     const PeerRef peer = feed.contact->peer;
     // A probe is control traffic, and must not overtake the batches that it asks about.
     const bool probes = feed.confirmed < std::exchange(feed.reviewed, feed.sent) &&

@@ -6,6 +6,7 @@
 #include <boost/container/small_vector.hpp>
 
 #include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/common/receiver_pace.hpp"
 #include "overlay/scribe/loan/loan_post.hpp"
 
 namespace canopy::scribe::loan {
@@ -34,6 +35,7 @@ class Sender {
   struct Contact {
     PeerRef peer;
     std::size_t feeds = 0;
+    bool may_drop = false;    // one of its feeds has dropped since it last had none
     std::size_t batches = 0;  // unconfirmed
     std::size_t bytes = 0;    // of those
     MonoTime advanced_at = {};
@@ -48,7 +50,15 @@ class Sender {
     unsigned congested_reviews = 0;
     std::uint64_t confirmed_bytes = 0;  // during those
     std::uint64_t sent_before = 0;      // LinkStatus::bytes_sent at their start
+    std::uint64_t passed = 0;           // batches that were confirmed or given up
+    DelayProbe probe = {};              // its positions are values of `passed`
     RecordWriter bundle = {};
+  };
+
+  enum class Pacing : std::uint8_t {
+    awaited,   // publishes wait for its receipts and its window
+    dropping,  // the same, until it is late
+    lagging,   // it gets what its link can hold, and nothing is awaited, kept or sent again
   };
 
   // One member's progress in one loan, as indexes of batches.
@@ -58,6 +68,8 @@ class Sender {
     std::uint64_t sent = 0;
     std::uint64_t reviewed = 0;  // `sent` at the last review
     std::uint32_t probe = 1;
+    Pacing pacing = Pacing::awaited;
+    std::uint8_t calm_reviews = 0;  // while it is lagging: since its link last had a backlog
     bool full = false;
     bool carried = false;  // batches have been left to the carrier
     bool skipped = false;  // it may not know that the batches before `confirmed` have gone
@@ -87,7 +99,8 @@ class Sender {
     wire::Batch last;
     std::uint64_t last_id = 0;
     wire::Chain last_chain;
-    std::uint32_t flags = 0;  // of every Batch
+    std::unique_ptr<wire::LoanData> newest;  // the latest batch for lagging members
+    std::uint32_t flags = 0;                 // of every Batch
     bool closed = false;
     bool is_wide = false;  // several members are on other machines
 
@@ -101,7 +114,8 @@ class Sender {
   Sender(Environment& core, Post& post) : core_(core), post_(post) {}
 
   // A new member gets what is sent from now on. Either way, it is told where it starts.
-  void add_member(Stream& stream, PeerRef peer);
+  // With `drops`, all of its subscribers have the flow policy `drop`.
+  void add_member(Stream& stream, PeerRef peer, bool drops);
   void remove_member(Stream& stream, PeerRef peer);
 
   bool has_room(const Stream& stream) const;
@@ -125,8 +139,13 @@ class Sender {
   // Returns whether any are left.
   bool review_contacts();
   void review(Stream& stream);
-  // Returns whether a contact has become overdue. The streams must then be settled.
+  // Returns whether a contact has become overdue, or may be late. Each stream then needs
+  // pass_over_late_members().
   bool check_receipts();
+  // Returns the members that have become lagging.
+  wire::Peers pass_over_late_members(Stream& stream);
+  // Whether batches still wait for the link of a lagging member.
+  bool has_lagging_backlog(const Stream& stream) const;
   MonoTime next_check() const noexcept { return check_at_; }
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
@@ -146,9 +165,12 @@ class Sender {
   void offer_to_carrier(Stream& stream);
   bool is_on_carrier(std::uint64_t load, const Contact& member) const;
   void transmit(const Stream& stream, Feed& feed);
+  void transmit_to_lagging(Stream& stream, Feed& feed);
+  void send_skipped(const Stream& stream, Feed& feed);
+  void review_lagging(const Stream& stream, Feed& feed);
   void send_bundle(Contact& contact);
   void sync(const Stream& stream, const Feed& feed, bool probe);
-  static std::size_t advance(const Stream& stream, Feed& feed, std::uint64_t next);
+  std::size_t advance(const Stream& stream, Feed& feed, std::uint64_t next);
   void complete(const Stream& stream, Outgoing& message, errc result);
   void report();
   void drop_oldest(Stream& stream);

@@ -91,10 +91,12 @@ void MemberCounts::take_news() {
   if (table_.member_news.empty()) table_.member_news = {};  // an idle node keeps no buffer
 }
 
-// The parent takes a sum for complete, and it is not: that is told without a pause.
+// The parent wrongly takes a sum for complete, or has the wrong flow policy for this subtree. Both
+// are corrected without a pause.
 bool MemberCounts::revokes(const Group& group, const Id& id) const {
-  return state_ && state_->paused.contains(id) && group.parent() && group.told.complete &&
-         !tally_of(group, core_.now()).complete;
+  if (!state_ || !state_->paused.contains(id) || !group.parent()) return false;
+  const MemberTally now = tally_of(group, core_.now());
+  return (group.told.complete && !now.complete) || group.told.drops != now.drops;
 }
 
 void MemberCounts::look_at(const Id& id, Duration delay) {

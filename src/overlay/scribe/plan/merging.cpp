@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/rare.hpp"
+#include "overlay/scribe/state/membership.hpp"
 
 namespace canopy::scribe {
 namespace {
@@ -45,6 +46,8 @@ void Merging::on_edge_message(const Id& group, GroupPlans& plans, PeerRef from,
       core_.send(from, wire::Credit{group, 0, 0, receives_slowly(plans)});
     if (repeated) return;
   }
+  const auto* barrier = get_if<wire::ChunkBarrier>(&message);
+  if (barrier && barrier->kind == wire::BarrierKind::detached) skip_if_dropping(plans, *barrier);
   plans.held_bytes += held_cost(message);
   queue.push_back({std::move(message), now});
   advance(plans);
@@ -53,6 +56,16 @@ void Merging::on_edge_message(const Id& group, GroupPlans& plans, PeerRef from,
     for (PlanStream& stream : plans.streams) give_up(plans, stream);
     advance(plans);
   }
+}
+
+// The missing chunks would have to pass the backlog that has made this node lag. Subscribers that
+// drop prefer the multicasts behind the barrier.
+void Merging::skip_if_dropping(GroupPlans& plans, const wire::ChunkBarrier& detached) {
+  const Group* group = groups_.find(detached.group);
+  PlanStream* stream = plans.find(detached.stream);
+  if (!group || !stream || !only_drops(*group)) return;
+  stream->congested_below = stream->highest + 1;
+  stream->lost_below = std::max(stream->lost_below, stream->congested_below);
 }
 
 void Merging::on_lost(GroupPlans& plans, const wire::ChunkBarrier& lost) {
@@ -90,6 +103,7 @@ bool Merging::advance_stream(GroupPlans& plans, PlanStream& stream) {
     const std::uint64_t lost_below = std::max(stream.lost_below, stream.chunks.floor());
     if (stream.chunks.first_missing(stream.next) >= lost_below) return false;
     rare<"plans: chunks are lost">();
+    plans.after_congestion |= stream.next < stream.congested_below;
     const auto later = stream.chunks.all().upper_bound(stream.next);
     const std::uint64_t skipped_to =
         later == stream.chunks.all().end() ? lost_below : std::min(later->first, lost_below);

@@ -38,6 +38,7 @@ class Merging {
   bool may_deliver_tracked(const GroupPlans& plans, const PlanStream& stream,
                            const ChunkStore::Stored& head) const;
   bool release(GroupPlans& plans, PeerRef from);
+  void skip_if_dropping(GroupPlans& plans, const wire::ChunkBarrier& detached);
   void pass_barrier(GroupPlans& plans, PeerRef from, const wire::ChunkBarrier& barrier,
                     Duration held_for);
   void deliver(GroupPlans& plans, PeerRef from, wire::Message message);

@@ -75,6 +75,7 @@ struct PlanStream {
   // --- Merging ---
   std::uint64_t next = 0;  // the chunk to deliver next; 0 while the parent sends all multicasts
   std::uint64_t lost_below = 0;
+  std::uint64_t congested_below = 0;  // lost chunks before it did not fit this node's link
   std::uint64_t sent_whole = 0;  // before `next` is set: up to here, parents have sent multicasts
   std::uint64_t fetched_last = 0;
   MonoTime fetched_at{};

@@ -49,9 +49,11 @@ bool spans_sites(const Environment& core, const Group& group) {
 }
 
 // On a crowded link the announcement is merely late, and each child that is left out costs a copy.
-bool awaits_children(const Environment& core, const Group& group, const Roster& roster) {
+bool awaits_children(const Environment& core, const FlowControl& flow, const Id& id,
+                     const Group& group, const Roster& roster) {
   return is_crowded(core) && std::ranges::any_of(group.children, [&](const Child& child) {
-           return !roster.contains(child.peer) && !core.pastry.suspected(child.peer);
+           return !roster.contains(child.peer) && !core.pastry.suspected(child.peer) &&
+                  !flow.is_lagging(id, child.peer);
          });
 }
 
@@ -83,6 +85,8 @@ GroupLoad::Audience Planner::audience_of(const Group& group, const wire::Publish
     const bool remote = is_remote(core_.config, core_.pastry.link_status(child.peer),
                                   peers[core_.self], peers[child.peer]);
     if (!remote || !signalling_.may_invite(group, child)) continue;
+    // A lagging peer takes no part in a plan.
+    if (child.below.members <= 1 && flow_.is_lagging(publish.group, child.peer)) continue;
     const std::size_t receivers = std::max<std::size_t>(child.below.members, 1);
     audience.receivers += receivers;
     if (foreign) audience.share_zones |= (zones[zone] += receivers) > 1;
@@ -236,7 +240,7 @@ bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   if (now < plan.update_at) return true;
   plan.update_at = now + table_.times().review;
   if (plan.surveying && plan.unanswered > 0 && now < plan.began + table_.times().quiet &&
-      awaits_children(core_, *groups_.find(id), plan.roster))
+      awaits_children(core_, flow_, id, *groups_.find(id), plan.roster))
     return true;
   const auto places = plan.roster.update(groups_.peers(), table_.uplink.estimate(now),
                                          plan.chunker.next_number(), now);

@@ -15,6 +15,9 @@ constexpr std::size_t counted_publishers_max = 64;
 constexpr std::size_t peers_per_relay_max = 64;
 // A report that is this much later than a place and does not name it shows that it was lost.
 constexpr Duration place_travel_time = std::chrono::milliseconds(300);
+// A slow relay delays all peers below it. So a member whose subscribers drop starts as a leaf, for
+// long enough to be found lagging, provided that the others can do the relaying.
+constexpr Duration trial_time = std::chrono::seconds(3);
 
 void add_sink(wire::PlanPlace& place, PeerRef sink, std::uint32_t stripe) {
   if (place.sinks.empty() || place.sinks.back() != sink) {
@@ -38,6 +41,7 @@ void Roster::take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation
   Member& member = found->second;
   changed_ |= added;
   if (added) member.site = entry.site;
+  if (added && entry.drops) member.trial_until = now + trial_time;
   member.willing = entry.relays;
   member.uplink = {entry.uplink, entry.saturated};
   member.heard_at = now;
@@ -101,9 +105,14 @@ double Roster::share_of(PeerRef peer) const {
 
 void Roster::update_relays(const Uplink& uplink, MonoTime now) {
   std::erase_if(probation_, [now](const auto& entry) { return entry.second <= now; });
+  const auto is_on_trial = [now](const Member& member) { return now < member.trial_until; };
+  const auto trials =
+      std::ranges::count_if(members_, [&](const auto& one) { return is_on_trial(one.second); });
+  const bool can_spare_them = 2 * trials <= std::ssize(members_);
   std::vector<RelayCandidate> candidates;
   for (auto& [peer, member] : members_) {
-    const bool excluded = !member.willing || probation_.contains(peer) || peer == log_gateway_;
+    const bool excluded = !member.willing || probation_.contains(peer) || peer == log_gateway_ ||
+                          (can_spare_them && is_on_trial(member));
     const bool returns = std::exchange(member.excluded, excluded) && !excluded;
     candidates.push_back({!excluded, member.uplink, share_of(peer), member.relays || returns});
   }

@@ -48,6 +48,7 @@ class Roster {
     bool relays = true;
     bool excluded = false;  // it was unwilling or on probation at the last update
     bool resend = false;
+    MonoTime trial_until = MonoTime::min();  // of one whose subscribers drop
     Uplink uplink;
     std::uint64_t site = 0;
     MonoTime heard_at{};

@@ -87,6 +87,7 @@ void Signalling::hand_out(PlanStream& stream, const std::vector<wire::PlanPlace>
 // --- Reports ---
 
 void Signalling::report_self(PlanStream& stream) {
+  const Group& group = *groups_.find(stream.group);
   stream.reported = table_.uplink.estimate(core_.now());
   report(stream, {.peer = core_.self,
                   .version = stream.place.version,
@@ -95,7 +96,8 @@ void Signalling::report_self(PlanStream& stream) {
                   .relays = core_.config.relay != RelayPolicy::receive_only && !core_.departing,
                   .uplink = stream.reported.rate,
                   .saturated = stream.reported.saturated,
-                  .site = site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers())});
+                  .site = site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
+                  .drops = group.member && group.subscribers_drop});
 }
 
 void Signalling::report(PlanStream& stream, const wire::PlanEntry& entry) {

@@ -46,6 +46,7 @@ struct PendingPublish {
   bool in_window = false;    // it counts against its group's window
   bool routed = false;
   std::uint32_t retries = 0;
+  std::uint32_t reviews_on_link = 0;
   std::uint64_t transmission = 0;   // the latest one, as numbered by its lane's LinkTransit
   std::uint64_t link_seen_at = 0;   // LinkStatus::bytes_sent at its last review
   std::function<bool()> may_leave;  // as in PublishTerms

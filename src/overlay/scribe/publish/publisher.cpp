@@ -15,6 +15,7 @@
 namespace canopy::scribe {
 namespace {
 
+constexpr std::uint32_t slow_link_reviews = 3;
 constexpr int poll_share = 2;  // of the time that a request has
 // Unacknowledged publishes of one group. Even three times as many, which a distant root gets, are
 // fewer than a root remembers of a publisher.
@@ -438,12 +439,24 @@ bool Publisher::is_on_working_link(Lane& lane, PendingPublish& pending) {
   return (queued && moved) || core_.pastry.link_is_alive(hop);
 }
 
+// A publish that stays on a working link for several retry intervals shows that the link limits
+// its group, unless other groups are what fills it.
+void Publisher::note_slow_link(const Lane& lane, PendingPublish& pending) {
+  if (++pending.reviews_on_link != slow_link_reviews || !pending.sent_to || pending.via ||
+      2 * lane.bytes_in_flight <= bytes_in_flight_ ||
+      core_.pastry.group_backlog(pending.sent_to, pending.message.group) == 0)
+    return;
+  core_.counters.slow_root_waits += pending.message.count;
+  core_.events.root_is_slow(pending.message.name, pending.sent_to);
+}
+
 // A publish needs no retry while it waits its turn, at the root or on the link.
 bool Publisher::postpone_retry(PendingPublish& pending) {
   if (!pending.in_window || lines_.any(pending.message.group)) return false;
   const std::uint64_t sequence = pending.message.id.sequence;
   Lane& lane = lanes_.at(pending.message.group);
   if (pending.retries < patient_retries_max && is_on_working_link(lane, pending)) {
+    note_slow_link(lane, pending);
     lane.progress_at = core_.now();
     lane.progress_from = std::min(lane.progress_from, sequence);
     // Among hundreds of groups, its turn on the link can outlast a command's timeout.

@@ -135,6 +135,7 @@ class Publisher final : public loan::TreePublishes {
   PeerRef first_hop(const PendingPublish& pending) const;
   void note_transmission(Lane& lane, PendingPublish& pending);
   bool is_on_working_link(Lane& lane, PendingPublish& pending);
+  void note_slow_link(const Lane& lane, PendingPublish& pending);
   bool postpone_retry(PendingPublish& pending);
 
   // In publisher_loans.cpp:

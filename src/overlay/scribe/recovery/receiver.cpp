@@ -244,6 +244,9 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
       return review_by(id, now + context_.heartbeat() / fetch_delay_share);
     case Inbox::Verdict::late:
       if (repeats_after_resume(group, *stream, message)) return drop(inbox, message);
+      // It has waited on a slow link, and later messages have come another way.
+      if (group.subscribers_drop && is_loose(inbox))
+        return context_.host.report_loss(group, id, message.count, LossCause::congestion);
       return deliver(std::move(message));
     case Inbox::Verdict::repeat:
     case Inbox::Verdict::lost: return drop(inbox, message);

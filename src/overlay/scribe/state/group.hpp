@@ -96,6 +96,7 @@ class Group {
   std::uint32_t unmarked_bytes = 0;   // at the root: sent since the last CreditRequest
   std::uint32_t anycasts_taken = 0;   // that want no reply; wraps around
   bool subscribers_full = false;      // a local subscriber wants publishers to wait
+  bool subscribers_drop = false;      // all local ones have the flow policy `drop`
   bool ignore_subscribers = false;    // the group's setting, as last heard from the root
   bool durable = false;
   bool entering = false;   // the member's first join has not completed yet

@@ -9,14 +9,16 @@
 
 namespace canopy::scribe {
 
-inline constexpr std::uint32_t members_max = (1U << 29) - 1;  // more count as so many
+inline constexpr std::uint32_t members_max = (1U << 28) - 1;  // more count as so many
 
 struct MemberTally {
-  std::uint32_t members : 29 = 0;
+  std::uint32_t members : 28 = 0;
+  std::uint32_t drops : 1 = 0;
   std::uint32_t complete : 1 = 0;
   std::uint32_t itself : 1 = 0;
   std::uint32_t watched : 1 = 0;
 
+  // For the hash in heartbeats. Older peers do not know `drops`, so credits repeat it instead.
   std::uint32_t bits() const noexcept {
     return members << 3 | complete << 2 | itself << 1 | watched;
   }
@@ -29,11 +31,13 @@ inline MemberTally to_tally(const wire::Membership& from) noexcept {
   tally.complete = from.complete;
   tally.itself = from.itself;
   tally.watched = from.watched;
+  tally.drops = from.drops;
   return tally;
 }
 
 inline wire::Membership to_wire(const MemberTally& tally) noexcept {
-  return {tally.members, tally.complete == 1, tally.itself == 1, tally.watched == 1};
+  return {tally.members, tally.complete == 1, tally.itself == 1, tally.watched == 1,
+          tally.drops == 1};
 }
 
 // The number of all members as watchers below a node were told it.

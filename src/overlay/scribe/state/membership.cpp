@@ -14,6 +14,11 @@ MonoTime incomplete_until(const Group& group, MonoTime now) {
   return until > now ? until : MonoTime{};
 }
 
+bool only_drops(const Group& group) {
+  const auto drops = [](const Child& child) { return child.below.drops == 1; };
+  return (!group.member || group.subscribers_drop) && std::ranges::all_of(group.children, drops);
+}
+
 MemberTally tally_of(const Group& group, MonoTime now) {
   std::uint64_t members = group.member ? 1 : 0;
   bool complete = incomplete_until(group, now) == MonoTime{};
@@ -24,7 +29,7 @@ MemberTally tally_of(const Group& group, MonoTime now) {
     wanted = wanted || child.below.watched;
   }
   const auto told = static_cast<std::uint32_t>(std::min<std::uint64_t>(members, members_max));
-  return to_tally({told, complete, group.member, wanted});
+  return to_tally({told, complete, group.member, wanted, told != 0 && only_drops(group)});
 }
 
 std::uint64_t edge_hash(const GroupTable& table, const Group& group, const wire::Peers& path) {

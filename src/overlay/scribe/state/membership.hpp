@@ -33,4 +33,7 @@ bool watched(const Group& group);
 
 wire::PresenceUpdate presence_of(const Group& group, const Id& id);
 
+// Whether every subscriber at and below this node has the flow policy `drop`.
+bool only_drops(const Group& group);
+
 }  // namespace canopy::scribe

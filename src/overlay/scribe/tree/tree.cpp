@@ -88,6 +88,9 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
     listener_.membership_begins(*group, id);
     group->entering = !group->in_tree();
     group->subscribers_full = false;
+    // A carrier does not know whose messages it has. Passing over a member loses none, because
+    // channels and loans then send directly, and wait if their subscribers want that.
+    group->subscribers_drop = core_.has_had_dropping_subscribers && is_carrier(*group->name());
   }
   group->member = true;
   table_.members_changed(id);

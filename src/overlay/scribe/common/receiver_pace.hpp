@@ -1,0 +1,79 @@
+// Finds the receivers that are *late*: much slower than the others that a peer sends to. Trees,
+// loans and channels stop waiting for a late receiver whose subscribers all have `--flow drop`.
+//
+// The rule is relative because equal delays come from the sender's own link, and passing over its
+// receivers would then help nobody. No I/O and no clock.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/time.hpp"
+
+namespace canopy::scribe {
+
+// Times one item at a time, from its sending to its confirmation. Positions only grow.
+class DelayProbe {
+ public:
+  void sent(std::uint64_t position, MonoTime now) noexcept {
+    if (is_waiting()) return;
+    position_ = position;
+    sent_at_ = now;
+  }
+
+  void confirmed(std::uint64_t position, MonoTime now) noexcept {
+    if (!is_waiting() || position < position_) return;
+    latest_ = now - sent_at_;
+    sent_at_ = never;
+  }
+
+  bool is_waiting() const noexcept { return sent_at_ != never; }
+  std::uint64_t position() const noexcept { return position_; }
+  Duration waited(MonoTime now) const noexcept {
+    return is_waiting() ? now - sent_at_ : Duration::zero();
+  }
+  Duration delay(MonoTime now) const noexcept { return std::max(latest_, waited(now)); }
+
+ private:
+  std::uint64_t position_ = 0;
+  MonoTime sent_at_ = never;
+  Duration latest_{};
+};
+
+// The delays of a sender's receivers at one moment. Those on its own machine use no link, so they
+// are compared only with each other.
+class ReceiverPace {
+ public:
+  static constexpr Duration grace = std::chrono::milliseconds(100);
+  static constexpr int factor = 4;
+
+  explicit ReceiverPace(MonoTime now) noexcept : now_(now) {}
+
+  void add(const DelayProbe& probe, bool remote) noexcept {
+    const Duration delay = probe.delay(now_);
+    if (delay == Duration::zero()) return;  // nothing is known of it yet
+    Quickest& quickest = remote ? remote_ : local_;
+    quickest.second = std::min(quickest.second, std::max(quickest.first, delay));
+    quickest.first = std::min(quickest.first, delay);
+  }
+
+  // The receiver must have been added.
+  bool is_late(const DelayProbe& probe, bool remote, Duration round_trip) const noexcept {
+    const Quickest& quickest = remote ? remote_ : local_;
+    const Duration other = probe.delay(now_) == quickest.first ? quickest.second : quickest.first;
+    const Duration usual = other == Duration::max() ? Duration::zero() : other;
+    return probe.waited(now_) > grace + factor * (usual + round_trip);
+  }
+
+ private:
+  struct Quickest {
+    Duration first = Duration::max();
+    Duration second = Duration::max();
+  };
+
+  MonoTime now_;
+  Quickest remote_;
+  Quickest local_;
+};
+
+}  // namespace canopy::scribe

@@ -1,0 +1,213 @@
+// A host on a slow link delays nobody else if its subscribers have the flow policy `drop`.
+#include <fmt/format.h>
+
+#include "sim/cluster/cluster_fixture.hpp"
+
+namespace canopy::sim {
+namespace {
+
+struct Path {
+  const char* name = "";
+  NodeIndex healthy = 1;         // subscribers
+  std::uint64_t link_rate = 20;  // of the other hosts, as a multiple of the stream's rate
+  bool loans = true;
+  bool positions = true;
+  bool pattern = false;
+  bool ordered = false;
+  bool deep = false;
+  bool slow_root = false;
+  FlowPolicy healthy_flow = FlowPolicy::automatic;
+};
+
+constexpr Path paths[] = {
+    {.name = "Tree", .loans = false},
+    {.name = "TreeOfTerminals", .healthy = 3, .loans = false, .healthy_flow = FlowPolicy::drop},
+    {.name = "DeepTree", .healthy = 20, .link_rate = 100, .loans = false, .deep = true},
+    {.name = "Ordered", .ordered = true},
+    {.name = "Loan"},
+    {.name = "LoanFromTheSlowHost", .slow_root = true},
+    {.name = "Route", .positions = false},
+    {.name = "Pattern", .pattern = true},
+    {.name = "PatternRoute", .positions = false, .pattern = true},
+    {.name = "RelayPlan", .healthy = 8, .link_rate = 3},
+    {.name = "BusyGroupOfTheSlowHost", .healthy = 8, .link_rate = 3, .slow_root = true},
+    {.name = "Carrier", .healthy = 8, .link_rate = 3, .positions = false},
+};
+
+class SlowHost : public ClusterFixture {
+ protected:
+  static constexpr NodeIndex publisher = 1;
+  static constexpr const char* name = "a.x";
+
+  void prepare(const Path& path, std::uint64_t stream_rate, FlowPolicy slow_flow) {
+    rate = stream_rate;
+    config.overlay.scribe.borrows = path.loans;
+    if (path.deep) {
+      config.overlay.pastry.b = 1;
+      config.overlay.pastry.leaf_set_size = 4;
+    }
+    start(2 + path.healthy);
+    const NodeIndex root = add_root(PeerCluster::id_of(name));
+    slow_host = path.slow_root ? root : add({});
+    cluster->run_for(3s);
+    if (path.ordered) ASSERT_FALSE(cluster->create(0, name, {GroupMode::ordered}));
+    const std::string subject = path.pattern ? "a.*" : name;
+    for (NodeIndex node = 2; node < 2 + path.healthy; ++node)
+      healthy.push_back(
+          &join(node, subject, {.flow = path.healthy_flow, .positions = path.positions}));
+    slow = &join(slow_host, subject, {.flow = slow_flow, .positions = path.positions});
+    limit_links(path.link_rate * rate);
+    limit_slow_host(rate / 10);
+  }
+
+  void limit_slow_host(std::uint64_t bytes_per_second) {
+    cluster->simulation().links().set_rates(slow_host, {bytes_per_second, bytes_per_second});
+  }
+
+  // A root has to carry a group's first messages.
+  void begin_loan() { publish_for(1s, publisher, name); }
+
+  void stream_for(Duration span) {
+    for (const MonoTime end = cluster->now() + span; cluster->now() < end; cluster->run_for(10ms)) {
+      cluster->send(publisher, {name}, {.bytes = rate / 100});
+    }
+  }
+
+  Duration p99_delay(const VirtualSubscriber& subscriber, MonoTime since = {}) const {
+    std::vector<Duration> delays;
+    for (const ReceivedRecord& got : subscriber.record().received)
+      if (sent()[got.number].sent_at >= since)
+        delays.push_back(got.at - sent()[got.number].sent_at);
+    std::ranges::sort(delays);
+    return delays.empty() ? Duration::max() : delays[delays.size() * 99 / 100];
+  }
+
+  // The checker then sees whether every loss was reported.
+  void let_slow_host_catch_up() {
+    limit_slow_host(100 * rate);
+    cluster->run_for(15s);
+  }
+
+  std::uint64_t rate = 0;  // bytes per second
+  NodeIndex slow_host = 0;
+  std::vector<const VirtualSubscriber*> healthy;
+  const VirtualSubscriber* slow = nullptr;
+};
+
+class SlowHostOnPath : public SlowHost,
+                       public testing::WithParamInterface<std::tuple<Path, std::uint64_t>> {};
+
+TEST_P(SlowHostOnPath, DelaysNobodyElse) {
+  const auto& [path, stream_rate] = GetParam();
+  prepare(path, stream_rate, FlowPolicy::drop);
+  if (path.slow_root) begin_loan();
+  stream_for(20s);
+  cluster->run_for(300ms);
+  for (const VirtualSubscriber* subscriber : healthy) {
+    expect_all_in_order(*subscriber);
+    EXPECT_LT(p99_delay(*subscriber), 300ms);
+  }
+  EXPECT_TRUE(all_acknowledged());
+  // Its link has room for a tenth of the messages, but wastes some while it leaves a relay plan.
+  EXPECT_GT(numbers(*slow).size(), sent().size() / (path.link_rate < 10 ? 50 : 20));
+  let_slow_host_catch_up();
+  EXPECT_TRUE(std::ranges::is_sorted(numbers(*slow)));
+  EXPECT_TRUE(numbers(*slow).size() == sent().size() || !slow->record().losses.empty());
+}
+
+INSTANTIATE_TEST_SUITE_P(All, SlowHostOnPath,
+                         testing::Combine(testing::ValuesIn(paths),
+                                          testing::Values(500'000, 3'000'000)),
+                         [](const auto& test) {
+                           return fmt::format("{}At{}", std::get<0>(test.param).name,
+                                              std::get<1>(test.param));
+                         });
+
+class SlowHostWithPolicy : public SlowHost, public testing::WithParamInterface<Path> {};
+
+// A tenth of this stream is above the minimum rate of the policy `auto`.
+TEST_P(SlowHostWithPolicy, IsWaitedForUnlessItDrops) {
+  prepare(GetParam(), 3'000'000, FlowPolicy::automatic);
+  stream_for(4s);
+  cluster->run_for(45s);
+  expect_all_in_order(*slow);
+  EXPECT_TRUE(slow->record().losses.empty());
+}
+
+TEST_P(SlowHostWithPolicy, IsWaitedForOnceAnotherSubscriberWantsThat) {
+  prepare(GetParam(), 3'000'000, FlowPolicy::drop);
+  stream_for(1s);
+  const auto& waiting =
+      join(slow_host, name, {.flow = FlowPolicy::wait, .positions = GetParam().positions});
+  const std::size_t before = sent().size();
+  stream_for(4s);
+  cluster->run_for(60s);
+  const auto is_later = [&](std::size_t number) { return number >= before; };
+  EXPECT_EQ(std::ranges::count_if(numbers(waiting), is_later), sent().size() - before);
+}
+
+TEST_P(SlowHostWithPolicy, LosesNothingOnceItsLinkIsFastAgain) {
+  prepare(GetParam(), 3'000'000, FlowPolicy::drop);
+  stream_for(4s);
+  let_slow_host_catch_up();
+  const std::size_t missed = sent().size() - numbers(*slow).size();
+  const MonoTime since = cluster->now();
+  stream_for(2s);
+  cluster->run_for(1s);
+  EXPECT_EQ(numbers(*slow).size() + missed, sent().size());
+  EXPECT_LT(p99_delay(*slow, since), 100ms);
+}
+
+TEST_P(SlowHostWithPolicy, StillLosesNothingInAnOutage) {
+  prepare(GetParam(), 1'000'000, FlowPolicy::drop);
+  limit_slow_host(20 * rate);
+  stream_for(2s);
+  cluster->cut({slow_host}, 12s);
+  stream_for(16s);
+  cluster->run_for(20s);
+  expect_all_in_order(*slow);
+}
+
+INSTANTIATE_TEST_SUITE_P(All, SlowHostWithPolicy,
+                         testing::Values(Path{.name = "Tree", .loans = false}, Path{.name = "Loan"},
+                                         Path{.name = "Route", .positions = false}),
+                         [](const auto& test) { return test.param.name; });
+
+TEST_F(SlowHost, ASolePublisherEscapesFromItsRootsBacklog) {
+  prepare({.slow_root = true}, 500'000, FlowPolicy::drop);
+  const MonoTime since = cluster->now() + 45s;
+  stream_for(50s);
+  EXPECT_LT(p99_delay(*healthy.front(), since), 300ms);
+  let_slow_host_catch_up();
+}
+
+// All messages of several publishers pass the root.
+TEST_F(SlowHost, PublishersReportARootThatLimitsThem) {
+  prepare({.slow_root = true}, 1'000'000, FlowPolicy::drop);
+  const auto reports = [&] {
+    return cluster->simulation().peer(publisher).scribe().counters().slow_root_waits;
+  };
+  begin_loan();
+  stream_for(8s);
+  EXPECT_EQ(reports(), 0U);
+  let_slow_host_catch_up();
+  limit_slow_host(100'000);
+  for (int round = 0; round < 100; ++round, cluster->run_for(100ms))
+    for (const NodeIndex node : {0U, publisher}) cluster->send(node, {name}, {.bytes = 20'000});
+  EXPECT_GT(reports(), 0U);
+  let_slow_host_catch_up();
+  EXPECT_EQ(numbers(*healthy.front()).size(), sent().size());
+}
+
+// The publisher's own link is the limit here, so passing over its receivers would help nobody.
+TEST_F(SlowHost, EquallySlowTerminalsLoseNothing) {
+  prepare({.healthy = 8, .healthy_flow = FlowPolicy::drop}, 3'000'000, FlowPolicy::drop);
+  limit_links(600'000);
+  stream_for(5s);
+  cluster->run_for(30s);
+  for (const VirtualSubscriber* subscriber : healthy) expect_all_in_order(*subscriber);
+  expect_all_in_order(*slow);
+}
+
+}  // namespace
+}  // namespace canopy::sim
