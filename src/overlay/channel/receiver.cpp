@@ -132,8 +132,7 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
   // A route that a receipt does not name has room.
   for (const auto& [id, inlet] : touched_) {
     const Room room = inlet->member->room();
-    inlet->has_dropped |= room.drops;
-    if (!inlet->is_route || room.messages == 0 || inlet->has_dropped)
+    if (!inlet->is_route || room.messages == 0 || room.drops || inlet->has_dropped)
       describe({id, from, true}, room, frame);
   }
   for (const std::uint64_t id : absent_)
@@ -237,6 +236,7 @@ interest::pb::Receipt& Receiver::describe(const Address& member, const Room& roo
   state.set_gone(room.gone);
   state.set_lagging(room.lagging);
   state.set_drops(room.drops);
+  if (room.drops) members_.at(member.id).has_dropped = true;
   return state;
 }
 

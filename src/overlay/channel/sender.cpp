@@ -33,6 +33,7 @@ Sender::Destination& Sender::destination_of(const interest::Entry& filter) {
   destination =
       &receiver.destinations.try_emplace(filter.id, Destination{receiver, filter.id}).first->second;
   destination->route = filter.route;
+  receiver.has_new_routes |= filter.route;
   destination->shared = filter.route || filter.shares_channel;
   destination->room = filter.route          ? UINT32_MAX
                       : destination->shared ? interest::ample_room
@@ -337,8 +338,12 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
       receiver.suspected ? receiver.bytes : std::min(receiver.outage_bytes, receiver.bytes);
   receiver.silent_ticks = receiver.link_failures = receiver.late_checks = 0;
   receiver.overdue = receiver.suspected = receiver.silent = receiver.down = false;
-  for_each_state(
-      [this](Destination& destination, const auto& state) { update(destination, state); });
+  bool begins_to_drop = false;
+  for_each_state([&](Destination& destination, const auto& state) {
+    begins_to_drop |= state.drops() && !destination.drops;
+    update(destination, state);
+  });
+  if (begins_to_drop && receiver.late) keep_copies(receiver);
   if (is_current) confirm(*channel, receipt);
   if (is_current && receipt.refused()) take_back(*channel);
   for_each_state([this](Destination& destination, const auto& /*state*/) {

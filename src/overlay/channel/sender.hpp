@@ -191,8 +191,9 @@ class Sender {
     scribe::DelayProbe probe = {};  // its positions are values of `frames`
     std::size_t outage_bytes = 0;   // the part of `bytes` that an outage has left
     MonoTime late_at = {};
-    bool late = false;      // now, or within the recovery time
-    bool may_drop = false;  // one of its routes has said so
+    bool late = false;            // now, or within the recovery time
+    bool may_drop = false;        // one of its routes has said so
+    bool has_new_routes = false;  // since it was last asked whether they drop
     bool has_answered = false;
     bool overdue = false;
     bool unsettled = false;  // copies have been kept or dropped since it was last told
@@ -236,6 +237,7 @@ class Sender {
   void shed(Remote& receiver);
   void check_receipts();
   void find_late_peers();
+  void ask_for_policies(Remote& receiver);
   void pass_over(Remote& receiver);
   void keep_copies(Remote& receiver);
   template <class Predicate>

@@ -119,22 +119,39 @@ void Sender::keep_copies(Remote& receiver) {
 }
 
 void Sender::find_late_peers() {
-  if (std::ranges::none_of(receivers_, [](const auto& one) { return one.second.may_drop; })) return;
   const MonoTime now = host_.env.now();
   scribe::ReceiverPace pace(now);
   for (const auto& [peer, receiver] : receivers_) {
     if (peer != host_.self()) pace.add(receiver.probe, receiver.remote);
   }
   for (auto& [peer, receiver] : receivers_) {
-    if (!receiver.may_drop || peer == host_.self()) continue;
-    if (receiver.probe.is_waiting() && !receiver.down) check_at_ = now + check_interval;
+    const bool matters = receiver.may_drop || receiver.has_new_routes;
+    if (!matters || peer == host_.self()) continue;
+    const bool is_waiting = receiver.probe.is_waiting() && !receiver.suspected;
+    if (is_waiting) check_at_ = now + check_interval;
     if (pace.is_late(receiver.probe, receiver.remote, host_.pastry.link_status(peer).round_trip)) {
       receiver.late_at = now;
       if (!std::exchange(receiver.late, true)) keep_copies(receiver);
+      if (is_waiting && receiver.has_new_routes) ask_for_policies(receiver);
     } else if (now >= receiver.late_at + host_.config.flow.recovery_time) {
       receiver.late = false;
     }
   }
+}
+
+// A route's first receipt would tell whether it drops, but has to wait for the link's backlog.
+void Sender::ask_for_policies(Remote& receiver) {
+  receiver.has_new_routes = false;
+  interest::pb::Frame frame = frame_of(channel_of(receiver, true, 0));
+  interest::pb::Delivery& probe = *frame.mutable_delivery();
+  // It overtakes the channel's frames, and must not look like the end of a gap.
+  probe.set_first(probe.oldest());
+  for (const auto& [id, destination] : receiver.destinations) {
+    if (probe.asked_size() == asked_members_max) break;
+    if (destination.route && !destination.drops && destination.unconfirmed != 0)
+      probe.add_asked(id);
+  }
+  if (probe.asked_size() != 0) host_.send(receiver.peer, frame, {}, true);
 }
 
 // A frame that refers to a carrier is confirmed only when the relays have brought its body.

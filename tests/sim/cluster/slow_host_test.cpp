@@ -55,7 +55,8 @@ class SlowHost : public ClusterFixture {
     for (NodeIndex node = 2; node < 2 + path.healthy; ++node)
       healthy.push_back(
           &join(node, subject, {.flow = path.healthy_flow, .positions = path.positions}));
-    slow = &join(slow_host, subject, {.flow = slow_flow, .positions = path.positions});
+    slow = &join(slow_host, subject,
+                 {.flow = slow_flow, .pause = slow_pause, .positions = path.positions});
     limit_links(path.link_rate * rate);
     limit_slow_host(rate / 10);
   }
@@ -89,9 +90,10 @@ class SlowHost : public ClusterFixture {
   }
 
   std::uint64_t rate = 0;  // bytes per second
+  Duration slow_pause = {};
   NodeIndex slow_host = 0;
   std::vector<const VirtualSubscriber*> healthy;
-  const VirtualSubscriber* slow = nullptr;
+  VirtualSubscriber* slow = nullptr;
 };
 
 class SlowHostOnPath : public SlowHost,
@@ -156,6 +158,22 @@ TEST_P(SlowHostWithPolicy, LosesNothingOnceItsLinkIsFastAgain) {
   cluster->run_for(1s);
   EXPECT_EQ(numbers(*slow).size() + missed, sent().size());
   EXPECT_LT(p99_delay(*slow, since), 100ms);
+}
+
+TEST_P(SlowHostWithPolicy, DelaysNobodyWhenItsSubscriberJoinsAgain) {
+  slow_pause = 1ms;  // tells the checker that it may be behind when it leaves
+  prepare(GetParam(), 3'000'000, FlowPolicy::drop);
+  stream_for(5s);
+  slow->leave();
+  stream_for(1s);
+  cluster->subscribe(slow_host, name,
+                     {.flow = FlowPolicy::drop, .positions = GetParam().positions});
+  stream_for(20s);
+  cluster->run_for(300ms);
+  EXPECT_TRUE(all_acknowledged());
+  expect_all_in_order(*healthy.front());
+  EXPECT_LT(p99_delay(*healthy.front()), 300ms);
+  let_slow_host_catch_up();
 }
 
 TEST_P(SlowHostWithPolicy, StillLosesNothingInAnOutage) {

@@ -99,6 +99,12 @@ class RunTest(unittest.TestCase):
             self.assertTrue(0 < run["busiest_s_per_gb"] <= run["total_s_per_gb"], run)
         self.assertIn("member canopyd/canopy-overlay", runs[1])
 
+    def test_a_slow_host_that_drops_does_not_hold_up_the_stream(self):
+        # If the publisher waited for that host, the run would be cut off with messages pending.
+        (run,) = bench("slow --systems canopy --rows tree --seconds 3 --load 0.4 --drain 10")
+        self.assertEqual([run[fault] for fault in FAULTS], [0] * len(FAULTS))
+        self.assertGreater(run["published"], 5000)
+
     def test_fails_if_the_output_differs(self):
         (run,) = bench("links --systems canopy --rows 16-hosts --hosts 2 --seconds 0.2 --drain 1",
                        "--daemon-flags=--limit-payload 500", status=1)

@@ -55,6 +55,7 @@ ROWS = {row.name: row for row in [
     Row("client-4", "the same with 4 subscribers", daemons=1),
     Row("running-groups", "10,000 groups in turn, 4 subscribers", names=10_000, warm=True,
         systems=NATS_AND_CANOPY),
+    Row("fewer-groups", "the same with 1,000 groups", names=1000, warm=True),
     Row("pattern", "1,000 names in turn, 4 subscribers of orders.>", names=1000, wildcard=True),
     Row("queue-group", "4 members share the messages", delivery=Delivery.QUEUE_GROUP,
         in_flight_max=1000, systems=NATS_AND_CANOPY),

@@ -136,7 +136,7 @@ def measure(case: Case) -> Figures:
 
 
 def add_options(parser: ArgumentParser) -> None:
-    add_row_options(parser, "message_bytes", "seconds", "root", "load")
+    add_row_options(parser, "message_bytes", "seconds", "root", "load", "drain")
 
 
 BENCHMARK = Benchmark(

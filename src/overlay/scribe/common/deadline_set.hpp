@@ -22,11 +22,15 @@ class DeadlineSet {
   void schedule(const Key& key, MonoTime deadline) {
     if (!entries_) entries_ = std::make_unique<Entries>();
     const auto [entry, added] = entries_->deadlines.try_emplace(key, deadline);
-    if (!added) {
-      entries_->order.erase({entry->second, key});
+    auto& order = entries_->order;
+    if (added) {
+      order.emplace_hint(order.end(), deadline, key);
+    } else if (entry->second != deadline) {
+      auto node = order.extract({entry->second, key});
       entry->second = deadline;
+      node.value().first = deadline;
+      order.insert(order.end(), std::move(node));
     }
-    entries_->order.emplace_hint(entries_->order.end(), deadline, key);
   }
 
   void cancel(const Key& key) {

@@ -469,7 +469,7 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
   bool has_recovered = now >= child.behind_at + flow.recovery_time;
   // Outside a carrier's plan, the child costs a crowded link a second copy. So it returns as soon
   // as it answers, unless it has lagged again.
-  if (is_carrier(*group.name())) {
+  if (is_carrier(*group.name()) && !child.passed_over) {
     has_recovered =
         child.returned == child.sent && (now > child.recovered_at + 2 * flow.recovery_time ||
                                          (has_recovered && core_.pastry.backlog(peer) == 0));

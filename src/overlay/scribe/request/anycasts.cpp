@@ -86,7 +86,7 @@ void Anycasts::add(AnycastLine::Terms terms, Run run) {
   if (terms.passed_over.empty())
     number = state.shared.try_emplace(key_of(terms), number).first->second;
   state.lines_made = std::max(state.lines_made, number);
-  if (terms.wants_reply) state.line_of.insert_or_assign(state.line_of.end(), run.first, number);
+  if (terms.wants_reply) state.line_of[run.first] = number;
   run.charged = run.body.size();
   (run.caller->stream != 0 ? state.streamed : state.messages) += run.count;
   state.bytes += run.charged;

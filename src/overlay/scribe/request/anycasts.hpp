@@ -13,6 +13,8 @@
 #include <tuple>
 #include <vector>
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include <canopy/error.hpp>
 
 #include "overlay/scribe/request/anycast_line.hpp"
@@ -61,7 +63,7 @@ class Anycasts final : AnycastLine::Host {
     std::map<std::uint64_t, AnycastLine> lines;  // by number
     std::map<Key, std::uint64_t> shared;         // the lines that later messages may join
     // By sequence, for requests and for messages that have been searched for.
-    std::map<std::uint64_t, std::uint64_t> line_of;
+    boost::unordered_flat_map<std::uint64_t, std::uint64_t> line_of;
     std::uint64_t lines_made = 0;
     std::size_t messages = 0;  // outside streams
     std::size_t streamed = 0;
