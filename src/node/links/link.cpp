@@ -262,6 +262,7 @@ bool Link::socket_is_full() {
   if (!leaves_machine_ && !options_.io_threads.includes_local_links) return false;
   const MonoTime now = mono_now();
   review_load(now);
+  if (!leaves_machine_) return false;
   if (budget_.update(bytes_written(), now)) apply_budget();
   if (flight_.is_due(now)) follow_path(now);
   if (unsent_when_checked_ + (bytes_written() - written_when_checked_) < budget()) return false;

@@ -205,6 +205,13 @@ void Carrier::limit_wait_for_members() {
   host_.env.wake_at(starts_by_);
 }
 
+void Carrier::exclude(PeerRef peer) {
+  Recipient* recipient = find_mapped(recipients_, peer);
+  if (recipient == nullptr) return;
+  recipient->wanted = {};
+  if (recipient->standing != Standing::outside) dismiss(peer, *recipient);
+}
+
 void Carrier::doubt(PeerRef peer) {
   Recipient* recipient = find_mapped(recipients_, peer);
   if (recipient == nullptr || recipient->standing != Standing::member) return;

@@ -45,6 +45,7 @@ class Carrier final : public scribe::LoanCarrier {
   void on_report(PeerRef from, const interest::pb::Frame& frame);
   // The peer may have dropped out. It gets direct copies until it has joined again.
   void doubt(PeerRef peer);
+  void exclude(PeerRef peer) override;
   // Multicasts the loads that are due. Returns whether there were any.
   bool flush();
   // Whether its members have reported all loads that have messages.

@@ -343,7 +343,7 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
     begins_to_drop |= state.drops() && !destination.drops;
     update(destination, state);
   });
-  if (begins_to_drop && receiver.late) keep_copies(receiver);
+  if (begins_to_drop && receiver.late) pass_over_routes(receiver);
   if (is_current) confirm(*channel, receipt);
   if (is_current && receipt.refused()) take_back(*channel);
   for_each_state([this](Destination& destination, const auto& /*state*/) {

@@ -77,6 +77,7 @@ class Sender {
     PeerRef peer() const noexcept { return receiver.peer; }
     bool is_suspected() const noexcept { return receiver.suspected; }
     bool is_overdue() const noexcept { return receiver.overdue; }
+    bool may_drop() const noexcept { return drops || !receiver.has_answered; }
     bool is_passed_over() const noexcept { return drops && receiver.late; }
     bool is_down() const noexcept { return receiver.down || (repeats && receiver.silent); }
     bool may_return() const noexcept { return !receiver.down && !gone; }
@@ -237,6 +238,7 @@ class Sender {
   void shed(Remote& receiver);
   void check_receipts();
   void find_late_peers();
+  void pass_over_routes(Remote& receiver);
   void ask_for_policies(Remote& receiver);
   void pass_over(Remote& receiver);
   void keep_copies(Remote& receiver);

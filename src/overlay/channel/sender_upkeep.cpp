@@ -131,12 +131,17 @@ void Sender::find_late_peers() {
     if (is_waiting) check_at_ = now + check_interval;
     if (pace.is_late(receiver.probe, receiver.remote, host_.pastry.link_status(peer).round_trip)) {
       receiver.late_at = now;
-      if (!std::exchange(receiver.late, true)) keep_copies(receiver);
+      if (!std::exchange(receiver.late, true) && receiver.may_drop) pass_over_routes(receiver);
       if (is_waiting && receiver.has_new_routes) ask_for_policies(receiver);
     } else if (now >= receiver.late_at + host_.config.flow.recovery_time) {
       receiver.late = false;
     }
   }
+}
+
+void Sender::pass_over_routes(Remote& receiver) {
+  carrier_.exclude(receiver.peer);
+  keep_copies(receiver);
 }
 
 // A route's first receipt would tell whether it drops, but has to wait for the link's backlog.

@@ -214,7 +214,8 @@ void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, con
     carried.place =
         carrier.add({pending.items[item].sequence, whole.entry().name, whole.entry().content});
   for (Destination* destination : fan.destinations) {
-    const bool is_carried = fan.is_carried && carrier.reaches(destination->peer());
+    const bool is_carried =
+        fan.is_carried && carrier.reaches(destination->peer()) && !destination->is_passed_over();
     send_copy(*destination, is_carried ? carried : whole);
   }
 }

@@ -53,8 +53,11 @@ bool RouteChoice::is_carried(std::span<channel::Sender::Destination* const> rout
   if (routes.size() < 2 || channels_.is_machine_local()) return false;
   wire::Peers& peers = remote_peers_;
   peers.clear();
-  for (const channel::Sender::Destination* route : routes)
-    if (route->is_remote() && !route->is_down()) peers.push_back(route->peer());
+  for (const channel::Sender::Destination* route : routes) {
+    if (!route->is_remote() || route->is_down() || route->is_passed_over()) continue;
+    if (route->may_drop()) host_.scribe.crowding().note_dropping(route->peer());
+    peers.push_back(route->peer());
+  }
   std::ranges::sort(peers);
   peers.erase(std::unique(peers.begin(), peers.end()), peers.end());
   if (peers.size() > 1 && pending.body.size() * (peers.size() - 1) >= backlog_max())

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text/daemon_groups.hpp"
+#include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::peer {
 
@@ -267,7 +268,10 @@ void Peer::root_is_slow(const wire::GroupName& group, PeerRef root) {
 
 void Peer::child_lagging(const wire::GroupName& group, PeerRef child, bool lagging) {
   if (!lagging_log_.allow(host_.now())) return;
-  if (lagging) {
+  if (scribe::is_carrier(group)) {
+    host_.info(fmt::format("peer '{}' {} the combined stream of this daemon's messages",
+                           context_.peers[child].name, lagging ? "is too slow for" : "is back in"));
+  } else if (lagging) {
     host_.warn(fmt::format(
         "group '{}': peer '{}' is lagging, because its link is congested or it does not respond. "
         "Publishers no longer wait for it, so its subscribers may lose messages.",

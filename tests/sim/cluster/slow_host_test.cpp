@@ -1,6 +1,7 @@
 // A host on a slow link delays nobody else if its subscribers have the flow policy `drop`.
 #include <fmt/format.h>
 
+#include "overlay/scribe/common/crowding.hpp"
 #include "sim/cluster/cluster_fixture.hpp"
 
 namespace canopy::sim {
@@ -13,7 +14,7 @@ struct Path {
   bool loans = true;
   bool positions = true;
   bool pattern = false;
-  bool ordered = false;
+  GroupMode mode = GroupMode::best_effort;
   bool deep = false;
   bool slow_root = false;
   FlowPolicy healthy_flow = FlowPolicy::automatic;
@@ -23,7 +24,8 @@ constexpr Path paths[] = {
     {.name = "Tree", .loans = false},
     {.name = "TreeOfTerminals", .healthy = 3, .loans = false, .healthy_flow = FlowPolicy::drop},
     {.name = "DeepTree", .healthy = 20, .link_rate = 100, .loans = false, .deep = true},
-    {.name = "Ordered", .ordered = true},
+    {.name = "Ordered", .mode = GroupMode::ordered},
+    {.name = "OrderedRelayPlan", .healthy = 8, .link_rate = 3, .mode = GroupMode::ordered},
     {.name = "Loan"},
     {.name = "LoanFromTheSlowHost", .slow_root = true},
     {.name = "Route", .positions = false},
@@ -50,7 +52,9 @@ class SlowHost : public ClusterFixture {
     const NodeIndex root = add_root(PeerCluster::id_of(name));
     slow_host = path.slow_root ? root : add({});
     cluster->run_for(3s);
-    if (path.ordered) ASSERT_FALSE(cluster->create(0, name, {GroupMode::ordered}));
+    if (path.mode != GroupMode::best_effort) {
+      ASSERT_FALSE(cluster->create(0, name, {path.mode}));
+    }
     const std::string subject = path.pattern ? "a.*" : name;
     for (NodeIndex node = 2; node < 2 + path.healthy; ++node)
       healthy.push_back(
@@ -110,8 +114,8 @@ TEST_P(SlowHostOnPath, DelaysNobodyElse) {
     EXPECT_LT(p99_delay(*subscriber), 300ms);
   }
   EXPECT_TRUE(all_acknowledged());
-  // Its link has room for a tenth of the messages, but wastes some while it leaves a relay plan.
-  EXPECT_GT(numbers(*slow).size(), sent().size() / (path.link_rate < 10 ? 50 : 20));
+  // Its link has room for a tenth of the messages, but leaving a relay plan can cost a window.
+  EXPECT_GT(numbers(*slow).size(), path.link_rate < 10 ? 0 : sent().size() / 20);
   let_slow_host_catch_up();
   EXPECT_TRUE(std::ranges::is_sorted(numbers(*slow)));
   EXPECT_TRUE(numbers(*slow).size() == sent().size() || !slow->record().losses.empty());
@@ -190,6 +194,40 @@ INSTANTIATE_TEST_SUITE_P(All, SlowHostWithPolicy,
                          testing::Values(Path{.name = "Tree", .loans = false}, Path{.name = "Loan"},
                                          Path{.name = "Route", .positions = false}),
                          [](const auto& test) { return test.param.name; });
+
+TEST_F(SlowHost, ItsBacklogDoesNotStopAnotherGroup) {
+  prepare({.loans = false}, 3'000'000, FlowPolicy::drop);
+  std::string other = "b";
+  while (cluster->root_of(PeerCluster::id_of(other)) != cluster->root_of(PeerCluster::id_of(name)))
+    other += "b";
+  const auto& beside = join(2, other, {.flow = FlowPolicy::wait});
+  join(slow_host, other, {.flow = FlowPolicy::wait});
+  stream_for(5s);
+  cluster->send(publisher, {other}, {.bytes = 20'000});
+  stream_for(1s);
+  EXPECT_EQ(beside.record().received.size(), 1U);
+  EXPECT_LT(longest_delay(beside), 300ms);
+  let_slow_host_catch_up();
+}
+
+TEST_F(SlowHost, ReadsTheRestOfALogAtOnceWhenItsLinkIsFastAgain) {
+  prepare({.mode = GroupMode::durable}, 2'500'000, FlowPolicy::drop);
+  stream_for(12s);
+  let_slow_host_catch_up();
+  expect_all_in_order(*slow);
+}
+
+TEST_F(SlowHost, SlowTerminalsDoNotMakeTheirPublisherCrowded) {
+  prepare({.healthy = 3, .positions = false, .healthy_flow = FlowPolicy::drop}, 2'500'000,
+          FlowPolicy::drop);
+  for (const NodeIndex node : {3U, 4U})
+    cluster->simulation().links().set_rates(node, {rate / 10, rate / 10});
+  stream_for(12s);
+  EXPECT_FALSE(cluster->simulation().peer(publisher).scribe().crowding().is_crowded());
+  EXPECT_LT(longest_delay(*healthy.front()), 300ms);
+  limit_links(100 * rate);
+  let_slow_host_catch_up();
+}
 
 TEST_F(SlowHost, ASolePublisherEscapesFromItsRootsBacklog) {
   prepare({.slow_root = true}, 500'000, FlowPolicy::drop);

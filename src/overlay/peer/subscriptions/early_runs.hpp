@@ -19,6 +19,7 @@ class EarlyRuns {
     Message message;
     std::uint32_t count = 0;
     std::size_t bytes = 0;
+    std::uint64_t tick = 0;  // of its reader, when it arrived
 
     StreamPosition first() const { return {message.epoch, message.position}; }
     StreamPosition last() const { return {message.epoch, message.position + count - 1}; }

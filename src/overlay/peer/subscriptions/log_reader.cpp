@@ -209,7 +209,7 @@ bool LogReader::keep_for_later(const Run& run, std::size_t bytes) {
     return false;
   while (!early_.empty() && !early_.has_room_for(bytes + early_run_overhead)) drop_early_run();
   const bool was_empty = early_.empty();
-  if (!early_.add({run.message, run.count, bytes + early_run_overhead})) return false;
+  if (!early_.add({run.message, run.count, bytes + early_run_overhead, ticks_})) return false;
   kept_any_ = true;
   if (first != durable::position_in(progress_->head(), first.sequence)) {
     progress_->poll();
@@ -229,6 +229,10 @@ void LogReader::deliver_early_runs() {
     if (usable && !deliver(run)) return;  // on_drained() tries again
     patient_ticks_ = 0;
     progress_->on_multicast(early_.pop().last(), usable);
+    // The next hole has already had its time to fill. A slow link leaves hundreds of them.
+    const bool is_overdue = !early_.empty() && ticks_ > early_.front().tick + patient_ticks_max;
+    if (is_overdue && early_.front().first().sequence > progress_->next())
+      progress_->on_hole_before(early_.front().first());
   }
 }
 
@@ -438,6 +442,7 @@ void LogReader::later(Duration delay, void (LogReader::*step)()) {
 }
 
 void LogReader::tick() {
+  ++ticks_;
   lost_since_tick_ = false;
   if (end_search_) end_search_->is_due = true;
   // Only the gateway checks this subscription's own token, and it follows a change within 2 s.

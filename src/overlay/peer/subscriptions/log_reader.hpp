@@ -103,6 +103,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   std::optional<std::uint64_t> taken_over_at_;
   EarlyRuns early_;
   bool kept_any_ = false;  // since the last tick
+  std::uint64_t ticks_ = 0;
   int patient_ticks_ = 0;  // that have been skipped since a multicast was last used
   std::deque<Run> page_;
   std::uint64_t last_time_ = 0;  // of the last chunk read; it helps the gateway to find the next

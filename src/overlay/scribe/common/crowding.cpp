@@ -38,6 +38,10 @@ void Crowding::expect_burst() {
   link_rate_ = std::max(link_rate_, 2 * config_.plan_burst_bytes);
 }
 
+void Crowding::note_dropping(PeerRef peer) {
+  links_[peer].drops_until = env_.now() + link_rate_time;
+}
+
 void Crowding::note_shared_downlink(PeerRef peer) {
   links_[peer].shared_until = env_.now() + config_.flow.period;
 }
@@ -60,6 +64,9 @@ void Crowding::sample() {
   std::size_t longest = 0;
   std::size_t queued_links = 0;
   Duration distance{};
+  std::uint64_t fastest_free = 0;  // the highest rate of copies on a link without a queue
+  std::uint64_t fastest_queued = 0;
+  bool only_dropping_queue = true;
   for (auto next = links_.begin(); next != links_.end();) {
     auto& [peer, link] = *next;
     const std::uint64_t rate = link.copies.rate(now);
@@ -75,6 +82,10 @@ void Crowding::sample() {
         longest = std::max(longest, own);
         if (status.round_trip >= wire::distant_round_trip)
           distance = std::max(distance, status.round_trip);
+        only_dropping_queue &= now < link.drops_until;
+        fastest_queued = std::max(fastest_queued, rate);
+      } else {
+        fastest_free = std::max(fastest_free, rate);
       }
     }
     next = rate == 0 && now >= link.shared_until && pastry_.backlog(peer) == 0 ? links_.erase(next)
@@ -86,6 +97,7 @@ void Crowding::sample() {
   queueing_.copies += std::exchange(unsampled_bytes_, 0);
 
   // A queue on one link, or on a few, may be the fault of their receivers.
+  if (only_dropping_queue && 2 * fastest_free > fastest_queued) queued_links = 0;
   if (queued_links > 1 && 2 * queued_links > links_.size()) queued_at_ = now;
   if (queued_links < 2 || 2 * queued_copies <= copies) {
     queueing_ = {};

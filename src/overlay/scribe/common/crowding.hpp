@@ -26,6 +26,9 @@ class Crowding {
 
   bool is_crowded() const { return env_.now() < crowded_until_; }
 
+  // The peer's copies may be for subscribers with the flow policy `drop`, whose link need not keep
+  // up. For a moment, a queue on that link then counts only if no comparable link is free.
+  void note_dropping(PeerRef peer);
   // The peer has said that its downlink is busy with other senders.
   void note_shared_downlink(PeerRef peer);
   // Whether a low rate towards the peer comes from sharing a full link, at either end.
@@ -43,6 +46,7 @@ class Crowding {
     RecentBytes copies;
     std::uint64_t bytes_sent = UINT64_MAX;
     MonoTime shared_until = MonoTime::min();
+    MonoTime drops_until = MonoTime::min();
   };
   struct Period {
     MonoTime since = never;

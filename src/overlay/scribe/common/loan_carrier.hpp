@@ -20,6 +20,8 @@ class LoanCarrier {
   virtual bool will_bring(PeerRef peer, std::uint64_t load) const = 0;
   // Whether the peer keeps up with the other members. Its rate then says nothing about its link.
   virtual bool paces(PeerRef peer) const = 0;
+  // The peer is late, and must not relay or pace the loads. It may be invited again later.
+  virtual void exclude(PeerRef peer) = 0;
 
  protected:
   ~LoanCarrier() = default;

@@ -175,8 +175,12 @@ bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publis
     if (!child || !group.may_get(*child)) return false;
     const std::size_t backlog = core_.pastry.backlog(peer);
     if (backlog < full_backlog(core_.config) || is_lagging(publish.group, peer)) return false;
-    return backlog >= core_.config.window_budget ||
-           core_.pastry.group_backlog(peer, publish.group) + publish.body.size() > quiet_bytes_max;
+    if (backlog >= core_.config.window_budget) return true;
+    const std::size_t own = core_.pastry.group_backlog(peer, publish.group);
+    // So few groups cannot fill the link with a batch each. A lagging one has, and will keep it so.
+    if (own == 0 && streams_.size() * wire::batch_bytes_max < full_backlog(core_.config) / 2)
+      return false;
+    return own + publish.body.size() > quiet_bytes_max;
   });
 }
 

@@ -159,8 +159,11 @@ Batch Sender::batch_of(const Stream& stream, std::uint64_t index, std::uint32_t 
 // For the newest batch.
 void Sender::offer_to_carrier(Stream& stream) {
   boost::container::small_vector<PeerRef, 32> peers;
-  for (const Feed& feed : stream.feeds)
-    if (feed.contact->remote) peers.push_back(feed.contact->peer);
+  for (const Feed& feed : stream.feeds) {
+    if (!feed.contact->remote || feed.pacing == Pacing::lagging) continue;
+    if (feed.pacing == Pacing::dropping) crowding_of(core_).note_dropping(feed.contact->peer);
+    peers.push_back(feed.contact->peer);
+  }
   Kept& kept = stream.kept.back();
   LoanCarrier* carrier = core_.events.carrier();
   if (!carrier || !carrier->takes({peers.data(), peers.size()}, kept.message.body.size())) return;
@@ -421,6 +424,7 @@ wire::Peers Sender::pass_over_late_members(Stream& stream) {
       continue;
     ++core_.counters.children_lagging;
     lagging.push_back(member.peer);
+    if (LoanCarrier* carrier = core_.events.carrier()) carrier->exclude(member.peer);
     transmit(stream, feed);
     feed.pacing = Pacing::lagging;
     feed.calm_reviews = 0;

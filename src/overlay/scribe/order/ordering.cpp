@@ -8,6 +8,7 @@
 #include "overlay/scribe/common/planted_bug.hpp"
 #include "overlay/scribe/members/tracking.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
+#include "overlay/scribe/state/membership.hpp"
 #include "overlay/scribe/tree/tree.hpp"
 #include "overlay/wire/split.hpp"
 
@@ -200,6 +201,13 @@ void Ordering::on_item(PeerRef from, OrderItem item) {
     const wire::Position base = before(item);
     start(*group, id, base ? base : position_of(item));
     tell_highest(*group, id, group->position());
+  }
+  // A refill would have to pass the backlog that has caused this hole.
+  auto* batch = get_if<wire::Multicast>(&item);
+  if (batch && std::exchange(batch->after_congestion, false) && only_drops(*group) &&
+      batch->epoch == group->position().epoch && group->position() < before(item)) {
+    on_item(from, wire::LostUpTo{id, before(item), true});
+    return on_item(from, std::move(item));
   }
   GroupOrder& order = *group->order;
   // A new root may lack what the former root's relays are still delivering. If they stop, this

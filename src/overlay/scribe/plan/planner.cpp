@@ -199,7 +199,10 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
   load->second.add(config, message.body.size(), core_.now());
   if (load->second.is_wide() && !is_carrier(publish.name)) {
     boost::container::small_vector<PeerRef, 64> children;
-    for (const Child& child : group.children) children.push_back(child.peer);
+    for (const Child& child : group.children) {
+      if (child.below.drops == 1) crowding_of(core_).note_dropping(child.peer);
+      children.push_back(child.peer);
+    }
     crowding_of(core_).count({children.data(), children.size()}, message.body.size());
   }
   Plan* plan = current_plan(message.group);
