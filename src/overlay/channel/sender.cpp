@@ -303,9 +303,8 @@ void Sender::send_frame(Channel& channel) {
     delivery.set_load_mask(std::move(mask));
   send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
   const MonoTime now = host_.env.now();
-  const std::uint64_t number = ++channel.receiver.frames;
-  channel.frames.push({channel.oldest + channel.sent, number, {now, channel.sent_bytes}});
-  channel.receiver.probe.sent(number, now);
+  channel.frames.push({channel.oldest + channel.sent, {now, channel.sent_bytes}});
+  channel.probe.sent(channel.oldest + channel.sent, now);
   if (check_at_ == never && channel.receiver.peer != host_.self())
     check_at_ = host_.env.wake_after(check_interval);
 }
@@ -395,13 +394,9 @@ void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {
   sent_bytes_ -= bytes;
   channel.silent_ticks = 0;
   std::optional<TransferWindow::Mark> mark;
-  while (!channel.frames.empty() && channel.frames.front().end <= channel.oldest) {
-    const SentFrame frame = channel.frames.pop();
-    mark = frame.mark;
-    // The frames of different channels overtake each other.
-    scribe::DelayProbe& probe = channel.receiver.probe;
-    if (frame.number == probe.position()) probe.confirmed(frame.number, host_.env.now());
-  }
+  while (!channel.frames.empty() && channel.frames.front().first <= channel.oldest)
+    mark = channel.frames.pop().second;
+  channel.probe.confirmed(channel.oldest, host_.env.now());
   if (mark && !receipt.refused()) channel.window.acknowledged(*mark, bytes, host_.env.now());
   channel.receiver.window = channel.window.size();
   if (channel.sent < channel.copies.size() || !channel.turns.empty()) schedule(channel);
@@ -426,7 +421,7 @@ void Sender::take_back(Channel& channel) {
   channel.attempt = ++last_attempt_;
   channel.window.reset();
   channel.frames = {};
-  channel.receiver.probe = {};
+  channel.probe = {};
   sent_bytes_ -= channel.sent_bytes;
   channel.oldest = channel.sent = channel.bytes = channel.sent_bytes = 0;
   std::vector<Copy> returned;

@@ -146,12 +146,6 @@ class Sender {
   void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
-  struct SentFrame {
-    std::uint64_t end = 0;     // the number of the copy after it
-    std::uint64_t number = 0;  // among all frames for its peer
-    TransferWindow::Mark mark;
-  };
-
   struct Channel {
     Remote& receiver;
     bool shared = false;
@@ -163,7 +157,8 @@ class Sender {
     std::size_t bytes = 0;
     std::size_t sent_bytes = 0;
     TransferWindow window{window_min, window_max};
-    Fifo<SentFrame> frames = {};
+    Fifo<std::pair<std::uint64_t, TransferWindow::Mark>> frames = {};  // by where they end
+    scribe::DelayProbe probe = {};
     Fifo<Destination*> turns = {};
     unsigned silent_ticks = 0;
     unsigned idle_ticks = 0;
@@ -188,8 +183,7 @@ class Sender {
     unsigned link_failures = 0;     // since its last receipt
     unsigned late_checks = 0;       // since then, with copies in flight
     std::size_t kept = 0;           // copies
-    std::uint64_t frames = 0;       // that have been sent
-    scribe::DelayProbe probe = {};  // its positions are values of `frames`
+    scribe::DelayProbe probe = {};  // a copy of its slowest channel's, from the latest check
     std::size_t outage_bytes = 0;   // the part of `bytes` that an outage has left
     MonoTime late_at = {};
     bool late = false;            // now, or within the recovery time

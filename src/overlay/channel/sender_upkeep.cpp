@@ -121,7 +121,14 @@ void Sender::keep_copies(Remote& receiver) {
 void Sender::find_late_peers() {
   const MonoTime now = host_.env.now();
   scribe::ReceiverPace pace(now);
-  for (const auto& [peer, receiver] : receivers_) {
+  for (auto& [peer, receiver] : receivers_) {
+    receiver.probe = {};
+    for (const auto& [key, channel] : receiver.channels) {
+      const auto slowness = [now](const scribe::DelayProbe& probe) {
+        return std::pair(probe.is_waiting(), probe.delay(now));
+      };
+      if (slowness(channel.probe) > slowness(receiver.probe)) receiver.probe = channel.probe;
+    }
     if (peer != host_.self()) pace.add(receiver.probe, receiver.remote);
   }
   for (auto& [peer, receiver] : receivers_) {

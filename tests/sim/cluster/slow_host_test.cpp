@@ -180,6 +180,20 @@ TEST_P(SlowHostWithPolicy, DelaysNobodyWhenItsSubscriberJoinsAgain) {
   let_slow_host_catch_up();
 }
 
+// The publisher's own link is the limit here, so passing over its receivers would help nobody.
+TEST_P(SlowHostWithPolicy, LosesNothingIfAllAreEquallySlow) {
+  Path path = GetParam();
+  path.healthy = 14;
+  path.healthy_flow = FlowPolicy::drop;
+  prepare(path, 6'000'000, FlowPolicy::drop);
+  limit_links(rate);
+  for (int count = 0; count < 400; ++count)
+    cluster->send(publisher, {name}, {.bytes = 60'000, .sender = 1});
+  cluster->run_for(8s);
+  for (const VirtualSubscriber* subscriber : healthy) expect_all_in_order(*subscriber);
+  expect_all_in_order(*slow);
+}
+
 TEST_P(SlowHostWithPolicy, StillLosesNothingInAnOutage) {
   prepare(GetParam(), 1'000'000, FlowPolicy::drop);
   limit_slow_host(20 * rate);
@@ -253,16 +267,6 @@ TEST_F(SlowHost, PublishersReportARootThatLimitsThem) {
   EXPECT_GT(reports(), 0U);
   let_slow_host_catch_up();
   EXPECT_EQ(numbers(*healthy.front()).size(), sent().size());
-}
-
-// The publisher's own link is the limit here, so passing over its receivers would help nobody.
-TEST_F(SlowHost, EquallySlowTerminalsLoseNothing) {
-  prepare({.healthy = 8, .healthy_flow = FlowPolicy::drop}, 3'000'000, FlowPolicy::drop);
-  limit_links(600'000);
-  stream_for(5s);
-  cluster->run_for(30s);
-  for (const VirtualSubscriber* subscriber : healthy) expect_all_in_order(*subscriber);
-  expect_all_in_order(*slow);
 }
 
 }  // namespace

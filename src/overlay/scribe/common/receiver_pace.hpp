@@ -12,31 +12,36 @@
 
 namespace canopy::scribe {
 
-// Times one item at a time, from its sending to its confirmation. Positions only grow.
+// Times one item at a time, from its sending to its confirmation, and then the newest one that is
+// outstanding. The first item of a burst alone would make a receiver seem quick. Positions only
+// grow.
 class DelayProbe {
  public:
   void sent(std::uint64_t position, MonoTime now) noexcept {
-    if (is_waiting()) return;
-    position_ = position;
-    sent_at_ = now;
+    newest_ = {position, now};
+    if (!is_waiting()) timed_ = newest_;
   }
 
   void confirmed(std::uint64_t position, MonoTime now) noexcept {
-    if (!is_waiting() || position < position_) return;
-    latest_ = now - sent_at_;
-    sent_at_ = never;
+    if (!is_waiting() || position < timed_.position) return;
+    latest_ = now - timed_.sent_at;
+    timed_ = position < newest_.position ? newest_ : Item{};
   }
 
-  bool is_waiting() const noexcept { return sent_at_ != never; }
-  std::uint64_t position() const noexcept { return position_; }
+  bool is_waiting() const noexcept { return timed_.sent_at != never; }
   Duration waited(MonoTime now) const noexcept {
-    return is_waiting() ? now - sent_at_ : Duration::zero();
+    return is_waiting() ? now - timed_.sent_at : Duration::zero();
   }
   Duration delay(MonoTime now) const noexcept { return std::max(latest_, waited(now)); }
 
  private:
-  std::uint64_t position_ = 0;
-  MonoTime sent_at_ = never;
+  struct Item {
+    std::uint64_t position = 0;
+    MonoTime sent_at = never;
+  };
+
+  Item timed_;
+  Item newest_;
   Duration latest_{};
 };
 
