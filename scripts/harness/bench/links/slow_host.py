@@ -78,6 +78,10 @@ def start_canopy(run: Deployment, chosen: Path, stream: Stream) -> None:
     run.publishers.append(run.spawn(0, "publish", command, stdin=stream.child_end))
 
 
+def reshaping(device: str, mbit_per_s: float) -> list[str]:
+    return [line.replace(" add ", " replace ") for line in shaping(device, mbit_per_s, burst_kb=4)]
+
+
 def start(run: Deployment, chosen: Path, stream: Stream, has_slow_subscriber: bool) -> None:
     slow = run.row.hosts - 1
     url = f"nats://127.0.0.1:{NATS_PORT}" if chosen.nats_clients else ""
@@ -96,9 +100,8 @@ def start(run: Deployment, chosen: Path, stream: Stream, has_slow_subscriber: bo
         start_canopy(run, chosen, stream)
     run.probe()
     rate = run.row.rate * run.row.load * SLOW_SHARE
-    for namespace, device in (([], Network.port(slow)), (["-n", host_name(slow)], "eth0")):
-        batch("tc", *namespace, lines=(line.replace(" add ", " replace ")
-                                       for line in shaping(device, rate, burst_kb=4)))
+    batch("tc", lines=reshaping(Network.port(slow), rate))
+    batch("tc", "-n", host_name(slow), lines=reshaping("eth0", rate))
 
 
 def delays(measurement: Measurement, stream: Stream) -> Figures:
