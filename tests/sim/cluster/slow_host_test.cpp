@@ -194,6 +194,16 @@ TEST_P(SlowHostWithPolicy, LosesNothingIfAllAreEquallySlow) {
   expect_all_in_order(*slow);
 }
 
+TEST_P(SlowHostWithPolicy, LosesNothingInACutOfUnderASecond) {
+  prepare(GetParam(), 100'000, FlowPolicy::drop);
+  limit_slow_host(20 * rate);
+  stream_for(2s);
+  cluster->cut({slow_host}, 600ms);
+  stream_for(3s);
+  cluster->run_for(5s);
+  expect_all_in_order(*slow);
+}
+
 TEST_P(SlowHostWithPolicy, StillLosesNothingInAnOutage) {
   prepare(GetParam(), 1'000'000, FlowPolicy::drop);
   limit_slow_host(20 * rate);

@@ -241,7 +241,7 @@ void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
   core_.upcalls.call([this] { send_receipts(); });
 }
 
-// The borrower has left out what this node's link could not take, and will not send it again.
+// The borrower keeps nothing for a lagging member, so earlier batches will not be sent again.
 void Enrolments::skip_to(Group& group, Enrolment& enrolment, const Batch& batch) {
   // The report that withdrew the policy may have been lost.
   if (!group.subscribers_drop) report(group, enrolment.group, enrolment.loan);
@@ -252,7 +252,7 @@ void Enrolments::skip_to(Group& group, Enrolment& enrolment, const Batch& batch)
 
 void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch, Buffer body) {
   const bool follows_gap = enrolment.number != batch.number - batch.count;
-  const bool after_congestion = follows_gap && (batch.flags & Batch::skips) != 0;
+  const bool after_congestion = follows_gap && (batch.flags & Batch::after_congestion) != 0;
   if (follows_gap) enrolment.unnoted = 0;
   const bool is_reported_lost = group.losses && group.losses->has_accounted_for(batch.number);
   ++enrolment.next;

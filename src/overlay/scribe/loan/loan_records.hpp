@@ -19,6 +19,8 @@ struct Batch {
   static constexpr std::uint32_t ignores_subscribers = 8;  // as in wire::GroupState
   static constexpr std::uint32_t chained = 16;             // only for members since 0.5.0
   static constexpr std::uint32_t skips = 32;  // the member is not to wait for earlier batches
+  // Some of those were left out for want of room. Others that are missing can be recovered.
+  static constexpr std::uint32_t after_congestion = 64;
 
   std::uint32_t serial = 0;
   std::uint64_t index = 0;  // counts the loan's batches from 0

@@ -214,7 +214,8 @@ void Sender::transmit_to_lagging(Stream& stream, Feed& feed) {
   const Batch batch =
       batch_of(stream, stream.end() - 1, Batch::unhurried | Batch::chained | Batch::skips);
   if (feed.skipped) core_.counters.congestion_drops += message.count;
-  get_or_make(stream.newest) = {encoder_.encode(batch), message.body, stream.group};
+  feed.has_omitted |= feed.skipped;
+  get_or_make(stream.newest) = {batch, message.body};
   advance(stream, feed, stream.end());
   feed.skipped = true;
   if (core_.pastry.backlog(feed.contact->peer) > core_.config.lagging_backlog_max) return;
@@ -224,7 +225,10 @@ void Sender::transmit_to_lagging(Stream& stream, Feed& feed) {
 
 // The newest batch reveals the loss of those that were left out before it.
 void Sender::send_skipped(const Stream& stream, Feed& feed) {
-  if (std::exchange(feed.skipped, false)) post_.send(feed.contact->peer, *stream.newest);
+  if (!std::exchange(feed.skipped, false)) return;
+  auto [batch, body] = *stream.newest;
+  if (std::exchange(feed.has_omitted, false)) batch.flags |= Batch::after_congestion;
+  post_.send(feed.contact->peer, wire::LoanData{encoder_.encode(batch), body, stream.group});
 }
 
 void Sender::send_bundle(Contact& contact) {

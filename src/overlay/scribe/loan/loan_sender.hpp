@@ -70,6 +70,7 @@ class Sender {
     std::uint32_t probe = 1;
     Pacing pacing = Pacing::awaited;
     std::uint8_t calm_reviews = 0;  // while it is lagging: since its link last had a backlog
+    bool has_omitted = false;  // while it is lagging: batches since the latest one that was sent
     bool full = false;
     bool carried = false;  // batches have been left to the carrier
     bool skipped = false;  // it may not know that the batches before `confirmed` have gone
@@ -99,8 +100,8 @@ class Sender {
     wire::Batch last;
     std::uint64_t last_id = 0;
     wire::Chain last_chain;
-    std::unique_ptr<wire::LoanData> newest;  // the latest batch for lagging members
-    std::uint32_t flags = 0;                 // of every Batch
+    std::unique_ptr<std::pair<Batch, Buffer>> newest;  // the latest batch for lagging members
+    std::uint32_t flags = 0;                           // of every Batch
     bool closed = false;
     bool is_wide = false;  // several members are on other machines
 
