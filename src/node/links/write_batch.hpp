@@ -42,7 +42,6 @@ class WriteBatch {
   void consume(std::size_t size);
 
   bool written() const noexcept { return written_ == bytes_; }
-  std::size_t unwritten() const noexcept { return bytes_ - written_; }
   void clear();
 
  private:
