@@ -169,8 +169,17 @@ bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
   const interest::Targets* targets = index_->find(pattern, false);
   if (!targets || index_->state() != interest::Index::State::current) return false;
   return std::ranges::any_of(targets->subscribers, [&](const interest::Entry* entry) {
-    return !entry->route && entry->since <= time + (entry->away ? uncertainty : host_.heartbeat());
+    // Other peers' entries seem younger by their time in transit. Cursors count milliseconds.
+    const Duration error =
+        entry->owner == host_.self() ? std::chrono::milliseconds(2) : host_.heartbeat();
+    return !entry->route && entry->since <= time + (entry->away ? uncertainty : error);
   });
+}
+
+bool Parts::was_waived_despite(const wire::GroupName& name, MonoTime joined_at) const {
+  const interest::NameCounts* counts =
+      index_->find_name(interest::hash_name(name.creator, name.name));
+  return counts && counts->waived_until > joined_at + host_.heartbeat();
 }
 
 bool Parts::awaits_member(const interest::Filter& queue_group) const {

@@ -100,6 +100,8 @@ class Parts {
     advertiser_.resume_member(group);
     return missed_.may_have_skipped(interest::hash_name(name.creator, name.name));
   }
+  // Whether the root still let publishers bypass it well after a member with positions had joined.
+  bool was_waived_despite(const wire::GroupName& name, MonoTime joined_at) const;
   // Calls `done` when publishers and patterns know of a new group or access list.
   void group_changed(const wire::GroupName& name, bool restricted, interest::Advertiser::Done done);
   void introduce_log(const wire::GroupName& name, const Buffer& subjects,

@@ -339,7 +339,7 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
         return route->since + age_error_max < seen_at;
       };
       const bool is_late =
-          member && ((counts && counts->was_waived) ||
+          member && ((counts && counts->waived_until != MonoTime::min()) ||
                      (!matches_.empty() && std::ranges::any_of(matches_.back()->routes, is_old)));
       if (!is_late && std::ranges::none_of(matches_, &Targets::skips_groups)) continue;
       mark(id, name_flag::overtaken);

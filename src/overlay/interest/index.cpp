@@ -146,7 +146,7 @@ void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32
   created_ += counts.created;
   counts.roots += change(name_flag::known);
   counts.waived += change(name_flag::waived);
-  counts.was_waived |= counts.waived != 0;
+  counts.waived_until = counts.waived != 0 ? never : std::min(counts.waived_until, now);
   counts.may_be_inbox &= (flags & name_flag::no_inbox) == 0;
   if (name_flag::needs_positions(flags)) ++counts.counted;
   if (name_flag::needs_positions(old_flags)) --counts.counted;

@@ -68,7 +68,7 @@ struct NameCounts {
   std::uint32_t counted = 0;  // members that need positions
   std::uint32_t roots = 0;
   std::uint32_t waived = 0;
-  bool was_waived = false;
+  MonoTime waived_until = MonoTime::min();  // `never` while a root has a waiver
   bool may_be_inbox = true;
   PeerRef root = {};  // the latest
   MonoTime counted_until = {};

@@ -13,6 +13,10 @@ constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // as long as a
 constexpr std::size_t frame_entries_max = 1024;
 constexpr unsigned sends_max = 3;
 
+std::uint64_t hash_of(const Filter& filter) {
+  return hash_text(filter.queue, hash_name(filter.name.creator, filter.name.name));
+}
+
 }  // namespace
 
 void MissedEntries::skipped_members(std::uint64_t name_hash, MonoTime published_at) {
@@ -67,6 +71,31 @@ void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
     reports_[member].names[name_hash] = never;
   for (const PeerRef root : table_.members_of(name_hash, never, name_flag::known))
     reports_[root].bypassed_roots.insert(name_hash);
+}
+
+// Its subscriber may resume at another peer, under an entry that is newer than the message.
+void MissedEntries::note_late_filter(const Filter& filter) {
+  const std::span<const Entry* const> entries = table_.entries_like(filter);
+  if (entries.empty()) return;
+  MonoTime& until = skipped_until_[static_cast<std::uint16_t>(hash_of(filter))];
+  until = std::max(until, host_.env.now() + host_.config.outage_max());
+  for (const Entry* entry : entries)
+    if (entry->since + age_error_max >= filter.since && !entry->away) skipped(*entry);
+}
+
+void MissedEntries::review_filters(const Table::News& news) {
+  for (const auto* filters : {&news.new_filters, &news.late_filters}) {
+    for (const Filter& filter : *filters)
+      if (!skipped_until_.empty() && !filter.route && may_have_skipped(hash_of(filter)))
+        reports_[filter.owner].filters.insert(filter.id);
+  }
+  for (const Filter& filter : news.late_filters) {
+    if (published_.matching(filter) < filter.since) continue;
+    reports_[filter.owner].filters.insert(filter.id);
+    note_late_filter(filter);
+  }
+  for (const Filter& filter : news.unseen_filters)
+    if (published_.matching(filter) >= host_.env.now() - skipped_lifetime) note_late_filter(filter);
 }
 
 bool MissedEntries::may_have_skipped(std::uint64_t name_hash) const {
@@ -133,9 +162,7 @@ void MissedEntries::question(const Table::News& news) {
 void MissedEntries::on_news(const Table::News& news, bool heard) {
   remember(news);
   if (news.unconfirmed && recent_.contains(news.owner)) question(news);
-  for (const Filter& filter : news.late_filters)
-    if (published_.matching(filter) >= filter.since)
-      reports_[filter.owner].filters.insert(filter.id);
+  review_filters(news);
   for (const auto& [hash, since] : news.late_members)
     if (skipped_at(hash) >= since) reports_[news.owner].names[hash] = never;
   for (const auto& [hash, since] : news.late_groups) note_late_group(hash, since);

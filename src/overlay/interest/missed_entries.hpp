@@ -68,6 +68,8 @@ class MissedEntries {
   }
   void remember(const Table::News& news);
   void note_late_group(std::uint64_t name_hash, MonoTime since);
+  void note_late_filter(const Filter& filter);
+  void review_filters(const Table::News& news);
   pb::Missed& next_entry(PeerRef owner);
   void prune_reports();
   void send_report(PeerRef owner);
@@ -80,7 +82,8 @@ class MissedEntries {
   const Table& table_;
   Rounds& rounds_;
   const SendFrame send_;
-  // Until when may_have_skipped() holds, by the low bits of the hash, which bounds the size.
+  // Until when may_have_skipped() holds for a name or a filter. The key is the low bits of the
+  // hash, which bounds the size.
   std::map<std::uint16_t, MonoTime> skipped_until_;
   std::map<PeerRef, Report> reports_;
   std::uint64_t entries_ = 0;

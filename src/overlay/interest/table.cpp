@@ -264,6 +264,12 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   stored.near = peer.zone == peers_[self_].zone;
   if (active && advances && !filter.away)
     (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
+  const auto is_earlier = [&](const Entry* other) {
+    return other != &stored &&
+           (other->owner == news.owner || other->since + age_error_max < filter.since);
+  };
+  if (filter.away && is_new && std::ranges::none_of(entries_like(filter), is_earlier))
+    news.unseen_filters.push_back(filter);
 }
 
 void Table::remove_filter(Owner& owner, std::uint64_t id) {
@@ -285,6 +291,15 @@ bool Table::had_filter(const wire::GroupName& name, MonoTime since) const {
     return found != ended_at_.end() && found->second >= since;
   };
   return ended(name.name) || ended(first_segment(name.name)) || ended("*") || ended(">");
+}
+
+std::span<const Entry* const> Table::entries_like(const Filter& filter) const {
+  const Targets* same = index_.find(filter.name, filter.literal);
+  if (!same || filter.route || !filter.log.empty()) return {};
+  if (!filter.direct) return {same->subscribers.data(), same->subscribers.size()};
+  const auto queue = std::ranges::find(same->queues(), filter.queue, &Targets::Queue::name);
+  if (filter.queue.empty() || queue == same->queues().end()) return {};
+  return queue->members;
 }
 
 bool Table::had_tree(const Filter& filter, MonoTime time) const {
@@ -328,7 +343,10 @@ void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& ne
     }
   }
   const std::uint32_t added = entry.flags() & ~old_flags;
-  if ((added & name_flag::overtaken) != 0)
+  // A waiver ends for a member with positions, whose own entry may have come and gone unseen.
+  const bool missed_waivers_end =
+      entry.age_ms() != 0 && (old_flags & ~entry.flags() & name_flag::waived) != 0;
+  if ((added & name_flag::overtaken) != 0 || missed_waivers_end)
     news.late_groups.emplace_back(entry.hash(), MonoTime::min());
   if (old_flags == 0 && entry.age_ms() != 0) news.late_groups.emplace_back(entry.hash(), since);
   if (((entry.age_ms() == 0 ? entry.flags() : added) & name_flag::resumed) != 0)

@@ -55,6 +55,7 @@ class Table {
     std::vector<std::uint64_t> new_members = {};  // name hashes
     // Entries that have been in force for some time without this peer's knowledge.
     std::vector<Filter> late_filters = {};
+    std::vector<Filter> unseen_filters = {};  // whose subscriber is away already
     std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};  // name hash, and since when
     // The owner has stopped waiting for this version, which it sent at that time.
     std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
@@ -120,6 +121,9 @@ class Table {
   bool contains(PeerRef owner, std::uint64_t filter) const;
   // Whether a filter that may match the name has ended since then.
   bool had_filter(const wire::GroupName& name, MonoTime since) const;
+  // The entries under which this filter's subscriber can resume, including its own. Routes and
+  // direct subscriptions do not resume.
+  std::span<const Entry* const> entries_like(const Filter& filter) const;
   // Whether a message of that time has gone into the tree from which this pattern reads.
   bool had_tree(const Filter& filter, MonoTime time) const;
   // Whether a pattern has been away since then or later, and has not yet become active again

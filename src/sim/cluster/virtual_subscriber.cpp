@@ -110,6 +110,11 @@ void VirtualSubscriber::leave() {
   position_ = std::exchange(session_, nullptr)->subscription.position();
 }
 
+void VirtualSubscriber::leave_unannounced() {
+  session_->queue().returns = false;
+  leave();
+}
+
 void VirtualSubscriber::drain() {
   end();
   session_->subscription.drain();

@@ -17,8 +17,9 @@ class VirtualSubscriber {
   bool is_reading() const { return session_ && record_.ended_at == never; }
   bool can_resume() const;
 
-  // These three need is_reading().
+  // These four need is_reading().
   void leave();
+  void leave_unannounced();  // its peer does not expect it to resume
   void drain();
   void stall(Duration span);
   // It makes no more pauses.

@@ -346,7 +346,8 @@ void Memberships::subscribe(const Id& id, Group& group, const Waiting& waiting, 
     follower.resuming->precedes_log = has_become_durable;
     if (has_become_durable) scribe_.note_pattern(id);
     follower.resuming->was_passed_by =
-        interest_.resume_member(id, {group.name.name, group.name.creator});
+        interest_.resume_member(id, group.name) ||
+        interest_.was_waived_despite(group.name, follower.resuming->absence->subscribed_at);
     scribe_.mark_start(id);
     resume_in(id, follower);
   } else if (reads_log) {

@@ -184,6 +184,7 @@ class Memberships {
   boost::system::error_code refuse();
   void enter(const wire::GroupName& name, Waiting waiting);
   void switch_to_log(const Group& group, Follower& follower, std::uint64_t heard);
+  void pass_observers_by(Group& group, const wire::Multicast& multicast);
   void tell_observers(Group& group, const wire::Multicast& multicast, const Message& run);
   void start_join(const Id& id, Group& group);
   void joined(const Id& id, boost::system::error_code error);

@@ -82,7 +82,11 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
       pass_on(follower, message);
     }
   }
-  if (!group.observers.empty() && !multicast.in_filters) tell_observers(group, multicast, message);
+  if (multicast.in_filters) {
+    pass_observers_by(group, multicast);
+  } else if (!group.observers.empty()) {
+    tell_observers(group, multicast, message);
+  }
   review_flow(multicast.group);
   return repliers;
 }

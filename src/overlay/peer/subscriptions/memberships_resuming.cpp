@@ -96,6 +96,9 @@ void Memberships::resume_in(const Id& id, Follower& follower) {
                           !is_matched};
   if (scribe_.history(id) && !scribe::is_filter_group(group.name))
     terms.order = is_matched ? Resumption::Order::of_group : Resumption::Order::since_creation;
+  // A pattern's cursor leaves out the group's messages that have come through the pattern's tree.
+  if (is_matched)
+    terms.complete_until = resuming.absence->current_at - scribe_.config().outage_max();
   resuming.groups.emplace(id, Resuming::InGroup{Resumption(scribe_.config(), terms, host_.now())});
   group.resumers->survey_at = MonoTime::min();
   review_resumers_by(id, group, host_.now());
@@ -149,6 +152,14 @@ void Memberships::pass_to_pattern(Follower& follower, const wire::Multicast& mul
   if (follower.resuming && !admits(follower, multicast)) return;
   const wire::CursorMark mark = follower.takes_marks ? mark_of(multicast) : wire::CursorMark{};
   follower.subscription().push(run, count, 0, follower.own(mark));
+}
+
+// The patterns get this batch from their own trees, so a later replay must not count it as missing.
+void Memberships::pass_observers_by(Group& group, const wire::Multicast& multicast) {
+  for (GroupObserver* observer : group.observers) {
+    for (Follower& follower : observer->followers())
+      if (follower.resuming) admits(follower, multicast);
+  }
 }
 
 // A subscriber that is catching up may still get the messages, or a count of its own. One that has

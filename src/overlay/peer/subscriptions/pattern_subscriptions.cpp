@@ -100,7 +100,10 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void unfollow(const Id& group) override {
     if (!owner_.stopped_) owner_.memberships_.stop_observing(group, *this);
   }
-  void missed(LossCause cause) override { report({0, true, cause}); }
+  void missed(LossCause cause) override {
+    missed_at_ = owner_.memberships_.host().now();
+    report({0, true, cause});
+  }
   void joined_late() override {
     for (Follower& follower : followers_)
       if (!owner_.memberships_.may_resume(follower))
@@ -236,6 +239,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     const Duration uncertainty =
         Memberships::idle_mark_interval + 5 * owner_.scribe_.config().heartbeat_interval;
     resuming.was_passed_by =
+        missed_at_ > resuming.absence->current_at ||
         !owner_.interest_.has_tree_since(name_, resuming.absence->current_at, uncertainty);
     owner_.memberships_.resume_in(tree_, follower);
     owner_.interest_.matcher().list_groups(handle_);
@@ -280,6 +284,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   bool observes_tree_ = false;
   std::uint64_t filter_ = 0;
   MonoTime awaited_until_ = MonoTime::min();  // a subscriber may return until then
+  MonoTime missed_at_ = MonoTime::min();      // when a publisher last reported a loss
   std::uint64_t head_start_ = 0;
   int steps_left_ = 2;  // the activations by the Matcher and in the table
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;

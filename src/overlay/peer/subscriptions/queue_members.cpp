@@ -41,7 +41,9 @@ class QueueMembers::Member final : public channel::Receiver::Member,
   }
 
   void missed(std::uint64_t count, LossCause cause) override {
-    if (!join) follower.subscription().push(Lost{count, true, cause});
+    // A worker that is still joining may be resuming, and the report may be of its earlier entry.
+    if (!join || !follower.subscription().options().queue_group.empty())
+      follower.subscription().push(Lost{count, true, cause});
   }
 
   Follower follower;

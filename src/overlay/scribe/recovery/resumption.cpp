@@ -74,8 +74,10 @@ const Resumption::PartEntry* Resumption::next_part(const Replay::Stream& stream,
   for (auto next = stream.parts.upper_bound(place.index); place.index < stream.end; ++next) {
     if (next == stream.parts.end() || next->second.after > place.index) break;
     const Replay::Part& part = next->second;
-    if (part.kind != Replay::Part::Kind::failed && (place.started || part.sent_at >= subscribed_at))
-      return &*next;
+    const bool is_void =
+        part.kind == Replay::Part::Kind::failed ||
+        (is_lost(part) && std::min(part.sent_at, stream.end_sent_at) < terms_.complete_until);
+    if (!is_void && (place.started || part.sent_at >= subscribed_at)) return &*next;
     place.index = next->first;
   }
   return nullptr;

@@ -41,6 +41,8 @@ class Resumption {
     // Otherwise the group may have been founded during the absence.
     bool has_existed = true;
     Order order = Order::of_publishers;
+    // Messages from before then that the cursor lacks have come another way, so they are no loss.
+    MonoTime complete_until = MonoTime::min();
   };
 
   // The subscriber's next messages, or a loss of `count` of them. A count of 0 is unknown.
