@@ -52,7 +52,8 @@ ReadResult read_socket(int socket, TlsSession* tls, wire::FrameParser& parser) {
   result.bytes = tls ? tls->read_some(room, error) : receive_plain(socket, room, error);
   parser.commit(result.bytes);
   result.has_heard = result.bytes != 0 || (tls && tls->reads() != tls_reads);
-  result.has_more = result.bytes == room.size() || (tls && tls->input_ended());
+  result.has_more =
+      result.bytes == room.size() || (tls && (tls->input_ended() || !tls->is_socket_drained()));
   if (!must_wait(error)) result.end = error;
   return result;
 }
@@ -70,6 +71,13 @@ WriteResult write_socket(int socket, TlsSession* tls, WriteBatch& batch) {
     batch.consume(size);
   }
   return result;
+}
+
+std::size_t receive_buffer_bytes(int socket) {
+  int bytes = 0;
+  socklen_t size = sizeof bytes;
+  if (::getsockopt(socket, SOL_SOCKET, SO_RCVBUF, &bytes, &size) != 0) return 0;
+  return static_cast<std::size_t>(bytes);
 }
 
 }  // namespace canopy::net

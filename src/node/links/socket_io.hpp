@@ -32,4 +32,7 @@ struct WriteResult {
 // Writes until the batch is written, the socket is full, or there is an error.
 WriteResult write_socket(int socket, TlsSession* tls, WriteBatch& batch);
 
+// The present size of the kernel's buffer, which grows with the rate. 0 if it is unknown.
+std::size_t receive_buffer_bytes(int socket);
+
 }  // namespace canopy::net

@@ -9,6 +9,7 @@
 
 #include "io/clock.hpp"
 #include "node/links/socket_io.hpp"
+#include "overlay/wire/kinds.hpp"
 
 namespace canopy::net {
 
@@ -41,7 +42,8 @@ StreamPump::StreamPump(asio::io_context& loop, TlsSession* tls, wire::FrameParse
       tls_(tls),
       parser_(parser),
       wake_(std::move(wake)),
-      socket_(executor_) {}
+      socket_(executor_),
+      pause_timer_(executor_) {}
 
 // A wait fails only when stop() cancels it. The next read or write reports a broken connection.
 auto StreamPump::unless_stopped(Step step) {
@@ -72,6 +74,7 @@ void StreamPump::take_input(ReceivedFrames& input) {
   input.clear();
   const std::lock_guard lock(mutex_);
   std::swap(input, input_);
+  is_input_announced_ = false;
   if (std::exchange(reading_suspended_, false))
     asio::post(executor_, unless_stopped(&StreamPump::read_turn));
 }
@@ -79,25 +82,43 @@ void StreamPump::take_input(ReceivedFrames& input) {
 void StreamPump::read_turn() {
   const ReadResult read = read_socket(socket_.native_handle(), tls_, parser_);
   if (read.has_heard) read_at_ = mono_now();
+  burst_.bytes += read.bytes;
 
   std::unique_lock lock(mutex_);
-  // The stream takes all input when it is woken, so it needs waking only for the first frame.
-  const bool was_empty = input_.empty() && input_.bytes < input_bytes_max;
   input_.bytes += read.bytes;
-  while (auto frame = parser_.next()) input_.add(std::move(*frame));
+  while (auto frame = parser_.next()) {
+    if (wire::Kind{frame->kind} == wire::Kind::chunk) burst_.has_chunk = true;
+    input_.add(std::move(*frame));
+  }
   input_.end = parser_.error() ? make_error_code(errc::protocol) : read.end;
   const bool has_ended = input_.end.failed();
   const bool is_full = input_.bytes >= input_bytes_max;
-  const bool wakes = has_ended || (was_empty && (is_full || !input_.empty()));
+  // The stream takes all input when it is woken, so it needs waking only once.
+  const bool is_due = is_full || (!read.has_more && !input_.empty());
+  const bool wakes = has_ended || (is_due && !is_input_announced_);
+  if (wakes) is_input_announced_ = true;
   reading_suspended_ = is_full && !has_ended;
   lock.unlock();
 
   if (wakes) wake_();
   if (has_ended || is_full) return;
-  if (read.has_more)
-    asio::post(executor_, unless_stopped(&StreamPump::read_turn));
-  else
-    socket_.async_wait(Descriptor::wait_read, unless_stopped(&StreamPump::read_turn));
+  if (read.has_more) return asio::post(executor_, unless_stopped(&StreamPump::read_turn));
+  await_input();
+}
+
+// Only relayed streams pause. Any other sender may be waiting for an answer to what it has sent.
+void StreamPump::await_input() {
+  const Burst burst = std::exchange(burst_, {});
+  if (burst.has_chunk) {
+    const MonoTime now = mono_now();
+    const MonoTime next =
+        pause_.next_read(burst.bytes, receive_buffer_bytes(socket_.native_handle()), now);
+    if (next > now) {
+      pause_timer_.expires_after(next - now);
+      return pause_timer_.async_wait(unless_stopped(&StreamPump::read_turn));
+    }
+  }
+  socket_.async_wait(Descriptor::wait_read, unless_stopped(&StreamPump::read_turn));
 }
 
 // --- Writing ---

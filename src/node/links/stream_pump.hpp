@@ -18,9 +18,11 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/basic_stream_descriptor.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/system/error_code.hpp>
 
 #include "base/time.hpp"
+#include "node/links/read_pause.hpp"
 #include "node/links/write_batch.hpp"
 #include "overlay/wire/frame.hpp"
 
@@ -97,8 +99,15 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
     awaited,  // the same, and the stream is to be woken afterwards
   };
 
+  // What has been read since the socket was last empty.
+  struct Burst {
+    std::size_t bytes = 0;
+    bool has_chunk = false;
+  };
+
   auto unless_stopped(Step step);
   void read_turn();
+  void await_input();
   void write_turn();
   void wait_for_room();
   void finish_output();
@@ -113,9 +122,13 @@ class StreamPump : public std::enable_shared_from_this<StreamPump> {
   std::mutex step_mutex_;
   Descriptor socket_;
   Output output_;
+  Burst burst_;
+  ReadPause pause_;
+  boost::asio::steady_timer pause_timer_;
 
-  std::mutex mutex_;  // for the next three
+  std::mutex mutex_;  // for the next four
   ReceivedFrames input_;
+  bool is_input_announced_ = false;
   bool reading_suspended_ = false;
   Writer writer_ = Writer::idle;
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <boost/container/small_vector.hpp>
+
 #include "base/rare.hpp"
 #include "overlay/pastry/body_peers.hpp"
 #include "overlay/pastry/state/planted_bug.hpp"
@@ -126,11 +128,18 @@ bool Forwarder::may_act(const Id& key) {
 }
 
 wire::Peers Forwarder::closest(const Id& key, std::size_t k) const {
-  std::vector<Leaf> all(state_.leaves.all().begin(), state_.leaves.all().end());
-  all.push_back({state_.self_id, state_.self});
+  // This is the order of closer_to(), with each distance computed only once.
+  struct Candidate {
+    std::pair<Id, Id> distance_and_id;
+    PeerRef peer;
+  };
+  boost::container::small_vector<Candidate, 32> all;
+  all.push_back({{ring_distance(state_.self_id, key), state_.self_id}, state_.self});
+  for (const Leaf& leaf : state_.leaves.all())
+    all.push_back({{ring_distance(leaf.id, key), leaf.id}, leaf.peer});
   const std::size_t count = std::min(k, all.size());
-  std::partial_sort(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(count), all.end(),
-                    [&key](const Leaf& a, const Leaf& b) { return closer_to(key, a.id, b.id); });
+  std::ranges::partial_sort(all, all.begin() + static_cast<std::ptrdiff_t>(count), {},
+                            &Candidate::distance_and_id);
   wire::Peers peers;
   peers.reserve(count);
   for (std::size_t i = 0; i < count; ++i) peers.push_back(all[i].peer);

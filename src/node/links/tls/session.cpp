@@ -87,7 +87,8 @@ BIO* TlsSession::new_transport(TlsSession& session) {
 int TlsSession::receive(char* data, int size) {
   if (reads_left_ == 0) return -1;
   const ssize_t count = ::recv(socket_, data, size, 0);
-  reads_left_ = count == size ? reads_left_ - 1 : 0;
+  is_socket_drained_ = count < size;
+  reads_left_ = is_socket_drained_ ? 0 : reads_left_ - 1;
   if (count > 0) {
     ++reads_;
     return static_cast<int>(count);

@@ -49,6 +49,8 @@ class TlsSession {
   bool unanswered() const noexcept { return input_ended() && reads_ == 0; }
   // Reads of the socket that returned bytes, even if these did not complete a record.
   std::uint64_t reads() const noexcept { return reads_; }
+  // Whether the latest read has left nothing in the socket.
+  bool is_socket_drained() const noexcept { return is_socket_drained_; }
 
   const TlsCredentials& credentials() const noexcept { return *credentials_; }
   // The verified chain, starting with the peer's certificate. Empty until the handshake is done.
@@ -73,6 +75,7 @@ class TlsSession {
   Error input_error_;
   std::uint64_t reads_ = 0;
   int reads_left_ = 0;  // system calls in this turn
+  bool is_socket_drained_ = true;
 
   std::string output_;  // encrypted records
   std::size_t output_sent_ = 0;
