@@ -37,7 +37,7 @@ struct ReceiverStatus {
   std::string problem = {};  // why it or its command has failed, or why it makes no progress
   std::string machine = {};  // the receiver's own host name; empty for an earlier release
   CommandState command = CommandState::unknown;
-  // The entries that were never sent, and that a replacement removes from this host, or would.
+  // The host's own entries that the transfer has removed or overwritten.
   std::uint64_t lost_count = 0;
   std::vector<std::string> lost = {};  // the first paths; a directory's stands for all below it
 };
@@ -84,7 +84,8 @@ struct SendFilesOptions {
   std::uint64_t require = 1;         // receivers to wait for before sending
   std::string token = {};            // for the group's access list
   TransferHandler on_progress = {};  // about 20 times a second
-  // Makes each directory exactly what is sent, in one step. Receivers need `allow_replace`.
+  // Switches each directory in one step, and removes what earlier transfers have sent. Receivers
+  // need `allow_replace`.
   bool replace = false;
   // Up to 256 patterns of paths that are neither sent nor deleted; see docs/reference/files.md.
   std::vector<std::string> exclude = {};
@@ -96,6 +97,8 @@ struct SendFilesOptions {
   bool dry_run = false;                // only fills FileTransfer::changes
   bool wait_for_commands = false;      // succeeds only if every receiver's command does
   std::uint64_t bytes_per_second = 0;  // 0 for no limit, and otherwise at least 32 KiB
+  // Overwrites what hosts have added or changed, and with `replace` also removes it.
+  bool discard_changes = false;
 };
 
 // Call it once, from any thread, with an empty text or with why the command has failed.
@@ -112,7 +115,7 @@ struct ReceiveFilesOptions {
   bool allow_replace = false;        // accepts transfers that delete files
   bool allow_unsafe_links = false;
   std::uint64_t keep = 0;      // untouched copies of each set of names, with the current one; to 32
-  bool repair = true;          // at the start, fetches files that are missing or have another size
+  bool repair = true;          // at the start, fetches files that are missing
   bool permissions = true;     // false for a file system that refuses chmod
   bool until_current = false;  // end once the directory has the group's latest transfers
   // Starts the application's work on an installed transfer, such as a reload. Commands run one at a
@@ -134,6 +137,7 @@ struct ActivateFilesOptions {
   std::string token = {};
   TransferHandler on_progress = {};
   bool wait_for_commands = false;
+  bool discard_changes = false;  // as in SendFilesOptions
 };
 
 struct WithdrawFilesOptions {

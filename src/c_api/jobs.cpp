@@ -115,6 +115,7 @@ SendFilesOptions send_options_from(const char* const* paths, Options& options) {
   for (required(paths, "paths"); *paths != nullptr; ++paths) chosen.paths.emplace_back(*paths);
   options.read("require", chosen.require);
   chosen.wait_for_commands = options.flag("wait-exec");
+  chosen.discard_changes = options.flag("discard-changes");
   chosen.replace = options.flag("replace");
   chosen.exclude = options.all("exclude");
   chosen.copy_links = options.flag("copy-links");
@@ -205,6 +206,7 @@ int canopy_activate_files(canopy_node* node, const char* group, const char* vers
     canopy::ActivateFilesOptions chosen{version != nullptr ? version : ""};
     given.read("require", chosen.require);
     chosen.wait_for_commands = given.flag("wait-exec");
+    chosen.discard_changes = given.flag("discard-changes");
     return chosen;
   };
   return canopy::c_api::start_file_job(

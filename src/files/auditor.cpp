@@ -74,13 +74,19 @@ void Auditor::start_job() {
   jobs_.run(
       [first, item = items_.back(), destination = destination_, is_thorough = reads_contents_] {
         const Listing& listing = item.manifest->listing();
-        if (!first) return destination->check_entries(listing, item.skipped, is_thorough);
+        if (!first) {
+          const std::string text =
+              destination->compare(*item.manifest, item.skipped, is_thorough).text;
+          if (text.empty()) return;
+          throw FileError(text);
+        }
         const BlockReader read = destination->reader(*item.manifest, true);
         const std::uint64_t end = std::min(listing.blocks, *first + blocks_per_audit_job);
         std::string data;
         for (std::uint64_t block = *first; block < end; ++block)
           if (const std::size_t entry = listing.extent(block).entry;
-              !listing.entries[entry].unchecked && !listing.is_below(entry, item.skipped))
+              !listing.entries[entry].unchecked &&
+              !item.skipped.contains(listing.top_of(entry).name))
             read(block, data);
       },
       [this](const Problem& problem) {

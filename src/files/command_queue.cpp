@@ -64,18 +64,16 @@ void CommandQueue::requeue_without(FileTransfer transfer, const Names& replaced)
   set_pending(transfer.id, false);
 }
 
-void CommandQueue::advance() {
-  if (running_) {
-    if (!running_->has_ended) return;
-    const std::shared_ptr<Run> run = std::exchange(running_, nullptr);
-    const std::string& id = run->transfer.id;
-    if (!run->is_cancelled && !run->problem.empty()) problems_[id] = run->problem;
-    if (state(id) == CommandState::succeeded) set_pending(id, false);
-  }
-  if (!waiting_.empty()) start_next();
+void CommandQueue::collect_result() {
+  if (!running_ || !running_->has_ended) return;
+  const std::shared_ptr<Run> run = std::exchange(running_, nullptr);
+  const std::string& id = run->transfer.id;
+  if (!run->is_cancelled && !run->problem.empty()) problems_[id] = run->problem;
+  if (state(id) == CommandState::succeeded) set_pending(id, false);
 }
 
 void CommandQueue::start_next() {
+  if (running_ || waiting_.empty()) return;
   const FileTransfer next = std::move(waiting_.extract(waiting_.begin()).mapped());
   const std::vector<FileTransfer> installed = installed_();
   problems_.erase(next.id);

@@ -30,9 +30,11 @@ class CommandQueue {
   // Cancels the running and waiting commands of earlier transfers of the activated names. They
   // count as failed. A transfer that has further names gets another command for those alone.
   void cancel_replaced_by(const FileTransfer& activation);
-  // Collects a result, and starts the next command.
-  void advance();
+  void collect_result();
+  // Does nothing while a command runs.
+  void start_next();
 
+  bool is_running() const noexcept { return running_ != nullptr; }
   std::size_t size() const noexcept { return waiting_.size() + (running_ ? 1 : 0); }
   CommandState state(const std::string& id) const;
   std::string problem(const std::string& id) const;
@@ -49,7 +51,6 @@ class CommandQueue {
 
   void set_pending(const std::string& id, bool is_pending);
   void requeue_without(FileTransfer transfer, const Names& replaced);
-  void start_next();
 
   Destination& destination_;
   const ReceiveFilesOptions& options_;

@@ -4,6 +4,7 @@
 
 #include "files/catalog.hpp"
 #include "files/cipher.hpp"
+#include "files/losses.hpp"
 #include "files/parcels.hpp"
 
 namespace canopy::files {
@@ -13,6 +14,7 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t reports_in_flight_max = 3;
 constexpr std::uint64_t report_blocks_max = 16'384;
+constexpr std::size_t remark_bytes_max = 700;
 // Without a reply for these times, a receiver fetches by itself, and then stops reporting. The
 // sender's next announcement makes it report again. After a timeout, both take the longer time.
 constexpr Duration sender_patience = 3s;
@@ -30,6 +32,8 @@ constexpr Duration inherited_patience = 15s;
 constexpr Duration repeated_inherited_patience = 2s;
 // Long enough for another download to find that its sender has gone.
 constexpr Duration space_patience = 40s;
+// A transfer that no running host has must not hold up the commands of all others for ever.
+constexpr Duration command_patience = 60s;
 
 }  // namespace
 
@@ -63,15 +67,26 @@ bool Download::restore(const Receipt& receipt, bool may_repair) {
     offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
     return true;
   }
-  const Problem damage = attempt([&] {
-    context_.destination->check_entries(manifest.listing(), context_.skipped_names(*this), false);
+  Differences found;
+  const Problem problem = attempt([&] {
+    found = context_.destination->compare(manifest, context_.skipped_names(*this), false);
   });
-  if (damage.code == errc::unconfirmed) missing_ = damage.text;
-  is_repair_ = (damage || !receipt.shortfall().empty()) && may_repair;
+  if (problem) found.text = problem.text;
+  note(found);
+  is_repair_ = (found.is_repairable || !receipt.shortfall().empty()) && may_repair;
   if (is_repair_) return true;
   serve();
-  damage_ = damage.text;
+  damage_ = found.text;
   return true;
+}
+
+// With --no-repair, the user has accepted changed files.
+void Download::note(const Differences& differences) {
+  difference_ = differences.lacks_entries || context_.options.repair ? differences.text : "";
+}
+
+bool Download::delays_commands() const {
+  return is_catching_up_ && phase_ < Phase::installed && fetcher_.failing_for() < command_patience;
 }
 
 void Download::tick() {
@@ -155,12 +170,13 @@ void Download::check_consent(std::uint64_t bytes) const {
 }
 
 void Download::prepare() {
-  InstallPlan plan = context_.trees.plan(
-      assembly_.manifest(),
-      {context_.skipped_names(*this), is_repair_, context_.options.allow_replace, only_sent_});
+  Names absent = names_;
+  std::erase_if(absent, [this](const auto& name) { return context_.destination->has(name); });
+  InstallPlan plan =
+      context_.trees.plan(assembly_.manifest(), {context_.skipped_names(*this), absent, is_repair_,
+                                                 context_.options.allow_replace, only_sent_});
   check_consent(plan.bytes);
-  for (const auto& [name, tree] : plan.request.previous)
-    plan.request.fills_gaps |= !only_sent_ && !context_.destination->has(name);
+  leaves_entries_alone_ = !plan.request.untouched.empty() || is_repair_;
   receipt_ = std::move(plan.receipt);
   follows_shortfall_ = plan.follows_shortfall;
   plan.request.installed = context_.installed();
@@ -302,9 +318,8 @@ void Download::report() {
   next.set_attempt(attempt_);
   next.set_number(reported_.number() + 1);
   next.set_problem(abridged(tells_command ? context_.commands.problem(id) : problem_));
-  if (phase_ == Phase::installed) next.set_shortfall(abridged(receipt_.shortfall()));
   next.set_sequence(sequence_);
-  if (phase_ == Phase::installed) *next.mutable_losses() = context_.destination->losses(offer_);
+  next.MergeFrom(outcome_);
   next.set_round_trip_us(static_cast<std::uint64_t>(round_trip_.count()));
   reported_ = next;
   reported_at_ = now;
@@ -354,28 +369,47 @@ void Download::install(bool leaves_gap, const Env::Task& installed) {
   phase_ = Phase::installing;
   stream_.reset();
   assembly_.detach();
-  const auto warnings = std::make_shared<std::vector<std::string>>();
+  const auto result = std::make_shared<std::pair<InstallOutcome, Differences>>();
   env_.offload(
-      [warnings, staging = staging_, manifest = assembly_.manifest(), offer = offer_,
-       planned = receipt_] {
+      [result, staging = staging_, destination = context_.destination,
+       manifest = assembly_.manifest(), offer = offer_, planned = receipt_,
+       may_differ = leaves_entries_alone_] {
         Receipt receipt = planned;
         *receipt.mutable_offer() = offer;
         receipt.mutable_offer()->set_stage(Offer::DELIVERED);
         receipt.mutable_offer()->set_content_hash(manifest->content_hash());
-        *warnings = staging->install(receipt);
+        result->first = staging->install(receipt);
+        if (!may_differ && !result->first.may_differ) return;
+        const Names skipped(planned.skipped().begin(), planned.skipped().end());
+        const Problem problem =
+            attempt([&] { result->second = destination->compare(*manifest, skipped, false); });
+        if (problem) result->second.text = problem.text;
       },
-      lifetime_.guard([this, installed, warnings](const Problem& problem) {
+      lifetime_.guard([this, installed, result](const Problem& problem) {
         phase_ = Phase::collecting;
         if (problem) return fail(Phase::refused, problem.text);
-        for (const std::string& warning : *warnings) tell(warning);
-        missing_.clear();
-        if (!gap().empty()) tell(gap());
-        offer_.set_content_hash(assembly_.manifest()->content_hash());
-        serve();
-        tell({});
+        on_installed(result->first, result->second);
         installed();
         report();
       }));
+}
+
+void Download::on_installed(const InstallOutcome& outcome, const Differences& differences) {
+  for (const std::string& warning : outcome.warnings) tell(warning);
+  note(differences);
+  std::string shortfall = receipt_.shortfall();
+  if (!shortfall.empty() && !differences.text.empty()) shortfall += "; ";
+  shortfall += differences.text;
+  if (!shortfall.empty()) tell(shortfall);
+  outcome_.set_shortfall(abridged(shortfall, remark_bytes_max));
+  if (!outcome.added.empty()) {
+    outcome_.set_added(abridged(name_some(outcome.added)));
+    tell("entries that were not sent stay in place: " + outcome_.added());
+  }
+  *outcome_.mutable_losses() = outcome.losses;
+  offer_.set_content_hash(assembly_.manifest()->content_hash());
+  serve();
+  tell({});
 }
 
 void Download::serve() {

@@ -66,13 +66,17 @@ class Download {
   const Names& names() const noexcept { return names_; }  // empty until it has the listing
   std::vector<std::string> installed_names() const;
   const Receipt& receipt() const noexcept { return receipt_; }  // without the offer and the pages
-  // Why entries of its trees are missing, as far as the start or the installation has shown.
-  const std::string& gap() const { return missing_.empty() ? receipt_.shortfall() : missing_; }
+  // Why the host does not have its trees, as far as the start or the installation has shown.
+  const std::string& gap() const {
+    return difference_.empty() ? receipt_.shortfall() : difference_;
+  }
   bool is_repair() const noexcept { return is_repair_; }
   bool is_sealed() const noexcept { return sealed_; }
   // Whether other hosts had the transfer before this one heard of it.
   bool is_catching_up() const noexcept { return is_catching_up_; }
   bool is_stalled() const noexcept { return !problem_.empty() || prepare_at_ != MonoTime{}; }
+  // Whether the host is still catching up with it, and has reason to expect success.
+  bool delays_commands() const;
   bool has_staging() const noexcept { return staging_ != nullptr; }
   // Whether the sender may still be waiting to hear from it.
   bool owes_report() const noexcept { return reporting_; }
@@ -94,6 +98,8 @@ class Download {
   void report();
   void on_guidance(const Report& report, const Guidance& guidance);
   void on_report_failed(const Problem& problem);
+  void on_installed(const InstallOutcome& outcome, const Differences& differences);
+  void note(const Differences& differences);
   void serve();
   void fail(Phase phase, const std::string& reason);
   void tell(const std::string& problem);
@@ -107,10 +113,12 @@ class Download {
   const bool is_catching_up_;
   std::string problem_;
   std::string damage_;  // to the names and sizes of the installed files
-  std::string missing_;
+  std::string difference_;
+  Report outcome_;  // only the fields that describe the installation
   Names names_;
   Receipt receipt_;
   bool follows_shortfall_ = false;
+  bool leaves_entries_alone_ = false;
   bool only_sent_ = false;
   bool restages_ = false;
   Assembly assembly_;

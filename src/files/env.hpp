@@ -33,12 +33,6 @@ class NoSpace : public FileError {
   using FileError::FileError;
 };
 
-// attempt() reports it as errc::unconfirmed.
-class MissingEntry : public FileError {
- public:
-  using FileError::FileError;
-};
-
 struct Problem {
   errc code = {};
   std::string text = {};
@@ -129,8 +123,6 @@ inline Problem attempt(const Env::Task& work) {
     return {};
   } catch (const NoSpace& error) {
     return {errc::limit, error.what()};
-  } catch (const MissingEntry& error) {
-    return {errc::unconfirmed, error.what()};
   } catch (const std::exception& error) {
     return {errc::unavailable, error.what()};
   }

@@ -14,6 +14,38 @@ constexpr std::size_t patterns_max = 256;
 constexpr std::size_t pattern_bytes_max = 1024;
 constexpr std::array<std::string_view, 3> journal_suffixes{"-journal", "-shm", "-wal"};
 
+// The length of the pattern's first element that stands for one character.
+std::size_t element_bytes(std::string_view pattern) {
+  if (pattern.starts_with('\\')) return std::min<std::size_t>(2, pattern.size());
+  if (!pattern.starts_with('[')) return 1;
+  std::size_t at = pattern.starts_with("[!") || pattern.starts_with("[^") ? 2 : 1;
+  do {
+    const std::size_t class_end =
+        pattern.substr(at).starts_with("[:") ? pattern.find(":]", at) : std::string_view::npos;
+    at = class_end == std::string_view::npos ? at + 1 : class_end + 2;
+  } while (at < pattern.size() && pattern[at] != ']');
+  return at < pattern.size() ? at + 1 : 1;
+}
+
+// Like fnmatch() with FNM_PATHNAME, but "**" matches slashes too.
+bool matches_glob(std::string_view pattern, std::string_view text) {
+  // By length: whether the pattern so far matches that start of the text.
+  std::vector<bool> reached(text.size() + 1);
+  reached[0] = true;
+  while (!pattern.empty()) {
+    const std::size_t stars = std::min(pattern.find_first_not_of('*'), pattern.size());
+    const std::string element(pattern.substr(0, stars != 0 ? stars : element_bytes(pattern)));
+    pattern.remove_prefix(element.size());
+    for (std::size_t at = 0; stars != 0 && at < text.size(); ++at)
+      if (reached[at] && (stars > 1 || text[at] != '/')) reached[at + 1] = true;
+    for (std::size_t at = text.size(); stars == 0 && at-- > 0;)
+      reached[at + 1] = reached[at] && ::fnmatch(element.c_str(), std::array{text[at], '\0'}.data(),
+                                                 FNM_PATHNAME) == 0;
+    if (stars == 0) reached[0] = false;
+  }
+  return reached.back();
+}
+
 bool matches_path(std::string pattern, const std::string& path, bool is_directory) {
   if (pattern.ends_with('/')) {
     if (!is_directory) return false;
@@ -21,13 +53,14 @@ bool matches_path(std::string pattern, const std::string& path, bool is_director
   }
   const bool is_anchored = pattern.starts_with('/');
   if (is_anchored) pattern.erase(0, 1);
-  const int flags = pattern.find("**") == std::string::npos ? FNM_PATHNAME : 0;
+  const bool spans_parts = pattern.find("**") != std::string::npos;
   // An anchored pattern starts at the top-level name, as in rsync, or directly below it.
   for (std::size_t start = 0, level = 0; !is_anchored || level < 2; ++level) {
     const std::size_t slash = path.find('/', start);
     const bool is_top = start == 0 && slash == std::string::npos;
     if (!(is_anchored && is_top && is_directory) &&
-        ::fnmatch(pattern.c_str(), path.c_str() + start, flags) == 0)
+        (spans_parts ? matches_glob(pattern, std::string_view(path).substr(start))
+                     : ::fnmatch(pattern.c_str(), path.c_str() + start, FNM_PATHNAME) == 0))
       return true;
     if (slash == std::string::npos) break;
     start = slash + 1;

@@ -13,8 +13,7 @@ void mark_untouched(InstallPlan& plan, std::size_t top, std::uint64_t had_order,
   const auto& entries = plan.request.manifest->listing().entries;
   for (std::size_t i = top + 1; i < entries[top].end; ++i) {
     const Entry& entry = entries[i];
-    const bool was_here = entry.sent_order <= had_order && (!terms.is_repair || entry.unchecked);
-    if (entry.sent_order == 0 || !(was_here || terms.only_sent)) continue;
+    if (entry.sent_order == 0 || (entry.sent_order > had_order && !terms.only_sent)) continue;
     plan.request.untouched.resize(entries.size());
     plan.request.untouched[i] = true;
     plan.bytes -= entry.size;
@@ -23,8 +22,7 @@ void mark_untouched(InstallPlan& plan, std::size_t top, std::uint64_t had_order,
 
 }  // namespace
 
-void InstalledTrees::add(const std::shared_ptr<const Manifest>& manifest, const Receipt& receipt,
-                         bool lacks_entries) {
+void InstalledTrees::add(const std::shared_ptr<const Manifest>& manifest, const Receipt& receipt) {
   const Names skipped(receipt.skipped().begin(), receipt.skipped().end());
   int index = -1;
   for (const std::string& name : manifest->listing().names()) {
@@ -38,8 +36,7 @@ void InstalledTrees::add(const std::shared_ptr<const Manifest>& manifest, const 
     InstalledTree& tree = (*this)[name];
     if (tree.manifest && is_newer(tree.manifest->offer(), manifest->offer())) continue;
     const bool is_short = index < receipt.whole_orders_size();
-    tree = {manifest, is_short ? receipt.whole_orders(index) : manifest->offer().order(),
-            lacks_entries};
+    tree = {manifest, is_short ? receipt.whole_orders(index) : manifest->offer().order()};
   }
 }
 
@@ -50,7 +47,8 @@ InstallPlan InstalledTrees::plan(const std::shared_ptr<const Manifest>& manifest
   plan.receipt.mutable_skipped()->Add(terms.skipped.begin(), terms.skipped.end());
   for (const std::size_t top : listing.children(Entry::top)) {
     const std::string name(listing.entries[top].name);
-    const InstalledTree had = contains(name) ? at(name) : InstalledTree();
+    const bool starts_anew = terms.absent.contains(name) && !terms.skipped.contains(name);
+    const InstalledTree had = contains(name) && !starts_anew ? at(name) : InstalledTree();
     plan.receipt.add_whole_orders(had.whole_order);
     if (terms.skipped.contains(name)) {
       if (had.is_outdated ||
@@ -61,7 +59,13 @@ InstallPlan InstalledTrees::plan(const std::shared_ptr<const Manifest>& manifest
     }
     if (had.manifest && !had.is_outdated) plan.request.previous[name] = had.manifest;
     plan.follows_shortfall |= had.manifest && had.whole_order < had.manifest->offer().order();
-    plan.request.fills_gaps |= had.lacks_entries && !terms.only_sent && !terms.is_repair;
+    // An older sender can still ask for this, and the transfer's own tree is empty.
+    const auto is_original = [](const auto& one) {
+      return one->offer().back_to() == before_first_transfer;
+    };
+    if (is_original(manifest) && (starts_anew || (had.manifest && !is_original(had.manifest))))
+      throw FileError(fmt::format(
+          "this host cannot go back to '{}' as it was before the first transfer", name));
     const auto latest = listing.replacements.find(name);
     const bool missed = latest != listing.replacements.end() &&
                         !(terms.is_repair && !had.manifest) &&
@@ -79,9 +83,10 @@ InstallPlan InstalledTrees::plan(const std::shared_ptr<const Manifest>& manifest
   }
   if (terms.only_sent)
     plan.receipt.set_shortfall(
-        "it lacks files of earlier transfers, of which no running host had an intact copy: send "
-        "the whole directory, or restart this receiver when such a host runs");
+        "it lacks files of earlier transfers, of which no running host had an intact copy: restart "
+        "this receiver when such a host runs, or withdraw the name and then send the directory");
   plan.request.is_repair = terms.is_repair && plan.request.replaced.empty();
+  plan.request.discards_changes = manifest->offer().discards_changes() && !terms.is_repair;
   return plan;
 }
 

@@ -11,12 +11,12 @@ struct InstalledTree {
   // The host has had every change up to this order. That is the manifest's, except after a
   // shortfall.
   std::uint64_t whole_order = 0;
-  bool lacks_entries = false;  // as found at the start
-  bool is_outdated = false;    // the host has an older tree than the manifest's, without a receipt
+  bool is_outdated = false;  // the host has an older tree than the manifest's, without a receipt
 };
 
 struct InstallTerms {
   Names skipped;
+  Names absent;  // the host has deleted these names, so it starts anew with them
   bool is_repair = false;
   bool may_replace = false;
   bool only_sent = false;  // because no running host has the inherited files
@@ -31,8 +31,7 @@ struct InstallPlan {
 
 struct InstalledTrees : std::map<std::string, InstalledTree> {
   // A name keeps the newest transfer that has installed it.
-  void add(const std::shared_ptr<const Manifest>& manifest, const Receipt& receipt,
-           bool lacks_entries = false);
+  void add(const std::shared_ptr<const Manifest>& manifest, const Receipt& receipt);
   InstallPlan plan(const std::shared_ptr<const Manifest>& manifest,
                    const InstallTerms& terms) const;
 };

@@ -158,9 +158,9 @@ std::string Listing::encode(const TreeOptions& options) {
   return encoded;
 }
 
-bool Listing::is_below(std::size_t index, const Names& tops) const {
-  while (!tops.empty() && entries[index].parent != Entry::top) index = entries[index].parent;
-  return tops.contains(entries[index].name);
+const Entry& Listing::top_of(std::size_t index) const {
+  while (entries[index].parent != Entry::top) index = entries[index].parent;
+  return entries[index];
 }
 
 std::string Listing::path(std::size_t index) const {

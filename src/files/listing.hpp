@@ -89,8 +89,7 @@ struct Listing {
   // Of a directory, or of Entry::top.
   std::vector<std::size_t> children(std::size_t parent) const;
   Names names() const;
-  // Whether the entry's top-level name is one of these.
-  bool is_below(std::size_t index, const Names& tops) const;
+  const Entry& top_of(std::size_t index) const;
   std::string names_hash() const;
   // Blocks are numbered through all files, and none spans two.
   Extent extent(std::uint64_t block) const;

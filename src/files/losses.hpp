@@ -1,7 +1,9 @@
-// What a replacement removes from a host, although it was never sent.
+// Short lists of a host's entries, for reports and warnings.
 #pragma once
 
-#include "base/crypto.hpp"
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "files/catalog.hpp"
 
 namespace canopy::files {
@@ -16,20 +18,17 @@ inline void add_loss(Losses& losses, const std::string& path) {
     losses.add_paths(abridged(path));
 }
 
-inline void add_losses(Losses& losses, const Losses& more) {
-  const std::uint64_t count = losses.count() + more.count();
-  for (const std::string& path : more.paths()) add_loss(losses, path);
-  losses.set_count(count);
-}
-
-inline void put_losses(ReceiverStatus& status, const Losses& losses) {
-  status.lost_count = losses.count();
-  status.lost.assign(losses.paths().begin(), losses.paths().end());
-}
-
-// Encrypts a LossQuestion and its answer. `announced` is a secret from the named group.
-inline std::string loss_secret(const std::string& announced) {
-  return std::string(view_of(hmac_sha256(announced, "losses")));
+// Such as "'a', 'b' and 3 more". Those nearest to the top come first.
+inline std::string name_some(std::vector<std::string> paths) {
+  constexpr std::size_t named_max = 5;
+  const auto rank = [](std::string_view path) {
+    return std::pair(std::count(path.begin(), path.end() - 1, '/'), path);
+  };
+  const std::size_t named = std::min(paths.size(), named_max);
+  const auto end = paths.begin() + static_cast<std::ptrdiff_t>(named);
+  std::ranges::partial_sort(paths, end, {}, rank);
+  const std::string text = fmt::format("'{}'", fmt::join(paths.begin(), end, "', '"));
+  return named == paths.size() ? text : fmt::format("{} and {} more", text, paths.size() - named);
 }
 
 }  // namespace canopy::files

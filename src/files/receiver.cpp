@@ -114,7 +114,7 @@ void Receiver::restore(Receipt receipt, const Names& withdrawn) {
   }
   if (offer.stage() != Offer::SEALED) {
     catalog_.merge(download.offer());
-    trees_.add(download.manifest(), receipt, download.is_repair() && !download.gap().empty());
+    trees_.add(download.manifest(), receipt);
     unproven_.insert(id);
   }
   if (download.is_repair()) damaged_.insert(id);
@@ -165,7 +165,7 @@ void Receiver::on_announcement(std::string_view payload) {
   const Announcement heard = catalog_.read(payload);
   catalog_.trim(env_.here.payload_bytes_max);
   has_refused_ = false;
-  if (status_) status_->on_announcement(heard);
+  has_heard_ = true;
   sweep_at_ = std::min(sweep_at_, env_.now() + maintenance_interval);
   warn_of_gap(heard, known_order);
   plan_restoration(heard);
@@ -459,9 +459,13 @@ void Receiver::stop(const Problem& reason) {
 }
 
 bool Receiver::run_commands() {
-  commands_.advance();
+  // A command may need any of the names, so none starts on a host that is catching up.
+  const auto delays = [](const auto& each) { return each.second.delays_commands(); };
+  commands_.collect_result();
+  if (has_enough() || (has_heard_ && std::ranges::none_of(downloads_, delays)))
+    commands_.start_next();
   mark_successes();
-  return commands_.size() != 0;
+  return has_stopped() ? commands_.is_running() : commands_.size() != 0;
 }
 
 void Receiver::tick() {

@@ -23,8 +23,9 @@ class Receiver final : public Job {
   std::uint64_t installed_count() const noexcept { return installed_count_; }
   // Whether it has what the options `count` or `until_current` ask for.
   bool has_enough() const;
-  // Lets the commands go on after the job has ended. Returns whether any is left.
+  // Lets the commands go on after the job has ended. Returns whether any is left to wait for.
   bool run_commands();
+  bool has_commands() const noexcept { return commands_.size() != 0; }
 
  private:
   void restore(Receipt receipt, const Names& withdrawn);
@@ -65,6 +66,7 @@ class Receiver final : public Job {
   std::optional<StatusService> status_;
   std::optional<Problem> stop_reason_;
   bool awaits_last_ = true;
+  bool has_heard_ = false;  // any announcement, since the start
   bool has_refused_ = false;
   MonoTime restore_at_ = never;
   bool has_list_ = false;

@@ -18,7 +18,6 @@ StatusService::StatusService(const Download::Context& context, const Catalog& ca
       downloads_(downloads),
       sizes_(context.env, context.destination, false, audit_handlers(false)),
       contents_(context.env, context.destination, true, audit_handlers(true)),
-      losses_(context, catalog),
       member_(context.env,
               Interest{status_group(context.env.here),
                        std::bind_front(&StatusService::on_inquiry, this), inquiries_at_once},
@@ -28,7 +27,6 @@ void StatusService::tick() {
   member_.tick();
   sizes_.tick();
   contents_.tick();
-  losses_.tick();
 }
 
 Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
@@ -53,10 +51,6 @@ Auditor::Handlers StatusService::audit_handlers(bool of_contents) {
 bool StatusService::on_inquiry(const Buffer& payload, const Respond& respond) {
   if (!respond) return false;
   const Inquiry inquiry = parse_as<Inquiry>(payload.view()).value_or(Inquiry());
-  if (!inquiry.encrypted_question().empty()) {
-    respond(losses_.answer(inquiry));
-    return true;
-  }
   const bool verify = inquiry.verify();
   (verify ? contents_ : sizes_)
       .ask(inquiry.nonce().substr(0, inquiry_nonce_bytes_max),
@@ -92,14 +86,14 @@ Buffer StatusService::inventory(bool checking, bool verified) const {
   reply.set_machine(env.here.machine);
   reply.set_checking(checking);
   reply.set_verified(verified);
+  reply.set_keeps_changes(true);
   const auto is_too_large = [&] { return reply.ByteSizeLong() > env.here.payload_bytes_max; };
   for (const auto& [id, download] : downloads_) {
     FileTransfer transfer = download.status();
     Inventory::Item& item = *reply.add_items();
     if (download.phase() == Download::Phase::installed) {
       item.set_command(static_cast<std::uint32_t>(context_.commands.state(id)));
-      if (!download.receipt().shortfall().empty())
-        transfer.problem = download.receipt().shortfall();
+      if (transfer.problem.empty()) transfer.problem = download.receipt().shortfall();
       if (transfer.withdrawn) transfer.problem.clear();
       item.set_lacks_earlier(!download.receipt().whole_orders().empty() &&
                              is_partial(all_versions(catalog_), download.offer()));

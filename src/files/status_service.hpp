@@ -3,7 +3,6 @@
 
 #include "files/auditor.hpp"
 #include "files/downloads.hpp"
-#include "files/loss_service.hpp"
 
 namespace canopy::files {
 
@@ -14,7 +13,6 @@ class StatusService {
                 Env::Done on_state);
 
   void tick();
-  void on_announcement(const Announcement& heard) { losses_.on_announcement(heard); }
 
  private:
   Auditor::Handlers audit_handlers(bool of_contents);
@@ -27,7 +25,6 @@ class StatusService {
   Downloads& downloads_;
   Auditor sizes_;
   Auditor contents_;
-  LossService losses_;
   Attachment member_;
 };
 

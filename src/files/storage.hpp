@@ -37,6 +37,13 @@ class Source {
   virtual void confirm_unchanged(const Listing& listing) const = 0;
 };
 
+struct InstallOutcome {
+  std::vector<std::string> warnings = {};
+  std::vector<std::string> added = {};  // the host's entries that a replacement has left in place
+  Losses losses = {};                   // those that are no longer in place
+  bool may_differ = false;              // some have the places of sent ones
+};
+
 // The incomplete copy of one transfer. It outlasts the process, and a later transfer of the same
 // names continues from it.
 class Staging {
@@ -60,27 +67,25 @@ class Staging {
   // Slow. Does some of the syncing ahead of install().
   virtual void write_back() const {}
   // Slow, and not beside parallel calls. Syncs the files, gives them their names, and stores the
-  // receipt, to which it adds the manifest's pages. A failure leaves the earlier version. Returns
-  // warnings.
-  virtual std::vector<std::string> install(const Receipt& receipt) = 0;
+  // receipt, to which it adds the manifest's pages. A failure leaves the earlier version.
+  virtual InstallOutcome install(const Receipt& receipt) = 0;
   // Slow. Frees the space.
   virtual void discard() = 0;
 };
 
 struct StagingRequest {
   std::shared_ptr<const Manifest> manifest;
-  Names skipped = {};  // top-level names that newer transfers have installed
-  // A repair deletes nothing, and keeps a copy of what it replaces.
-  bool is_repair = false;
+  Names skipped = {};      // top-level names that newer transfers have installed
+  bool is_repair = false;  // it only adds the entries of this transfer that are missing
+  bool discards_changes = false;
   std::vector<std::shared_ptr<const Manifest>> installed = {};  // may have some of the blocks
   // The names whose directories are swapped, each with the patterns that it leaves alone. The other
   // names are merged.
   std::map<std::string, std::vector<std::string>> replaced = {};
-  // By name, the tree that was last installed here. Any other entry below it is the host's own.
+  // By name, the tree that was last installed here.
   std::map<std::string, std::shared_ptr<const Manifest>> previous = {};
   // Empty, or by entry: it stays as it is, like all below it. None is below a replaced name.
   std::vector<bool> untouched = {};
-  bool fills_gaps = false;  // those entries are installed after all where they are missing
 
   bool is_untouched(std::size_t entry) const { return !untouched.empty() && untouched[entry]; }
 };
@@ -96,10 +101,11 @@ struct SweepRequest {
   std::optional<Names> present = {};  // the tags of the names whose versions stay kept
 };
 
-struct LossRequest {
-  const LossQuestion& question;
-  std::map<std::string, std::shared_ptr<const Manifest>> previous;  // as in StagingRequest
-  std::function<bool()> is_wanted;  // false once nobody waits for the answer
+// How the installed entries differ from a transfer's trees.
+struct Differences {
+  std::string text = {};  // empty if they do not
+  bool lacks_entries = false;
+  bool is_repairable = false;  // it lacks a whole name, or entries that are not inherited
 };
 
 class Destination {
@@ -128,17 +134,12 @@ class Destination {
   virtual std::vector<std::string> sweep(const SweepRequest& /*request*/) { return {}; }
 
   virtual bool has(const std::string& name) = 0;
-  // Parallel. Throws unless all checked entries are installed, with their sizes. The error is a
-  // MissingEntry if any is missing. A thorough check also compares link targets and file modes.
-  virtual void check_entries(const Listing& listing, const Names& skipped, bool is_thorough) = 0;
+  // Parallel. Compares the names and sizes of the checked entries, and all of those that have
+  // differed before. A thorough comparison also covers all link targets and file modes.
+  virtual Differences compare(const Manifest& manifest, const Names& skipped, bool is_thorough) = 0;
   // Parallel. The reader throws unless it finds the block intact. It reads a kept copy if there is
   // one, unless `installed_only`.
   virtual BlockReader reader(const Manifest& manifest, bool installed_only) = 0;
-
-  // What installing this transfer has removed, although it was never sent.
-  virtual Losses losses(const Offer& /*offer*/) { return {}; }
-  // Parallel. The same for a replacement that has not been sent.
-  virtual Losses foresee_losses(const LossRequest& /*request*/) { return {}; }
 
   // The offers of the kept versions, with their content hashes.
   virtual std::vector<Offer> kept() = 0;

@@ -111,7 +111,7 @@ class FourthReleaseTest(TransferCases, unittest.TestCase):
 class FifthReleaseTest(KeptVersionCases, unittest.TestCase):
     oldest = release = FIFTH_RELEASE
 
-    def test_retired_trees_move_and_give_back_what_only_they_have(self):
+    def test_retired_trees_move_and_keep_what_only_they_have(self):
         folder = self.unpack("kept-versions")
         into = folder / "received"
         older, newer = sorted(into.glob(".canopy-files/*/retired/*/tree"))
@@ -125,9 +125,11 @@ class FifthReleaseTest(KeptVersionCases, unittest.TestCase):
                 [tree.stat().st_ino for tree in into.glob(".canopy-files-old-*")], inodes)
             self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
             self.client.run("file", "activate", GROUP, "--require", "1")
-            self.assertNotIn("place is taken", process.output())
-        for name, text in ("late.log", "late"), ("upload", "own"), ("app.log", "local"):
+            self.assertNotIn("app.log' cannot move", process.output())
+        for name, text in ("late.log", "late"), ("app.log", "local"):
             self.assertEqual((into / "tree" / name).read_text(), text)
+        self.assertEqual([path.read_text() for path in into.glob(".canopy-files-old-*/upload")],
+                         ["own"])
 
     def test_a_replacement_that_was_interrupted_before_its_swap_ends_without_a_sender(self):
         folder = self.unpack("kept-versions")
@@ -148,22 +150,29 @@ class FifthReleaseTest(KeptVersionCases, unittest.TestCase):
 class SixthReleaseTest(KeptVersionCases, unittest.TestCase):
     oldest = release = SIXTH_RELEASE
 
-    def test_saved_entries_outlast_a_new_release(self):
+    def test_saved_entries_are_named_and_outlast_any_number_of_releases(self):
         into = self.unpack("saved-entries") / "received"
-        with receiver(self.client, GROUP, into, *KEEPING):
-            version = make_version(into.parent, 2)
-            self.client.run("file", "send", GROUP, version, "--replace", "--require", "1")
+        with receiver(self.client, GROUP, into, *KEEPING) as process:
+            for number in range(2, 14):
+                (into / "tree/own-now").write_text(str(number))
+                version = make_version(into.parent, number)
+                self.client.run("file", "send", GROUP, version, "--replace", "--require", "1")
+            process.wait_for_log("stays until you delete it")
+        (into / "tree/own-now").unlink()
         self.assertEqual(snapshot(into / "tree"), snapshot(version))
         saved = {path.read_bytes() for path in into.glob(".canopy-files*/**/*") if path.is_file()}
         self.assertEqual({b"original", b"overwritten", b"added", b"changed", b"repaired"} - saved,
                          set())
 
-    def test_going_back_restores_an_added_entry(self):
-        into = self.resume("saved-entries", "received")
-        self.client.run("file", "activate", GROUP, "--require", "1")
-        mode, entries = snapshot(into / "tree")
-        self.assertEqual(entries.pop("upload")[1], b"added")
-        self.assertEqual((mode, entries), hotfix_sends(into.parent)[1][1])
+    def test_old_trees_without_own_entries_are_still_removed(self):
+        into = self.unpack("kept-versions") / "received"
+        old = list(into.glob(".canopy-files-old-*"))
+        self.assertTrue(old)
+        with receiver(self.client, GROUP, into, *KEEPING):
+            for number in range(3, 6):
+                self.client.run("file", "send", GROUP, make_version(into.parent, number),
+                                "--replace", "--require", "1")
+            wait_until(lambda: not any(tree.exists() for tree in old), "their removal", TIMEOUT_S)
 
 
 if __name__ == "__main__":

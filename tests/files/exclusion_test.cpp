@@ -1,6 +1,9 @@
 #include "files/exclusion.hpp"
 
+#include <fnmatch.h>
 #include <gtest/gtest.h>
+
+#include "base/random.hpp"
 
 namespace canopy::files {
 namespace {
@@ -13,6 +16,31 @@ TEST(Exclusion, PatternsMatchAsTheManualSays) {
   EXPECT_TRUE(is_excluded({"a/**.log"}, "app/a/b/c.log", false));
   EXPECT_TRUE(is_excluded({"build/"}, "app/a/build", true));
   EXPECT_FALSE(is_excluded({"build/"}, "app/a/build", false));
+}
+
+TEST(Exclusion, OnlyTwoStarsMatchSlashes) {
+  EXPECT_TRUE(is_excluded({"**/test_*.py"}, "x/a/test_b.py", false));
+  EXPECT_FALSE(is_excluded({"**/test_*.py"}, "x/test_a/d.py", false));
+  EXPECT_FALSE(is_excluded({"**a?b"}, "x/a/b", false));
+  EXPECT_FALSE(is_excluded({"**a[!x]b"}, "x/a/b", false));
+  EXPECT_TRUE(is_excluded({"/lib/**/[[:digit:]a-c]\\*[]]"}, "x/lib/a/b/7*]", false));
+}
+
+// Without a slash in the text, two stars mean the same as one.
+TEST(Exclusion, TwoStarsAgreeWithFnmatchOnRandomPatterns) {
+  Random random(1);
+  const auto text_of = [&](std::string_view letters) {
+    std::string text(1 + random.below(6), ' ');
+    for (char& letter : text) letter = letters[random.below(letters.size())];
+    return text;
+  };
+  for (int round = 0; round < 20'000; ++round) {
+    const std::string rest = text_of("ab*?[]!");
+    const std::string name = text_of("ab]!");
+    ASSERT_EQ(is_excluded({"**" + rest}, name, false),
+              ::fnmatch(("*" + rest).c_str(), name.c_str(), 0) == 0)
+        << rest << ' ' << name;
+  }
 }
 
 TEST(Exclusion, OtherSpellingsOfAPathAreNormalized) {

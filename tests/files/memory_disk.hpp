@@ -80,7 +80,7 @@ struct MemoryDestination final : Destination {
       const Extent extent = listing.extent(block);
       partial.at(listing.path(extent.entry)).replace(extent.offset, extent.size, data);
     }
-    std::vector<std::string> install(const Receipt& receipt) override {
+    InstallOutcome install(const Receipt& receipt) override {
       if (disk.keeps)
         disk.versions[receipt.offer().content_hash()] = {receipt.offer(),
                                                          std::string(manifest->bytes()), partial};
@@ -116,9 +116,10 @@ struct MemoryDestination final : Destination {
     is_set ? void(marked[kind].insert(name)) : void(marked[kind].erase(name));
   }
   bool has(const std::string& name) override { return installed.contains(name); }
-  void check_entries(const Listing& listing, const Names& /*skipped*/,
-                     bool /*is_thorough*/) override {
-    if (!installed.contains(listing.path(0))) throw FileError("missing");
+  Differences compare(const Manifest& manifest, const Names& /*skipped*/,
+                      bool /*is_thorough*/) override {
+    if (installed.contains(manifest.listing().path(0))) return {};
+    return {.text = "missing", .lacks_entries = true, .is_repairable = true};
   }
   BlockReader reader(const Manifest& manifest, bool /*installed_only*/) override {
     return [this, &manifest](std::uint64_t block, std::string& data) {

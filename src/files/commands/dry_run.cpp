@@ -88,9 +88,9 @@ void DryRun::advance() {
   if (!named_.result()) return;
   if (options_.replace || !named_.catalog.offers().empty()) {
     if (!manifest.complete()) return;
-    if (!losses_) losses_.emplace(env_, named_, manifest);
-    losses_->tick();
-    if (!losses_->has_ended()) return;
+    if (!hosts_) hosts_.emplace(env_);
+    hosts_->tick();
+    if (!hosts_->outcome()) return;
   }
   if (!installed_) {
     TreeQuery::Orders latest;
@@ -118,7 +118,13 @@ std::vector<FileTransfer> DryRun::transfers() const {
   if (outcome_) transfer.problem = outcome_->text;
   transfer.version = version_;
   transfer.changes = changes_;
-  if (losses_) losses_->describe(transfer);
+  if (!hosts_) return {transfer};
+  for (const Inventory& each : hosts_->inventories()) {
+    const char* risk =
+        options_.discard_changes ? "--discard-changes removes what it has changed" : "";
+    if (!each.keeps_changes()) risk = "it needs an upgrade to keep its own files in place";
+    transfer.receivers.push_back({each.host(), TransferState::waiting, 0, risk, each.machine()});
+  }
   return {transfer};
 }
 

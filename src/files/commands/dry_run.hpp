@@ -3,8 +3,8 @@
 #pragma once
 
 #include "files/commands/catalog_query.hpp"
-#include "files/commands/loss_query.hpp"
 #include "files/commands/preparation.hpp"
+#include "files/commands/status_query.hpp"
 #include "files/commands/tree_query.hpp"
 
 namespace canopy::files {
@@ -27,7 +27,7 @@ class DryRun final : public Job {
   std::optional<TreeQuery> installed_;
   std::string version_;
   std::vector<FileChange> changes_;
-  std::optional<LossQuery> losses_;
+  std::optional<StatusQuery> hosts_;
 };
 
 // A Sender, or with the option `dry_run` a DryRun.

@@ -11,7 +11,6 @@ class Inheritance {
     bool is_whole = false;
     std::optional<Content> content = {};  // to send instead
     std::string warning = {};
-    bool lacks_base = false;  // as in Offer
   };
 
   // `offer` has its order, and `sent` its listing.
@@ -19,20 +18,18 @@ class Inheritance {
               std::shared_ptr<const Manifest> sent);
 
   // Returns whether the result is ready.
-  bool advance() { return previous_.advance() && withdrawn_.advance(); }
-  // Receivers of 0.4.0 would overwrite inherited files, so with them nothing is inherited.
+  bool advance() { return previous_->advance(); }
+  // Receivers of 0.4.0 would overwrite inherited files, so with them nothing is inherited. Throws
+  // FileError if it cannot get a previous tree.
   Result result(const std::shared_ptr<Source>& source, std::vector<std::string> excluded,
                 bool has_old_receivers) const;
 
  private:
-  bool leaves_withdrawn_files() const;
-
   Env& env_;
   const std::shared_ptr<const Manifest> sent_;
-  const bool adds_to_lost_tree_;
-  const bool seems_partial_;
-  TreeQuery previous_;
-  TreeQuery withdrawn_;  // only to warn if hosts still have them
+  bool follows_withdrawal_ = false;  // of a tree with other paths
+  bool needs_previous_ = false;      // a single file is whole without it
+  std::optional<TreeQuery> previous_;
 };
 
 }  // namespace canopy::files

@@ -91,6 +91,7 @@ Preparation::Preparation(Env& env, Content content, const SendFilesOptions& opti
   offer_.set_secret(env_.random_bytes(secret_bytes));
   offer_.set_sender(env_.here.host);
   offer_.set_awaits_commands(options.wait_for_commands);
+  offer_.set_discards_changes(options.discard_changes);
   offer_.set_bytes_per_second(options.bytes_per_second);
   const auto listed = std::make_shared<std::shared_ptr<Manifest>>();
   env_.offload([listed, content = std::move(content), offer = offer_, here = env_.here,

@@ -1,6 +1,9 @@
 #include "files/commands/schedule.hpp"
 
-#include "files/losses.hpp"
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "files/catalog.hpp"
 
 namespace canopy::files {
 namespace {
@@ -232,9 +235,16 @@ bool Schedule::has_old_receivers() const {
 
 std::vector<std::string> Schedule::shortfalls() const {
   std::vector<std::string> all;
-  for (const auto& [id, follower] : followers_)
-    if (const Report& report = follower.report; !report.shortfall().empty())
-      all.push_back(report.host() + " is not current: " + report.shortfall());
+  std::map<std::string, Names> hosts;  // those with the same text share a warning
+  for (const auto& [id, follower] : followers_) {
+    const Report& report = follower.report;
+    if (!report.shortfall().empty())
+      hosts["is not current: " + report.shortfall()].insert(report.host());
+    if (!report.added().empty())
+      hosts["keeps what was not sent: " + report.added()].insert(report.host());
+  }
+  for (const auto& [text, some] : hosts)
+    all.push_back(fmt::format("{} {}", fmt::join(some, ", "), text));
   return all;
 }
 
@@ -258,7 +268,8 @@ std::vector<ReceiverStatus> Schedule::receivers(MonoTime now) const {
       if (!is_heard(follower, now))
         status.problem = "it has stopped answering, and will resume when it is back";
     }
-    put_losses(status, report.losses());
+    status.lost_count = report.losses().count();
+    status.lost.assign(report.losses().paths().begin(), report.losses().paths().end());
     all.push_back(std::move(status));
   }
   std::ranges::stable_sort(all, {}, &ReceiverStatus::host);

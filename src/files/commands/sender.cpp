@@ -64,11 +64,6 @@ void Sender::on_prepared(const Problem& problem) {
     offer_ = preparation_->offer();
     manifest_ = preparation_->manifest();
     if (given_up_) offer_.set_reissues(transfer_id(*given_up_));
-    if (given_up_ && given_up_->lacks_base()) {
-      offer_.set_whole(false);
-      offer_.set_partial(true);
-      offer_.set_lacks_base(true);
-    }
     schedule_.emplace(*manifest_, content_.source != nullptr);
     creates_groups_ ? create_companions() : open_companions();
   }
@@ -192,8 +187,6 @@ bool Sender::on_report(const Buffer& payload, const Respond& respond) {
   auto guidance = schedule_->on_report(*report, env_.now());
   if (!guidance) return false;
   seal_if_due();
-  if (report->losses().count() != 0 && (options_.replace || offer_.back_to() != 0))
-    offer_.set_displaced(true);
   if (state == TransferState::complete && offer_.stage() == Offer::SEALED)
     set_stage(Offer::DELIVERED);
   guidance->set_sealed(is_sealed(offer_));
@@ -310,17 +303,22 @@ bool Sender::inherit() {
   if (offer_.whole() || given_up_ || !knows_history_) return true;
   if (!inheritance_) inheritance_.emplace(env_, catalog_, offer_, manifest_);
   if (!inheritance_->advance()) return false;
-  Inheritance::Result found =
-      inheritance_->result(content_.source, options_.exclude, schedule_->has_old_receivers());
+  Inheritance::Result found;
+  const Problem problem = attempt([&] {
+    found = inheritance_->result(content_.source, options_.exclude, schedule_->has_old_receivers());
+  });
   inheritance_.reset();
+  if (problem) {
+    stop(problem);
+    return false;
+  }
   if (!found.warning.empty()) warnings_.push_back(found.warning);
-  offer_.set_lacks_base(found.lacks_base);
   if (found.content) {
     reissue(std::move(*found.content));
     return false;
   }
   offer_.set_whole(found.is_whole);
-  if (found.warning.empty()) return true;
+  if (found.is_whole || found.warning.empty()) return true;
   offer_.set_partial(true);
   announce();
   return true;

@@ -15,6 +15,7 @@ class StatusQuery final : public Job {
   // Newest first.
   std::vector<FileTransfer> transfers() const override;
   FileStatus status() const;
+  const std::vector<Inventory>& inventories() const noexcept { return inventories_; }
   // Whether the receivers that have answered are current.
   bool is_current(const std::vector<FileTransfer>& transfers) const;
   // The share of the receivers that have finished checking, from 0 to 1.

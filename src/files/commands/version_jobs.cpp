@@ -41,7 +41,8 @@ void Activation::tick() {
                     SendFilesOptions{.paths = {},
                                      .require = options_.require,
                                      .on_progress = options_.on_progress,
-                                     .wait_for_commands = options_.wait_for_commands});
+                                     .wait_for_commands = options_.wait_for_commands,
+                                     .discard_changes = options_.discard_changes});
   } else if (const auto read = named_->result()) {
     if (*read) return stop(about_group(env_, *read));
     const Problem problem = attempt([this] { look_up(); });
@@ -73,7 +74,6 @@ Content Activation::content() {
   if (is_fragment && trees.has_replacement())
     throw FileError("version " + id +
                     " only added to a larger one, which no running receiver keeps");
-  if (rollback_.order == before_first_transfer) trees.clear_directories();
   const auto manifest = trees.manifest(rollback_.version);
   return {nullptr, manifest, manifest->listing().block_bytes, rollback_.order};
 }

@@ -7,11 +7,10 @@
 #include <unistd.h>
 
 #include "base/text.hpp"
+#include "files/host/comparison.hpp"
 #include "files/host/disk.hpp"
 #include "files/host/disk_staging.hpp"
 #include "files/host/old_tree_sweep.hpp"
-#include "files/host/staged_tree.hpp"
-#include "files/host/survey.hpp"
 
 namespace canopy::files {
 namespace {
@@ -122,48 +121,19 @@ class DiskDestination final : public Destination {
     return exists;
   }
 
-  void check_entries(const Listing& listing, const Names& skipped, bool is_thorough) override {
-    EntryTree tree(workspace()->open_root(), listing);
-    // Only of files, because a directory of another user keeps its own mode.
-    const bool checks_modes = is_thorough && workspace()->sets_modes;
-    std::string changed;
-    for (std::size_t i = 0; i < listing.entries.size(); ++i) {
-      const Entry& entry = listing.entries[i];
-      if (entry.unchecked || (entry.parent == Entry::top && skipped.contains(entry.name))) {
-        i = entry.end - 1;
-        continue;
-      }
-      const auto status = tree.find(i);
-      if (!status) throw MissingEntry(fmt::format("'{}' is missing", listing.path(i)));
-      if (!has_kind(*status, entry) ||
-          (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size)) ||
-          (entry.is_link() && is_thorough &&
-           tree.parent(i).link_target(entry.name) != listing.target(i))) {
-        if (changed.empty())
-          changed = fmt::format("'{}' differs from what was sent", listing.path(i));
-        i = entry.end - 1;
-      } else if (checks_modes && changed.empty() && entry.is_file() &&
-                 (status->st_mode & 07777) != installed_mode(entry)) {
-        changed = fmt::format("'{}' has the mode {:o} instead of {:o}", listing.path(i),
-                              status->st_mode & 07777, installed_mode(entry));
-      }
-    }
-    if (!changed.empty()) throw FileError(changed);
+  Differences compare(const Manifest& manifest, const Names& skipped, bool is_thorough) override {
+    return compare_tree(*workspace(), manifest, skipped, is_thorough);
   }
 
   BlockReader reader(const Manifest& manifest, bool installed_only) override {
     const auto space = workspace();
     const auto blocks = std::make_shared<StoredBlocks>(
         manifest, installed_only ? std::nullopt : space->kept.open_files(), space->open_root());
-    return [blocks, &manifest](std::uint64_t block, std::string& data) {
-      if (!blocks->read(block, data)) throw_corrupt(manifest.listing(), block);
+    return [space, blocks, &listing = manifest.listing()](std::uint64_t block, std::string& data) {
+      if (blocks->read(block, data)) return;
+      space->set_differing({hash_of_entry(listing, listing.extent(block).entry)}, true);
+      throw_corrupt(listing, block);
     };
-  }
-
-  Losses losses(const Offer& offer) override { return workspace()->losses_of(offer); }
-
-  Losses foresee_losses(const LossRequest& request) override {
-    return survey_losses(*workspace(), request);
   }
 
   std::vector<Offer> kept() override { return workspace()->kept.list(); }

@@ -90,7 +90,7 @@ class DiskStaging final : public Staging {
   void cancel() noexcept override { cancelled_ = true; }
   void write_back() const override { tree_.sync_all(); }
 
-  std::vector<std::string> install(const Receipt& receipt) override {
+  InstallOutcome install(const Receipt& receipt) override {
     Workspace& workspace = *tree_.workspace;
     const OpenFile& state = workspace.state();
     workspace.confirm_sole_use();
@@ -101,11 +101,13 @@ class DiskStaging final : public Staging {
     write_receipt(state.open(draft, O_WRONLY | O_CREAT | O_TRUNC), receipt);
     tree_.finish_files();
     if (workspace.keep != 0) keep_files();
-    std::vector<std::string> warnings = merge_into_place(tree_);
+    tree_.record_incoming();
+    merge_into_place(tree_);
     // The files are installed, so what fails from here on cannot fail the transfer.
     const auto finish = [&](const char* what, const Env::Task& step) {
-      if (const Problem problem = attempt(step)) warnings.push_back(what + problem.text);
+      if (const Problem problem = attempt(step)) workspace.warn(what + problem.text);
     };
+    finish("cannot record the installed files: ", [&] { tree_.record_installed(); });
     if (workspace.keep != 0)
       finish("cannot keep this version: ",
              [&] { workspace.kept.add_version(receipt.offer(), manifest_); });
@@ -117,7 +119,8 @@ class DiskStaging final : public Staging {
         return has_tag(receipt.offer(), tag) || workspace.keep != 0 ? workspace.keep : SIZE_MAX;
       });
     });
-    return warnings;
+    tree_.outcome.warnings = workspace.take_warnings();
+    return std::move(tree_.outcome);
   }
 
   void discard() override {
@@ -213,6 +216,14 @@ class DiskStaging final : public Staging {
     }
   }
 
+  // The hash also serves to tell later whether the host has changed the file.
+  bool has_installed(Cursor& cursor, std::uint64_t block) {
+    if (!read_installed(cursor, block)) return false;
+    const Sha256 hash = sha256(cursor.data);
+    tree_.seen_keys[block] = block_key(hash);
+    return cursor.data.size() == listing_.extent(block).size && hash == manifest_.hash(block);
+  }
+
   ShiftSearch* shifts_of(std::size_t entry) {
     const std::uint64_t size = listing_.entries[entry].size;
     if (size < 2 * listing_.block_bytes) return nullptr;
@@ -261,7 +272,7 @@ class DiskStaging final : public Staging {
       if (manifest_.matches(block, data)) return true;
     }
     ShiftSearch* shifts = plan.exists ? shifts_of(extent.entry) : nullptr;
-    if (read_installed(cursor, block) && manifest_.matches(block, data)) {
+    if (has_installed(cursor, block)) {
       if (!leave_in_place(block, extent.entry)) put(cursor, block, data);
     } else {
       stage_file(cursor, extent.entry);

@@ -178,11 +178,11 @@ void EntryMover::replace_placeholder(const OpenFile& parent, const std::string& 
 void EntryMover::clear_held() {
   const OpenFile& state = workspace_.state();
   if (!state.find(held_entry) || delete_placeholder(state, held_entry)) return;
-  const OpenFile aside = workspace_.make_aside_folder();
-  if (!state.rename(held_entry, aside, "unknown-name")) throw_errno("write to", aside.path());
+  const OpenFile aside = state.ensure_directory(aside_folder);
+  const std::string name = random_token();
+  if (!state.rename(held_entry, aside, name)) throw_errno("write to", aside.path());
   workspace_.warn(fmt::format(
-      "a program wrote an excluded entry while it was being moved; it is now '{}/unknown-name'",
-      aside.path()));
+      "a program wrote an entry while it was being moved; it is now '{}/{}'", aside.path(), name));
 }
 
 }  // namespace canopy::files

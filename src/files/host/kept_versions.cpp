@@ -19,10 +19,6 @@ constexpr const char* offer_suffix = ".offer";
 constexpr const char* manifest_suffix = ".manifest";
 constexpr const char* unfinished_name = "unfinished";
 
-void commit_unfinished(const OpenFile& folder, const std::string& name) {
-  if (!folder.rename(unfinished_name, folder, name)) throw_errno("write to", folder.path());
-}
-
 [[noreturn]] void throw_damaged_manifest(const OpenFile& file) {
   throw FileError("'" + file.path() + "' is damaged");
 }
@@ -139,7 +135,7 @@ void KeptVersions::add_files(const Manifest& manifest, const Copy& copy, bool sy
     if (!copy(i, file)) continue;
     if (sync) file.sync();
     file.close();
-    commit_unfinished(files, name);
+    if (!files.rename(unfinished_name, files, name)) throw_errno("write to", files.path());
   }
   if (sync) files.sync();
 }
@@ -148,11 +144,8 @@ void KeptVersions::add_version(const Offer& offer, const Manifest& manifest) {
   for (const std::string& name : manifest.listing().names()) gone_.erase(tag_of(name));
   const OpenFile folder = state_.ensure_directory(kept_folder);
   const std::string name = to_hex(offer.content_hash());
-  folder.write_file(unfinished_name, manifest.bytes(), true);
-  commit_unfinished(folder, name + manifest_suffix);
-  folder.write_file(unfinished_name, offer.SerializeAsString(), true);
-  commit_unfinished(folder, name + offer_suffix);
-  folder.sync();
+  folder.replace_file(name + manifest_suffix, manifest.bytes(), true);
+  folder.replace_file(name + offer_suffix, offer.SerializeAsString(), true);
 }
 
 void KeptVersions::add_name_tags() {

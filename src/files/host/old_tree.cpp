@@ -11,7 +11,6 @@ namespace canopy::files {
 namespace {
 
 constexpr const char* swaps_folder = "swaps";
-constexpr const char* unfinished_record = "unfinished";
 // How often a tree is emptied while a program keeps filling it.
 constexpr int removal_rounds_max = 100;
 
@@ -25,9 +24,7 @@ OldTree::OldTree(Workspace& workspace, const std::string& name, std::uint64_t or
 }
 
 OldTree::OldTree(Workspace& workspace, std::string hidden_name, SwapRecord stored)
-    : id(std::move(hidden_name)), record(std::move(stored)), workspace_(&workspace) {
-  workspace.note_losses(id, record);
-}
+    : id(std::move(hidden_name)), record(std::move(stored)), workspace_(&workspace) {}
 
 std::vector<OldTree> OldTree::load_all(Workspace& workspace) {
   std::vector<OldTree> all;
@@ -55,23 +52,22 @@ bool OldTree::holds(const std::string& entry) const {
   return parent && parent->find(place.filename()) && !is_placeholder(*parent, place.filename());
 }
 
-bool OldTree::holds_own_data() const {
-  const auto is_here = [this](const std::string& entry) { return holds(entry); };
-  return std::ranges::any_of(record.saved(), is_here) ||
-         std::ranges::any_of(record.conflicts(), is_here);
+std::string OldTree::own_entry() const {
+  if (record.is_original() && holds(record.name())) return record.name();
+  for (const auto* paths : {&record.saved(), &record.conflicts()})
+    for (const std::string& entry : *paths)
+      if (holds(entry)) return entry;
+  return {};
 }
 
 void OldTree::store() const {
-  workspace_->note_losses(id, record);
-  const OpenFile folder = workspace_->state().ensure_directory(swaps_folder);
-  folder.write_file(unfinished_record, record.SerializeAsString(), true);
-  if (!folder.rename(unfinished_record, folder, id)) throw_errno("write to", folder.path());
-  folder.sync();
+  workspace_->state()
+      .ensure_directory(swaps_folder)
+      .replace_file(id, record.SerializeAsString(), true);
 }
 
 void OldTree::forget() {
-  record.clear_losses();
-  workspace_->note_losses(id, record);
+  SentFiles::forget(*workspace_, id);
   workspace_->state().ensure_directory(swaps_folder).remove(id);
 }
 
@@ -79,26 +75,19 @@ void OldTree::add_conflicts(const Names& paths) {
   Names added = paths;
   for (const std::string& known : record.conflicts()) added.erase(known);
   if (added.empty()) return;
-  for (const std::string& each : added) {
-    record.add_conflicts(each);
-    if (record.stage() == SwapRecord::SWAPPING) add_loss(*record.mutable_losses(), each);
-  }
-  workspace_->warn(
-      fmt::format("entries stay in '{}', because their place is taken or gone, or they are not "
-                  "excluded ({} in all, such as '{}')",
-                  path(), added.size(), *added.begin()));
+  record.mutable_conflicts()->Add(added.begin(), added.end());
+  workspace_->warn(fmt::format("{} cannot move to the installed tree, and stay in '{}'",
+                               name_some({added.begin(), added.end()}), path()));
   attempt([this] { store(); });
 }
 
-void OldTree::move_excluded() {
-  if (record.moved().empty() && record.patterns().empty()) return;
+void OldTree::carry_over() {
   Names conflicts;
   EntryMover mover(*workspace_, id, conflicts);
   for (const std::string& entry : record.moved()) {
     if (const Problem problem = attempt([&] { mover.move(entry, true); })) {
-      workspace_->warn_once(id + " move", "cannot carry over an excluded entry: " + problem.text);
-      add_loss(*record.mutable_losses(), entry);
-      record.add_saved(entry);
+      workspace_->warn_once(id + " move", "cannot carry over an entry: " + problem.text);
+      conflicts.insert(entry);
     }
   }
   add_conflicts(conflicts);
@@ -106,63 +95,19 @@ void OldTree::move_excluded() {
   mover.finish();
 }
 
-void OldTree::restore_from(OldTree& source) {
-  const OpenFile root = workspace_->open_root();
-  Names conflicts;
-  EntryMover mover(*workspace_, source.id, conflicts);
-  Names restored(source.record.restored().begin(), source.record.restored().end());
-  for (const SwapRecord::Restoration& each : record.restorations()) {
-    if (each.tree() != source.id) continue;
-    const std::filesystem::path entry = each.path();
-    const Problem problem = attempt([&] {
-      // In the installed tree, its forwarding links would lead to themselves.
-      std::multimap<std::string, std::filesystem::path> links;
-      const std::filesystem::path place = path_in(source.id, entry);
-      if (const auto parent = root.open_below(place.parent_path()))
-        find_placeholders(*parent, place, links);
-      for (const auto& [target, link] : links)
-        if (const auto parent = root.open_below(link.parent_path()))
-          mover.replace_placeholder(*parent, link.filename(), {});
-      mover.move(entry, false);
-    });
-    if (!problem && !conflicts.contains(entry)) restored.insert(entry);
-    if (!problem) continue;
-    workspace_->warn_once(id + " restore", "cannot restore an entry: " + problem.text);
-    add_loss(*record.mutable_losses(), entry);
-    if (const auto parent = root.open_below(entry.parent_path()))
-      mover.replace_placeholder(*parent, entry.filename(), {});
-  }
-  mover.finish();
-  for (const std::string& entry : conflicts) add_loss(*record.mutable_losses(), entry);
-  source.add_conflicts(conflicts);
-  source.record.mutable_restored()->Assign(restored.begin(), restored.end());
-  if (record.restores_original()) source.record.set_is_original(false);
-  source.store();
-}
-
 void OldTree::finish_swap() {
-  Names sources;
-  for (const SwapRecord::Restoration& each : record.restorations()) sources.insert(each.tree());
-  if (!sources.empty())
-    for (OldTree& source : load_all(*workspace_))
-      if (sources.contains(source.id)) restore_from(source);
+  // An activation that version 0.5.0 has not finished has placeholders for these.
+  Names taken;
+  for (const SwapRecord::Restoration& each : record.restorations())
+    EntryMover(*workspace_, each.tree(), taken).move(each.path(), false);
   const OpenFile root = workspace_->open_root();
   Names parents{""};
-  const auto add_parent = [&](const std::filesystem::path& entry) {
-    parents.insert(entry.parent_path());
-  };
-  for (const std::string& entry : record.moved()) add_parent(entry);
-  for (const SwapRecord::Restoration& each : record.restorations()) add_parent(each.path());
+  for (const std::filesystem::path entry : record.moved()) parents.insert(entry.parent_path());
   for (const std::string& parent : parents)
     if (const auto directory = root.open_below(parent)) directory->sync();
-  if (!record.saved().empty() && !record.losses().paths().empty())
-    workspace_->warn(
-        fmt::format("--replace has removed entries that were never sent ({} in all, such as '{}'); "
-                    "they stay in '{}'",
-                    record.saved_size(), record.losses().paths(0), path()));
   record.set_stage(SwapRecord::WHOLE);
   record.clear_restorations();
-  if (!record.is_original()) record.clear_moved();
+  record.clear_moved();
   store();
 }
 
@@ -177,15 +122,14 @@ void OldTree::recover() {
     if (!root.rename(id, partial, record.name(), RENAME_NOREPLACE)) root.remove(id);
   }
   if (!root.find(id) && !is_new_tree(record.name())) return forget();
-  move_excluded();
+  carry_over();
   finish_swap();
 }
 
 void OldTree::move_late_entries() {
-  if (record.patterns().empty()) return;
   OldTreeWalk walk(*workspace_, id, record);
   if (const Problem problem = walk.run(OldTreeWalk::Deletes::nothing))
-    workspace_->warn_once(id + " move", "cannot carry over an excluded entry: " + problem.text);
+    workspace_->warn_once(id + " move", "cannot carry over an entry: " + problem.text);
   walk.report();
   add_conflicts(walk.conflicts());
 }
@@ -195,24 +139,13 @@ void OldTree::strip() {
   Problem problem = walk.run(OldTreeWalk::Deletes::sent);
   for (int round = 0;; ++round) {
     add_conflicts(walk.conflicts());
-    if (problem || holds_own_data() || !holds(record.name())) break;
+    if (problem || !own_entry().empty() || !holds(record.name())) break;
     problem = round < removal_rounds_max
                   ? walk.run(OldTreeWalk::Deletes::placeholders_too)
                   : Problem{errc::unavailable, "a program keeps writing to it"};
   }
   walk.report();
   if (problem) throw FileError(problem.text);
-}
-
-void OldTree::give_up_own_data() {
-  for (const std::string& entry : record.conflicts()) {
-    const std::filesystem::path place = path_in(id, entry);
-    if (const auto parent = workspace_->open_root().open_below(place.parent_path()))
-      parent->remove(place.filename());
-  }
-  record.clear_saved();
-  record.clear_conflicts();
-  record.set_gives_up_all(true);
 }
 
 }  // namespace canopy::files

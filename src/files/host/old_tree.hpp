@@ -17,30 +17,27 @@ class OldTree {
   std::string path() const { return workspace_->into / id; }
   // Whether this path, which starts with the installed name, is here and is no placeholder.
   bool holds(const std::string& entry) const;
-  // Whether it has the only copy of something that was never sent.
-  bool holds_own_data() const;
+  // One of the host's entries that stay here for good, or an empty path.
+  std::string own_entry() const;
   void store() const;
   void forget();
 
-  // Directly after the swap: exchanges the excluded entries with their placeholders.
-  void move_excluded();
-  // After that: restores what an activation brings back, and stores the result.
+  // Directly after the swap: exchanges the host's entries with their placeholders.
+  void carry_over();
+  // After that: syncs the moves, and stores the result.
   void finish_swap();
   // Finishes an interrupted swap, or returns its new tree to the partial files.
   void recover();
-  // Moves the excluded entries that programs have created here since the swap.
+  // Moves the entries that programs have created here since the survey.
   void move_late_entries();
-  // Deletes all but the host's own data, and the tree itself if it has none. Throws FileError.
+  // Deletes what is Canopy's, and the tree itself if nothing else is left. Throws FileError.
   void strip();
-  // Lets strip() delete the host's own data.
-  void give_up_own_data();
 
   std::string id;  // the hidden name
   SwapRecord record;
 
  private:
   OldTree(Workspace& workspace, std::string hidden_name, SwapRecord stored);
-  void restore_from(OldTree& source);
   void add_conflicts(const Names& paths);
 
   Workspace* workspace_;

@@ -14,7 +14,7 @@ OldTreeWalk::OldTreeWalk(Workspace& workspace, const std::string& tree, const Sw
 Problem OldTreeWalk::run(Deletes deletes) {
   note(attempt([&] {
     const OpenFile root = workspace_.open_root();
-    if (const auto top = find_item(root, tree_)) visit(root, *top, record_.name(), false, deletes);
+    if (const auto top = find_item(root, tree_)) visit(root, *top, {}, deletes);
   }));
   for (const std::string& path : std::exchange(late_, {})) {
     note(attempt([&] {
@@ -28,63 +28,61 @@ Problem OldTreeWalk::run(Deletes deletes) {
 
 void OldTreeWalk::report() const {
   if (moved_.empty() || record_.stage() == SwapRecord::SWAPPING) return;
-  workspace_.warn(fmt::format(
-      "a program wrote excluded files into a tree that had been replaced ({} in all, such as "
-      "'{}'); they are now in the installed tree",
-      moved_.size(), *moved_.begin()));
+  workspace_.warn(
+      fmt::format("a program wrote files into a tree that had been replaced ({} in all, such as "
+                  "'{}'); they are now in the installed tree",
+                  moved_.size(), *moved_.begin()));
 }
 
 void OldTreeWalk::note(const Problem& problem) {
   if (!problem_) problem_ = problem;
 }
 
-bool OldTreeWalk::is_after_swap(const struct stat& status) const {
-  constexpr std::int64_t clock_tick_ns = 10'000'000;  // file times may lag by this much
-  constexpr std::int64_t second_ns = 1'000'000'000;
-  const timespec& time = status.st_mtim;
-  return time.tv_sec > 0 && time.tv_sec <= unix_time_ns() / second_ns &&
-         time.tv_sec * second_ns + time.tv_nsec > record_.swapped_at_ns() - clock_tick_ns;
-}
-
-void OldTreeWalk::visit(const OpenFile& parent, const DirectoryItem& item, const std::string& path,
-                        bool is_below_excluded, Deletes deletes) {
-  const bool matches = is_below_excluded ||
-                       (path != record_.name() && is_protected(patterns_, path, item.is_directory));
+void OldTreeWalk::visit(const OpenFile& parent, const DirectoryItem& item, const Place& above,
+                        Deletes deletes) {
   if ((item.is_link || item.is_directory) && is_placeholder(parent, item.name)) {
     if (deletes == Deletes::placeholders_too) mover_.replace_placeholder(parent, item.name, {});
     return;
   }
-  if (conflicts_.contains(path)) return;
-  if (saved_.contains(path)) deletes = Deletes::nothing;
-  if (matches && !sent_.contains(path))
-    late_.insert(path);
+  const bool is_top = above.path.empty();
+  const std::string& name = is_top ? record_.name() : item.name;
+  Place place{is_top ? name : above.path + '/' + name, extend_hash(above.hash, name)};
+  if (conflicts_.contains(place.path) || saved_.contains(place.path)) return;
+  place.is_excluded =
+      above.is_excluded || (!is_top && is_protected(patterns_, place.path, item.is_directory));
+  place.is_discarded =
+      above.is_discarded || discarded_.contains(item.is_directory ? place.path + '/' : place.path);
+  // Of a tree that an earlier release has replaced, not all sent paths may be known.
+  const bool moves_if_new =
+      place.is_excluded || (record_.moves_own_entries() && !place.is_discarded && !is_top);
+  if (moves_if_new && !sent_.has(place.hash, item.is_directory) && !outdated_.contains(place.path))
+    late_.insert(place.path);
   else if (item.is_directory)
-    visit_directory(parent, item.name, path, matches, deletes);
-  else if (deletes != Deletes::nothing && ::unlinkat(parent.fd(), item.name.c_str(), 0) != 0 &&
-           errno != ENOENT)
+    visit_directory(parent, item.name, place, deletes);
+  else if (deletes == Deletes::nothing)
+    return;
+  else if (!may_delete(parent, item.name, place))
+    conflicts_.insert(place.path);
+  else if (::unlinkat(parent.fd(), item.name.c_str(), 0) != 0 && errno != ENOENT)
     throw_errno("remove", parent.path() + '/' + item.name);
 }
 
+// A file with a further name lives on in a later tree, and is judged there.
+bool OldTreeWalk::may_delete(const OpenFile& parent, const std::string& name, const Place& place) {
+  if (place.is_discarded || outdated_.contains(place.path)) return true;
+  const auto status = parent.find(name);
+  return !status || status->st_nlink > 1 || sent_.is_unchanged(parent, name, place.hash);
+}
+
 void OldTreeWalk::visit_directory(const OpenFile& parent, const std::string& name,
-                                  const std::string& path, bool matches, Deletes deletes) {
-  if (deletes == Deletes::nothing && patterns_.empty()) return;
+                                  const Place& place, Deletes deletes) {
   const auto inner = deletes == Deletes::nothing
-                         ? enter_directory(parent, name, path)
-                         : parent.open_to_empty(name, std::ranges::count(path, '/'));
+                         ? enter_directory(parent, name, place.path)
+                         : parent.open_to_empty(name, std::ranges::count(place.path, '/'));
   if (!inner) return;
-  std::string child = path + '/';
-  const auto items = items_in(*inner);
-  const bool may_have_new_files = deletes != Deletes::nothing && !matches && !record_.is_undone() &&
-                                  !record_.gives_up_all() && is_after_swap(inner->status());
-  for (const DirectoryItem& item : items) {
-    child.resize(path.size() + 1);
-    child += item.name;
+  for (const DirectoryItem& item : items_in(*inner)) {
     try {
-      const auto status = may_have_new_files ? inner->find(item.name) : std::nullopt;
-      if (status && S_ISREG(status->st_mode) && status->st_nlink == 1 && is_after_swap(*status) &&
-          !saved_.contains(child) && !is_protected(patterns_, child, false))
-        conflicts_.insert(child);
-      visit(*inner, item, child, matches, deletes);
+      visit(*inner, item, place, deletes);
     } catch (const FileError& error) {
       note({errc::unavailable, error.what()});
     }

@@ -1,5 +1,5 @@
-// Searches or empties an old tree, in which programs may still create entries. It never deletes an
-// excluded entry, but moves it to the installed tree. Any other new file stays, as a conflict.
+// Searches or empties an old tree, in which programs may still write. It deletes only what is
+// Canopy's. New entries move to the installed tree, and changed files stay, as conflicts.
 #pragma once
 
 #include "files/host/entry_mover.hpp"
@@ -10,7 +10,7 @@ class OldTreeWalk {
  public:
   enum class Deletes : std::uint8_t {
     nothing,
-    sent,  // all but the host's own data and the placeholders
+    sent,
     placeholders_too,
   };
 
@@ -24,19 +24,28 @@ class OldTreeWalk {
   const Names& conflicts() const noexcept { return conflicts_; }
 
  private:
-  void visit(const OpenFile& parent, const DirectoryItem& item, const std::string& path,
-             bool is_below_excluded, Deletes deletes);
-  void visit_directory(const OpenFile& parent, const std::string& name, const std::string& path,
-                       bool matches, Deletes deletes);
-  bool is_after_swap(const struct stat& status) const;
+  struct Place {
+    std::string path;
+    PathHash hash = 0;
+    bool is_excluded = false;
+    bool is_discarded = false;
+  };
+
+  void visit(const OpenFile& parent, const DirectoryItem& item, const Place& above,
+             Deletes deletes);
+  void visit_directory(const OpenFile& parent, const std::string& name, const Place& place,
+                       Deletes deletes);
+  bool may_delete(const OpenFile& parent, const std::string& name, const Place& place);
   void note(const Problem& problem);
 
   Workspace& workspace_;
   const std::string& tree_;
   const SwapRecord& record_;
   const std::vector<std::string> patterns_{record_.patterns().begin(), record_.patterns().end()};
-  const Names sent_{record_.sent().begin(), record_.sent().end()};
+  SentFiles sent_ = SentFiles::load(workspace_, tree_);
+  const Names outdated_{record_.sent().begin(), record_.sent().end()};
   const Names saved_{record_.saved().begin(), record_.saved().end()};
+  const Names discarded_{record_.discarded().begin(), record_.discarded().end()};
   Names conflicts_{record_.conflicts().begin(), record_.conflicts().end()};
   EntryMover mover_;
   std::set<std::string, std::greater<>> late_;  // a journal comes before its database

@@ -200,6 +200,13 @@ void OpenFile::write_file(const std::string& name, std::string_view data, bool s
   file.close();
 }
 
+void OpenFile::replace_file(const std::string& name, std::string_view data, bool sync) const {
+  constexpr const char* unfinished = "unfinished";
+  write_file(unfinished, data, sync);
+  if (!rename(unfinished, *this, name)) throw_errno("write to", path_);
+  if (sync) this->sync();
+}
+
 std::optional<OpenFile> OpenFile::open_below(const std::filesystem::path& path) const {
   OpenFile directory = reopen();
   for (const auto& name : path) {

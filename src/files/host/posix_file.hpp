@@ -58,6 +58,8 @@ class OpenFile {
   bool has_mount_at(const std::string& name) const;
   std::string read_file(const std::string& name) const;
   void write_file(const std::string& name, std::string_view data, bool sync) const;
+  // The same in one step, through the file "unfinished". `sync` covers this directory too.
+  void replace_file(const std::string& name, std::string_view data, bool sync) const;
   // Creates the subdirectory, for its owner only, unless it exists.
   OpenFile ensure_directory(const std::string& name) const;
   // Returns false, and leaves errno set, if it fails. `flags` are those of renameat2().

@@ -5,9 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "files/history.hpp"
 #include "files/host/old_tree.hpp"
-#include "files/host/survey.hpp"
 
 namespace canopy::files {
 namespace {
@@ -47,20 +45,6 @@ void read_carried(const OpenFile& root, const OpenFile& retired, SwapRecord& rec
   }
 }
 
-// The host's own entries are those of no kept version, provided that the tree's version is kept.
-void find_own_entries(Workspace& workspace, const OpenFile& retired, SwapRecord& record) {
-  SurveyRules rules{.patterns = {record.patterns().begin(), record.patterns().end()}};
-  bool is_known = false;
-  for (const Offer& version : workspace.kept.list()) {
-    if (!has_tag(version, tag_of(record.name()))) continue;
-    is_known |= version.order() < record.order();
-    rules.previous.add_tree(workspace.kept.load(version)->listing(), record.name());
-  }
-  if (!is_known) return;
-  const Survey survey = survey_tree(retired, record.name(), rules);
-  for (const Survey::Found& each : survey.lost) record.add_saved(each.path);
-}
-
 }  // namespace
 
 void migrate_retired_folder(Workspace& workspace) {
@@ -85,7 +69,6 @@ void migrate_retired_folder(Workspace& workspace) {
       tree.record.set_swapped_at_ns(retired_at);
       tree.record.set_stage(SwapRecord::WHOLE);
       read_carried(root, retired, tree.record);
-      attempt([&] { find_own_entries(workspace, retired, tree.record); });
       tree.store();
       if (retired.rename(name, root, tree.id, RENAME_NOREPLACE)) continue;
       const int error = errno;

@@ -1,61 +1,185 @@
 #include "files/host/sent_files.hpp"
 
+#include <algorithm>
+
 #include <fcntl.h>
 
+#include "base/codec/bytes.hpp"
+#include "base/mix.hpp"
 #include "base/text.hpp"
+#include "files/history.hpp"
+#include "files/host/workspace.hpp"
 
 namespace canopy::files {
 namespace {
 
-// A larger file is read only if its time is later than its installation.
-constexpr std::uint64_t always_read_bytes_max = std::uint64_t{1} << 20;
+// Each file in it is a sequence of records, and each record is its six fields of eight bytes.
+constexpr const char* sent_folder = "sent";
+
+std::uint64_t contents_of(const Manifest& manifest, const Entry& file) {
+  std::uint64_t contents = 0;
+  for (std::uint64_t block = file.first_block; block < file.end_block; ++block)
+    contents = mix64(contents + block_key(manifest.hash(block)));
+  return contents;
+}
+
+std::uint64_t contents_of(const OpenFile& file, const struct stat& status, std::size_t block_bytes,
+                          const SentFiles::KnownKey& known) {
+  const auto file_bytes = static_cast<std::uint64_t>(status.st_size);
+  std::uint64_t contents = 0;
+  std::string data;
+  for (std::uint64_t offset = 0; offset < file_bytes; offset += block_bytes) {
+    const std::size_t size = std::min(block_bytes, file_bytes - offset);
+    std::uint64_t key = known ? known(status, offset, size) : 0;
+    if (key == 0) {
+      file.read(offset, size, data);
+      key = block_key(sha256(data));
+    }
+    contents = mix64(contents + key);
+  }
+  return contents;
+}
 
 }  // namespace
 
-SentFiles::SentFiles(const Workspace& workspace, const Manifest& installed)
-    : manifest_(&installed) {
-  entries_.reserve(installed.listing().entries.size());
-  for (const Entry& entry : installed.listing().entries) {
-    const PathHash parent = entry.parent == Entry::top ? 0 : entries_[entry.parent].first;
-    entries_.emplace_back(extend_hash(parent, entry.name), entries_.size());
+PathHash extend_hash(PathHash parent, std::string_view name) {
+  PathHash hash = mix64(mix64(parent) + name.size());
+  for (std::size_t at = 0; at < name.size(); at += 8) {
+    std::uint64_t word = 0;
+    for (const char byte : name.substr(at, 8)) word = word << 8 | static_cast<std::uint8_t>(byte);
+    hash = mix64(hash ^ word);
   }
-  std::ranges::sort(entries_);
-  if (const auto receipt =
-          workspace.state().find(to_hex(installed.offer().names_hash()) + receipt_suffix))
-    installed_at_ = receipt->st_mtim;
+  return hash;
 }
 
-const Entry* SentFiles::find(PathHash path) const {
-  const auto found = std::ranges::lower_bound(entries_, std::pair(path, std::size_t{0}));
-  if (found == entries_.end() || found->first != path) return nullptr;
-  const Entry& entry = manifest_->listing().entries[found->second];
-  return entry.unchecked ? nullptr : &entry;
+PathHash hash_of_entry(const Listing& listing, std::size_t index) {
+  if (index == Entry::top) return 0;
+  const Entry& entry = listing.entries[index];
+  return extend_hash(hash_of_entry(listing, entry.parent), entry.name);
 }
 
-bool SentFiles::is_changed(const OpenFile& directory, const std::string& name,
-                           PathHash path) const {
-  const Entry* found = find(path);
-  const auto status = directory.find(name);
-  if (!status || S_ISLNK(status->st_mode) || found == nullptr) return false;
-  const Listing& listing = manifest_->listing();
-  const Entry& entry = *found;
-  if (!has_kind(*status, entry) || std::cmp_not_equal(status->st_size, entry.size)) return true;
-  // The installation has not compared inherited files.
-  if (entry.size > always_read_bytes_max && entry.sent_order == 0 &&
-      std::tie(status->st_mtim.tv_sec, status->st_mtim.tv_nsec) <=
-          std::tie(installed_at_.tv_sec, installed_at_.tv_nsec))
-    return false;
-  bool is_same = true;
-  const Problem unreadable = attempt([&] {
-    const OpenFile file = directory.open(name, O_RDONLY);
-    std::string data;
-    for (std::uint64_t block = entry.first_block; is_same && block < entry.end_block; ++block) {
-      const Extent extent = listing.extent(block);
-      file.read(extent.offset, extent.size, data);
-      is_same = manifest_->matches(block, data);
-    }
+std::uint64_t block_key(const Sha256& hash) { return queue::ByteReader(view_of(hash)).u64(); }
+
+SentFiles SentFiles::load(const Workspace& workspace, const std::string& name) {
+  const auto folder = workspace.state().open_below(sent_folder);
+  const std::string file = to_hex(tag_of(name));
+  const std::string bytes = folder && folder->find(file) ? folder->read_file(file) : "";
+  SentFiles sent;
+  sent.records_.reserve(bytes.size() / sizeof(Record));
+  for (queue::ByteReader in(bytes); in.rest().size() >= sizeof(Record);)
+    sent.records_.push_back({in.u64(), in.u64(), in.u64(), in.u64(), in.u64(), in.u64()});
+  sent.sort_from(0);
+  return sent;
+}
+
+SentFiles SentFiles::of_kept_versions(const Workspace& workspace, const std::string& name) {
+  SentFiles sent;
+  for (const Offer& version : workspace.kept.list())
+    if (has_tag(version, tag_of(name)))
+      attempt([&] { sent.add(*workspace.kept.load(version), name); });
+  return sent;
+}
+
+void SentFiles::forget(const Workspace& workspace, const std::string& name) {
+  if (const auto folder = workspace.state().open_below(sent_folder))
+    folder->remove(to_hex(tag_of(name)));
+}
+
+void SentFiles::store(const Workspace& workspace, const std::string& name, bool sync) const {
+  queue::ByteWriter out;
+  for (const auto& [path, parent, block_bytes, size, contents, stamp] : records_)
+    for (const std::uint64_t field : {path, parent, block_bytes, size, contents, stamp})
+      out.u64(field);
+  workspace.state()
+      .ensure_directory(sent_folder)
+      .replace_file(to_hex(tag_of(name)), out.view(), sync);
+}
+
+void SentFiles::add(const Manifest& manifest, const std::string& name,
+                    const std::function<bool(std::size_t)>& omits) {
+  const Listing& listing = manifest.listing();
+  const std::vector<Entry>& entries = listing.entries;
+  std::size_t top = 0;
+  while (top < entries.size() && entries[top].name != name) top = entries[top].end;
+  const std::size_t first = records_.size();
+  for (std::size_t i = top; top < entries.size() && i < entries[top].end; ++i) {
+    if (omits && omits(i)) continue;
+    const PathHash parent = hash_of_entry(listing, entries[i].parent);
+    const PathHash path = extend_hash(parent, entries[i].name);
+    if (entries[i].is_directory())
+      records_.push_back({path, parent});
+    else if (entries[i].is_link())
+      records_.push_back({path, parent, link_kind, 0, extend_hash(0, listing.target(i))});
+    else
+      records_.push_back(
+          {path, parent, listing.block_bytes, entries[i].size, contents_of(manifest, entries[i])});
+  }
+  sort_from(first);
+}
+
+void SentFiles::add(const SentFiles& other) {
+  const std::size_t first = records_.size();
+  records_.insert(records_.end(), other.records_.begin(), other.records_.end());
+  sort_from(first);
+}
+
+// Paths of withdrawn trees collect here for as long as the name exists, so they are limited.
+void SentFiles::add_other_paths(const SentFiles& other, const std::set<PathHash>& roots) {
+  SentFiles rest;
+  for (const Record& record : other.records_)
+    if (rest.records_.size() < entries_max &&
+        !std::ranges::binary_search(records_, record.path, {}, &Record::path) &&
+        other.is_below(record.path, roots))
+      rest.records_.push_back(record);
+  add(rest);
+}
+
+bool SentFiles::is_below(PathHash path, const std::set<PathHash>& roots) const {
+  for (std::size_t depth = 0; depth < depth_max && !roots.contains(path); ++depth) {
+    const auto found = std::ranges::lower_bound(records_, path, {}, &Record::path);
+    if (found == records_.end() || found->path != path) return false;
+    path = found->parent;
+  }
+  return roots.contains(path);
+}
+
+void SentFiles::sort_from(std::size_t first) {
+  const auto added = records_.begin() + static_cast<std::ptrdiff_t>(first);
+  if (!std::is_sorted(added, records_.end())) std::sort(added, records_.end());
+  std::inplace_merge(records_.begin(), added, records_.end());
+  records_.erase(std::unique(records_.begin(), records_.end()), records_.end());
+}
+
+bool SentFiles::has(PathHash path, bool is_directory) const {
+  const auto first = std::ranges::lower_bound(records_, path, {}, &Record::path);
+  const auto end = std::ranges::upper_bound(records_, path, {}, &Record::path);
+  return std::any_of(first, end, [=](const Record& record) {
+    return (record.block_bytes == directory_kind) == is_directory;
   });
-  return unreadable || !is_same;
+}
+
+bool SentFiles::is_unchanged(const OpenFile& directory, const std::string& name, PathHash path,
+                             const KnownKey& known) {
+  const auto first = std::ranges::lower_bound(records_, path, {}, &Record::path);
+  const auto end = std::ranges::upper_bound(records_, path, {}, &Record::path);
+  if (first == end) return false;
+  const auto status = directory.find(name);
+  if (!status) return true;  // there is nothing to lose
+  const auto was_read = [&](const Record& record) { return record.stamp == stamp_of(*status); };
+  const auto matches = [&](Record& record) {
+    if (record.block_bytes == link_kind)
+      return record.contents == extend_hash(0, directory.link_target(name));
+    if (record.block_bytes == directory_kind || !S_ISREG(status->st_mode) ||
+        std::cmp_not_equal(status->st_size, record.size))
+      return false;
+    attempt([&] {
+      const OpenFile file = directory.open(name, O_RDONLY);
+      if (contents_of(file, *status, record.block_bytes, known) == record.contents)
+        record.stamp = stamp_of(*status);
+    });
+    return was_read(record);
+  };
+  return std::any_of(first, end, was_read) || std::any_of(first, end, matches);
 }
 
 }  // namespace canopy::files

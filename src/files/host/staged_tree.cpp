@@ -12,6 +12,8 @@
 
 #include "base/text.hpp"
 #include "files/host/old_tree_sweep.hpp"
+#include "files/host/survey.hpp"
+#include "files/losses.hpp"
 
 namespace canopy::files {
 namespace {
@@ -43,14 +45,6 @@ std::pair<std::optional<gid_t>, std::string> heritage_of(const OpenFile& directo
           read_attribute(directory, "system.posix_acl_default")};
 }
 
-// `siblings` are entries of one directory, in the listing's order.
-auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings,
-                std::string_view name) {
-  const auto name_of = [&](std::size_t i) -> std::string_view { return listing.entries[i].name; };
-  const auto found = std::ranges::lower_bound(siblings, name, {}, name_of);
-  return found != siblings.end() && name_of(*found) == name ? found : siblings.end();
-}
-
 // Partial entries are created only once, so one that exists has been created under another name.
 [[noreturn]] void throw_creation_error(const std::string& path) {
   if (errno != EEXIST) throw_errno("create", path);
@@ -59,31 +53,52 @@ auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings
       path));
 }
 
-// What a later send has excluded must not replace the data of a host that is new to the name, or
-// that goes back to an earlier version.
-bool is_offered_only(const StagingRequest& request, std::size_t index) {
-  const auto& entries = request.manifest->listing().entries;
-  if (!entries[index].unchecked) return false;
-  while (entries[index].parent != Entry::top) index = entries[index].parent;
-  return request.manifest->offer().back_to() != 0 ||
-         !request.previous.contains(entries[index].name);
+// Whether the entry is installed only where the host has nothing. A repair overwrites nothing. Nor
+// does what a later send has excluded, on a host that is new to the name or goes back.
+bool only_fills_gap(const StagingRequest& request, std::size_t index, const struct stat& found) {
+  const Listing& listing = request.manifest->listing();
+  const Entry& entry = listing.entries[index];
+  if (request.is_repair && entry.sent_order == 0)
+    return !entry.is_directory() || !S_ISDIR(found.st_mode);
+  return entry.unchecked && (request.manifest->offer().back_to() != 0 ||
+                             !request.previous.contains(listing.top_of(index).name));
 }
 
 }  // namespace
+
+bool has_contents(EntryTree& tree, const Manifest& manifest, std::size_t index) {
+  const Entry& entry = manifest.listing().entries[index];
+  bool is_same = true;
+  const Problem unreadable = attempt([&] {
+    std::string data;
+    for (std::uint64_t block = entry.first_block; is_same && block < entry.end_block; ++block) {
+      const Extent extent = manifest.listing().extent(block);
+      tree.file(index, O_RDONLY).read(extent.offset, extent.size, data);
+      is_same = manifest.matches(block, data);
+    }
+  });
+  return is_same && !unreadable;
+}
+
+void throw_changed_meanwhile(const Listing& listing, std::size_t index) {
+  throw FileError(
+      fmt::format("'{}' was changed on this host during the transfer", listing.path(index)));
+}
 
 StagedTree::StagedTree(std::shared_ptr<Workspace> owner, StagingRequest given)
     : workspace(std::move(owner)),
       request(std::move(given)),
       listing(request.manifest->listing()),
       stem(to_hex(listing.names_hash())),
-      plans(listing.entries.size()) {}
+      plans(listing.entries.size()),
+      seen_keys(listing.blocks) {}
 
 void StagedTree::prepare() {
   for (std::size_t i = 0; i < plans.size(); ++i) {
     const Entry& entry = listing.entries[i];
     plans[i].skipped = entry.parent == Entry::top ? request.skipped.contains(entry.name)
                                                   : plans[entry.parent].skipped;
-    plans[i].skipped |= !request.fills_gaps && request.is_untouched(i);
+    plans[i].skipped |= request.is_untouched(i);
     plans[i].swapped = entry.parent == Entry::top
                            ? !plans[i].skipped && request.replaced.contains(entry.name)
                            : plans[entry.parent].swapped;
@@ -119,11 +134,6 @@ void StagedTree::check_link(std::size_t index) const {
 void StagedTree::examine(EntryTree& installed, std::size_t directory) {
   const std::vector<std::size_t> children = listing.children(directory);
   for (const std::size_t index : children) {
-    plans[index].skipped |= request.is_untouched(index) && !plans[index].skipped &&
-                            !listing.entries[index].is_directory() && installed.find(index);
-    if (is_offered_only(request, index) && installed.find(index))
-      for (std::size_t own = index; own < listing.entries[index].end; ++own)
-        plans[own].skipped = true;
     if (plans[index].skipped) continue;
     examine_entry(installed, index);
     if (plans[index].exists && listing.entries[index].is_directory()) examine(installed, index);
@@ -165,6 +175,10 @@ void StagedTree::examine_entry(EntryTree& installed, std::size_t index) {
   const Entry& entry = listing.entries[index];
   const auto status = installed.find(index);
   if (!status) return;
+  if (only_fills_gap(request, index, *status)) {
+    for (std::size_t below = index; below < entry.end; ++below) plans[below].skipped = true;
+    return;
+  }
   const auto refuse = [&](std::string_view reason) {
     if (!plans[index].swapped)
       throw FileError(
@@ -313,16 +327,9 @@ void StagedTree::confirm_identical(EntryTree& installed, std::size_t index) cons
   const Entry& entry = listing.entries[index];
   const auto status = installed.find(index);
   if (status && stamp_of(*status) == plans[index].stamp) return;
-  bool is_same = status && has_kind(*status, entry) && std::cmp_equal(status->st_size, entry.size);
-  std::string data;
-  for (std::uint64_t block = entry.first_block; is_same && block < entry.end_block; ++block) {
-    const Extent extent = listing.extent(block);
-    installed.file(index, O_RDONLY).read(extent.offset, extent.size, data);
-    is_same = request.manifest->matches(block, data);
-  }
-  if (!is_same)
-    throw FileError(
-        fmt::format("'{}' was changed on this host during the transfer", listing.path(index)));
+  if (!status || !has_kind(*status, entry) || std::cmp_not_equal(status->st_size, entry.size) ||
+      !has_contents(installed, *request.manifest, index))
+    throw_changed_meanwhile(listing, index);
 }
 
 void StagedTree::set_time(const OpenFile& parent, std::size_t index) const {
@@ -354,8 +361,7 @@ void StagedTree::finish_files() {
     if (!plans[i].staged) create_file(partial, i);
     if (const auto status = partial.find(i);
         !status || std::cmp_not_equal(status->st_size, entry.size))
-      throw FileError(
-          fmt::format("'{}' was changed on this host during the transfer", listing.path(i)));
+      throw_changed_meanwhile(listing, i);
     if (workspace->sets_modes && (entry.mode & 0200) == 0)
       partial.file(i, O_RDWR).set_mode(installed_mode(entry));
     set_time(partial.parent(i), i);
@@ -390,6 +396,59 @@ void StagedTree::sync_all() const {
   if (::syncfs(root_.fd()) != 0) throw_errno("sync", workspace->into.string());
   for (const auto& [index, graft] : grafts_)
     if (::syncfs(graft.fd()) != 0) throw_errno("sync", listing.path(index));
+}
+
+void StagedTree::record_incoming() {
+  const OpenFile root = workspace->open_root();
+  for (const std::size_t top : listing.children(Entry::top)) {
+    if (plans[top].skipped) continue;
+    const std::string& name = listing.entries[top].name;
+    SentFiles& known = sent[name];
+    if (root.find(name)) {
+      known = SentFiles::load(*workspace, name);
+      const auto previous = request.previous.find(name);
+      const Manifest* had = previous == request.previous.end() ? nullptr : previous->second.get();
+      if (known.empty() && (had == nullptr || !had->offer().whole()))
+        known = SentFiles::of_kept_versions(*workspace, name);
+      // An earlier release may have installed it.
+      if (had != nullptr) known.add(*had, name);
+    }
+    SentFiles& afterwards = sent_afterwards_[name];
+    afterwards.add(*request.manifest, name, [this](std::size_t i) { return plans[i].skipped; });
+    if (!plans[top].swapped) remaining_.insert(hash_of_entry(listing, top));
+    known.add(afterwards);
+    known.store(*workspace, name, syncs_singly_);
+  }
+}
+
+void StagedTree::record_installed() {
+  workspace->set_differing(overridden_, true);
+  for (auto& [name, afterwards] : std::exchange(sent_afterwards_, {})) {
+    afterwards.add_other_paths(sent.at(name), remaining_);
+    if (afterwards != sent.at(name)) afterwards.store(*workspace, name, true);
+  }
+  sent.clear();
+}
+
+std::uint64_t StagedTree::seen_key(std::size_t index, const struct stat& file, std::uint64_t offset,
+                                   std::size_t size) const {
+  const Entry& entry = listing.entries[index];
+  if (stamp_of(file) != plans[index].stamp || offset >= entry.size) return 0;
+  const std::uint64_t block = entry.first_block + offset / listing.block_bytes;
+  const Extent read = listing.extent(block);
+  const std::uint64_t left = static_cast<std::uint64_t>(file.st_size) - offset;
+  return read.offset == offset && std::min(read.size, left) == size ? seen_keys[block] : 0;
+}
+
+void StagedTree::note(const Survey& survey) {
+  for (const std::size_t index : survey.overridden)
+    overridden_.push_back(hash_of_entry(listing, index));
+  std::vector<std::string> discarded = survey.discarded;
+  std::ranges::sort(discarded);
+  for (const std::string& path : discarded) add_loss(outcome.losses, path);
+  remaining_.insert(survey.excluded.begin(), survey.excluded.end());
+  outcome.added.insert(outcome.added.end(), survey.added.begin(), survey.added.end());
+  if (!survey.overridden.empty()) outcome.may_differ = true;
 }
 
 }  // namespace canopy::files

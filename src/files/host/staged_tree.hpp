@@ -5,14 +5,18 @@
 // belongs on a mount below the destination is staged on that mount.
 #pragma once
 
+#include <algorithm>
 #include <mutex>
 
 #include <unistd.h>
 
+#include "files/host/sent_files.hpp"
 #include "files/host/workspace.hpp"
 #include "files/storage.hpp"
 
 namespace canopy::files {
+
+struct Survey;
 
 class StagedTree {
  public:
@@ -48,11 +52,23 @@ class StagedTree {
   bool syncs_singly() const noexcept { return syncs_singly_; }
   void sync_all() const;
 
+  // Call it before the installed tree changes. Until record_installed(), both the old and the new
+  // entries count as Canopy's, so it does not matter where an installation is interrupted.
+  void record_incoming();
+  void record_installed();
+  // As SentFiles::KnownKey, for the installed file of an entry.
+  std::uint64_t seen_key(std::size_t index, const struct stat& file, std::uint64_t offset,
+                         std::size_t size) const;
+  void note(const Survey& survey);
+
   const std::shared_ptr<Workspace> workspace;
   const StagingRequest request;
   const Listing& listing;
   const std::string stem;
-  std::vector<Plan> plans;  // by entry
+  std::vector<Plan> plans;                // by entry
+  std::vector<std::uint64_t> seen_keys;   // by block: that of the installed file's data there, or 0
+  std::map<std::string, SentFiles> sent;  // by top-level name
+  InstallOutcome outcome;
 
  private:
   void examine(EntryTree& installed, std::size_t directory);
@@ -74,6 +90,9 @@ class StagedTree {
   EntryTree::Grafts grafts_;
   std::map<std::size_t, std::uint64_t> needed_;  // bytes, by the entry of the mount
   bool syncs_singly_ = true;
+  std::map<std::string, SentFiles> sent_afterwards_;
+  std::set<PathHash> remaining_;  // below these, entries of earlier transfers stay on the disk
+  std::vector<PathHash> overridden_;
 };
 
 // The receiver must be able to serve its files and to update its directories.
@@ -81,13 +100,25 @@ inline mode_t installed_mode(const Entry& entry) {
   return entry.mode | (entry.is_file() ? 0400 : 0700);
 }
 
-// Installs by renaming each changed entry (merging.cpp). Returns warnings. It ends with
-// swap_into_place() for the replaced names, so that a failure there undoes the merge too.
-std::vector<std::string> merge_into_place(StagedTree& tree);
+// `siblings` are entries of one directory, in the listing's order.
+inline auto find_named(const Listing& listing, const std::vector<std::size_t>& siblings,
+                       std::string_view name) {
+  const auto name_of = [&](std::size_t i) -> std::string_view { return listing.entries[i].name; };
+  const auto found = std::ranges::lower_bound(siblings, name, {}, name_of);
+  return found != siblings.end() && name_of(*found) == name ? found : siblings.end();
+}
+
+// Whether a file of the right size can be read, and has the blocks of its entry.
+bool has_contents(EntryTree& tree, const Manifest& manifest, std::size_t index);
+[[noreturn]] void throw_changed_meanwhile(const Listing& listing, std::size_t index);
+
+// Installs by renaming each changed entry (merging.cpp). It ends with swap_into_place() for the
+// replaced names, so that a failure there undoes the merge too.
+void merge_into_place(StagedTree& tree);
 
 // Installs by swapping each replaced name (swapping.cpp). check_swappable() throws if that is
 // impossible, and changes nothing.
 void check_swappable(const StagedTree& tree);
-std::vector<std::string> swap_into_place(StagedTree& tree);
+void swap_into_place(StagedTree& tree);
 
 }  // namespace canopy::files

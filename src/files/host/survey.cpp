@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "files/exclusion.hpp"
-#include "files/losses.hpp"
+#include "files/host/directory_items.hpp"
 
 namespace canopy::files {
 namespace {
 
-using Fact = PathSet::Fact;
+constexpr std::size_t unlisted = SIZE_MAX;
 
 [[noreturn]] void refuse_mount(const std::string& path) {
   throw FileError(
@@ -34,18 +34,31 @@ bool is_movable(const OpenFile& parent, const DirectoryItem& item) {
   return may_write(".") && (!item.is_directory || may_write(item.name));
 }
 
+// An SQLite database and its journals are valid only together, so they stay or go as one.
+std::string family_of(const std::string& name) { return journal_owner(name).value_or(name); }
+
 class Surveyor {
  public:
-  explicit Surveyor(const SurveyRules& rules) : rules_(rules) {}
+  Surveyor(StagedTree& tree, std::size_t top)
+      : tree_(tree),
+        entries_(tree.listing.entries),
+        top_(top),
+        sent_(tree.sent.at(entries_[top].name)),
+        swaps_(tree.plans[top].swapped),
+        patterns_(swaps_ ? tree.request.replaced.at(entries_[top].name)
+                         : std::vector<std::string>()) {}
 
-  Survey run(const OpenFile& root, const std::string& name) {
-    if (const auto item = find_item(root, name)) visit(root, *item, {});
+  Survey run() {
+    const OpenFile root = tree_.workspace->open_root();
+    if (const auto item = find_item(root, entries_[top_].name))
+      visit_all(root, {*item}, {top_}, {});
     if (!immovable_.empty())
       throw FileError(fmt::format(
-          "'{}/{}' is excluded, but this receiver may not move it into the new version: let it "
+          "'{}/{}' was not sent, but this receiver may not move it into the new version: let it "
           "write to that directory and its parent",
           root.path(), immovable_));
     found_.removes = removed_ != 0;
+    std::ranges::sort(found_.overridden);
     return std::move(found_);
   }
 
@@ -53,143 +66,174 @@ class Surveyor {
   struct Place {
     std::string path;
     PathHash hash = 0;
+    std::size_t index = unlisted;  // of the entry that the transfer would put there
     bool is_excluded = false;
-    bool is_own = false;
-    bool is_listed = false;
-    bool is_top = false;
   };
 
-  void visit(const OpenFile& parent, const DirectoryItem& item, const Place& above) {
-    Place place;
-    place.hash = extend_hash(above.hash, item.name);
-    const Fact kind = item.is_directory ? Fact::directory : Fact::other;
-    place.is_listed = rules_.incoming.has(place.hash, kind);
-    place.is_own = !rules_.previous.has(place.hash, kind);
-    if (rules_.merges && !place.is_listed) return;
-    if (place.is_listed && !item.is_directory &&
-        ((!place.is_own && (item.is_link || !rules_.sent)) || is_same(parent, item, place.hash)))
-      return;
-    place.is_top = above.path.empty();
-    place.path = place.is_top ? item.name : above.path + '/' + item.name;
-    const bool changes_kind =
-        rules_.incoming.has(place.hash, item.is_directory ? Fact::other : Fact::directory);
-    const bool is_spared = place.is_own && !place.is_listed && !changes_kind &&
-                           (rules_.spares_all || rules_.spared.contains(place.path));
-    place.is_excluded =
-        above.is_excluded || is_spared ||
-        (!place.is_top && is_protected(rules_.patterns, place.path, item.is_directory));
+  Place place_of(const DirectoryItem& item, std::size_t index, const Place& above) const {
+    Place place{above.path.empty() ? item.name : above.path + '/' + item.name,
+                extend_hash(above.hash, item.name), index, above.is_excluded};
+    if (index != unlisted && tree_.plans[index].skipped) {
+      place.index = unlisted;
+      place.is_excluded = true;
+    }
+    if (!above.path.empty() && is_protected(patterns_, place.path, item.is_directory))
+      place.is_excluded = true;
+    return place;
+  }
+
+  // `listed` are the transfer's entries in this directory.
+  void visit_all(const OpenFile& parent, const std::vector<DirectoryItem>& items,
+                 const std::vector<std::size_t>& listed, const Place& above) {
+    const auto index_of = [&](const DirectoryItem& item) {
+      const auto found = find_named(tree_.listing, listed, item.name);
+      return found == listed.end() ? unlisted : *found;
+    };
+    Names families;  // that stay
+    std::vector<const DirectoryItem*> unsettled;
+    for (const DirectoryItem& item : items) {
+      const std::size_t index = index_of(item);
+      if (is_current(parent, item, index)) continue;
+      if (!swaps_ && index == unlisted && !journal_owner(item.name)) continue;
+      if (!item.is_directory && stays(parent, item, place_of(item, index, above)))
+        families.insert(family_of(item.name));
+      else
+        unsettled.push_back(&item);
+    }
+    const auto is_held = [&](const std::string& name, bool is_directory) {
+      return !families.empty() && !is_directory && families.contains(family_of(name));
+    };
+    for (const std::size_t index : listed)
+      if (is_held(entries_[index].name, entries_[index].is_directory()))
+        found_.overridden.push_back(index);
+    for (const DirectoryItem& item : items)
+      if (swaps_ && is_held(item.name, item.is_directory))
+        keep(parent, item, place_of(item, index_of(item), above));
+    for (const DirectoryItem* item : unsettled)
+      if (!is_held(item->name, item->is_directory))
+        visit(parent, *item, place_of(*item, index_of(*item), above));
+  }
+
+  // Whether installing the transfer would leave the entry, and all below it, as it is.
+  bool is_current(const OpenFile& parent, const DirectoryItem& item, std::size_t index) const {
+    if (index == unlisted || tree_.plans[index].skipped) return false;
+    if (item.is_directory) return tree_.plans[index].deferred;
+    if (item.is_link) return parent.link_target(item.name) == tree_.listing.target(index);
+    return tree_.plans[index].identical;
+  }
+
+  bool is_own(const OpenFile& parent, const DirectoryItem& item, const Place& place) const {
+    if (item.is_directory) return !sent_.has(place.hash, true);
+    if (place.index == unlisted) return !sent_.is_unchanged(parent, item.name, place.hash);
+    return !sent_.is_unchanged(parent, item.name, place.hash,
+                               std::bind_front(&StagedTree::seen_key, &tree_, place.index));
+  }
+
+  // A plain send discards only what is at the paths that it sends itself.
+  bool may_discard(const Place& place) const {
+    if (!tree_.request.discards_changes) return false;
+    if (place.index != unlisted) return entries_[place.index].sent_order == 0;
+    return swaps_ &&
+           (tree_.listing.options.replace || tree_.request.manifest->offer().back_to() != 0);
+  }
+
+  bool stays(const OpenFile& parent, const DirectoryItem& item, const Place& place) const {
+    if (swaps_ && place.is_excluded && place.index == unlisted) return true;
+    return !may_discard(place) && is_own(parent, item, place);
+  }
+
+  void visit(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
+    const bool wants_directory = place.index != unlisted && entries_[place.index].is_directory();
     const std::size_t staying = found_.staying.size();
-    if (place.is_excluded && !place.is_listed && (item.is_directory || !changes_kind) &&
-        !rules_.yielding.contains(place.path))
-      keep(parent, item, place);
-    else if (item.is_directory)
-      visit_directory(parent, item, place);
-    else
+    if (!item.is_directory) {
+      // Excluded data behind the link would not reach the new directory.
+      if (item.is_link && wants_directory && !patterns_.empty() && is_own(parent, item, place))
+        refuse_to_replace(place, "is a link, and the excluded data behind it would stay there");
       remove(parent, item, place);
-    if (changes_kind && found_.staying.size() > staying)
-      throw FileError(
-          fmt::format("the directory '{}' holds excluded data, so a file or link cannot replace it",
-                      place.path));
-    if (std::max(found_.staying.size(), found_.lost.size()) > entries_max)
-      throw FileError(fmt::format("'{}' has too many entries that were not sent", above.path));
+    } else if (wants_directory || (swaps_ && !place.is_excluded && !stays(parent, item, place))) {
+      visit_directory(parent, item, place);
+    } else if (swaps_) {
+      keep(parent, item, place);
+    }
+    if (place.index != unlisted && !wants_directory && found_.staying.size() > staying)
+      refuse_to_replace(place, "holds entries that were not sent, so a file cannot replace it");
+    if (std::max(found_.staying.size(), found_.discarded.size()) > entries_max)
+      throw FileError(fmt::format("'{}' has too many entries that were not sent", place.path));
   }
 
   void visit_directory(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
-    if (!place.is_listed && parent.has_mount_at(item.name))
-      refuse_mount(parent.path() + '/' + item.name);
-    const bool may_move_whole =
-        !place.is_top && !rules_.incoming.has(place.hash, Fact::has_entries);
+    const bool is_listed = place.index != unlisted && entries_[place.index].is_directory();
+    if (!is_listed && parent.has_mount_at(item.name)) refuse_mount(parent.path() + '/' + item.name);
+    const auto listed =
+        is_listed ? tree_.listing.children(place.index) : std::vector<std::size_t>();
+    const bool may_move_whole = place.index != top_ && listed.empty();
     const auto inner = enter_directory(parent, item.name, place.path);
     if (!inner) {
       if (!parent.find(item.name)) return;
-      // Only a pattern such as "uploads/*" matches this name.
-      if (!place.is_excluded && !is_excluded(rules_.patterns, place.path + "/\1\1\1", false))
-        return remove(parent, item, place);
       if (!may_move_whole) immovable_ = place.path;
       return keep(parent, item, place);
     }
     const std::size_t staying = found_.staying.size();
-    const std::size_t lost = found_.lost.size();
+    const std::size_t discarded = found_.discarded.size();
     const std::size_t removed = removed_;
     const std::string immovable = immovable_;
-    for (const DirectoryItem& child : items_in(*inner)) visit(*inner, child, place);
+    visit_all(*inner, items_in(*inner), listed, place);
     if (found_.staying.size() == staying) {
-      if (place.is_listed) return;
-      if (place.is_own) found_.lost.resize(lost);
+      if (is_listed) return;
+      if (is_own(parent, item, place)) found_.discarded.resize(discarded);
       remove(parent, item, place);
     } else if (removed_ == removed && may_move_whole) {
       found_.staying.resize(staying);
       immovable_ = immovable;
-      keep(parent, item, place);
+      carry_over(parent, item, place);
     }
   }
 
-  bool is_same(const OpenFile& parent, const DirectoryItem& item, PathHash hash) const {
-    if (item.is_link)
-      return rules_.incoming.has(extend_hash(hash, parent.link_target(item.name)), Fact::detail);
-    return rules_.is_same ? rules_.is_same(parent, item.name, hash)
-                          : rules_.incoming.has(hash, Fact::detail);
+  void keep(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
+    if (!item.is_directory && place.index != unlisted && entries_[place.index].is_directory())
+      refuse_to_replace(place, item.is_link ? "is a link of the host's own, not a directory"
+                                            : "is a file of the host's own, not a directory");
+    if (place.index == unlisted && !place.is_excluded) found_.added.push_back(text_of(item, place));
+    if (place.is_excluded && sent_.has(place.hash, item.is_directory))
+      found_.excluded.push_back(place.hash);
+    carry_over(parent, item, place);
   }
 
-  void keep(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
+  void carry_over(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
     if (item.is_directory && parent.has_mount_at(item.name))
       refuse_mount(parent.path() + '/' + item.name);
     if (immovable_.empty() && !is_movable(parent, item)) immovable_ = place.path;
-    found_.staying.push_back({place.path, item.is_directory});
+    found_.staying.push_back(text_of(item, place));
   }
 
   void remove(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
     ++removed_;
-    if (place.is_own)
-      found_.lost.push_back({place.path, item.is_directory, rules_.yielding.contains(place.path)});
-    else if (!item.is_directory && !item.is_link && rules_.sent &&
-             rules_.sent->is_changed(parent, item.name, place.hash))
-      found_.lost.push_back({place.path, false, true});
+    if (may_discard(place) && is_own(parent, item, place))
+      found_.discarded.push_back(text_of(item, place));
   }
 
-  const SurveyRules& rules_;
+  static std::string text_of(const DirectoryItem& item, const Place& place) {
+    return item.is_directory ? place.path + '/' : place.path;
+  }
+
+  [[noreturn]] static void refuse_to_replace(const Place& place, std::string_view reason) {
+    throw FileError(fmt::format("'{}' {}: move it away", place.path, reason));
+  }
+
+  StagedTree& tree_;
+  const std::vector<Entry>& entries_;
+  const std::size_t top_;
+  SentFiles& sent_;
+  const bool swaps_;  // otherwise only the listed paths matter
+  const std::vector<std::string> patterns_;
   Survey found_;
   std::size_t removed_ = 0;
   std::string immovable_;
 };
 
-bool has_asked_contents(const LossRequest& request, const PathSet& incoming,
-                        const OpenFile& directory, const std::string& name, PathHash hash) {
-  const auto status = directory.find(name);
-  if (!status || !S_ISREG(status->st_mode)) return false;
-  const auto size = static_cast<std::uint64_t>(status->st_size);
-  hash = extend_hash(hash, size, status->st_mode & 07777,
-                     request.question.times() ? &status->st_mtim : nullptr);
-  if (!incoming.has(hash, Fact::detail)) return false;
-  const Problem unreadable = attempt([&] {
-    const OpenFile file = directory.open(name, O_RDONLY);
-    const std::size_t step = request.question.block_bytes();
-    std::string data;
-    for (std::uint64_t offset = 0; offset < size && request.is_wanted(); offset += step) {
-      file.read(offset, std::min(step, size - offset), data);
-      hash = extend_hash(hash, view_of(sha256(data)));
-    }
-  });
-  return !unreadable && incoming.has(hash, Fact::detail);
-}
-
 }  // namespace
 
-Losses Survey::losses() const {
-  std::vector<std::pair<std::ptrdiff_t, std::string>> by_depth;
-  by_depth.reserve(lost.size());
-  for (const Found& each : lost)
-    by_depth.emplace_back(std::ranges::count(each.path, '/'),
-                          each.path + (each.is_directory ? "/" : ""));
-  std::ranges::sort(by_depth);
-  Losses all;
-  for (const auto& [depth, path] : by_depth) add_loss(all, path);
-  return all;
-}
-
-Survey survey_tree(const OpenFile& root, const std::string& name, const SurveyRules& rules) {
-  return Surveyor(rules).run(root, name);
-}
+Survey survey_tree(StagedTree& tree, std::size_t top) { return Surveyor(tree, top).run(); }
 
 // The kernel's list also has mounted files, and the mounts below excluded directories.
 void check_no_mounts(const OpenFile& root, const Names& names) {
@@ -206,38 +250,6 @@ void check_no_mounts(const OpenFile& root, const Names& names) {
     const auto parent = root.open_below(below.parent_path());
     if (parent && parent->has_mount_at(below.filename())) refuse_mount(point);
   }
-}
-
-Losses survey_losses(const Workspace& workspace, const LossRequest& request) {
-  const OpenFile root = workspace.open_root();
-  const LossQuestion& asked = request.question;
-  const Names names(asked.names().begin(), asked.names().end());
-  const auto is_plain = [](const std::string& name) {
-    return !name.empty() && name != "." && name != ".." && !is_reserved(name) &&
-           name.find_first_of(std::string_view("/\0", 2)) == std::string::npos;
-  };
-  if (asked.block_bytes() == 0 || asked.block_bytes() > block_bytes_max ||
-      !std::ranges::all_of(names, is_plain))
-    throw FileError("the question is malformed");
-  SurveyRules rules{.incoming = PathSet(std::vector(asked.facts().begin(), asked.facts().end())),
-                    .patterns = {asked.patterns().begin(), asked.patterns().end()}};
-  check_patterns(rules.patterns);
-  rules.merges = asked.merges();
-  if (!rules.merges) check_no_mounts(root, names);
-  rules.is_same =
-      std::bind_front(has_asked_contents, std::cref(request), std::cref(rules.incoming));
-  Losses losses;
-  for (const std::string& name : names) {
-    rules.previous = {};
-    rules.sent.reset();
-    const Manifest* previous =
-        request.previous.contains(name) ? request.previous.at(name).get() : nullptr;
-    if (rules.merges && previous == nullptr) continue;
-    if (previous != nullptr) rules.previous.add_tree(previous->listing(), name);
-    if (previous != nullptr) rules.sent.emplace(workspace, *previous);
-    add_losses(losses, survey_tree(root, name, rules).losses());
-  }
-  return losses;
 }
 
 }  // namespace canopy::files

@@ -1,5 +1,5 @@
 // Installs a staged tree by exchanging each replaced top-level entry with the installed one, in one
-// step. The new tree gets hard links to the identical files, and takes over the excluded entries.
+// step. The new tree gets hard links to the identical files, and takes over the host's own entries.
 #include <list>
 
 #include <fcntl.h>
@@ -7,20 +7,18 @@
 #include <unistd.h>
 
 #include "files/host/swap_plan.hpp"
+#include "files/losses.hpp"
 
 namespace canopy::files {
 namespace {
 
 using SwapPlans = std::list<SwapPlan>;
 
-SwapPlans plan_swaps(const StagedTree& tree, const std::vector<OldTree>& earlier) {
-  SwapPlans plans;
+void check_no_mounts(const StagedTree& tree) {
   Names names;
   for (const std::size_t top : tree.listing.children(Entry::top))
-    if (tree.plans[top].swapped)
-      names.insert(plans.emplace_back(tree, top, earlier).old.record.name());
+    if (tree.plans[top].swapped) names.insert(tree.listing.entries[top].name);
   check_no_mounts(tree.workspace->open_root(), names);
-  return plans;
 }
 
 // StagedTree::finish_files() has just confirmed the identical files.
@@ -46,6 +44,7 @@ void move_beside(const StagedTree& tree, SwapPlan& plan, const OpenFile& root) {
   const std::string& name = plan.old.record.name();
   if (const auto status = partial.find(plan.top)) plan.old.record.set_new_inode(status->st_ino);
   plan.old.store();
+  tree.sent.at(name).store(*tree.workspace, plan.old.id, true);
   if (!partial.parent(plan.top).rename(name, root, plan.old.id, RENAME_NOREPLACE))
     throw_errno("replace", name);
 }
@@ -57,10 +56,7 @@ void undo_swap(SwapPlan& plan, const OpenFile& root) {
                    plan.exists ? RENAME_EXCHANGE : RENAME_NOREPLACE))
     return plan.old.recover();
   record.set_stage(SwapRecord::WHOLE);
-  record.set_is_undone(true);
-  record.set_is_original(false);
-  record.clear_saved();
-  record.clear_losses();
+  record.clear_discarded();
   plan.old.store();
   plan.old.move_late_entries();
 }
@@ -87,7 +83,7 @@ void swap_all(const StagedTree& tree, SwapPlans& plans) {
 }  // namespace
 
 void check_swappable(const StagedTree& tree) {
-  plan_swaps(tree, OldTree::load_all(*tree.workspace));
+  check_no_mounts(tree);
   const OpenFile probe = tree.workspace->state().ensure_directory("probe");
   probe.ensure_directory("1");
   probe.ensure_directory("2");
@@ -99,23 +95,30 @@ void check_swappable(const StagedTree& tree) {
                     tree.workspace->into.string()));
 }
 
-std::vector<std::string> swap_into_place(StagedTree& tree) {
+void swap_into_place(StagedTree& tree) {
   Workspace& workspace = *tree.workspace;
-  const std::vector<OldTree> earlier = OldTree::load_all(workspace);
-  SwapPlans plans = plan_swaps(tree, earlier);
-  plans.remove_if([](SwapPlan& plan) { return !plan.is_needed(); });
+  check_no_mounts(tree);
+  SwapPlans plans;
+  for (const std::size_t top : tree.listing.children(Entry::top)) {
+    if (!tree.plans[top].swapped || plans.emplace_back(tree, top).is_needed()) continue;
+    tree.note(plans.back().survey);
+    plans.pop_back();
+  }
   for (const SwapPlan& plan : plans) complete_tree(tree, plan.top);
   if (!plans.empty()) tree.finish_directories(true);
   tree.sync_all();  // the slow part, so that the survey is recent at the swap
   swap_all(tree, plans);
   // The files are installed. The next sweep repeats what fails from here on.
-  for (const auto step : {&OldTree::move_excluded, &OldTree::finish_swap})
+  for (const auto step : {&OldTree::carry_over, &OldTree::finish_swap})
     for (SwapPlan& plan : plans)
       if (const Problem problem = attempt([&] { (plan.old.*step)(); }))
         workspace.warn("cannot finish the replacement: " + problem.text);
-  for (const SwapPlan& plan : plans) plan.set_attributes();
+  for (const SwapPlan& plan : plans) {
+    plan.set_attributes();
+    tree.note(plan.survey);
+    for (const std::string& path : plan.old.record.conflicts()) add_loss(tree.outcome.losses, path);
+  }
   workspace.open_root().sync();
-  return workspace.take_warnings();
 }
 
 }  // namespace canopy::files

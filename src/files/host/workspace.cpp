@@ -6,21 +6,19 @@
 #include <sys/file.h>
 
 #include <fcntl.h>
-#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include "base/text.hpp"
-#include "files/losses.hpp"
+#include "base/codec/bytes.hpp"
 #include "io/descriptors.hpp"
 
 namespace canopy::files {
 namespace {
 
 constexpr const char* owner_file = "owner";
+constexpr const char* differing_file = "differing";
 constexpr const char* mounts_suffix = ".mounts";
 constexpr std::size_t warned_keys_max = 10'000;
-constexpr std::size_t aside_folders_max = 10;
 
 // Separated by null bytes.
 std::vector<std::string> recorded_mounts(const OpenFile& state, const std::string& stem) {
@@ -55,6 +53,9 @@ Workspace::Workspace(std::filesystem::path directory, std::string group_folder,
   // A receiver must be able to start on a full disk.
   if (attempt([this] { state_.open(owner_file, O_WRONLY | O_CREAT).write(0, token_); }))
     token_.clear();
+  const std::string paths = state_.find(differing_file) ? state_.read_file(differing_file) : "";
+  for (queue::ByteReader in(paths); in.rest().size() >= sizeof(PathHash);)
+    differing_.insert(in.u64());
 }
 
 OpenFile Workspace::open_root() const { return {AT_FDCWD, into, O_DIRECTORY, into}; }
@@ -124,37 +125,26 @@ void Workspace::remove_unclaimed(const Names& stems) {
     if (!claims_.contains(stem) || claims_.at(stem).expired()) remove_partial(stem);
 }
 
-void Workspace::note_losses(const std::string& tree, const SwapRecord& record) {
-  const std::string key = fmt::format("{} {} {}", record.stem(), record.order(), tree);
-  const std::lock_guard lock(losses_mutex_);
-  if (record.losses().count() == 0)
-    losses_.erase(key);
-  else
-    losses_[key] = record.losses();
+bool Workspace::may_differ(const Listing& listing, std::size_t index) const {
+  const std::lock_guard lock(differing_mutex_);
+  return !differing_.empty() && differing_.contains(hash_of_entry(listing, index));
 }
 
-Losses Workspace::losses_of(const Offer& offer) const {
-  const std::string start = fmt::format("{} {} ", to_hex(offer.names_hash()), offer.order());
-  Losses all;
-  const std::lock_guard lock(losses_mutex_);
-  for (auto each = losses_.lower_bound(start);
-       each != losses_.end() && each->first.starts_with(start); ++each)
-    add_losses(all, each->second);
-  return all;
+void Workspace::set_differing(const std::vector<PathHash>& paths, bool differ) noexcept {
+  const std::lock_guard lock(differing_mutex_);
+  const std::size_t before = differing_.size();
+  for (const PathHash path : paths)
+    differ ? void(differing_.insert(path)) : void(differing_.erase(path));
+  if (differing_.size() == before) return;
+  if (differing_.size() > entries_max) differing_ = {paths.begin(), paths.end()};
+  queue::ByteWriter out;
+  for (const PathHash path : differing_) out.u64(path);
+  attempt([&] { state_.replace_file(differing_file, out.view(), true); });
 }
 
 void Workspace::warn_once(const std::string& key, std::string text) {
   if (warned_.size() == warned_keys_max) warned_.clear();
   if (warned_.insert(key).second) warn(std::move(text));
-}
-
-OpenFile Workspace::make_aside_folder() {
-  const OpenFile all = state_.ensure_directory("replaced");
-  for (Names names = all.list(); names.size() >= aside_folders_max; names.erase(names.begin()))
-    all.remove(*names.begin());
-  const std::int64_t now = unix_time_ns();
-  return all.ensure_directory(fmt::format(
-      "{:%Y%m%dT%H%M%S}.{:06}Z", fmt::gmtime(now / 1'000'000'000), now / 1000 % 1'000'000));
 }
 
 }  // namespace canopy::files

@@ -10,6 +10,7 @@
 #include <shared_mutex>
 
 #include "files/host/kept_versions.hpp"
+#include "files/host/sent_files.hpp"
 
 namespace canopy::files {
 
@@ -18,6 +19,7 @@ inline constexpr const char* draft_suffix = ".draft";    // of a receipt, during
 inline constexpr const char* repair_suffix = ".repair";  // the same during a repair
 inline constexpr const char* partial_suffix = ".partial";
 inline constexpr const char* retired_folder = "retired";
+inline constexpr const char* aside_folder = "replaced";
 
 class Workspace {
  public:
@@ -52,17 +54,16 @@ class Workspace {
 
   // Only for an installation that version 0.4.0 has not finished.
   OpenFile retired() const { return state_.ensure_directory(retired_folder); }
-  // Remembers the losses in an old tree's record for losses_of(). Empty ones are forgotten.
-  void note_losses(const std::string& tree, const SwapRecord& record);
-  Losses losses_of(const Offer& offer) const;
+
+  // The paths that have been found to differ from what was sent. They outlast the process, so that
+  // a check of names and sizes knows which contents to read. Both functions are thread-safe.
+  bool may_differ(const Listing& listing, std::size_t index) const;
+  void set_differing(const std::vector<PathHash>& paths, bool differ) noexcept;
 
   void warn(std::string text) { warnings_.push_back(std::move(text)); }
   // For a problem that each sweep finds again. It remembers 10,000 keys.
   void warn_once(const std::string& key, std::string text);
   std::vector<std::string> take_warnings() { return std::exchange(warnings_, {}); }
-
-  // Returns a new folder for what a repair replaces. Only the latest ten stay.
-  OpenFile make_aside_folder();
 
   const std::filesystem::path into;
   const std::string folder;
@@ -75,8 +76,8 @@ class Workspace {
   OpenFile state_;
   std::string token_;
   std::map<std::string, std::weak_ptr<Claim>> claims_;
-  mutable std::mutex losses_mutex_;
-  std::map<std::string, Losses> losses_;  // by "STEM ORDER TREE"
+  mutable std::mutex differing_mutex_;
+  std::set<PathHash> differing_;
   Names warned_;
   std::vector<std::string> warnings_;
 

@@ -71,6 +71,7 @@ class RequestOptions(GroupOptions, total=False):
 class ActivateFilesOptions(GroupOptions, total=False):
     require: Number
     wait_exec: Flag
+    discard_changes: Flag
 
 
 class SendFilesOptions(ActivateFilesOptions, total=False):

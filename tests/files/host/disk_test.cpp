@@ -24,10 +24,10 @@ struct FileDisk : testing::Test {
     return {std::istreambuf_iterator<char>(file), {}};
   }
   // Stages all of "tree", and returns the number of blocks that had to be written.
-  std::size_t stage() {
+  std::size_t stage(bool discards_changes = false) {
     const auto source = open_source({.paths = {root / "tree"}});
     const SignedManifest sent(*source);
-    staging = destination->stage({sent.manifest});
+    staging = destination->stage({.manifest = sent.manifest, .discards_changes = discards_changes});
     staging->prepare();
     std::set<std::uint64_t> found;
     staging->check(0, sent.offer.blocks(), [&](std::uint64_t block) { found.insert(block); });
@@ -70,7 +70,7 @@ TEST_F(FileDisk, OnlyTheDirectoriesAboveAChangeAreStaged) {
   EXPECT_EQ(stage(), 1U);
   for (const auto& staged : fs::recursive_directory_iterator(root / "into" / state_folder))
     EXPECT_NE(staged.path().filename(), "unchanged");
-  EXPECT_EQ(stage(), 0U);
+  EXPECT_EQ(stage(true), 0U);
   fs::remove_all(root / "into/tree/deleted");
   staging->install({});
   EXPECT_EQ(get("into/tree/a/b/file"), "tree");
@@ -96,7 +96,7 @@ TEST_F(FileDisk, ExistingLinksAreReplacedAndNotWrittenThrough) {
   fs::create_hard_link(root / "outside", root / "into/tree/hard");
   put("tree/soft", "new");
   put("tree/hard", "new");
-  stage();
+  stage(true);
   staging->install({});
   EXPECT_EQ(get("outside"), "old");
   EXPECT_EQ(get("into/tree/soft") + get("into/tree/hard") + get("into/tree/own"), "newnewstays");
@@ -116,6 +116,18 @@ TEST_F(FileDisk, ANewLinkMayNotLeaveThroughAnExistingOne) {
   fs::create_symlink(root, root / "into/door");
   fs::create_symlink("../door/x", root / "tree/link");
   EXPECT_THROW(stage(), FileError);
+}
+
+TEST_F(FileDisk, AFileThatTheHostChangesAfterItWasReadStays) {
+  put("tree/file", "one");
+  stage();
+  staging->install({});
+  put("tree/file", "two");
+  stage();
+  put("draft", "own");
+  fs::rename(root / "draft", root / "into/tree/file");
+  EXPECT_TRUE(staging->install({}).may_differ);
+  EXPECT_EQ(get("into/tree/file"), "own");
 }
 
 TEST_F(FileDisk, AnIdenticalFileThatChangesBeforeTheEndIsAnError) {

@@ -122,6 +122,19 @@ TEST_F(StoredCatalogs, AnAcknowledgedCatalogReachesEveryPeerOfALargeRingWithANew
   for (NodeIndex node = 0; node < 24; node += 3) EXPECT_EQ(read_at(node), Texts{catalog(1)});
 }
 
+// At any time, some leaf takes longer than a call's timeout.
+TEST_F(StoredCatalogs, ANewGroupsSearchEndsAlthoughEachAttemptHasALateAnswer) {
+  config.disks = true;
+  start(10);
+  for (NodeIndex node = 0; node < 10; ++node) mount(node);
+  const NodeIndex root = cluster->root_of(PeerCluster::id_of("g"));
+  for (NodeIndex turn = 0; turn < 100; ++turn) {
+    const NodeIndex node = (root + 1 + turn % 8) % 10;
+    cluster->after(turn * 300ms, [=, this] { cluster->stall_links_to(node, 1400ms); });
+  }
+  EXPECT_EQ(read_at((root + 9) % 10), Texts{"none"});
+}
+
 TEST_F(StoredCatalogs, AStalePeerWaitsForAMajorityAndLaterPassesOnTheNewerCopy) {
   start_with_disks(3);
   publish(1, catalog(1));

@@ -70,45 +70,31 @@ class Hotfixes(HistoryCase):
         self.assert_exits(sender)
         self.assert_has("c", self.fixed)
 
-    def test_a_hotfix_without_its_release_is_reported_and_the_next_send_completes_it(self):
+    def test_a_plain_send_fails_without_the_previous_tree(self):
         first = self.receiver(self.second, "b", *KEEPER)
         self.deploy(self.release)
         first.kill()
         self.receiver(self.last, "c")
-        self.assertIn("no running receiver has", self.deploy({"app/conf": "fixed"})["warnings"][-1])
-        self.assertIn("without the previous tree", self.status()["warnings"][0])
-        self.see(self.receiver(self.second, "b", *KEEPER), "received app (1 file")
-        self.assertIn("lacks the earlier files", str(self.verify(status=1)))
+        for files in ({"app/conf": "fixed"}, {"app/code": "2" * 200_000, "app/conf": "2"}):
+            self.deploy(files, status=1)
+            self.assertIn("no running receiver has the previous version", self.complaint)
+            self.assert_has("c", {})
+            self.verify(status=1)
+        self.receiver(self.second, "b", *KEEPER)
         self.deploy({"app/conf": "fixed"}, "--require", "2")
         self.assert_has("c", self.fixed)
         self.verify()
 
-    def test_a_whole_release_with_other_paths_needs_no_host_of_the_previous_one(self):
-        first = self.receiver(self.second, "b")
-        self.deploy(self.release)
-        first.kill()
-        self.receiver(self.last, "c")
-        renamed = {"app/code2": "2" * 190_000, "app/conf": "2"}
-        self.deploy(renamed)
-        self.catch_up("new")
-        self.assert_has("new", renamed)
-
-    def test_no_host_is_current_with_only_the_hotfixes_of_a_lost_release(self):
-        first = self.receiver(self.second, "b")
-        self.deploy(self.release)
-        first.kill()
-        self.receiver(self.last, "c")
-        hotfixes = {}
-        for name in "xyz":
-            hotfixes[f"app/{name}"] = "fixed"
-            self.deploy({f"app/{name}": "fixed"})
-            self.verify(status=1)
-            self.assertIn("lacks the earlier files", self.catch_up(name, status=1))
-            self.assert_has(name, hotfixes)
-        self.deploy(self.release)
-        self.verify()
-        self.catch_up("x")
-        self.assert_has("x", self.release | hotfixes)
+    def test_the_same_paths_or_a_withdrawal_need_no_host_of_the_previous_tree(self):
+        for into, files in ("b", self.release), ("c", self.fixed), ("d", {"app/other": "3"}):
+            if into == "d":
+                self.withdraw("app")
+            receiver = self.receiver(self.second, into)
+            self.deploy(files)
+            self.catch_up(f"late-{into}")
+            self.assert_has(f"late-{into}", files)
+            self.verify()
+            receiver.kill()
 
     def test_a_hotfix_and_its_rollback_touch_nothing_else(self):
         self.receiver(self.second, "b", *KEEPER)
@@ -148,8 +134,8 @@ class Hotfixes(HistoryCase):
         self.deploy(self.release, "--replace")
         self.withdraw(self.deploy({"app/conf": "broken"})["id"])
         self.assertIn("was withdrawn", self.deploy({"app/conf": "fixed"})["warnings"][0])
-        self.see(self.receiver(self.last, "c"), "without the earlier files")
-        self.verify(status=1)
+        self.catch_up("c")
+        self.assert_has("c", {"app/conf": "fixed"})
 
     def test_a_stopped_receiver_does_not_hide_the_release(self):
         nearest = self.receiver(self.first, "a")
@@ -183,14 +169,12 @@ class Hotfixes(HistoryCase):
             self.catch_up(into)
             self.assert_has(into, own | {"app/v": "2", "app/lib/db": "seed"})
 
-    def test_a_file_that_is_excluded_later_is_named_when_a_replacement_removes_it(self):
+    def test_a_file_that_is_excluded_later_stays_through_a_replacement(self):
         self.receiver(self.second, "b", *KEEPER)
         self.deploy({"app/db": "seed"})
         self.deploy({"app/v": "2"}, "--exclude", "/db")
         self.write("b/app/db", "many rows")
-        for flags in ["--dry-run"], []:
-            sent = self.deploy({"app/v": "3"}, "--replace", *flags)
-            self.assertEqual([each.get("lost") for each in sent["receivers"]], [["app/db"]])
+        self.deploy({"app/v": "3"}, "--replace")
         self.activate()
         self.assert_has("b", {"app/db": "many rows", "app/v": "2"})
 
@@ -224,21 +208,30 @@ class Hotfixes(HistoryCase):
         self.assert_has("c", self.fixed | {"app/old": "0"})
         self.verify(status=1)
 
-    def test_a_damaged_host_gets_its_missing_files_with_the_next_hotfix(self):
+    def test_a_deleted_file_is_named_with_a_remedy_and_never_returns(self):
+        receiver = self.receiver(self.second, "b", *KEEPER)
+        self.deploy({"model/w-1": "1"})
+        self.deploy({"model/w-2": "2"})
+        (self.work / "b/model/w-1").unlink()
+        advice = "'model/w-1' is missing.* withdraw the name"
+        self.assertRegex(str(self.verify(status=1)), advice)
+        receiver.kill()
+        self.assertRegex(self.catch_up("b", status=1), advice)
         self.receiver(self.second, "b", *KEEPER)
-        self.deploy(self.release)
+        self.assertRegex(self.deploy({"model/w-2": "3"})["warnings"][0], advice)
+        self.assert_has("b", {"model/w-2": "3"})
+        self.withdraw("model")
+        self.deploy({"model/w-2": "3"})
         self.catch_up("c")
-        shutil.rmtree(self.work / "c/app/lib")
-        self.deploy({"app/conf": "fixed"})
-        self.catch_up("c")
-        self.assert_has("c", self.fixed)
+        self.assert_has("c", {"model/w-2": "3"})
+        self.verify()
 
     def test_files_that_every_host_has_deleted_do_not_hold_up_later_ones(self):
         self.receiver(self.second, "b")
         self.deploy({"inbox/1": "1"})
         (self.work / "b/inbox/1").unlink()
         self.deploy({"inbox/2": "2"})
-        self.assertIn("lacks files of earlier transfers", self.catch_up("c", status=1))
+        self.assertIn("'inbox/1' is missing", self.catch_up("c", status=1))
         self.assert_has("c", {"inbox/2": "2"})
 
 
@@ -271,6 +264,12 @@ class SeveralNames(HistoryCase):
         self.write("c/app/uploads/a", "own")
         self.catch_up("c")
         self.assert_has("c", {"app/v": "2", "conf/v": "1", "app/uploads/a": "own"})
+
+    def test_a_new_host_runs_no_command_before_it_has_every_name(self):
+        self.deploy({"conf/v": "1"})
+        self.deploy({"app/large": "x" * (20 << 20)})
+        needs_both = 'cd "$CANOPY_INTO" && test -e conf/v -a -e app/large && echo ran'
+        self.assertEqual(self.catch_up("c", "--exec", needs_both).count("ran\n"), 2)
 
     def test_many_other_names_displace_neither_a_name_nor_its_versions(self):
         for version in "12":

@@ -1,4 +1,4 @@
-"""Excluded files that a program writes into a tree after `--replace` has swapped it out."""
+"""Files that a program writes into a tree after `--replace` has swapped it out."""
 
 import os
 import pathlib
@@ -41,7 +41,7 @@ class LateFiles(FileCase):
         until(lambda: not old.exists(), "the old tree to be removed")
 
     def set_aside(self):
-        return [texts(folder) for folder in self.work.glob("b/.canopy-files/*/replaced/*")]
+        return [path.read_text() for path in self.work.glob("b/.canopy-files/*/replaced/*")]
 
     def test_new_files_reach_the_installed_tree(self):
         old = self.replace_under_a_program()
@@ -69,7 +69,7 @@ class LateFiles(FileCase):
         (old / "a.log").unlink()
         (old / "a.log").write_text("late")
         self.release()
-        self.see(self.process, "their place is taken or gone")
+        self.see(self.process, "cannot move to the installed tree")
         self.assertEqual((self.live / "a.log").read_text(), "early")
         self.assertEqual((old / "a.log").read_text(), "late")
         self.assertFalse((old / "lib").exists())
@@ -163,7 +163,7 @@ class LateFiles(FileCase):
         next(self.work.glob("b/.canopy-files/*")).joinpath("held").write_text("late")
         self.receiver(self.second, "b", "--allow-replace")
         self.release_until_removed(old)
-        self.assertEqual(self.set_aside(), [{"unknown-name": "late"}])
+        self.assertEqual(self.set_aside(), ["late"])
 
     def test_a_tree_that_cannot_be_searched_stays(self):
         plain = ["setpriv", "--bounding-set", "-all"] if os.geteuid() == 0 else []

@@ -1,19 +1,27 @@
-"""A transfer names and saves what hosts lose that was never sent, and going back restores it."""
+"""A receiver changes or removes only the files that it has put there, and that are unchanged."""
 
+import contextlib
 import os
 import shutil
 import socket
 import sqlite3
 import unittest
 
-from file_case import FileCase, snapshot
+from file_case import FileCase, overwrite, snapshot
 from support.waiting import until
 
 EXCLUDE = ("--exclude", "/uploads")
+DISCARD = "--discard-changes"
 
 
 def lost(result):
     return [each.get("lost", []) for each in result["receivers"]]
+
+
+def run_sql(path, script):
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        database.executescript(script)
+        return database.execute("select count(*) from t").fetchone()[0]
 
 
 class OwnData(FileCase):
@@ -22,239 +30,233 @@ class OwnData(FileCase):
         self.host = self.receiver(self.second, "b", "--allow-replace", "--keep", keep,
                                   before=before)
 
-    def release(self, *flags):
-        return self.send(self.make("app/code", 100).parent, "--replace", *flags)
+    def restart(self, *flags, status=0):
+        self.host.kill()
+        once = self.receiver(self.second, "b", "--allow-replace", "--until-current", *flags)
+        self.assert_exits(once, status)
+        self.start_host()
+        return once.output()
+
+    def release(self, *flags, status=0):
+        return self.send(self.make("app/code", 100).parent, "--replace", *flags, status=status)
 
     def activate(self, *words, status=0):
         return self.ask(self.first, "file", "activate", self.group, *words, status=status)
 
-    def saved(self):
-        return sorted(name for tree in self.old_trees("b") for _, _, names in os.walk(tree)
-                      for name in names)
+    def assert_texts(self, texts):
+        self.assertEqual({name: (self.live / name).read_text() for name in texts}, texts)
 
-    def saved_texts(self, path):
-        return sorted((tree / path).read_text() for tree in self.old_trees("b")
-                      if (tree / path).is_file())
-
-    def test_a_file_that_is_written_into_an_old_tree_is_saved(self):
-        self.start_host("1")
-        for _ in range(2):
-            self.release()
-        (old,) = self.old_trees("b")
-        (old / "upload").write_text("late")
-        self.release()
-        self.see(self.host, "such as 'app/upload'")
-        self.assertEqual(os.listdir(old), ["upload"])
-
-    def test_a_database_is_not_overwritten_under_its_journal(self):
+    def test_undoing_a_hotfix_leaves_added_entries_in_place(self):
         self.start_host()
-        self.send(self.make("app/data", 0).parent)
-        database = sqlite3.connect(self.live / "data")
-        self.addCleanup(database.close)
-        database.executescript("pragma journal_mode=wal; create table t(x)")
-        before = snapshot(self.live)
-        self.send(self.work / "app", status=1)
-        self.assertIn("changes in 'data-wal'", self.complaint)
-        self.host.kill()
-        self.assert_exits(self.receiver(self.second, "b", "--until-current"), 1)
-        self.assertEqual(snapshot(self.live), before)
-
-    def test_a_hotfix_of_the_original_directories_replaces_nothing_on_a_new_host(self):
-        self.start_host()
-        for host in "bc":
-            self.write(f"{host}/app/own", host)
         self.release()
-        self.activate()
+        own = {".env": "secret", "uploads/a.jpg": "a"}
+        for name, text in own.items():
+            self.write(f"b/app/{name}", text)
+        (self.live / "empty").mkdir()
         self.send(self.make("hotfix/app/fix").parent)
-        self.assert_exits(self.receiver(self.last, "c", "--allow-replace", "--until-current"))
-        self.assertCountEqual(os.listdir(self.work / "c/app"), ["fix", "own"])
+        self.assertEqual(lost(self.activate()), [[]])
+        self.assertIn("keeps what was not sent: 'app/.env', 'app/empty/', 'app/uploads/'",
+                      self.complaint)
+        self.assert_texts(own)
+        self.assertCountEqual(os.listdir(self.live), [".env", "code", "empty", "uploads"])
+        self.verify()
 
-    def test_a_forgotten_exclude_is_foreseen_named_and_undone(self):
-        self.start_host()
-        self.receiver(self.last, "c", "--allow-replace")
-        obsolete = self.make("app/obsolete", 1)
-        self.assertEqual(lost(self.release(*EXCLUDE, "--require", "2")), [[], []])
-        self.write("b/app/uploads/a.jpg", "a")
-        before = snapshot(self.live)
-        obsolete.unlink()
-        self.assertEqual(lost(self.release("--dry-run", *EXCLUDE)), [[], []])
-        self.assertEqual(lost(self.release("--dry-run")), [["app/uploads/"], []])
-        self.assertIn("would lose what was never sent: app/uploads/", self.complaint)
-        self.assertEqual(snapshot(self.live), before)
-        self.assertEqual(lost(self.release("--require", "2")), [["app/uploads/"], []])
-        self.assertIn("lost what was never sent: app/uploads/", self.complaint)
-        self.assert_copied(self.work / "app", "b")
-        self.assertEqual(lost(self.activate()), [[], []])
-        self.assertEqual(snapshot(self.live), before)
-
-    def test_a_release_that_changes_only_the_excludes_can_be_undone(self):
-        self.start_host()
-        self.release(*EXCLUDE)
-        self.write("b/app/uploads/a.jpg", "a")
-        before = snapshot(self.live)
-        self.assertEqual(lost(self.send(self.work / "app", "--replace")), [["app/uploads/"]])
-        self.activate()
-        self.assertEqual(snapshot(self.live), before)
-
-    def test_restored_entries_join_newer_ones_and_overwrite_none(self):
-        self.start_host()
-        self.release(*EXCLUDE)
-        for name in ("old", "db", "db-wal"):
-            self.write(f"b/app/uploads/{name}", "old")
-        self.release()
-        for name in ("new", "db"):
-            self.write(f"b/app/uploads/{name}", "new")
-        self.assertEqual(lost(self.activate()), [["app/uploads/db", "app/uploads/db-wal"]])
-        self.assertEqual({path.name: path.read_text() for path in self.live.glob("uploads/*")},
-                         {"old": "old", "new": "new", "db": "new"})
-        self.assertLessEqual({"db", "db-wal"}, set(self.saved()))
-
-    def test_an_overwritten_file_returns_and_stays_through_further_activations(self):
-        self.start_host("4")
-        versions = [self.release()["id"] for _ in range(2)]
-        self.write("b/app/.env", "the host's")
-        self.write("app/.env", "a mistake!")
-        for flags in (["--dry-run"], []):
-            self.assertEqual(lost(self.release(*flags)), [["app/.env"]])
-        self.release()
-        for version in (versions[1], versions[1], versions[0]):
-            self.assertEqual(lost(self.activate(version)), [[]])
-            self.assertEqual((self.live / ".env").read_text(), "the host's")
-
-    def test_the_hosts_database_returns_in_place_of_one_that_was_sent_by_mistake(self):
-        self.start_host()
-        self.release(*EXCLUDE)
-        self.write("b/app/uploads/db", "real")
-        self.write("app/uploads/db", "test")
-        for written in ([], ["app/uploads/db", "app/uploads/db-wal"]):
-            self.assertEqual(lost(self.release()), [["app/uploads/db"]])
-            self.assertIn("in .canopy-files-old-*", self.complaint)
-            for path in written:
-                self.write(f"b/{path}", "used")
-                self.write("b/app/uploads/new", "new")
-            self.assertEqual(lost(self.activate()), [written])
-            self.assertEqual((self.live / "uploads/db").read_text(), "real")
-        self.assertEqual(sorted(os.listdir(self.live / "uploads")), ["db", "new"])
-        self.assertIn("used", self.saved_texts("uploads/db"))
-
-    def test_own_files_that_a_plain_send_overwrites_are_named_and_return(self):
-        self.start_host()
-        self.release("--exclude", ".env")
-        for name in (".env", "etc/own", "etc/other", "same"):
-            self.write(f"b/app/{name}", "mine")
-        for name, text in ((".env", "sent"), ("etc/own", "sent"), ("same", "mine")):
-            self.write(f"app/{name}", text)
-        for flags in (["--dry-run"], []):
-            self.assertEqual(lost(self.send(self.work / "app", *flags)),
-                             [["app/.env", "app/etc/own"]])
-        self.assertEqual(self.saved(), [".env", "own"])
-        self.activate()
-        for name in (".env", "etc/own"):
-            self.assertEqual((self.live / name).read_text(), "mine")
-
-    def test_a_plain_send_saves_sent_files_that_the_host_has_changed(self):
-        self.receiver(self.second, "b")
-        for name, below in (("app", "/db"), ("single", "")):
-            self.write(name + below, "seed")
-            self.send(self.work / name)
-            self.write(f"b/{name}{below}", "used")
-            for flags in (["--dry-run"], []):
-                self.assertEqual(lost(self.send(self.work / name, *flags)), [[name + below]])
-            self.assertEqual(self.saved_texts(below[1:]), ["used"])
-
-    def test_changed_files_are_saved_and_displace_no_own_ones(self):
+    def test_a_forgotten_exclude_loses_nothing_however_many_releases_follow(self):
         self.start_host("1")
-        self.write("app/db", "seed")
-        self.release()
-        self.write("b/app/own", "mine")
-        self.release()
-        texts = [f"{number:04}" for number in range(11)]
-        for text in texts:
-            self.write("b/app/db", text)
-            self.assertEqual(lost(self.release()), [["app/db"]])
-        until(lambda: self.saved().count("db") == 10, "the oldest copy to go")
-        self.assertEqual(self.saved_texts("db"), texts[1:])
-        self.assertEqual(self.saved_texts("own"), ["mine"])
+        self.release(*EXCLUDE, "--exclude", "db.sqlite3")
+        own = {"uploads/a.jpg": "a", "db.sqlite3": "rows"}
+        for name, text in own.items():
+            self.write(f"b/app/{name}", text)
+        inodes = [(self.live / name).stat().st_ino for name in own]
+        for number in range(12):
+            self.write(f"b/app/__pycache__/{number}.pyc", "")
+            self.release()
+            self.assert_texts(own)
+        self.assertEqual([(self.live / name).stat().st_ino for name in own], inodes)
+        until(lambda: len(self.old_trees("b")) == 1, "the old trees to go")
 
-    def test_a_host_that_has_missed_the_undone_release_keeps_its_own_files(self):
+    def test_a_host_that_misses_a_rollback_and_a_send_keeps_its_entries(self):
         self.start_host()
         self.receiver(self.last, "c", "--allow-replace", "--keep", "3")
+        self.release(*EXCLUDE, "--require", "2")
+        self.write("b/app/uploads/a.jpg", "a")
         self.release("--require", "2")
-        self.write("b/app/own", "mine")
-        self.host.process.terminate()
-        self.host.process.wait()
-        self.release()
+        self.host.kill()
         self.activate()
-        self.start_host()
-        self.see(self.host, "received")
-        self.assertEqual((self.live / "own").read_text(), "mine")
+        self.release(*EXCLUDE)
+        self.restart()
+        self.assert_texts({"uploads/a.jpg": "a"})
 
-    def test_a_journal_never_joins_another_database(self):
+    def test_a_change_is_found_whatever_its_size_and_time(self):
         self.start_host()
-        self.write("app/db", "seed")
+        for is_removed, flags in ((False, []), (False, ["--replace"]), (True, ["--replace"])):
+            source = self.make("app/large", 2 << 20)
+            self.release(DISCARD)
+            older = self.make("older", 2 << 20)
+            os.utime(older, (1e9, 1e9))
+            own = snapshot(older)
+            older.rename(self.live / "large")
+            source.unlink() if is_removed else overwrite(source, 0)
+            self.send(source.parent, *flags)
+            self.assertIn("'app/large'", self.complaint)
+            self.assertTrue(snapshot(self.live / "large") == own)
+            self.assertEqual(self.status()["current"], is_removed)
+
+    def test_own_files_and_links_keep_the_places_of_sent_ones(self):
+        self.start_host()
         self.release()
-        for name in ("db", "db-wal"):
-            self.write(f"b/app/{name}", "used")
-        self.assertEqual(lost(self.release()), [["app/db", "app/db-wal"]])
-        self.activate()
-        self.assertFalse((self.live / "db-wal").exists())
-        self.write("app/db-wal", "test")
-        self.release("--exclude", "db")
-        self.assertFalse((self.live / "db-wal").exists())
+        self.write("b/app/.env", "mine")
+        (self.live / "conf").symlink_to(".env")
+        for name in (".env", "conf"):
+            self.write(f"app/{name}", "sent")
+        for flags in ([], ["--replace"]):
+            self.send(self.make("app/code").parent, *flags)
+            self.assertIn("is not current: 'app/.env', 'app/conf' differ", self.complaint)
+            self.assert_texts({".env": "mine", "conf": "mine"})
+            self.assertTrue(snapshot(self.live / "code") == snapshot(self.work / "app/code"))
+            self.verify(status=1)
+        self.release("--exclude", ".env", "--exclude", "conf")
+        self.verify()
 
-    def test_the_first_replacement_of_a_directory_is_foreseen_and_undone(self):
-        for name in (".env", "code", "lib/same", "lib/a.log", "uploads/a.jpg"):
+    def test_a_single_file_that_the_host_has_changed_stays(self):
+        self.start_host()
+        self.send(self.make("single"))
+        self.write("b/single", "mine")
+        for flags in ([], ["--replace"]):
+            self.send(self.make("single"), *flags)
+            self.assertEqual((self.work / "b/single").read_text(), "mine")
+        self.assertEqual(lost(self.send(self.make("single"), DISCARD)), [["single"]])
+        self.assert_copied(self.work / "single", "b")
+
+    def test_a_first_transfer_adopts_equal_files_and_leaves_the_others(self):
+        for name in (".env", "code", "lib/same"):
             self.write(f"b/app/{name}", name)
         self.write("app/lib/same", "lib/same")
         self.start_host()
-        original = snapshot(self.live)
-        for flags in (["--dry-run"], []):
-            result = self.release(*EXCLUDE, "--exclude", "*.log", *flags)
-            self.assertEqual(lost(result), [["app/.env", "app/code"]])
-        released = snapshot(self.live)
-        for wanted in (original, released, original):
-            self.activate()
-            self.assertEqual(snapshot(self.live), wanted)
+        self.release()
+        self.assert_texts({".env": ".env", "code": "code"})
+        self.assertIn("no earlier version", self.activate(status=1)["error"]["message"])
+        self.write("app/lib/same", "newer")
+        self.release()
+        self.assert_texts({"code": "code", "lib/same": "newer"})
 
-    def test_a_host_without_an_original_refuses_to_go_back_to_it(self):
+    def test_a_restart_overwrites_nothing(self):
+        self.start_host()
+        run_sql(self.make("app/db.sqlite3", 0), "create table t(x)")
+        self.release()
+        run_sql(self.live / "db.sqlite3", "insert into t values (1);" * 50)
+        self.verify(status=1)
+        (self.live / "code").unlink()
+        self.assertIn("'app/db.sqlite3' differs", self.restart(status=1))
+        self.assertTrue((self.live / "code").exists())
+        self.assertIn("'app/db.sqlite3' differs", str(self.status()))
+        self.restart("--no-repair")
+        self.assertEqual(run_sql(self.live / "db.sqlite3", ""), 50)
+
+    def test_known_damage_is_remembered_until_it_has_gone(self):
+        self.start_host()
+        large = self.make("app/large", 2 << 20)
+        self.release()
+        overwrite(self.live / "large", 0)
+        self.verify(status=1)
+        self.assertIn("'app/large' differs", self.restart(status=1))
+        self.send(self.make("hotfix/app/fix").parent)
+        self.assertIn("'app/large' differs", self.complaint)
+        self.restart(status=1)
+        shutil.copyfile(large, self.live / "large")
+        self.restart()
+
+    def test_a_database_stays_with_its_journal(self):
+        self.start_host()
+        run_sql(self.make("app/data", 0), "pragma journal_mode=wal; create table t(x)")
+        self.release()
+        database = sqlite3.connect(self.live / "data")
+        self.addCleanup(database.close)
+        database.executescript("insert into t values (1)")
+        run_sql(self.work / "app/data", "create table other(x)")
+        self.write("app/data-journal", "a mistake")
+        for flags in ([], [DISCARD], ["--replace"]):
+            self.send(self.make("app/code").parent, *flags)
+            self.assertEqual(run_sql(self.live / "data", ""), 1)
+            self.assertFalse((self.live / "data-journal").exists())
+
+    def test_a_directory_does_not_replace_an_own_file_or_link(self):
+        self.write("volume/app/uploads/a.jpg", "a")
+        self.start_host()
+        self.live.symlink_to(self.work / "volume/app")
+        for flags in ([], [DISCARD]):
+            self.release(*EXCLUDE, *flags, status=1)
+            self.assertIn("'app' is a link", self.complaint)
+        self.live.unlink()
+        self.write("b/app/lib", "mine")
+        self.make("app/lib/x")
+        self.release(status=1)
+        self.assertIn("'app/lib' is a file of the host's own", self.complaint)
+        self.assertEqual(os.listdir(self.live), ["lib"])
+
+    def test_what_earlier_transfers_have_put_there_stays_known(self):
+        self.start_host("1")
+        self.write("app/conf/a", "1")
+        self.release()
+        for _ in range(2):
+            self.release("--exclude", "/conf")
+        self.canopy(self.first, "file", "withdraw", self.group, "app")
+        self.send(self.make("hotfix/app/fix").parent)
+        self.restart()
+        self.write("app/conf/a", "2")
+        self.release()
+        self.assert_copied(self.work / "app", "b")
+
+    def test_one_option_discards_the_changes(self):
+        self.start_host()
+        self.write("app/db", "seed")
+        self.release()
+        for name in ("db", "cache/x", "cache/kept.log", "uploads/a.jpg"):
+            self.write(f"b/app/{name}", "mine")
+        self.assertEqual(lost(self.send(self.work / "app", DISCARD)), [["app/db"]])
+        self.write("b/app/db", "mine again")
+        self.restart(status=1)
+        self.assertEqual(lost(self.release(DISCARD, "--exclude", "*.log")),
+                         [["app/cache/x", "app/db", "app/uploads/"]])
+        self.assert_texts({"db": "seed", "cache/kept.log": "mine"})
+        self.write("b/app/own", "mine")
+        self.assertEqual(lost(self.activate(DISCARD)), [["app/own"]])
+        shutil.rmtree(self.live)
+        self.canopy(self.first, "file", "withdraw", self.group, "app")
+        until(lambda: not self.old_trees("b"), "the old trees to go")
+
+    def test_a_dry_run_warns_only_of_a_discard(self):
         self.write("b/app/.env", "mine")
         self.start_host()
-        self.receiver(self.last, "c", "--allow-replace")
-        self.release("--require", "2")
-        for _ in range(2):
-            self.activate("--require", "2", status=1)
-            self.assertIn("has saved no directory 'app'", self.complaint)
-            self.assert_copied(self.work / "app", "c")
-            self.assertEqual(os.listdir(self.live), [".env"])
+        self.assertEqual(lost(self.release("--dry-run")), [[]])
+        self.assertEqual(self.complaint, "")
+        self.release("--dry-run", DISCARD)
+        self.assertIn("cannot say what would be lost", self.complaint)
 
     def test_a_long_list_is_counted(self):
         for number in range(70):
             self.write(f"b/app/own-{number}", "")
         self.start_host()
-        for flags in (["--dry-run"], []):
-            (host,) = self.release(*flags)["receivers"]
-            self.assertEqual((host["lost_count"], len(host["lost"])), (70, 50))
-            self.assertIn("and 20 more", self.complaint)
-
-    def test_a_peer_that_may_not_join_learns_no_paths(self):
-        self.canopy(self.second, "create", self.group, "--allow-join", f"peer:{self.second.name}")
-        self.write("b/app/.env", "mine")
-        self.start_host()
-        self.assertEqual(lost(self.release("--dry-run")), [])
-        self.assertIn("not all hosts have said", self.complaint)
-
-    def test_only_ten_later_losses_erase_what_was_saved(self):
-        self.start_host("1")
         self.release()
-        names = [f"own-{number:02}" for number in range(11)]
-        for name in names:
-            self.assertNotIn("deleting", self.host.output())
-            self.write(f"b/app/{name}", "")
-            self.release()
-        self.see(self.host, "such as 'app/own-00', because ten later")
+        self.assertIn("and 65 more", self.complaint)
+        (host,) = self.release(DISCARD)["receivers"]
+        self.assertEqual((host["lost_count"], len(host["lost"])), (70, 50))
+
+    def test_nothing_that_is_written_into_an_old_tree_is_deleted(self):
+        self.start_host("1")
         for _ in range(2):
             self.release()
-        until(lambda: self.saved() == ["code", *names[1:]], "only the own files to stay")
+        (old,) = self.old_trees("b")
+        (old / "upload").write_text("late")
+        overwrite(old / "code", 0)
+        os.utime(old / "code", (1e9, 1e9))
+        self.release()
+        self.see(self.host, "'app/code' cannot move")
+        until((self.live / "upload").exists, "the new file to move")
+        shutil.rmtree(self.live)
+        self.canopy(self.first, "file", "withdraw", self.group, "app")
+        until(lambda: self.old_trees("b") == [old], "the other trees to go")
+        self.assertTrue((old / "code").is_file())
 
     def test_withdrawing_and_deleting_frees_the_old_trees(self):
         self.start_host()
@@ -288,15 +290,14 @@ class OwnData(FileCase):
             self.assertEqual([path for tree in self.old_trees("b") for path in tree.glob("uploads")
                               if not path.is_symlink()], [])
 
-    def test_a_failed_removal_is_reported(self):
+    def test_a_directory_that_cannot_move_is_refused(self):
         self.start_host_beside_another_user()
         self.release()
         os.chown(self.make("b/app/cache/page").parent, 1, 1)
-        self.assertEqual(lost(self.release()), [["app/cache/"]])
-        self.see(self.host, "such as 'app/cache/'); they stay in")
-        shutil.rmtree(self.live)
-        self.canopy(self.first, "file", "withdraw", self.group, "app")
-        self.see(self.host, "is not removed")
+        before = snapshot(self.live)
+        self.release(status=1)
+        self.assertIn("app/cache' was not sent", self.complaint)
+        self.assertTrue(snapshot(self.live) == before)
 
 
 if __name__ == "__main__":

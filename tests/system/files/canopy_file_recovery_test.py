@@ -78,28 +78,6 @@ class Order(FileCase):
 
 
 class LocalChanges(FileCase):
-    def restart_after_a_change(self, *flags):
-        self.write("app/state.db", "row 1\n")
-        self.receiver(self.first, "a")
-        first = self.receiver(self.second, "b", "--allow-replace")
-        self.send(self.work / "app", "--require", "2")
-        first.kill()
-        self.write("b/app/state.db", "row 1\nrow 2\n")
-        self.write("b/app/own", "stays")
-        again = self.receiver(self.second, "b", "--until-current", *flags)
-        self.assert_exits(again)
-        self.assertEqual((self.work / "b/app/own").read_text(), "stays")
-        return again.output()
-
-    def test_a_repair_names_and_keeps_what_it_replaces(self):
-        aside = re.search("'app/state.db' was changed.* now '(.*)'", self.restart_after_a_change())
-        self.assertEqual((self.work / aside[1]).read_text(), "row 1\nrow 2\n")
-        self.assertEqual((self.work / "b/app/state.db").read_text(), "row 1\n")
-
-    def test_repairs_can_be_turned_off(self):
-        self.assertIn("'app/state.db' differs", self.restart_after_a_change("--no-repair"))
-        self.assertEqual((self.work / "b/app/state.db").read_text(), "row 1\nrow 2\n")
-
     def make_package(self):
         self.write("app/module.py", "value = 1\n")
         os.utime(self.work / "app/module.py", (1e9, 1e9))
@@ -156,7 +134,7 @@ class Status(FileCase):
                          r"peer-2 +failed +0 %")
         (self.work / "away").rename(self.work / "b/app")
         self.assertIsNone(self.problems(self.status())[0])
-        self.send(self.work / "app", "--require", "2")
+        self.send(self.work / "app", "--require", "2", "--discard-changes")
         self.verify()
 
     def test_a_failed_command_is_shown(self):
@@ -187,6 +165,15 @@ class Containers(FileCase):
         sent = self.send(self.make("data"), "--require", "2", status=1)
         self.assertCountEqual([(each["state"], each["machine"]) for each in sent["receivers"]],
                               [("complete", os.uname().nodename), ("failed", os.uname().nodename)])
+
+    def test_kept_versions_need_no_more_space_than_the_manual_says(self):
+        """Twice the current version, twice the earlier one, and twice the changing files."""
+        (self.work / "b").mkdir()
+        receiver = self.receiver(self.second, "b", "--allow-replace", "--keep", "2",
+                                 before=self.isolated("mount -t tmpfs -o size=25m tmpfs b"))
+        for _ in range(4):
+            self.send(self.make("model/weights", 4 << 20).parent, "--replace")
+        self.assertNotIn("warning", receiver.output())
 
     def interrupt_halfway(self, number):
         (self.work / "b").mkdir()

@@ -1,4 +1,4 @@
-"""Random deployments go to receivers that are killed at random, and are compared with rsync.
+"""Random deployments go to receivers that are killed at random, and are compared with a model.
 
 After each step, the running hosts must become current, and must then equal file_model.py.
 CANOPY_SEED chooses another seed. With an odd one, only the sender may publish to the group.
@@ -26,7 +26,7 @@ SEED = int(os.environ.get("CANOPY_SEED", "1"))
 # The steps are drawn from shuffled decks, so that a short run has every kind too.
 FULL_DECK = {"release": 14, "hotfix": 9, "activate": 7, "retry_activation": 2, "withdraw": 2,
              "interrupt_send": 4, "kill_send": 1, "leave_or_return": 8, "renew_host": 2,
-             "restart_daemons": 1}
+             "restart_daemons": 1, "change_sent_file": 4}
 DECK = FULL_DECK if FULL else {step: max(1, count // 3) for step, count in FULL_DECK.items()}
 STEPS = 500 if FULL else sum(DECK.values())
 CHANGES_PER_LIFE_MAX = 600 if FULL else 250  # so that a short run has kills too
@@ -44,7 +44,7 @@ def is_service_data(path):
 
 
 def may_be_own(path):
-    return path.split("/")[0] in ("data", "uploads", "var") or path.endswith((".log", ".ini"))
+    return path.split("/")[0] in ("data", "uploads", "var") or path.endswith((".log", ".ini", ".db"))
 
 
 def mutate(tree, chance):
@@ -82,20 +82,27 @@ class Host:
         self.written = []
         (folder / "app/data").mkdir(parents=True)
         (folder / "app/data/journal").touch()
-        folder.with_suffix(".mirror").mkdir()
 
     def mirror(self, name):
-        return self.mirrors.setdefault(name, Mirror(self.folder.with_suffix(".mirror") / name))
+        return self.mirrors.setdefault(name, Mirror())
 
     def add_own_file(self, name, path):
-        for tree in (self.folder / name, self.mirror(name).folder):
-            (tree / path).parent.mkdir(parents=True, exist_ok=True)
-            (tree / path).write_text(f"{path} of {self.folder.name}")
+        (self.folder / name / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder / name / path).write_text(f"{path} of {self.folder.name}")
+        self.mirror(name).write(self.folder / name, path)
+
+    def change_file(self, name, path):
+        """Neither the size nor the time shows it."""
+        file = self.folder / name / path
+        status = file.stat()
+        self.folder.with_suffix(".draft").write_bytes(os.urandom(status.st_size))
+        self.folder.with_suffix(".draft").rename(file)
+        os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns))
+        self.mirror(name).write(self.folder / name, path)
 
     def delete(self, name):
         remove(self.folder / name)
-        remove(self.mirror(name).folder)
-        del self.mirrors[name]
+        self.mirrors.pop(name, None)
 
     def serve(self, number):
         """A lookup may fail during a swap. The write has then not succeeded."""
@@ -198,8 +205,8 @@ class RandomDeployments(FileCase):
     def compare(self, host):
         for name, history in self.histories.items():
             mirror, found = host.mirror(name), entries(host.folder / name, is_service_data)
-            mirror.catch_up(history, found, may_be_own)
-            self.assertEqual(differences(found, entries(mirror.folder)), [], host.folder / name)
+            mirror.catch_up(history)
+            self.assertEqual(differences(found, mirror.entries), [], host.folder / name)
         self.assertEqual(host.lost_writes(), set(), host.folder)
 
     def settle(self):
@@ -220,8 +227,9 @@ class RandomDeployments(FileCase):
         latest = self.histories["app"][-1]
         if latest.replaces and self.whole:
             for host in self.hosts[:2]:
-                self.held.append((os.open(host.folder / "app", os.O_DIRECTORY),
-                                  entries(host.mirror("app").folder, may_be_own)))
+                tree = {path: entry for path, entry in host.mirror("app").entries.items()
+                        if not may_be_own(path)}
+                self.held.append((os.open(host.folder / "app", os.O_DIRECTORY), tree))
             self.whole.append(entries(latest.tree, may_be_own))
         else:
             self.whole = []
@@ -260,19 +268,21 @@ class RandomDeployments(FileCase):
             mutate(tree, self.chance)
         for file in ("version", "settings.ini"):
             (tree / file).write_text(str(next(self.numbers)))
+        if self.chance.random() < 0.5 or not (tree / "seed.db").exists():
+            (tree / "seed.db").write_bytes(self.chance.randbytes(BLOCK + 9))
         return tree
 
-    def part_of(self, tree):
+    def part_of(self, tree, always=()):
         """Some of its entries. A plain send cannot exchange a directory and a file."""
         part = self.work / "parts" / tree.name
         remove(part)
         shutil.copytree(tree, part, symlinks=True)
-        installed = [entries(host.mirror(tree.name).folder) for host in self.hosts]
+        installed = [host.mirror(tree.name).entries for host in self.hosts]
         share = self.chance.choice((0, 0.5, 1))
         for path, (mode, _) in sorted(entries(part).items(), reverse=True):
             clashes = any(stat.S_ISDIR(each[path][0]) != stat.S_ISDIR(mode)
                           for each in installed if path in each)
-            if path not in ("", "version") and (self.chance.random() >= share or clashes):
+            if path not in ("", "version", *always) and (self.chance.random() >= share or clashes):
                 remove(part / path)
         return part
 
@@ -289,20 +299,23 @@ class RandomDeployments(FileCase):
     def choose_names(self, replaces):
         return self.chance.sample(NAMES[:2] if replaces else NAMES, self.chance.choice((1, 1, 2)))
 
-    def plan_send(self, names, replaces):
+    def plan_send(self, names, replaces, discards=False):
         """Adds the versions to the model, and returns the arguments of `send`."""
         excluded = [each for each in PATTERNS if self.chance.random() < (0.7 if replaces else 0.2)]
         excluded += ["/data"] * replaces
-        sources = [self.edit(name) if replaces else self.part_of(self.edit(name)) for name in names]
+        sources = [self.edit(name) for name in names]
+        if not replaces:
+            sources = [self.part_of(source, ["seed.db"] * discards) for source in sources]
         for source in sources:
             if not replaces and source.name in self.withdrawn and not self.histories[source.name]:
                 self.revive(source)
                 excluded = []
         for source in sources:
-            self.histories.send(source, replaces, excluded)
+            self.histories.send(source, replaces, excluded, discards)
         if "app" in names:
             self.expect_change_of_app()
-        return [*sources, *["--replace"] * replaces, *exclude_flags(excluded)]
+        return [*sources, *["--replace"] * replaces, *["--discard-changes"] * discards,
+                *exclude_flags(excluded)]
 
     def plan_activation(self, steps_back):
         """Adds the version to the model, and returns the argument of `activate`."""
@@ -317,8 +330,8 @@ class RandomDeployments(FileCase):
 
     # Steps
 
-    def deploy(self, names, replaces):
-        words = self.plan_send(names, replaces)
+    def deploy(self, names, replaces, discards=False):
+        words = self.plan_send(names, replaces, discards)
         # Sending the same again adds no version.
         for _ in range(2 if self.chance.random() < 0.1 else 1):
             sent = self.finish(self.start_command("send", *words), 0)
@@ -330,6 +343,21 @@ class RandomDeployments(FileCase):
 
     def hotfix(self):
         self.deploy(self.choose_names(False), False)
+
+    def change_sent_file(self):
+        """The change outlasts a restart and two transfers, until one discards it."""
+        host = self.chance.choice(self.running())
+        host.change_file("app", "seed.db")
+        self.leave(host)
+        self.start_host(host)
+        for _ in range(2):
+            self.chance.choice((self.release, self.hotfix, self.activate))()
+            for each in self.running():
+                self.compare(each)
+            self.wait_for(lambda: len(self.ask_status()["hosts"]) == len(self.running()), "hosts")
+            if not host.mirror("app").is_current():
+                self.assertFalse(self.ask_status().get("current"))
+        self.deploy(["app"], self.chance.random() < 0.5, discards=True)
 
     def send_daily_names(self):
         for day in range(DAILY_NAMES):
@@ -464,8 +492,8 @@ class RandomDeployments(FileCase):
         self.assertGreater(len(self.hosts[0].written), STEPS)
         self.assertGreater(self.kills, STEPS // 5)
         for host in self.hosts:
-            # For each of two names, those of the kept versions and ten with the host's own data.
-            self.assertLessEqual(len(self.old_trees(host.folder)), 2 * (4 * KEEP + 1 + 10))
+            # For each of two names, those of the kept versions and the latest.
+            self.assertLessEqual(len(self.old_trees(host.folder)), 2 * (4 * KEEP + 1))
         print(f"{len(self.steps)} steps, {self.kills} kills, {reader.result()} whole versions read")
 
 

@@ -88,6 +88,29 @@ class Restarts(FileCase):
         self.assertTrue(has_waited, new.output())
         self.assert_exits(new)
 
+    def test_a_restart_does_not_return_a_host_to_the_tree_that_a_stale_hotfix_has_inherited(self):
+        holder = self.receiver(self.second, "holder")
+        stale = self.receiver(self.first, "stale")
+        self.release("1", "--require", "2")
+        stale.kill()
+        self.stop(signal.SIGTERM, self.first)
+        self.release("22")
+        holder.kill()
+        self.stop(signal.SIGTERM, self.second, self.last)
+        for daemon in self.ring.daemons:
+            for path in (self.ring.folder / daemon.name).glob("groups/*.catalog"):
+                path.unlink()
+        self.launch(*self.ring.daemons)
+        self.receiver(self.first, "stale")
+        until(lambda: any(each["label"] for each in self.status()["transfers"]), "the old list")
+        self.send(self.make("hotfix/app/fix").parent)
+        for _ in range(2):
+            self.assert_exits(self.receiver(self.second, "holder", "--until-current"), 1)
+            self.assertEqual(self.version_in("holder"), "22")
+        self.receiver(self.second, "holder")
+        self.release("3", "--require", "2")
+        self.assertEqual(self.version_in("holder"), "3")
+
     def test_a_damaged_list_is_replaced_by_that_of_another_daemon(self):
         holder = self.receiver(self.second, "holder")
         latest = self.release("1")

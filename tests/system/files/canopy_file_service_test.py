@@ -1,4 +1,4 @@
-"""Services keep writing excluded data while `--replace` swaps their directory."""
+"""Services keep writing their data while `--replace` swaps their directory."""
 
 import collections
 import contextlib
@@ -16,8 +16,7 @@ from harness.full_run import FULL
 from support.waiting import until
 
 RELEASES = 100 if FULL else 5
-FLAGS = ("--replace", "--exclude=/data", "--exclude=*.sqlite*", "--exclude=*.log",
-         "--exclude=state*")
+EXCLUDES = ("--exclude=/data", "--exclude=*.sqlite*", "--exclude=*.log", "--exclude=state*")
 DATABASES = {"data/plain": "delete", "data/wal": "wal",
              "plain.sqlite": "delete", "lib/wal.sqlite": "wal"}
 
@@ -55,6 +54,8 @@ def serve(write, path, name, stop):
 
 
 class Services(FileCase):
+    excludes = EXCLUDES
+
     def setUp(self):
         super().setUp()
         self.live = self.work / "b/app"
@@ -65,7 +66,7 @@ class Services(FileCase):
         return self.make("app/lib/code", 100).parent.parent
 
     def release(self):
-        self.send(self.next_version(), *FLAGS)
+        self.send(self.next_version(), "--replace", *self.excludes)
 
     def test_every_successful_write_survives_the_releases(self):
         for number in range(2000 if FULL else 200):
@@ -123,7 +124,7 @@ class Services(FileCase):
         self.host.wait_or_kill(0)
         self.host = self.receiver(self.second, "b", "--allow-replace", "--count", "1",
                                   before=self.with_faults(f"KILL_AT_RENAME={renames}"))
-        sender = self.start_send(self.next_version(), *FLAGS)
+        sender = self.start_send(self.next_version(), "--replace", *self.excludes)
         until(lambda: not self.host.is_running(), "the receiver to end")
         return sender
 
@@ -149,6 +150,10 @@ class Services(FileCase):
             self.assertCountEqual(os.listdir(self.live), ["data", "lib", "state"])
             self.assertEqual(self.old_trees("b"), [])
         self.assertGreater(renames, 10)
+
+
+class ServicesWithoutExcludes(Services):
+    excludes = ()
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ class Replacing(FileCase):
         shutil.rmtree(model / "turns")
         for name in ("model-1.safetensors", "model-2.safetensors", "turns", "model.safetensors/x"):
             self.make(f"model/{name}")
-        self.send(model, "--replace")
+        self.send(model, "--replace", "--discard-changes")
         self.assert_copied(model, "b")
         self.assertEqual((self.work / "b/model" / same.name).stat().st_ino, inode)
         self.assertEqual((self.work / "b/neighbour").read_text(), "stays")
@@ -53,11 +53,11 @@ class Replacing(FileCase):
         self.send(self.make("app/file").parent, "--replace", "--require", "2", status=1)
         self.assertIn("lacks --allow-replace", self.complaint)
         self.assertTrue(snapshot(self.work / "c/app") == before)
-        self.assert_copied(app, "b")
+        self.assertCountEqual(os.listdir(self.work / "b/app"), ["file", "own"])
 
     def test_excluded_entries_stay_in_place_with_their_programs(self):
         self.receiver(self.second, "b", "--allow-replace")
-        flags = ["--replace", "--exclude", "/data/", "--exclude", "*.log"]
+        flags = ["--replace", "--discard-changes", "--exclude", "/data/", "--exclude", "*.log"]
         self.write("app/data/sender", "is not sent")
         self.send(self.make("app/lib/code").parent.parent, *flags)
         for name in ("data/db", "lib/x.log", "lib/data/stray"):
@@ -82,12 +82,12 @@ class Replacing(FileCase):
         flags = ["--exclude=public/uploads/*", "--exclude=/var/data", "--exclude=*.sqlite"]
         for _ in range(3):
             self.make("app/public/index")
-            self.send(app, "--replace", *flags)
+            self.send(app, "--replace", "--discard-changes", *flags)
             self.assertEqual([(installed / name).stat().st_ino for name in kept], inodes)
         self.assertCountEqual([str(path.relative_to(installed)) for path in installed.rglob("*")
                                if path.is_file()], [*kept, "public/index"])
         directory = installed.stat().st_ino
-        self.send(app, "--replace", *flags)
+        self.send(app, "--replace", "--discard-changes", *flags)
         self.assertEqual(installed.stat().st_ino, directory)
         if shutil.which("rsync"):
             self.output_of(["rsync", "-acq", "--delete", *flags, f"{app}/", reference])
@@ -98,7 +98,7 @@ class Replacing(FileCase):
         self.receiver(self.second, "b", "--allow-replace")
         for pattern in ("*.sqlite", "db/"):
             self.send(self.make("app/db").parent, "--replace", "--exclude", pattern, status=1)
-            self.assertIn("'app/db' holds excluded data", self.complaint)
+            self.assertIn("'app/db' holds entries that were not sent", self.complaint)
             self.assertEqual((self.work / "b/app/db/inner/prod.sqlite").read_text(), "rows")
 
     def test_excluded_files_that_come_and_go_during_the_swaps_are_not_lost(self):
@@ -164,15 +164,15 @@ class Replacing(FileCase):
             self.send(self.work / "app", *flags, *replace, status=0 if replace else 1)
             shutil.rmtree(door)
         (self.work / "b/top").symlink_to(self.work / "outside")
-        self.send(self.make("top/file").parent, "--replace")
+        self.send(self.make("top/file").parent, "--replace", "--discard-changes")
         self.assert_copied(self.work / "top", "b")
         self.assertTrue(snapshot(self.work / "outside") == before)
 
 
 class Versions(FileCase):
-    def deploy(self, receivers=1):
+    def deploy(self, receivers=1, *flags):
         self.make("app/code", 20 * BLOCK)
-        sent = self.send(self.work / "app", "--replace", "--require", str(receivers))
+        sent = self.send(self.work / "app", "--replace", "--require", str(receivers), *flags)
         return sent["id"], snapshot(self.work / "app")
 
     def keeper(self, into, keep="2", *flags):
@@ -188,7 +188,7 @@ class Versions(FileCase):
         first, old = self.deploy(hosts)
         self.write("h/app/code", "changed in place by the application")
         self.make("app/added")
-        _, new = self.deploy(hosts)
+        _, new = self.deploy(hosts, "--discard-changes")
         (kept,) = self.status()["versions"]
         self.assertEqual((kept["id"], len(kept["receivers"])), (first, hosts))
         for count, wanted in enumerate((old, new), 3):

@@ -1,6 +1,7 @@
-"""What a series of deployments should leave on each host, according to rsync.
+"""What a series of deployments should leave on each host.
 
-Each name has a list of whole trees. Each host has a mirror, which rsync brings to the latest tree.
+Each name has a list of whole trees, which rsync builds. Each host has a mirror, which follows the
+latest tree by one rule: only what Canopy has put there, and the host has not changed, is replaced.
 """
 
 import itertools
@@ -73,6 +74,7 @@ class Version:
     excluded: frozenset  # by the latest replacement, and by the plain sends after it
     back_to: "Version | None" = None
     id: str = ""
+    discards: bool = False
     # The version that last sent each path. What a later send excludes is left out.
     senders: dict = field(default_factory=dict)
 
@@ -85,9 +87,10 @@ class Histories(defaultdict):
         folder.mkdir()
         self.trees = (folder / str(number) for number in itertools.count())
 
-    def send(self, source, replaces, excluded):
+    def send(self, source, replaces, excluded, discards=False):
         history = self[source.name]
         version = Version(next(self.trees), replaces, frozenset(excluded if replaces else ()))
+        version.discards = discards
         if history and not replaces:
             rsync(history[-1].tree, version.tree)
             if any(each.replaces for each in history):
@@ -121,45 +124,54 @@ class Histories(defaultdict):
         history.append(version)
 
 
+def is_protected(path, patterns):
+    return any(each.match(pattern) for each in (Path("/", path), *Path("/", path).parents[:-1])
+               for pattern in patterns)
+
+
 class Mirror:
     """One name on one host."""
 
-    def __init__(self, folder):
-        self.folder = folder
+    def __init__(self):
         self.version = None
-        self.deleted = set()  # the own entries that were deleted or overwritten, with their paths
-        self.undo = None, {}  # the version before this one, and what the host has lost since
+        self.entries = {}  # as entries() gives them
+        self.own = set()  # the paths that the host has added or changed
 
-    def catch_up(self, history, found, is_own):
-        """`found` is what the host has. It only decides where both outcomes are right."""
+    def write(self, folder, path):
+        """The host has written this file, and may have created its directory."""
+        found = entries(folder, lambda each: not (path + "/").startswith(each + "/"))
+        self.own.update(found.keys() - self.entries.keys() - {""}, [path])
+        self.entries |= {each: found[each] for each in found if each in self.own}
+
+    def is_current(self):
+        sent = entries(self.version.tree)
+        return all(self.entries[path] == sent[path] for path in self.version.senders)
+
+    def catch_up(self, history):
         missed = history[history.index(self.version) + 1:] if self.version in history else history
         if not missed:
             return
-        before, latest = entries(self.folder), missed[-1]
-        flags = []
-        if replacements := [each for each in missed if each.replaces]:
-            flags = ["--delete", *(f"--filter=P {each}" for each in replacements[-1].excluded)]
-        # A host may keep its copy of a file that was sent once and is now excluded.
-        flags += exclude_flags(f"/{path}" for path in entries(latest.tree).keys() & before.keys()
-                               if path not in latest.senders and found.get(path) == before[path])
-        rsync(latest.tree, self.folder, *flags)
-        after = entries(self.folder)
-        lost = {path: before[path] for path in before if is_own(path) and path not in found}
-        self.deleted.update(each for each in before.items() - after.items() if is_own(each[0]))
-        if len(missed) == 1 and latest.back_to and latest.back_to is self.undo[0]:
-            self.restore(self.undo[1].items(), after)
-        # A host that goes further back, or skips versions, may have more of its own data.
-        if latest.back_to or len(missed) > 1:
-            self.restore(found.items() & self.deleted, entries(latest.tree))
-        sent = self.version.senders if self.version else ()
-        self.undo = self.version, {path: lost[path] for path in lost if path not in sent}
+        latest, swaps = missed[-1], any(each.replaces for each in missed)
+        sent, had = entries(latest.tree), entries(self.version.tree) if self.version else {}
+        if swaps:
+            self.remove_all_but(sent, latest)
+        for path, entry in sent.items():
+            if path in self.own and latest.discards and latest.senders.get(path) is latest:
+                self.own.remove(path)
+            is_left_to_host = path not in latest.senders and (
+                latest.back_to or (not swaps and had.get(path) == entry))
+            if path in self.entries and is_left_to_host:
+                continue
+            if path not in self.own or stat.S_ISDIR(entry[0]):
+                self.own.discard(path)
+                self.entries[path] = entry
         self.version = latest
 
-    def restore(self, lost, taken):
-        for name, (mode, content) in sorted(lost):
-            if name not in taken:
-                path = self.folder / name
-                # The directory never counted as lost if an older one of its name had returned.
-                path.parent.mkdir(exist_ok=True)
-                path.mkdir(exist_ok=True) if stat.S_ISDIR(mode) else path.write_bytes(content)
-                path.chmod(stat.S_IMODE(mode))
+    def remove_all_but(self, sent, latest):
+        own = () if latest.discards and latest.replaces else self.own
+        staying = [path for path in self.entries
+                   if path in sent or path in own or is_protected(path, latest.excluded)]
+        above = {str(parent) for path in staying for parent in Path(path).parents}
+        self.entries = {path: self.entries[path] for path in self.entries
+                        if path in above or path in staying}
+        self.own &= self.entries.keys()

@@ -1,6 +1,7 @@
 #include "overlay/peer/catalogs/catalog_replicas.hpp"
 
 #include "base/boot_mark.hpp"
+#include "base/find.hpp"
 #include "overlay/durable/calls.hpp"
 #include "overlay/peer/common/values.hpp"
 #include "overlay/scribe/common/access.hpp"
@@ -10,6 +11,8 @@ namespace {
 
 constexpr Duration catalog_read_timeout = std::chrono::seconds(1);
 constexpr Duration catalog_write_timeout = std::chrono::seconds(3);
+// A neighbour is not asked again for this long. A later catalog reaches the root by its publisher.
+constexpr Duration answer_lifetime = std::chrono::seconds(10);
 // How long a restarted peer waits for all of its neighbours, and for a majority.
 constexpr Duration wait_for_all = std::chrono::seconds(4);
 constexpr Duration wait_for_majority = std::chrono::minutes(5);
@@ -171,7 +174,9 @@ void CatalogReplicas::sync_with(const PeerDescriptor& other, const wire::GroupSt
     --open_calls_;
     const Certainty certainty = certainty_in(reply);
     if (reply.error() != 0) {
-      if (!terms.relay) return done(certainty);
+      // A reader must hear from a slow root anyway, and its own search would add to the load.
+      if (!terms.relay || (terms.push == Push::no && certainty == Certainty::doubtful))
+        return done(certainty);
       return sync_with_neighbors(group, terms,
                                  [=](Certainty own) { done(std::max(own, certainty)); });
     }
@@ -196,21 +201,55 @@ void CatalogReplicas::sync_with_root(const wire::GroupState& group, const Terms&
   overlay_.pastry().trace(group.group, catalog_read_timeout, go_on);
 }
 
-// Only keepers are given a copy. A search asks the other neighbours too, which may have been
-// keepers.
+// Only keepers are given a copy.
 void CatalogReplicas::sync_with_neighbors(const wire::GroupState& group, const Terms& terms,
                                           const Synced& done) {
-  const wire::Peers closest = keepers(group.group);
-  std::map<PeerRef, Push> asked;
-  for (const pastry::Leaf& leaf : overlay_.pastry().lasting_leaves().all()) {
-    const bool is_keeper = std::ranges::count(closest, leaf.peer) != 0;
-    if (is_keeper || terms.push != Push::at_once)
-      asked[leaf.peer] = is_keeper ? terms.push : Push::no;
-  }
-  const Synced step = after_all(asked.size() + 1, done);
-  for (const auto& [other, push] : asked)
-    sync_with(env_.peers()[other], group, {push, false, terms.proof}, step);
+  if (terms.push == Push::no) return search(group, terms.proof, done);
+  wire::Peers others = keepers(group.group);
+  others.erase(std::remove(others.begin(), others.end(), overlay_.pastry().self()), others.end());
+  const Synced step = after_all(others.size() + 1, done);
+  for (const PeerRef other : others)
+    sync_with(env_.peers()[other], group, {terms.push, false, terms.proof}, step);
   step(Certainty::complete);
+}
+
+// It asks all neighbours, which may have been keepers. In a slow ring, some answer is late in every
+// attempt, so those of earlier attempts must count.
+void CatalogReplicas::search(const wire::GroupState& group, const wire::ProofRef& proof,
+                             const Synced& done) {
+  const Id id = group.group;
+  if (searches_[id].readers.size() == catalog_calls_max) return done(Certainty::doubtful);
+  searches_[id].readers.push_back(done);
+  if (searches_[id].readers.size() > 1) return;
+  const auto leaves = overlay_.pastry().lasting_leaves().all();
+  const Synced step =
+      after_all(leaves.size() + 1, [this, id](Certainty worst) { end_search(id, worst); });
+  for (const pastry::Leaf& leaf : leaves) {
+    const PeerDescriptor& other = env_.peers()[leaf.peer];
+    const std::uint64_t mark = boot_mark(other.id, other.incarnation);
+    const auto* known = find_mapped(searches_[id].answers, mark);
+    if (known != nullptr && env_.now() < known->first + answer_lifetime) {
+      step(known->second);
+      continue;
+    }
+    sync_with(other, group, {Push::no, false, proof}, [=, this](Certainty certainty) {
+      if (certainty != Certainty::doubtful) searches_[id].answers[mark] = {env_.now(), certainty};
+      step(certainty);
+    });
+  }
+  step(Certainty::complete);
+}
+
+void CatalogReplicas::end_search(const Id& id, Certainty certainty) {
+  env_.after(answer_lifetime, [this, id] {
+    Search* found = find_mapped(searches_, id);
+    if (found == nullptr) return;
+    std::erase_if(found->answers, [this](const auto& answer) {
+      return env_.now() >= answer.second.first + answer_lifetime;
+    });
+    if (found->answers.empty() && found->readers.empty()) searches_.erase(id);
+  });
+  for (const Synced& reader : std::exchange(searches_[id].readers, {})) reader(certainty);
 }
 
 // Empty if the group is too far away for this peer to know them.
@@ -232,6 +271,14 @@ wire::Peers CatalogReplicas::keepers(const Id& group) const {
 void CatalogReplicas::serve(const PeerDescriptor& from, durable::Call&& call,
                             const durable::OnAnswer& done) {
   const wire::GroupName name = durable::name_of(call);
+  // A neighbour that has nothing need not ask the root for the group's definition.
+  if (!call.catalog().relay() && !call.catalog().has_copy() && state_ == NodeState::active &&
+      store_.find(scribe::group_id(name, Id::bits)) == nullptr &&
+      overlay_.pastry().lasting_leaves().contains(env_.peers().intern(from))) {
+    durable::Answer reply;
+    reply.mutable_catalog()->set_certainty(static_cast<std::uint32_t>(own_certainty()));
+    return done(std::move(reply));
+  }
   look_up(name, [this, from, done, asked = std::make_shared<durable::Call>(std::move(call))](
                     const wire::GroupState* group) {
     if (group == nullptr) return done(durable::failure(errc::timed_out));

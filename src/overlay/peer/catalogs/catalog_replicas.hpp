@@ -53,6 +53,12 @@ class CatalogReplicas {
     wire::ProofRef proof = {};
   };
 
+  // The neighbours' answers about one group. All readers at this peer share them.
+  struct Search {
+    std::map<std::uint64_t, std::pair<MonoTime, Certainty>> answers;  // by boot mark
+    std::vector<Synced> readers;  // that wait for the calls under way
+  };
+
   void look_up(const wire::GroupName& name,
                const std::function<void(const wire::GroupState*)>& done);
   void keep(const wire::GroupState& group, const wire::Multicast& message, bool is_checked);
@@ -61,6 +67,8 @@ class CatalogReplicas {
                  const Synced& done);
   void sync_with_root(const wire::GroupState& group, const Terms& terms, const Synced& done);
   void sync_with_neighbors(const wire::GroupState& group, const Terms& terms, const Synced& done);
+  void search(const wire::GroupState& group, const wire::ProofRef& proof, const Synced& done);
+  void end_search(const Id& id, Certainty certainty);
   void answer(const PeerDescriptor& from, const durable::Call& call, const wire::GroupState& group,
               const durable::OnAnswer& done);
   wire::Peers keepers(const Id& group) const;
@@ -80,6 +88,7 @@ class CatalogReplicas {
   bool has_warned_ = false;
   bool has_warned_of_minority_ = false;
   bool is_review_scheduled_ = false;
+  std::map<Id, Search> searches_;
   std::size_t open_calls_ = 0;
   std::size_t open_lookups_ = 0;
 };

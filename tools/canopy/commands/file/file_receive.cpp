@@ -49,7 +49,8 @@ class FileReceiving {
     if (!problem || receiver.has_joined()) announce_joined();
     for (reap_command(); !stop_overdue() && receiver.run_commands(); reap_command())
       context_.client.pause();
-    if (running_) complain("--exec has not finished, and runs again when this receiver restarts");
+    if (receiver.has_commands())
+      complain("--exec has not finished, and runs again when this receiver restarts");
     if (!problem || (receiver.has_enough() && problem.code == errc::timed_out))
       return command_failed_ ? 1 : 0;
     const auto code = static_cast<unsigned>(problem.code);
@@ -170,7 +171,7 @@ void declare_file_receive(Command& command) {
       .range(std::size_t{1}, std::size_t{files::kept_versions_max})
       .value_name("N");
   command.flag("--no-repair", given.no_repair,
-               "At the start, leave changed and deleted files alone");
+               "At the start, do not fetch deleted files, and accept changed ones");
   command.flag("--no-perms", given.no_permissions, "Do not set permissions");
   const auto read_size = [&given](const std::string& text) {
     given.options.bytes_max = parse_byte_size(text).value_or(0);
@@ -183,7 +184,7 @@ void declare_file_receive(Command& command) {
       "Runs until it is stopped. It first catches up with the group's latest transfers, and "
       "serves\n"
       "what it has to other receivers. Files appear only when the whole transfer is verified and\n"
-      "synced. They replace files of the same name; nothing else is deleted without\n"
+      "synced. What this host has added or changed stays in place, and nothing is deleted without\n"
       "--allow-replace. An interrupted transfer resumes from DIR/.canopy-files.\n\n"
       "COMMAND gets CANOPY_INTO, CANOPY_NAMES (one name per line), CANOPY_PATH (of the first),\n"
       "CANOPY_GROUP and CANOPY_TRANSFER in its environment. If it succeeds, the processes that it\n"

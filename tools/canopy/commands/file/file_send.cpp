@@ -66,17 +66,16 @@ void complain_of_receivers(const FileTransfer& transfer, bool awaits_commands) {
 }
 
 // Hosts that lose the same share a line.
-void complain_of_losses(const FileTransfer& transfer, bool is_dry_run) {
+void complain_of_losses(const FileTransfer& transfer, const SendFilesOptions& options) {
   std::map<std::string, std::vector<ReceiverStatus>> hosts;
   for (const ReceiverStatus& each : transfer.receivers) {
-    if (is_dry_run && !each.problem.empty())
+    if (options.dry_run && !each.problem.empty())
       hosts["cannot say what would be lost: " + each.problem].push_back(each);
     if (each.lost_count == 0) continue;
-    std::string text = fmt::format("{} what was never sent: {}", is_dry_run ? "would lose" : "lost",
-                                   fmt::join(each.lost, ", "));
+    std::string text = fmt::format("lost what was never sent: {}", fmt::join(each.lost, ", "));
     if (each.lost_count > each.lost.size())
       text += fmt::format(" and {} more", each.lost_count - each.lost.size());
-    if (!is_dry_run) text += " (saved under --into, in .canopy-files-old-*)";
+    if (!options.discard_changes) text += " (saved under --into, in .canopy-files-old-*)";
     hosts[text].push_back(each);
   }
   for (const auto& [text, some] : hosts)
@@ -134,17 +133,19 @@ int run_sender(Context& context, const GroupCommand& command, const SendFilesOpt
     print_sent(transfer, seconds);
   }
   for (const std::string& warning : transfer.warnings) complain("warning: " + warning);
-  complain_of_losses(transfer, options.dry_run);
+  complain_of_losses(transfer, options);
   if (!options.dry_run) complain_of_receivers(transfer, options.wait_for_commands);
   if (problem) complain(problem.text);
   return problem ? 1 : 0;
 }
 
-void declare_waiting(Command& command, SendFilesOptions& options) {
+void declare_installation(Command& command, SendFilesOptions& options) {
   add_count(command, "--require", options.require,
             "Wait for this many receivers first (default 1)");
   command.flag("--wait-exec", options.wait_for_commands,
                "Also wait for each receiver's --exec, and fail if it does");
+  command.flag("--discard-changes", options.discard_changes,
+               "Overwrite what hosts have added or changed, and with --replace delete it");
 }
 
 int run_file_send(Context& context, const FileSendCommand& given) {
@@ -162,9 +163,9 @@ void declare_file_send(Command& command) {
   command.option("paths", given.options.paths, "Files and directories")
       .required()
       .value_name("PATH");
-  declare_waiting(command, given.options);
+  declare_installation(command, given.options);
   command.flag("--replace", given.options.replace,
-               "Swap each directory in one step, deleting what was not sent");
+               "Swap each directory in one step, deleting the files of earlier transfers");
   command.option("--exclude", given.options.exclude, "Neither send nor delete matching paths")
       .repeatable()
       .value_name("PATTERN");
@@ -190,6 +191,7 @@ void declare_file_send(Command& command) {
       "Each PATH arrives under its last component. Blocks that the receivers already have are\n"
       "not sent again. The command waits until every receiver has verified and synced the files,\n"
       "or until --timeout. It exits with 0 only if all have them, and names those that do not.\n\n"
+      "What a host has added or changed stays in place, with a warning.\n"
       "Receivers accept --replace only with --allow-replace, and --unsafe-links only with\n"
       "--allow-unsafe-links.");
 }
@@ -198,13 +200,16 @@ const Registration file_send_entry("file", 10, "send", declare_file_send,
                                    "Send files and directories to a group's receivers");
 
 int run_file_activate(Context& context, const FileSendCommand& given) {
-  return run_sender(
-      context, given, given.options, [&](files::Env& env, const TransferHandler& show) {
-        return std::make_unique<files::Activation>(
-            env,
-            ActivateFilesOptions{
-                given.version, given.options.require, {}, show, given.options.wait_for_commands});
-      });
+  return run_sender(context, given, given.options,
+                    [&](files::Env& env, const TransferHandler& show) {
+                      return std::make_unique<files::Activation>(
+                          env, ActivateFilesOptions{given.version,
+                                                    given.options.require,
+                                                    {},
+                                                    show,
+                                                    given.options.wait_for_commands,
+                                                    given.options.discard_changes});
+                    });
 }
 
 void declare_file_activate(Command& command) {
@@ -215,7 +220,7 @@ void declare_file_activate(Command& command) {
       .option("version", given.version,
               "A transfer's id, or a name for the version before its latest")
       .value_name("VERSION");
-  declare_waiting(command, given.options);
+  declare_installation(command, given.options);
   command.footer(
       "Without VERSION, it undoes the group's latest transfer. Running it again undoes that in\n"
       "turn if it has succeeded, and otherwise tries the same version again. Receivers need\n"
