@@ -50,11 +50,14 @@ void OldTreeWalk::visit(const OpenFile& parent, const DirectoryItem& item, const
   if (conflicts_.contains(place.path) || saved_.contains(place.path)) return;
   place.is_excluded =
       above.is_excluded || (!is_top && is_protected(patterns_, place.path, item.is_directory));
-  place.is_discarded =
-      above.is_discarded || discarded_.contains(item.is_directory ? place.path + '/' : place.path);
+  const std::string listed = item.is_directory ? place.path + '/' : place.path;
+  const auto next = discarded_.lower_bound(listed);
+  const bool has_discarded =
+      item.is_directory && next != discarded_.end() && next->starts_with(listed);
+  place.is_discarded = above.is_discarded || discarded_.contains(listed);
   // Of a tree that an earlier release has replaced, not all sent paths may be known.
-  const bool moves_if_new =
-      place.is_excluded || (record_.moves_own_entries() && !place.is_discarded && !is_top);
+  const bool moves_if_new = place.is_excluded || (record_.moves_own_entries() &&
+                                                  !place.is_discarded && !has_discarded && !is_top);
   if (moves_if_new && !sent_.has(place.hash, item.is_directory) && !outdated_.contains(place.path))
     late_.insert(place.path);
   else if (item.is_directory)

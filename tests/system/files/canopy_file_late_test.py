@@ -113,7 +113,7 @@ class LateFiles(FileCase):
                          {"a.log": "early", "data/state": "early", "c.log": "later"})
 
     def test_a_receiver_that_ends_saves_the_files_and_warns(self):
-        self.make("b/app/lib/code")
+        (self.work / "b/app").mkdir(parents=True)
         trees = shlex.quote(str(self.work / "b")) + "/.canopy-files-old-*"
         process = self.receiver(self.second, "b", "--allow-replace", "--count", "1",
                                 "--exec", f"cd {trees} && printf late > b.log")

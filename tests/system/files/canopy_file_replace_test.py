@@ -44,7 +44,8 @@ def is_service_data(path):
 
 
 def may_be_own(path):
-    return path.split("/")[0] in ("data", "uploads", "var") or path.endswith((".log", ".ini", ".db"))
+    return (path.split("/")[0] in ("data", "uploads", "var") or path.startswith("seed.db")
+            or path.endswith((".log", ".ini")))
 
 
 def mutate(tree, chance):
@@ -106,7 +107,7 @@ class Host:
 
     def serve(self, number):
         """A lookup may fail during a swap. The write has then not succeeded."""
-        with contextlib.suppress(FileNotFoundError):
+        with contextlib.suppress(OSError):
             if number % 50 == 0:
                 (self.folder / f"app/data/{number}").touch()
             else:

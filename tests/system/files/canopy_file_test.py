@@ -49,7 +49,6 @@ class Files(FileCase):
         (receipt,) = (self.work / "b").glob(".canopy-files/*/*.receipt")
         os.renames(self.work / "b/tree/staged", receipt.with_suffix(".partial") / "tree/staged")
         receipt.rename(receipt.with_suffix(".draft"))
-        self.make("b/tree/staged")
         self.assert_exits(self.receiver(self.second, "b", "--count", "1"))
         self.assert_copied(self.work / "tree", "b")
 
@@ -109,7 +108,7 @@ class Files(FileCase):
         self.assertIn(("peer-2", "failed"), [(each["host"], each["state"]) for each
                                              in self.status()["transfers"][0]["receivers"]])
         self.assert_nothing_in("c")
-        self.send(source, "--require", "2")
+        self.send(source, "--require", "2", "--discard-changes")
         self.assert_copied(source, "b", "c")
 
     @full_only
