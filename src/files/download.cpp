@@ -261,7 +261,13 @@ void Download::fetch() {
     return abandon("the sender has gone before any host had the files; send them again to resume");
   if (fetcher_.failing_for() < stall_time) return problem_.clear();
   if (!problem_.empty()) return;
-  tell("no running host has an intact copy of the missing blocks; still trying");
+  std::uint64_t block = 0;
+  while (block < assembly_.checked() && !assembly_.lacks(block)) ++block;
+  const Listing& listing = manifest.listing();
+  tell(fmt::format("no running host has an intact copy of {}; still trying",
+                   block == assembly_.checked()
+                       ? "the missing blocks"
+                       : "'" + listing.path(listing.extent(block).entry) + "'"));
   context_.changed();
 }
 
@@ -369,10 +375,13 @@ void Download::install(bool leaves_gap, const Env::Task& installed) {
   phase_ = Phase::installing;
   stream_.reset();
   assembly_.detach();
+  // The user has given up the data of the hosts that take part, and not what later ones have.
+  Offer terms = offer_;
+  if (is_repair_ || answered_ == 0 || sender_lost_) terms.clear_discards_changes();
   const auto result = std::make_shared<std::pair<InstallOutcome, Differences>>();
   env_.offload(
       [result, staging = staging_, destination = context_.destination,
-       manifest = assembly_.manifest(), offer = offer_, planned = receipt_,
+       manifest = assembly_.manifest(), offer = terms, planned = receipt_,
        may_differ = leaves_entries_alone_] {
         Receipt receipt = planned;
         *receipt.mutable_offer() = offer;
@@ -407,6 +416,9 @@ void Download::on_installed(const InstallOutcome& outcome, const Differences& di
     tell("entries that were not sent stay in place: " + outcome_.added());
   }
   *outcome_.mutable_losses() = outcome.losses;
+  if (const auto& paths = outcome.losses.paths(); !paths.empty())
+    tell(fmt::format("entries of this host are no longer in place ({} in all): {}",
+                     outcome.losses.count(), fmt::join(paths, ", ")));
   offer_.set_content_hash(assembly_.manifest()->content_hash());
   serve();
   tell({});

@@ -51,7 +51,8 @@ class Download {
   void refuse(const std::string& reason) { fail(Phase::refused, reason); }
   bool can_install() const {
     return phase_ == Phase::collecting && sealed_ && assembly_.is_finished() &&
-           write_back_at_ != never && !restages_;
+           write_back_at_ != never && !restages_ &&
+           !(offer_.discards_changes() && is_seeking_sender());
   }
   // Starts again from its partial files, if the names to skip have changed or `always`.
   void reconsider(bool always);
@@ -84,6 +85,7 @@ class Download {
   TransferState state() const;
 
  private:
+  bool is_seeking_sender() const noexcept { return reporting_ && answered_ == 0 && !sender_lost_; }
   void wake();
   void advance();
   void check_consent(std::uint64_t bytes) const;

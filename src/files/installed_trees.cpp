@@ -86,7 +86,6 @@ InstallPlan InstalledTrees::plan(const std::shared_ptr<const Manifest>& manifest
         "it lacks files of earlier transfers, of which no running host had an intact copy: restart "
         "this receiver when such a host runs, or withdraw the name and then send the directory");
   plan.request.is_repair = terms.is_repair && plan.request.replaced.empty();
-  plan.request.discards_changes = manifest->offer().discards_changes() && !terms.is_repair;
   return plan;
 }
 

@@ -67,7 +67,8 @@ class Staging {
   // Slow. Does some of the syncing ahead of install().
   virtual void write_back() const {}
   // Slow, and not beside parallel calls. Syncs the files, gives them their names, and stores the
-  // receipt, to which it adds the manifest's pages. A failure leaves the earlier version.
+  // receipt, to which it adds the manifest's pages. A failure leaves the earlier version. The
+  // receipt's offer says whether to discard the host's changes.
   virtual InstallOutcome install(const Receipt& receipt) = 0;
   // Slow. Frees the space.
   virtual void discard() = 0;
@@ -77,7 +78,6 @@ struct StagingRequest {
   std::shared_ptr<const Manifest> manifest;
   Names skipped = {};      // top-level names that newer transfers have installed
   bool is_repair = false;  // it only adds the entries of this transfer that are missing
-  bool discards_changes = false;
   std::vector<std::shared_ptr<const Manifest>> installed = {};  // may have some of the blocks
   // The names whose directories are swapped, each with the patterns that it leaves alone. The other
   // names are merged.

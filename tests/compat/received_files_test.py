@@ -142,7 +142,7 @@ class FifthReleaseTest(KeptVersionCases, unittest.TestCase):
         (folder / "old").rename(into / "tree")
         (receipt,) = into.glob(".canopy-files/*/*.receipt")
         receipt.rename(receipt.with_suffix(".draft"))
-        shutil.rmtree(receipt.with_name("kept"))
+        shutil.rmtree(receipt.with_name("kept") / "files")
         self.client.run("file", "receive", GROUP, "--into", into, "--count", "1", *KEEPING)
         self.assertEqual(snapshot(into / "tree"), expected)
 

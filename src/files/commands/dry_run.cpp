@@ -121,7 +121,7 @@ std::vector<FileTransfer> DryRun::transfers() const {
   if (!hosts_) return {transfer};
   for (const Inventory& each : hosts_->inventories()) {
     const char* risk =
-        options_.discard_changes ? "--discard-changes removes what it has changed" : "";
+        options_.discard_changes ? "a dry run does not list what --discard-changes removes" : "";
     if (!each.keeps_changes()) risk = "it needs an upgrade to keep its own files in place";
     transfer.receivers.push_back({each.host(), TransferState::waiting, 0, risk, each.machine()});
   }

@@ -101,6 +101,7 @@ class DiskStaging final : public Staging {
     write_receipt(state.open(draft, O_WRONLY | O_CREAT | O_TRUNC), receipt);
     tree_.finish_files();
     if (workspace.keep != 0) keep_files();
+    tree_.discards_changes = receipt.offer().discards_changes();
     tree_.record_incoming();
     merge_into_place(tree_);
     // The files are installed, so what fails from here on cannot fail the transfer.

@@ -88,7 +88,7 @@ class Merge {
   // The host may have written there since the survey.
   void confirm_place(const Move& move) {
     const OpenFile& parent = installed_.parent(move.index);
-    if (tree_.request.discards_changes || !parent.find(name_of(move))) return;
+    if (tree_.discards_changes || !parent.find(name_of(move))) return;
     SentFiles& sent = tree_.sent.at(listing_.top_of(move.index).name);
     if (!sent.is_unchanged(parent, name_of(move), hash_of_entry(listing_, move.index)))
       throw_changed_meanwhile(listing_, move.index);

@@ -22,14 +22,6 @@ class NameSweep {
     const SwapRecord& record = tree.record;
     const std::size_t newer = trees_;
     trees_ += record.is_from_merge() ? 0 : 1;
-    if (record.stage() == SwapRecord::SWAPPING ||
-        (!at_once_ && newer == 0 && record.stage() != SwapRecord::STRIPPED &&
-         std::abs(unix_time_ns() - record.swapped_at_ns()) < old_tree_grace_ns))
-      return;
-    // A tree belongs to a kept version if a later transfer than the oldest kept one has replaced
-    // it.
-    const bool is_kept = newer < trees_per_version_max * orders_.size() &&
-                         (orders_.size() < workspace_.keep || record.order() > orders_.back());
     const std::string own = tree.own_entry();
     if (!own.empty())
       workspace_.warn_once(
@@ -37,6 +29,14 @@ class NameSweep {
           fmt::format(
               "'{}' holds entries of this host, such as '{}', and stays until you delete it",
               tree.path(), own));
+    if (record.stage() == SwapRecord::SWAPPING ||
+        (!at_once_ && newer == 0 &&
+         std::abs(unix_time_ns() - record.swapped_at_ns()) < old_tree_grace_ns))
+      return;
+    // A tree belongs to a kept version if a later transfer than the oldest kept one has replaced
+    // it.
+    const bool is_kept = newer < trees_per_version_max * orders_.size() &&
+                         (orders_.size() < workspace_.keep || record.order() > orders_.back());
     if (is_kept || (!own.empty() && record.is_original())) {
       if (record.stage() != SwapRecord::WHOLE) return;
       tree.move_late_entries();

@@ -123,6 +123,15 @@ void SentFiles::add(const SentFiles& other) {
   sort_from(first);
 }
 
+void SentFiles::add_paths(const SentFiles& other, const std::vector<PathHash>& paths) {
+  const std::size_t first = records_.size();
+  for (const PathHash path : paths)
+    records_.insert(records_.end(),
+                    std::ranges::lower_bound(other.records_, path, {}, &Record::path),
+                    std::ranges::upper_bound(other.records_, path, {}, &Record::path));
+  sort_from(first);
+}
+
 // Paths of withdrawn trees collect here for as long as the name exists, so they are limited.
 void SentFiles::add_other_paths(const SentFiles& other, const std::set<PathHash>& roots) {
   SentFiles rest;

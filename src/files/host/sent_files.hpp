@@ -37,6 +37,7 @@ class SentFiles {
   void add(const Manifest& manifest, const std::string& name,
            const std::function<bool(std::size_t entry)>& omits = {});
   void add(const SentFiles& other);
+  void add_paths(const SentFiles& other, const std::vector<PathHash>& paths);
   // Adds only the paths that are not here yet, and that are at or below one of `roots`.
   void add_other_paths(const SentFiles& other, const std::set<PathHash>& roots);
 

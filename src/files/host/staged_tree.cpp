@@ -406,12 +406,9 @@ void StagedTree::record_incoming() {
     SentFiles& known = sent[name];
     if (root.find(name)) {
       known = SentFiles::load(*workspace, name);
-      const auto previous = request.previous.find(name);
-      const Manifest* had = previous == request.previous.end() ? nullptr : previous->second.get();
-      if (known.empty() && (had == nullptr || !had->offer().whole()))
-        known = SentFiles::of_kept_versions(*workspace, name);
       // An earlier release may have installed it.
-      if (had != nullptr) known.add(*had, name);
+      if (known.empty()) known = SentFiles::of_kept_versions(*workspace, name);
+      if (request.previous.contains(name)) known.add(*request.previous.at(name), name);
     }
     SentFiles& afterwards = sent_afterwards_[name];
     afterwards.add(*request.manifest, name, [this](std::size_t i) { return plans[i].skipped; });
@@ -425,6 +422,8 @@ void StagedTree::record_installed() {
   workspace->set_differing(overridden_, true);
   for (auto& [name, afterwards] : std::exchange(sent_afterwards_, {})) {
     afterwards.add_other_paths(sent.at(name), remaining_);
+    // The host may yet undo its change.
+    afterwards.add_paths(sent.at(name), overridden_);
     if (afterwards != sent.at(name)) afterwards.store(*workspace, name, true);
   }
   sent.clear();
@@ -446,7 +445,7 @@ void StagedTree::note(const Survey& survey) {
   std::vector<std::string> discarded = survey.discarded;
   std::ranges::sort(discarded);
   for (const std::string& path : discarded) add_loss(outcome.losses, path);
-  remaining_.insert(survey.excluded.begin(), survey.excluded.end());
+  remaining_.insert(survey.remaining.begin(), survey.remaining.end());
   outcome.added.insert(outcome.added.end(), survey.added.begin(), survey.added.end());
   if (!survey.overridden.empty()) outcome.may_differ = true;
 }

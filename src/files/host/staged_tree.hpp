@@ -68,6 +68,7 @@ class StagedTree {
   std::vector<Plan> plans;                // by entry
   std::vector<std::uint64_t> seen_keys;   // by block: that of the installed file's data there, or 0
   std::map<std::string, SentFiles> sent;  // by top-level name
+  bool discards_changes = false;
   InstallOutcome outcome;
 
  private:

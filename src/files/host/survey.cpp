@@ -14,6 +14,9 @@ namespace canopy::files {
 namespace {
 
 constexpr std::size_t unlisted = SIZE_MAX;
+// A file cannot be opened until it has moved. So a sent directory with more of the host's entries
+// moves whole if nothing in it changes, although the old tree then loses its own copy.
+constexpr std::size_t single_moves_max = 32;
 
 [[noreturn]] void refuse_mount(const std::string& path) {
   throw FileError(
@@ -131,7 +134,7 @@ class Surveyor {
 
   // A plain send discards only what is at the paths that it sends itself.
   bool may_discard(const Place& place) const {
-    if (!tree_.request.discards_changes) return false;
+    if (!tree_.discards_changes) return false;
     if (place.index != unlisted) return entries_[place.index].sent_order == 0;
     return swaps_ &&
            (tree_.listing.options.replace || tree_.request.manifest->offer().back_to() != 0);
@@ -178,15 +181,26 @@ class Surveyor {
     const std::size_t removed = removed_;
     const std::string immovable = immovable_;
     visit_all(*inner, items_in(*inner), listed, place);
-    if (found_.staying.size() == staying) {
+    const std::size_t moves = found_.staying.size() - staying;
+    if (moves != 0 && !is_listed && !is_own(parent, item, place))
+      found_.remaining.push_back(place.hash);
+    if (moves == 0) {
       if (is_listed) return;
       if (is_own(parent, item, place)) found_.discarded.resize(discarded);
       remove(parent, item, place);
-    } else if (removed_ == removed && may_move_whole) {
+    } else if (removed_ == removed &&
+               (may_move_whole || (moves > single_moves_max && is_complete(place.index)))) {
       found_.staying.resize(staying);
       immovable_ = immovable;
       carry_over(parent, item, place);
     }
+  }
+
+  // Whether the host has all listed entries of a directory below the top.
+  bool is_complete(std::size_t directory) const {
+    const auto plans =
+        std::span(tree_.plans).subspan(directory, entries_[directory].end - directory);
+    return directory != top_ && std::ranges::all_of(plans, &StagedTree::Plan::exists);
   }
 
   void keep(const OpenFile& parent, const DirectoryItem& item, const Place& place) {
@@ -195,7 +209,7 @@ class Surveyor {
                                             : "is a file of the host's own, not a directory");
     if (place.index == unlisted && !place.is_excluded) found_.added.push_back(text_of(item, place));
     if (place.is_excluded && sent_.has(place.hash, item.is_directory))
-      found_.excluded.push_back(place.hash);
+      found_.remaining.push_back(place.hash);
     carry_over(parent, item, place);
   }
 
@@ -203,6 +217,7 @@ class Surveyor {
     if (item.is_directory && parent.has_mount_at(item.name))
       refuse_mount(parent.path() + '/' + item.name);
     if (immovable_.empty() && !is_movable(parent, item)) immovable_ = place.path;
+    if (item.is_directory && place.index != unlisted) found_.unchanged.push_back(place.index);
     found_.staying.push_back(text_of(item, place));
   }
 
@@ -217,7 +232,7 @@ class Surveyor {
   }
 
   [[noreturn]] static void refuse_to_replace(const Place& place, std::string_view reason) {
-    throw FileError(fmt::format("'{}' {}: move it away", place.path, reason));
+    throw FileError(fmt::format("'{}' {}: move it away, and send again", place.path, reason));
   }
 
   StagedTree& tree_;

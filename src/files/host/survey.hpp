@@ -14,7 +14,8 @@ struct Survey {
   // The rest is only for a name that is swapped.
   std::vector<std::string> staying;  // own and excluded entries, or directories with nothing else
   std::vector<std::string> added;    // own entries that are neither listed nor excluded
-  std::vector<PathHash> excluded;
+  std::vector<PathHash> remaining;   // entries of earlier transfers that stay, with all below them
+  std::vector<std::size_t> unchanged;  // listed directories that move whole, innermost first
   bool removes = false;
 };
 

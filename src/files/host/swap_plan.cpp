@@ -53,6 +53,11 @@ void SwapPlan::make_placeholders() {
   EntryTree partial = tree_.open_partial();
   for (const std::size_t index : survey.overridden)
     partial.parent(index).remove(tree_.listing.entries[index].name);
+  for (const std::size_t index : survey.unchanged) {
+    partial.parent(index).remove(tree_.listing.entries[index].name);
+    for (std::size_t below = index; below < tree_.listing.entries[index].end; ++below)
+      touched_.insert(tree_.listing.path(below));
+  }
   // In this order, a database stays blocked until its journals have moved.
   std::set<std::string, std::greater<>> files;
   std::vector<std::string> directories;
@@ -67,7 +72,10 @@ void SwapPlan::make_placeholders() {
       if (journal.size() - journal.rfind('/') <= NAME_MAX) files.insert(journal);
   }
   // The files are blocked until they have moved, so they go first.
-  old.record.mutable_moved()->Add(files.begin(), files.end());
+  std::vector<std::string> nearest_first(files.begin(), files.end());
+  std::ranges::stable_sort(nearest_first, {},
+                           [](const auto& path) { return std::ranges::count(path, '/'); });
+  old.record.mutable_moved()->Add(nearest_first.begin(), nearest_first.end());
   old.record.mutable_moved()->Add(directories.begin(), directories.end());
   for (const std::string& path : old.record.moved()) add_placeholder(path);
 }
@@ -78,10 +86,7 @@ void SwapPlan::add_placeholder(const std::filesystem::path& path) {
   if (!parent) return;
   for (auto above = path; !above.empty(); above = above.parent_path()) touched_.insert(above);
   const Writable directory(std::move(*parent));
-  // A directory that was sent empty gives way to the one that has the data.
-  if (::unlinkat(directory.get().fd(), path.filename().c_str(), AT_REMOVEDIR) != 0 &&
-      errno != ENOENT)
-    return;
+  if (directory.get().find(path.filename())) return;
   const auto item = find_item(root, path);
   make_placeholder(directory.get(), old.id, path, !item || !(item->is_directory || item->is_link));
 }

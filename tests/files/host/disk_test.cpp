@@ -24,16 +24,21 @@ struct FileDisk : testing::Test {
     return {std::istreambuf_iterator<char>(file), {}};
   }
   // Stages all of "tree", and returns the number of blocks that had to be written.
-  std::size_t stage(bool discards_changes = false) {
+  std::size_t stage() {
     const auto source = open_source({.paths = {root / "tree"}});
     const SignedManifest sent(*source);
-    staging = destination->stage({.manifest = sent.manifest, .discards_changes = discards_changes});
+    staging = destination->stage({sent.manifest});
     staging->prepare();
     std::set<std::uint64_t> found;
     staging->check(0, sent.offer.blocks(), [&](std::uint64_t block) { found.insert(block); });
     for (std::uint64_t block = 0; block < sent.offer.blocks(); ++block)
       if (!found.contains(block)) staging->write({{{block, sent.blocks[block]}}});
     return sent.offer.blocks() - found.size();
+  }
+  void install_and_discard() const {
+    Receipt receipt;
+    receipt.mutable_offer()->set_discards_changes(true);
+    staging->install(receipt);
   }
 
   const ScratchDirectory scratch;
@@ -70,9 +75,9 @@ TEST_F(FileDisk, OnlyTheDirectoriesAboveAChangeAreStaged) {
   EXPECT_EQ(stage(), 1U);
   for (const auto& staged : fs::recursive_directory_iterator(root / "into" / state_folder))
     EXPECT_NE(staged.path().filename(), "unchanged");
-  EXPECT_EQ(stage(true), 0U);
+  EXPECT_EQ(stage(), 0U);
   fs::remove_all(root / "into/tree/deleted");
-  staging->install({});
+  install_and_discard();
   EXPECT_EQ(get("into/tree/a/b/file"), "tree");
   EXPECT_EQ(fs::status(root / "into/tree/unchanged").permissions(), fs::perms::owner_all);
   EXPECT_TRUE(fs::is_directory(root / "into/tree/deleted/meanwhile"));
@@ -96,8 +101,8 @@ TEST_F(FileDisk, ExistingLinksAreReplacedAndNotWrittenThrough) {
   fs::create_hard_link(root / "outside", root / "into/tree/hard");
   put("tree/soft", "new");
   put("tree/hard", "new");
-  stage(true);
-  staging->install({});
+  stage();
+  install_and_discard();
   EXPECT_EQ(get("outside"), "old");
   EXPECT_EQ(get("into/tree/soft") + get("into/tree/hard") + get("into/tree/own"), "newnewstays");
 }

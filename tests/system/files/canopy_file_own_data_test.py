@@ -225,6 +225,46 @@ class OwnData(FileCase):
         self.canopy(self.first, "file", "withdraw", self.group, "app")
         until(lambda: not self.old_trees("b"), "the old trees to go")
 
+    def test_a_host_that_comes_after_the_sender_has_ended_discards_nothing(self):
+        self.start_host()
+        self.release(DISCARD)
+        self.write("c/app/.env", "provisioned")
+        self.assert_exits(self.receiver(self.last, "c", "--allow-replace", "--until-current"))
+        self.assertCountEqual(os.listdir(self.work / "c/app"), [".env", "code"])
+
+    def test_a_sent_directory_with_many_own_entries_moves_whole(self):
+        self.start_host()
+        self.write("app/uploads/inner/.gitignore", "*")
+        self.release()
+        for number in range(100):
+            self.write(f"b/app/uploads/{number}", "")
+        inode = (self.live / "uploads").stat().st_ino
+        (self.work / "app/uploads/inner").chmod(0o750)
+        self.release()
+        self.assertEqual((self.live / "uploads").stat().st_ino, inode)
+        self.assertTrue(snapshot(self.live / "uploads/inner")
+                        == snapshot(self.work / "app/uploads/inner"))
+        self.write("app/uploads/inner/.gitignore", "!")
+        self.release()
+        self.assertEqual(len(os.listdir(self.live / "uploads")), 101)
+        self.verify()
+
+    def test_an_entry_is_canopys_again_once_the_host_has_undone_its_change(self):
+        self.start_host()
+        for name in ("conf", "old/code"):
+            self.write(f"app/{name}", "1")
+        self.release()
+        for name in ("conf", "old/own"):
+            self.write(f"b/app/{name}", "mine")
+        shutil.rmtree(self.work / "app/old")
+        for text in "23":
+            self.write("app/conf", text)
+            self.release()
+        self.write("b/app/conf", "1")
+        (self.live / "old/own").unlink()
+        self.release()
+        self.assert_copied(self.work / "app", "b")
+
     def test_a_dry_run_warns_only_of_a_discard(self):
         self.write("b/app/.env", "mine")
         self.start_host()

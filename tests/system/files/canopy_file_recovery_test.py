@@ -108,7 +108,7 @@ class LocalChanges(FileCase):
         self.receiver(self.second, "b")
         self.send(self.make_package())
         self.run_package(self.work / "b")
-        self.see(self.receiver(self.last, "c"), "no running host has an intact copy")
+        self.see(self.receiver(self.last, "c"), "no running host has an intact copy of 'app/")
         until(lambda: f"a receiver of {self.group} is stalled on 'app'"
               in self.canopy(self.last, "doctor"), "the warning")
 

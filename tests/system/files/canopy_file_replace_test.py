@@ -24,7 +24,7 @@ from support.waiting import until
 
 SEED = int(os.environ.get("CANOPY_SEED", "1"))
 # The steps are drawn from shuffled decks, so that a short run has every kind too.
-FULL_DECK = {"release": 14, "hotfix": 9, "activate": 7, "retry_activation": 2, "withdraw": 2,
+FULL_DECK = {"release": 12, "hotfix": 8, "activate": 6, "retry_activation": 2, "withdraw": 2,
              "interrupt_send": 4, "kill_send": 1, "leave_or_return": 8, "renew_host": 2,
              "restart_daemons": 1, "change_sent_file": 4}
 DECK = FULL_DECK if FULL else {step: max(1, count // 3) for step, count in FULL_DECK.items()}
@@ -267,7 +267,8 @@ class RandomDeployments(FileCase):
             remove(self.chance.choice(paths))
         for _ in range(self.chance.randrange(1, 7)):
             mutate(tree, self.chance)
-        for file in ("version", "settings.ini"):
+        # Without a sent file, "lib" would move whole, and old trees would have a link to it.
+        for file in ("version", "settings.ini", "lib/version"):
             (tree / file).write_text(str(next(self.numbers)))
         if self.chance.random() < 0.5 or not (tree / "seed.db").exists():
             (tree / "seed.db").write_bytes(self.chance.randbytes(BLOCK + 9))
@@ -359,6 +360,8 @@ class RandomDeployments(FileCase):
             if not host.mirror("app").is_current():
                 self.assertFalse(self.ask_status().get("current"))
         self.deploy(["app"], self.chance.random() < 0.5, discards=True)
+        self.settle()
+        self.histories["app"][-1].discards = False  # for the hosts that come later
 
     def send_daily_names(self):
         for day in range(DAILY_NAMES):
