@@ -210,6 +210,19 @@ class SixthReleaseTest(VersionCases, unittest.TestCase):
                     self.ends[sender].run("file", "send", group, *words)
                 self.assert_trees(whole, self.catch_up(sender, group), self.catch_up(other, group))
 
+    def test_a_new_host_is_not_current_after_the_others_have_gone_back_to_their_originals(self):
+        old, new = self.ends["old-1"], self.ends["new-1"]
+        (self.folder / "original/tree").mkdir(parents=True)
+        (self.folder / "original/tree/own").touch()
+        with receiver(old, "originals", self.folder / "original", *KEEPING):
+            send = ("file", "send", "originals", self.tree, "--replace")
+            self.assertIn("needs an upgrade", new.run("--json", *send, "--dry-run"))
+            old.run(*send)
+            old.run("file", "activate", "originals")
+            new.run("file", "receive", "originals", "--into", self.folder / "new",
+                    "--until-current", *KEEPING, status=1)
+        self.assertFalse((self.folder / "new/tree").exists())
+
 
 if __name__ == "__main__":
     main()
