@@ -1,6 +1,8 @@
 #include "files/host/sent_files.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
 
 #include <fcntl.h>
 
@@ -14,6 +16,7 @@ namespace canopy::files {
 namespace {
 
 // Each file in it is a sequence of records, and each record is its six fields of eight bytes.
+static_assert(std::endian::native == std::endian::little);
 constexpr const char* sent_folder = "sent";
 
 std::uint64_t contents_of(const Manifest& manifest, const Entry& file) {
@@ -63,11 +66,13 @@ std::uint64_t block_key(const Sha256& hash) { return queue::ByteReader(view_of(h
 SentFiles SentFiles::load(const Workspace& workspace, const std::string& name) {
   const auto folder = workspace.state().open_below(sent_folder);
   const std::string file = to_hex(tag_of(name));
-  const std::string bytes = folder && folder->find(file) ? folder->read_file(file) : "";
   SentFiles sent;
-  sent.records_.reserve(bytes.size() / sizeof(Record));
-  for (queue::ByteReader in(bytes); in.rest().size() >= sizeof(Record);)
-    sent.records_.push_back({in.u64(), in.u64(), in.u64(), in.u64(), in.u64(), in.u64()});
+  if (!folder || !folder->find(file)) return sent;
+  const std::string bytes = folder->read_file(file);
+  const std::size_t count = bytes.size() / sizeof(Record);
+  sent.records_.reserve(count + count / 8);
+  sent.records_.resize(count);
+  if (count != 0) std::memcpy(sent.records_.data(), bytes.data(), count * sizeof(Record));
   sent.sort_from(0);
   return sent;
 }
@@ -86,13 +91,9 @@ void SentFiles::forget(const Workspace& workspace, const std::string& name) {
 }
 
 void SentFiles::store(const Workspace& workspace, const std::string& name, bool sync) const {
-  queue::ByteWriter out;
-  for (const auto& [path, parent, block_bytes, size, contents, stamp] : records_)
-    for (const std::uint64_t field : {path, parent, block_bytes, size, contents, stamp})
-      out.u64(field);
-  workspace.state()
-      .ensure_directory(sent_folder)
-      .replace_file(to_hex(tag_of(name)), out.view(), sync);
+  const std::string_view bytes(reinterpret_cast<const char*>(records_.data()),
+                               records_.size() * sizeof(Record));
+  workspace.state().ensure_directory(sent_folder).replace_file(to_hex(tag_of(name)), bytes, sync);
 }
 
 void SentFiles::add(const Manifest& manifest, const std::string& name,
@@ -101,25 +102,32 @@ void SentFiles::add(const Manifest& manifest, const std::string& name,
   const std::vector<Entry>& entries = listing.entries;
   std::size_t top = 0;
   while (top < entries.size() && entries[top].name != name) top = entries[top].end;
-  const std::size_t first = records_.size();
-  for (std::size_t i = top; top < entries.size() && i < entries[top].end; ++i) {
+  if (top == entries.size()) return;
+  SentFiles added;
+  added.records_.reserve(entries[top].end - top);
+  std::vector<PathHash> paths;  // by entry, from the top
+  for (std::size_t i = top; i < entries[top].end; ++i) {
+    const Entry& entry = entries[i];
+    const PathHash parent = i == top ? 0 : paths[entry.parent - top];
+    const PathHash path = paths.emplace_back(extend_hash(parent, entry.name));
     if (omits && omits(i)) continue;
-    const PathHash parent = hash_of_entry(listing, entries[i].parent);
-    const PathHash path = extend_hash(parent, entries[i].name);
-    if (entries[i].is_directory())
-      records_.push_back({path, parent});
-    else if (entries[i].is_link())
-      records_.push_back({path, parent, link_kind, 0, extend_hash(0, listing.target(i))});
+    if (entry.is_directory())
+      added.records_.push_back({path, parent});
+    else if (entry.is_link())
+      added.records_.push_back({path, parent, link_kind, 0, extend_hash(0, listing.target(i))});
     else
-      records_.push_back(
-          {path, parent, listing.block_bytes, entries[i].size, contents_of(manifest, entries[i])});
+      added.records_.push_back(
+          {path, parent, listing.block_bytes, entry.size, contents_of(manifest, entry)});
   }
-  sort_from(first);
+  std::ranges::sort(added.records_, {}, &Record::path);
+  empty() ? records_.swap(added.records_) : add(added);
 }
 
 void SentFiles::add(const SentFiles& other) {
+  std::vector<Record> fresh;
+  std::ranges::set_difference(other.records_, records_, std::back_inserter(fresh));
   const std::size_t first = records_.size();
-  records_.insert(records_.end(), other.records_.begin(), other.records_.end());
+  records_.insert(records_.end(), fresh.begin(), fresh.end());
   sort_from(first);
 }
 
@@ -135,11 +143,12 @@ void SentFiles::add_paths(const SentFiles& other, const std::vector<PathHash>& p
 // Paths of withdrawn trees collect here for as long as the name exists, so they are limited.
 void SentFiles::add_other_paths(const SentFiles& other, const std::set<PathHash>& roots) {
   SentFiles rest;
-  for (const Record& record : other.records_)
-    if (rest.records_.size() < entries_max &&
-        !std::ranges::binary_search(records_, record.path, {}, &Record::path) &&
-        other.is_below(record.path, roots))
-      rest.records_.push_back(record);
+  std::ranges::set_difference(other.records_, records_, std::back_inserter(rest.records_));
+  std::erase_if(rest.records_, [&](const Record& record) {
+    return std::ranges::binary_search(records_, record.path, {}, &Record::path) ||
+           !other.is_below(record.path, roots);
+  });
+  rest.records_.resize(std::min(rest.records_.size(), entries_max));
   add(rest);
 }
 

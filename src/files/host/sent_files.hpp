@@ -5,6 +5,8 @@
 // For the thread of Env::offload. Functions throw FileError.
 #pragma once
 
+#include <tuple>
+
 #include "files/host/posix_file.hpp"
 #include "files/manifest.hpp"
 
@@ -64,7 +66,9 @@ class SentFiles {
     std::uint64_t contents = 0;
     std::uint64_t stamp = 0;  // of the file when it was last found equal
 
-    auto operator<=>(const Record&) const = default;
+    auto key() const noexcept { return std::tie(path, block_bytes, size, contents); }
+    bool operator==(const Record& other) const noexcept { return key() == other.key(); }
+    auto operator<=>(const Record& other) const noexcept { return key() <=> other.key(); }
   };
 
   void sort_from(std::size_t first);
