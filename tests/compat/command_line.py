@@ -2,9 +2,9 @@
 
 import json
 
-from compat_support import (FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, GATEWAY, SIXTH_RELEASE,
-                            THIRD_RELEASE, field_types, flags_in, is_at_least, run, start_peer,
-                            temporary_ring)
+from compat_support import (CURRENT, FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, GATEWAY,
+                            SIXTH_RELEASE, THIRD_RELEASE, field_types, flags_in, is_at_least, run,
+                            start_peer, temporary_ring)
 from databases import Databases
 from harness.manuals.help_text import parse_help
 from received_files import KEEPING, receiver
@@ -69,6 +69,7 @@ SIXTH_RELEASE_COMMANDS = {
     "file send h {folder}/ca --replace --dry-run": 0, "file send h {folder}/ca --replace": 0,
     "file receive h --into {folder}/majority --allow-replace --until-current --require-majority": 0,
 }
+DISCARDING_COMMAND = "file send h {folder}/ca --replace --discard-changes"
 
 
 def help_of(programs, program, *command):
@@ -118,4 +119,6 @@ def list_json_fields(programs, release):
             (ring.folder / "host/ca/own").touch()
             with receiver(client, "h", ring.folder / "host", *KEEPING):
                 fields |= fields_of(client, SIXTH_RELEASE_COMMANDS, folder=ring.folder)
+                if programs == CURRENT:
+                    fields |= fields_of(client, {DISCARDING_COMMAND: 0}, folder=ring.folder)
         return fields

@@ -3,8 +3,15 @@
 import functools
 import unittest
 
-from command_line import help_of, list_json_fields
+from command_line import DISCARDING_COMMAND, help_of, list_json_fields
 from compat_support import CURRENT, RELEASES, differences, flags_in, load_fixture, run
+
+
+def move_losses(released):
+    """`lost` is present only if a host loses entries, which takes --discard-changes."""
+    for types in list(released.values()):
+        for path in [path for path in types if path.startswith("/receivers/0/lost")]:
+            released.setdefault(DISCARDING_COMMAND, {})[path] = types.pop(path)
 
 
 class CommandLineTest(unittest.TestCase):
@@ -22,7 +29,9 @@ class CommandLineTest(unittest.TestCase):
         fields = list_json_fields(CURRENT, RELEASES[-1])
         for release in RELEASES:
             with self.subTest(release):
-                self.assertEqual(differences(load_fixture(release, "json-fields.json"), fields), [])
+                released = load_fixture(release, "json-fields.json")
+                move_losses(released)
+                self.assertEqual(differences(released, fields), [])
 
     def test_usage_errors_exit_with_2(self):
         for program in ("canopy", "canopyd"):

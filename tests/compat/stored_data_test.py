@@ -240,10 +240,13 @@ class KeyAndFileCases(InFlightCases):
         _, (_, whole), _ = hotfix_sends(self.data.ring.folder)
         self.assertEqual(snapshot(self.go_back("releases")), whole)
 
-    def test_the_file_history_leads_back_to_the_original_directory_of_a_host(self):
-        tree = self.go_back("replacing")
-        self.assertEqual({path.name: path.read_text() for path in tree.iterdir()},
-                         {"own": "original"})
+    def test_the_saved_original_directory_of_a_host_stays_readable(self):
+        into = self.data.ring.folder / HOSTS / "replacing"
+        with receiver(self.client, "replacing", into, *KEEPING):
+            refusal = self.client.json("file", "activate", "replacing", "--require", "1", status=1)
+        self.assertIn(".canopy-files-old-", refusal["error"]["message"])
+        self.assertEqual([path.read_text() for path in into.glob(".canopy-files-old-*/**/own")],
+                         ["original"])
 
 
 class FirstDirectoryTest(QueueCases, unittest.TestCase):

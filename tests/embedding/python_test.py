@@ -282,7 +282,8 @@ class Files(TwoNodes):
             (self.folder / path).parent.mkdir(parents=True)
             (self.folder / path).write_text("1")
         with self.second.receive_files("g", self.folder / "into", allow_replace=True):
-            host, = self.first.send_files("g", self.folder / "app", replace=True)["receivers"]
+            host, = self.first.send_files("g", self.folder / "app", replace=True,
+                                          discard_changes=True)["receivers"]
         self.assertEqual((host["lost"], host["lost_count"]), (["app/own"], 1))
 
     def test_asyncio(self):

@@ -95,6 +95,11 @@ Rollback choose_rollback(const std::vector<Offer>& versions, const std::string& 
         label, transfer_id(*installed),
         before != nullptr ? fmt::format(", and {} came before it", transfer_id(*before)) : ""));
   }
+  if (order == 0 && latest->displaced())
+    throw FileError(fmt::format(
+        "the group lists no earlier version of '{}'. What a host had before is in a directory "
+        "named .canopy-files-old-* on that host, from where you can copy it back",
+        label));
   if (order == 0) throw FileError(fmt::format("the group lists no earlier version of '{}'", label));
   return rollback_to(versions, tags, order);
 }

@@ -243,6 +243,7 @@ std::vector<std::string> Schedule::shortfalls() const {
     if (!report.added().empty())
       hosts["keeps what was not sent: " + report.added()].insert(report.host());
   }
+  all.reserve(hosts.size());
   for (const auto& [text, some] : hosts)
     all.push_back(fmt::format("{} {}", fmt::join(some, ", "), text));
   return all;

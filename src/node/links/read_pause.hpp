@@ -36,7 +36,7 @@ class ReadPause {
   }
 
  private:
-  Duration length_ = shortest;
+  Duration length_ = shortest / 2;
 };
 
 }  // namespace canopy::net

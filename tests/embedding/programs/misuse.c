@@ -214,7 +214,8 @@ static void check_lost_files(canopy_node* node) {
   char* text = NULL;
   TRUE(!system("rm -rf host && mkdir -p app host/app && touch app/version host/app/own"));
   OK(canopy_receive_files(node, "releases", "host", OPTIONS("allow-replace"), &receiver));
-  OK(canopy_send_files(node, "releases", OPTIONS("app"), OPTIONS("replace"), &sender));
+  OK(canopy_send_files(node, "releases", OPTIONS("app"), OPTIONS("replace", "discard-changes"),
+                       &sender));
   OK(canopy_job_wait(sender, WAIT, &text));
   TRUE(strstr(text, "\"lost_count\":1,\"lost\":[\"app/own\"]"));
   canopy_free(text);
