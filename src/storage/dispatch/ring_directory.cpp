@@ -139,20 +139,26 @@ void RingDirectory::forget_lost_queues(const std::string& pool) {
 void RingDirectory::fetch(const PartitionId& partition, std::uint64_t version) {
   Contact& state = contacts_[partition.pool];
   if (state.version == version || std::exchange(state.fetching, true)) return;
-  list_names(
-      dispatcher_, partition, [this, pool = partition.pool, version](const Listing& listing) {
-        const auto found = contacts_.find(pool);
-        if (found == contacts_.end()) return;
-        Contact& contact = found->second;
-        contact.fetching = false;
-        if (!listing) return;
-        set_queues(pool, listing->names);
-        if (stores_.at(pool).queues.contains(contact.expected)) contact.expected_until = {};
-        // An empty list proves nothing while data is on its way, so it is fetched again.
-        const bool is_busy =
-            listing->has_arrivals || listing->has_exports || loop_.now() < contact.expected_until;
-        contact.version = listing->names.empty() && is_busy ? 0 : version;
-      });
+  list_names(dispatcher_, partition,
+             [this, pool = partition.pool, version](const Listing& listing) {
+               const auto found = contacts_.find(pool);
+               if (found == contacts_.end()) return;
+               found->second.fetching = false;
+               if (listing) accept_list(pool, version, *listing);
+             });
+}
+
+void RingDirectory::accept_list(const std::string& pool, std::uint64_t version, op::NamePage list) {
+  Contact& contact = contacts_.at(pool);
+  for (const op::NameInfo& info : list.names) contact.expected.erase(info.name);
+  std::erase_if(contact.expected,
+                [this](const auto& entry) { return entry.second <= loop_.now(); });
+  // A list that may be incomplete is fetched again. An empty one proves nothing while data moves.
+  const bool is_moving = list.names.empty() && (list.has_arrivals || list.has_exports);
+  contact.version = is_moving || !contact.expected.empty() ? 0 : version;
+  for (const auto& [name, info] : stores_.at(pool).queues)
+    if (contact.expected.contains(name)) list.names.push_back(info);
+  set_queues(pool, list.names);
 }
 
 void RingDirectory::set_queues(const std::string& pool, const std::vector<op::NameInfo>& names) {
@@ -262,11 +268,11 @@ void RingDirectory::find(const QueueName& name, Found found) {
   });
 }
 
-// The entry stands until that gateway's list is fetched again.
+// The entry stands until that gateway lists the name, or omits it after `reservation_time`.
 void RingDirectory::record(const QueueName& name, const Home& home) {
   for (auto& [pool, contact] : contacts_)
-    if (home.generation > 0 && pool != home.partition.pool && contact.expected == name)
-      contact.expected_until = {};  // the queue has moved on
+    if (home.generation > 0 && pool != home.partition.pool)
+      contact.expected.erase(name);  // the queue has moved on
   const auto store = stores_.find(home.partition.pool);
   if (store == stores_.end() || store->second.removed) return;
   const op::NameInfo info{name, home.generation, unknown_creation};
@@ -274,8 +280,7 @@ void RingDirectory::record(const QueueName& name, const Home& home) {
   store->second.never_used = false;
   Contact& contact = contacts_[store->first];
   contact.version = 0;
-  contact.expected = name;
-  contact.expected_until = loop_.now() + reservation_time;
+  contact.expected[name] = loop_.now() + reservation_time;
   unsaved_ = true;
 }
 

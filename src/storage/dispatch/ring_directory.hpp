@@ -69,8 +69,9 @@ class RingDirectory final : public Directory {
     std::uint64_t announced_version = 0;
     std::uint64_t version = 0;  // of the list that was fetched; 0 if that may be incomplete
     bool fetching = false;
-    QueueName expected = {};  // the latest name that was recorded, but not yet listed
-    MonoTime expected_until = {};
+    // Names that have been recorded but not yet listed, each with the end of the wait for it. A
+    // list may have been read just before a queue was created, so it does not disprove these.
+    std::map<QueueName, MonoTime> expected = {};
     bool has_disk = false;
     bool is_temporary = false;
     bool is_drained = false;
@@ -84,6 +85,7 @@ class RingDirectory final : public Directory {
   void save();
   void note_identity(const std::string& pool, const std::string& identity);
   void fetch(const PartitionId& partition, std::uint64_t version);
+  void accept_list(const std::string& pool, std::uint64_t version, op::NamePage list);
   void set_queues(const std::string& pool, const std::vector<op::NameInfo>& names);
   void forget(const std::string& pool);
   std::optional<Home> listed_home(const QueueName& name) const;
