@@ -176,7 +176,7 @@ void Download::prepare() {
       context_.trees.plan(assembly_.manifest(), {context_.skipped_names(*this), absent, is_repair_,
                                                  context_.options.allow_replace, only_sent_});
   check_consent(plan.bytes);
-  leaves_entries_alone_ = !plan.request.untouched.empty() || is_repair_;
+  has_unread_files_ = !plan.request.untouched.empty() || is_repair_;
   receipt_ = std::move(plan.receipt);
   follows_shortfall_ = plan.follows_shortfall;
   plan.request.installed = context_.installed();
@@ -382,7 +382,7 @@ void Download::install(bool leaves_gap, const Env::Task& installed) {
   env_.offload(
       [result, staging = staging_, destination = context_.destination,
        manifest = assembly_.manifest(), offer = terms, planned = receipt_,
-       may_differ = leaves_entries_alone_] {
+       may_differ = has_unread_files_] {
         Receipt receipt = planned;
         *receipt.mutable_offer() = offer;
         receipt.mutable_offer()->set_stage(Offer::DELIVERED);
@@ -437,6 +437,11 @@ void Download::serve() {
 void Download::set_damage(const std::string& problem, bool of_contents) {
   if (of_contents) damage_.clear();
   (of_contents ? problem_ : damage_) = problem;
+}
+
+void Download::set_read(const std::string& problem) {
+  has_unread_files_ = false;
+  if (difference_.empty()) difference_ = problem;
 }
 
 void Download::fail(Phase phase, const std::string& reason) {

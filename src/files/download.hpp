@@ -60,6 +60,10 @@ class Download {
   void install(bool leaves_gap, const Env::Task& installed);
   // Records the result of an audit. One of the contents also replaces what serving has found.
   void set_damage(const std::string& problem, bool of_contents);
+  // Whether it is installed, but has files whose contents this process has not seen.
+  bool is_unread() const noexcept { return phase_ == Phase::installed && has_unread_files_; }
+  // Records the result of reading them.
+  void set_read(const std::string& problem);
 
   Phase phase() const noexcept { return phase_; }
   const Offer& offer() const noexcept { return offer_; }
@@ -120,7 +124,7 @@ class Download {
   Names names_;
   Receipt receipt_;
   bool follows_shortfall_ = false;
-  bool leaves_entries_alone_ = false;
+  bool has_unread_files_ = true;
   bool only_sent_ = false;
   bool restages_ = false;
   Assembly assembly_;

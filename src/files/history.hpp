@@ -11,8 +11,7 @@ namespace canopy::files {
 
 // A transfer with more names has no tags, and its names share one history.
 inline constexpr std::size_t tagged_names_max = 1024;
-// The value of Offer::back_to for what each host had before the first transfer. Only version 0.5.0
-// has sent it.
+// The value of Offer::back_to for what each host had before the first transfer.
 inline constexpr std::uint64_t before_first_transfer = 1;
 
 void set_name_tags(Offer& offer, const Names& names, std::size_t payload_bytes_max = SIZE_MAX);

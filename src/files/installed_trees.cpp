@@ -59,13 +59,8 @@ InstallPlan InstalledTrees::plan(const std::shared_ptr<const Manifest>& manifest
     }
     if (had.manifest && !had.is_outdated) plan.request.previous[name] = had.manifest;
     plan.follows_shortfall |= had.manifest && had.whole_order < had.manifest->offer().order();
-    // An older sender can still ask for this, and the transfer's own tree is empty.
-    const auto is_original = [](const auto& one) {
-      return one->offer().back_to() == before_first_transfer;
-    };
-    if (is_original(manifest) && (starts_anew || (had.manifest && !is_original(had.manifest))))
-      throw FileError(fmt::format(
-          "this host cannot go back to '{}' as it was before the first transfer", name));
+    if (manifest->offer().back_to() == before_first_transfer && starts_anew)
+      throw_no_original(name);
     const auto latest = listing.replacements.find(name);
     const bool missed = latest != listing.replacements.end() &&
                         !(terms.is_repair && !had.manifest) &&

@@ -246,8 +246,17 @@ std::string Receiver::gap() const {
   return {};
 }
 
+// A file of the right size may still have been changed. With --no-repair, the user accepts that.
+bool Receiver::must_read_files() const {
+  return options_.repair && std::ranges::any_of(downloads_, [this](const auto& each) {
+           return each.second.is_unread() && catalog_.is_needed(each.second.offer()) &&
+                  !is_ended(each.second.offer());
+         });
+}
+
 bool Receiver::has_enough() const {
-  return places() == 0 || (options_.until_current && has_all() && gap().empty());
+  if (places() == 0) return true;
+  return options_.until_current && has_all() && gap().empty() && !must_read_files();
 }
 
 // The versions of one set of names share their staging area, so only one of them may be active.
@@ -330,8 +339,12 @@ void Receiver::review() {
       return stop({errc::unavailable, download.offer().label() + ": " + download.status().problem});
   }
   if (has_enough() && !reporting && commands_.size() == 0) return stop({});
-  if (options_.until_current && !reporting && commands_.size() == 0 && has_all())
-    return stop({errc::unavailable, "the directory is not current: " + gap()});
+  if (options_.until_current && !has_enough() && has_all()) {
+    if (gap().empty())
+      status_->read_unread();
+    else if (!reporting && commands_.size() == 0)
+      return stop({errc::unavailable, "the directory is not current: " + gap()});
+  }
   if (Download* ready = downloads_.next_to_install(places(), !awaits_last_);
       ready != nullptr && !downloads_.is_installing())
     install(*ready);

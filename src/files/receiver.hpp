@@ -41,6 +41,7 @@ class Receiver final : public Job {
   std::uint64_t places() const;
   bool has_all() const;
   std::string gap() const;
+  bool must_read_files() const;
   void start_downloads();
   void forget_ended_downloads();
   void forget_unused_receipts();

@@ -1,4 +1,5 @@
-// Answers `canopy file status` for a receiver, after checking its files.
+// Answers `canopy file status` for a receiver, after checking its files. It also reads the files
+// that `--until-current` depends on.
 #pragma once
 
 #include "files/auditor.hpp"
@@ -13,9 +14,11 @@ class StatusService {
                 Env::Done on_state);
 
   void tick();
+  // Compares the contents of the unread downloads, unless that is under way.
+  void read_unread();
 
  private:
-  Auditor::Handlers audit_handlers(bool of_contents);
+  Auditor::Handlers audit_handlers(Auditor::Depth depth);
   bool on_inquiry(const Buffer& payload, const Respond& respond);
   std::string outdated_name(const Download& download) const;
   Buffer inventory(bool checking, bool verified) const;
@@ -25,6 +28,7 @@ class StatusService {
   Downloads& downloads_;
   Auditor sizes_;
   Auditor contents_;
+  Auditor unread_;
   Attachment member_;
 };
 

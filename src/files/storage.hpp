@@ -134,8 +134,8 @@ class Destination {
   virtual std::vector<std::string> sweep(const SweepRequest& /*request*/) { return {}; }
 
   virtual bool has(const std::string& name) = 0;
-  // Parallel. Compares the names and sizes of the checked entries, and all of those that have
-  // differed before. A thorough comparison also covers all link targets and file modes.
+  // Parallel. Compares the names, sizes and link targets of the checked entries, and the contents
+  // of those that have differed before. A thorough comparison also covers all file modes.
   virtual Differences compare(const Manifest& manifest, const Names& skipped, bool is_thorough) = 0;
   // Parallel. The reader throws unless it finds the block intact. It reads a kept copy if there is
   // one, unless `installed_only`.
@@ -149,6 +149,13 @@ class Destination {
   virtual std::string kept_manifest(const std::string& content_hash, std::uint64_t offset,
                                     std::size_t size) = 0;
 };
+
+// For an activation of what the host had before the first transfer.
+[[noreturn]] inline void throw_no_original(const std::string& name) {
+  throw FileError("this host cannot go back to '" + name +
+                  "' as it was before the first transfer; if version 0.5.0 has saved that, it is "
+                  "in a directory named .canopy-files-old-*");
+}
 
 // For a block that differs from its hash.
 [[noreturn]] inline void throw_corrupt(const Listing& listing, std::uint64_t block) {

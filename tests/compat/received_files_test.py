@@ -111,25 +111,17 @@ class FourthReleaseTest(TransferCases, unittest.TestCase):
 class FifthReleaseTest(KeptVersionCases, unittest.TestCase):
     oldest = release = FIFTH_RELEASE
 
-    def test_retired_trees_move_and_keep_what_only_they_have(self):
-        folder = self.unpack("kept-versions")
-        into = folder / "received"
-        older, newer = sorted(into.glob(".canopy-files/*/retired/*/tree"))
-        (older / "late.log").write_text("late")
-        (newer / "upload").write_text("own")
-        inodes = [tree.stat().st_ino for tree in (older, newer)]
+    def test_retired_trees_are_named_and_stay_as_they_are(self):
+        into = self.unpack("kept-versions") / "received"
+        (retired,) = into.glob(".canopy-files/*/retired")
+        (max(retired.glob("*/tree")) / "upload").write_text("own")
+        expected = snapshot(retired)
         with receiver(self.client, GROUP, into, *KEEPING) as process:
-            process.wait_for_log("tree/late.log")
-            self.assertEqual(list(into.glob(".canopy-files/*/retired")), [])
-            self.assertCountEqual(
-                [tree.stat().st_ino for tree in into.glob(".canopy-files-old-*")], inodes)
+            process.wait_for_log("retired' may hold files of this host")
             self.client.run("file", "receive", GROUP, "--into", self.late, "--count", "1", *KEEPING)
             self.client.run("file", "activate", GROUP, "--require", "1")
-            self.assertNotIn("app.log' cannot move", process.output())
-        for name, text in ("late.log", "late"), ("app.log", "local"):
-            self.assertEqual((into / "tree" / name).read_text(), text)
-        self.assertEqual([path.read_text() for path in into.glob(".canopy-files-old-*/upload")],
-                         ["own"])
+        self.assertEqual((into / "tree/app.log").read_text(), "local")
+        self.assertEqual(snapshot(retired), expected)
 
     def test_a_replacement_that_was_interrupted_before_its_swap_ends_without_a_sender(self):
         folder = self.unpack("kept-versions")

@@ -244,7 +244,7 @@ class KeyAndFileCases(InFlightCases):
         into = self.data.ring.folder / HOSTS / "replacing"
         with receiver(self.client, "replacing", into, *KEEPING):
             refusal = self.client.json("file", "activate", "replacing", "--require", "1", status=1)
-        self.assertIn(".canopy-files-old-", refusal["error"]["message"])
+        self.assertIn(".canopy-files-old-", refusal["receivers"][0]["problem"])
         self.assertEqual([path.read_text() for path in into.glob(".canopy-files-old-*/**/own")],
                          ["original"])
 

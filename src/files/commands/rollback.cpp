@@ -22,11 +22,9 @@ Rollback rollback_to(const std::vector<Offer>& versions, const NameTags& tags,
                      std::uint64_t order) {
   Rollback rollback{{}, order, {}};
   for (const std::string& tag : tags) {
-    const Offer* version = restorable_at(versions, tag, order);
+    const Offer* version = order == before_first_transfer ? version_at(versions, tag)
+                                                          : restorable_at(versions, tag, order);
     if (version == nullptr) continue;
-    if (version->back_to() == before_first_transfer)
-      throw FileError(
-          "that version stands for each host's own directory, so it cannot be activated");
     if (is_newer(*version, rollback.version)) rollback.version = *version;
     // Of several transfers of one tree, hosts keep only the latest.
     const auto kept = std::ranges::find_if(versions, [&](const Offer& each) {
@@ -42,20 +40,25 @@ Rollback rollback_to(const std::vector<Offer>& versions, const NameTags& tags,
   return rollback;
 }
 
-// The latest order at which one of these names had another tree than it has now, or 0.
+// The latest order at which one of these names had another tree than it has now. If there is
+// none, the order before a replacement first met entries of the hosts' own, or 0.
 std::uint64_t order_before(const std::vector<Offer>& versions, const NameTags& tags) {
+  const Offer* first = nullptr;
+  std::uint64_t before_loss = 0;
   for (const Offer& each : versions) {
-    const auto is_live = [&](const std::string& tag) {
-      return stands(each) && has_tag(each, tag) && !is_withdrawn(each, tag);
-    };
+    const auto is_its = [&](const std::string& tag) { return stands(each) && has_tag(each, tag); };
+    const auto is_live = [&](auto& tag) { return is_its(tag) && !is_withdrawn(each, tag); };
     const auto differs = [&](const std::string& tag) {
       const Offer* then = restorable_at(versions, tag, each.order());
       return then != nullptr && !is_same_tree(*then, *version_at(versions, tag), tag);
     };
+    if (first != nullptr && first->displaced() && std::ranges::any_of(tags, is_live))
+      before_loss = each.order();
+    if (std::ranges::any_of(tags, is_its)) first = &each;
     if (std::ranges::any_of(tags, is_live) && std::ranges::any_of(tags, differs))
-      return each.order();
+      return each.back_to() == before_first_transfer ? before_first_transfer : each.order();
   }
-  return 0;
+  return first != nullptr && first->displaced() ? before_first_transfer : before_loss;
 }
 
 }  // namespace
@@ -66,7 +69,8 @@ Rollback choose_rollback(const std::vector<Offer>& versions, const std::string& 
     if (named->content_hash().empty() || !stands(*named))
       throw FileError(fmt::format(
           "transfer {} has reached no host, or was sent with an earlier release", wanted));
-    return rollback_to(versions, tags_of(*named), named->order());
+    const bool is_original = named->back_to() == before_first_transfer;
+    return rollback_to(versions, tags_of(*named), is_original ? named->back_to() : named->order());
   }
   const std::string tag = tag_of(wanted);
   const auto latest = std::ranges::find_if(versions, [&](const Offer& each) {
@@ -78,8 +82,7 @@ Rollback choose_rollback(const std::vector<Offer>& versions, const std::string& 
                                                  "'{}': see `canopy file status`",
                                                  wanted));
   const NameTags tags = has_tag(*latest, tag) ? NameTags{tag} : tags_of(*latest);
-  if (latest->back_to() > before_first_transfer && !latest->succeeded() &&
-      latest->stage() != Offer::WITHDRAWN)
+  if (latest->back_to() != 0 && !latest->succeeded() && latest->stage() != Offer::WITHDRAWN)
     return rollback_to(versions, tags, latest->back_to());
 
   const std::string& label = wanted.empty() ? latest->label() : wanted;
@@ -95,11 +98,6 @@ Rollback choose_rollback(const std::vector<Offer>& versions, const std::string& 
         label, transfer_id(*installed),
         before != nullptr ? fmt::format(", and {} came before it", transfer_id(*before)) : ""));
   }
-  if (order == 0 && latest->displaced())
-    throw FileError(fmt::format(
-        "the group lists no earlier version of '{}'. What a host had before is in a directory "
-        "named .canopy-files-old-* on that host, from where you can copy it back",
-        label));
   if (order == 0) throw FileError(fmt::format("the group lists no earlier version of '{}'", label));
   return rollback_to(versions, tags, order);
 }

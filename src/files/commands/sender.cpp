@@ -27,6 +27,10 @@ constexpr Duration closing_time = 3s;
 // Fetches may put the stream this far behind its rate limit.
 constexpr Duration fetch_allowance = 2s;
 
+bool has_met_own_entries(const Report& report) {
+  return !report.added().empty() || !report.shortfall().empty() || report.losses().count() != 0;
+}
+
 }  // namespace
 
 Sender::Sender(Env& env, Content content, SendFilesOptions options)
@@ -187,6 +191,8 @@ bool Sender::on_report(const Buffer& payload, const Respond& respond) {
   auto guidance = schedule_->on_report(*report, env_.now());
   if (!guidance) return false;
   seal_if_due();
+  if (has_met_own_entries(*report) && (options_.replace || offer_.back_to() != 0))
+    offer_.set_displaced(true);
   if (state == TransferState::complete && offer_.stage() == Offer::SEALED)
     set_stage(Offer::DELIVERED);
   guidance->set_sealed(is_sealed(offer_));

@@ -217,6 +217,12 @@ std::string Trees::undo(const Trees& installed, std::uint64_t order) {
   return left_alone;
 }
 
+void Trees::clear_directories() {
+  std::erase_if(nodes_, [](const auto& node) {
+    return node.second.listed.depth() != 0 || node.second.listed.kind() != ListedEntry::DIRECTORY;
+  });
+}
+
 bool Trees::inherits() const {
   return std::ranges::any_of(nodes_, [this](auto& node) { return node.second.manifest != sent_; });
 }

@@ -20,6 +20,8 @@ class Trees {
   // Prepares going back to these trees. Names that have ever been replaced are replaced as of
   // `order`, and what the installed trees exclude is left alone. Returns one such path, if any.
   std::string undo(const Trees& installed, std::uint64_t order);
+  // Leaves only the top-level directories.
+  void clear_directories();
 
   bool empty() const noexcept { return nodes_.empty(); }
   bool inherits() const;

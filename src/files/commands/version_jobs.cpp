@@ -74,6 +74,7 @@ Content Activation::content() {
   if (is_fragment && trees.has_replacement())
     throw FileError("version " + id +
                     " only added to a larger one, which no running receiver keeps");
+  if (rollback_.order == before_first_transfer) trees.clear_directories();
   const auto manifest = trees.manifest(rollback_.version);
   return {nullptr, manifest, manifest->listing().block_bytes, rollback_.order};
 }

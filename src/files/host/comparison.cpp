@@ -33,23 +33,20 @@ Differences compare_tree(Workspace& workspace, const Manifest& manifest, const N
       continue;
     }
     const bool is_suspect = workspace.may_differ(listing, i);
-    const bool looks_closely = is_thorough || is_suspect;
     const mode_t mode = status->st_mode & 07777;
     if (!has_kind(*status, entry) ||
         (entry.is_file() && std::cmp_not_equal(status->st_size, entry.size))) {
       changed.push_back(listing.path(i));
     } else if (entry.is_directory()) {
       next = i + 1;  // one of another user keeps its own mode
-    } else if (entry.is_link()
-                   ? looks_closely && tree.parent(i).link_target(entry.name) != listing.target(i)
-                   : is_suspect && !has_contents(tree, manifest, i)) {
+    } else if (entry.is_link() ? tree.parent(i).link_target(entry.name) != listing.target(i)
+                               : is_suspect && !has_contents(tree, manifest, i)) {
       changed.push_back(listing.path(i));
       differing.push_back(hash_of_entry(listing, i));
-    } else if (entry.is_file() && looks_closely && workspace.sets_modes &&
+    } else if (entry.is_file() && is_thorough && workspace.sets_modes &&
                mode != installed_mode(entry)) {
       wrong_mode = fmt::format("'{}' has the mode {:o} instead of {:o}", listing.path(i), mode,
                                installed_mode(entry));
-      differing.push_back(hash_of_entry(listing, i));
     } else if (is_suspect) {
       intact.push_back(hash_of_entry(listing, i));
     }

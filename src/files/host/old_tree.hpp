@@ -43,7 +43,4 @@ class OldTree {
   Workspace* workspace_;
 };
 
-// Turns the folder "retired" of version 0.4.0 into old trees (retired_folder.cpp).
-void migrate_retired_folder(Workspace& workspace);
-
 }  // namespace canopy::files

@@ -67,7 +67,6 @@ void recover_old_trees(Workspace& workspace) {
     if (const Problem problem = attempt(step))
       workspace.warn_once(key, "cannot finish an earlier replacement: " + problem.text);
   };
-  run("migration", [&] { migrate_retired_folder(workspace); });
   run("records", [&] {
     for (OldTree& tree : OldTree::load_all(workspace)) {
       const SwapRecord& record = tree.record;
@@ -81,11 +80,13 @@ void recover_old_trees(Workspace& workspace) {
   });
   run("links", [&] { EntryMover::make_awaited_links(workspace); });
   run("saved", [&] {
-    if (const auto saved = workspace.state().open_below(aside_folder);
-        saved && !saved->list().empty())
+    for (const char* folder : {aside_folder, retired_folder}) {
+      const auto saved = workspace.state().open_below(folder);
+      if (!saved || saved->list().empty()) continue;
       workspace.warn_once(
-          aside_folder, fmt::format("'{}' holds files of this host, and stays until you delete it",
-                                    saved->path()));
+          folder, fmt::format("'{}' may hold files of this host, and stays until you delete it",
+                              saved->path()));
+    }
   });
 }
 

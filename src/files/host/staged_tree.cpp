@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/text.hpp"
+#include "files/history.hpp"
 #include "files/host/old_tree_sweep.hpp"
 #include "files/host/survey.hpp"
 #include "files/losses.hpp"
@@ -62,6 +63,10 @@ bool only_fills_gap(const StagingRequest& request, std::size_t index, const stru
     return !entry.is_directory() || !S_ISDIR(found.st_mode);
   return entry.unchecked && (request.manifest->offer().back_to() != 0 ||
                              !request.previous.contains(listing.top_of(index).name));
+}
+
+bool is_original(const Manifest& manifest) {
+  return manifest.offer().back_to() == before_first_transfer;
 }
 
 }  // namespace
@@ -398,18 +403,47 @@ void StagedTree::sync_all() const {
     if (::syncfs(graft.fd()) != 0) throw_errno("sync", listing.path(index));
 }
 
+// The first replacement of a host's directory adopts the files that equal the sent ones. Undoing it
+// must leave those, so the entries that it has added get a record of their own. That record holds
+// until something else changes the directory.
+SentFiles StagedTree::replaceable_entries(std::size_t top) {
+  const std::string& name = listing.entries[top].name;
+  const std::string added_name = name + "/added";
+  const auto previous = request.previous.find(name);
+  const bool has_previous = previous != request.previous.end();
+  const bool has_original = !has_previous || is_original(*previous->second);
+  if (is_original(*request.manifest)) {
+    SentFiles added = SentFiles::load(*workspace, added_name);
+    if (added.empty() && !has_original) throw_no_original(name);
+    discards_changes = false;  // that would empty the directory
+    return added;
+  }
+  if (discards_changes ||
+      (!has_original && previous->second->content_hash() != request.manifest->content_hash())) {
+    SentFiles::forget(*workspace, added_name);
+  } else if (has_original && plans[top].swapped) {
+    SentFiles added = SentFiles::load(*workspace, added_name);  // by an interrupted attempt
+    const auto adds_nothing = [&](std::size_t index) {
+      const auto subtree = std::span(plans).subspan(index, listing.entries[index].end - index);
+      return index != top && std::ranges::all_of(subtree, &Plan::exists);
+    };
+    added.add(*request.manifest, name, adds_nothing);
+    added.store(*workspace, added_name, syncs_singly_);
+  }
+  SentFiles known = SentFiles::load(*workspace, name);
+  // An earlier release may have installed it.
+  if (known.empty()) known = SentFiles::of_kept_versions(*workspace, name);
+  if (has_previous) known.add(*previous->second, name);
+  return known;
+}
+
 void StagedTree::record_incoming() {
   const OpenFile root = workspace->open_root();
   for (const std::size_t top : listing.children(Entry::top)) {
     if (plans[top].skipped) continue;
     const std::string& name = listing.entries[top].name;
     SentFiles& known = sent[name];
-    if (root.find(name)) {
-      known = SentFiles::load(*workspace, name);
-      // An earlier release may have installed it.
-      if (known.empty()) known = SentFiles::of_kept_versions(*workspace, name);
-      if (request.previous.contains(name)) known.add(*request.previous.at(name), name);
-    }
+    if (root.find(name)) known = replaceable_entries(top);
     SentFiles& afterwards = sent_afterwards_[name];
     afterwards.add(*request.manifest, name, [this](std::size_t i) { return plans[i].skipped; });
     if (!plans[top].swapped) remaining_.insert(hash_of_entry(listing, top));

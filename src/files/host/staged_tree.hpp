@@ -83,6 +83,7 @@ class StagedTree {
   void create_deferred(EntryTree& partial, std::size_t directory);
   bool adopt_file(EntryTree& partial, std::size_t index, std::size_t mount);
   void check_space();
+  SentFiles replaceable_entries(std::size_t top);
   void set_time(const OpenFile& parent, std::size_t index) const;
 
   const uid_t user_ = ::geteuid();

@@ -131,14 +131,54 @@ class OwnData(FileCase):
     def test_a_first_transfer_adopts_equal_files_and_leaves_the_others(self):
         for name in (".env", "code", "lib/same"):
             self.write(f"b/app/{name}", name)
-        self.write("app/lib/same", "lib/same")
+        original = snapshot(self.work / "b/app")
+        for name in ("lib/same", "lib/new", "bin/new"):
+            self.write(f"app/{name}", name)
         self.start_host()
         self.release()
-        self.assert_texts({".env": ".env", "code": "code"})
-        self.assertIn("no earlier version", self.activate(status=1)["error"]["message"])
+        self.assert_texts({".env": ".env", "code": "code", "bin/new": "bin/new"})
+        for flags in ([], [DISCARD]):
+            self.activate(*flags)
+            self.assertEqual(snapshot(self.live), original)
+            self.activate()
+            self.assert_texts({"code": "code", "lib/new": "lib/new"})
         self.write("app/lib/same", "newer")
         self.release()
         self.assert_texts({"code": "code", "lib/same": "newer"})
+
+    def test_a_host_without_its_original_directory_cannot_go_back_to_it(self):
+        self.write("b/app/own", "mine")
+        self.start_host()
+        self.release(DISCARD)
+        self.assertIn("cannot go back", self.activate(status=1)["receivers"][0]["problem"])
+        self.assert_copied(self.work / "app", "b")
+
+    def test_until_current_finds_a_change_of_the_same_size_and_time(self):
+        self.start_host()
+        (self.make("app/data").parent / "link").symlink_to("data")
+        self.release()
+        before = (self.live / "data").stat()
+        overwrite(self.live / "data", 70000)
+        os.utime(self.live / "data", ns=(before.st_atime_ns, before.st_mtime_ns))
+        self.restart("--no-repair")
+        self.assertIn("'app/data'", self.restart(status=1))
+        self.release(DISCARD)
+        (self.live / "data").chmod(0o600)
+        self.restart()
+        (self.live / "link").unlink()
+        (self.live / "link").symlink_to("code")
+        self.assertIn("'app/link'", self.restart(status=1))
+
+    def test_until_current_reads_the_files_that_a_missed_hotfix_leaves_alone(self):
+        self.start_host()
+        self.receiver(self.last, "c", "--allow-replace")
+        self.make("app/data")
+        self.release("--require", "2")
+        self.host.kill()
+        overwrite(self.live / "data", 0)
+        self.send(self.make("hotfix/app/fix").parent)
+        self.assertIn("'app/data'", self.restart(status=1))
+        self.assertTrue((self.live / "fix").exists())
 
     def test_a_restart_overwrites_nothing(self):
         self.start_host()
