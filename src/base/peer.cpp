@@ -1,77 +1,97 @@
 #include "base/peer.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <limits>
+#include <tuple>
 #include <utility>
 
 namespace canopy {
 
-PeerRef PeerTable::intern(PeerDescriptor descriptor) {
-  const auto [first, last] = index_by_identity_.equal_range(descriptor.id);
-  for (auto it = first; it != last; ++it) {
-    if (slots_[it->second].descriptor != descriptor) continue;
-    slots_[it->second].recent = true;
-    return PeerRef(it->second);
-  }
-  std::uint32_t index = 0;
-  if (free_.empty()) {
-    index = static_cast<std::uint32_t>(slots_.size());
-    slots_.emplace_back();
-    ids_.emplace_back();
-    shares_id_.push_back(false);
-  } else {
-    index = free_.back();
-    free_.pop_back();
-  }
-  shares_id_[index] = first != last;
-  for (auto it = first; it != last; ++it) shares_id_[it->second] = true;
-  index_by_identity_.emplace(descriptor.id, index);
-  ids_[index] = descriptor.id;
-  slots_[index] = {std::move(descriptor), true, true};
-  return PeerRef(index);
+PeerTable::PeerTable(std::uint32_t capacity) : capacity_(capacity) {
+  CANOPY_ASSERT(std::has_single_bit(capacity) && capacity >= 4);
 }
 
-const PeerDescriptor& PeerTable::operator[](PeerRef ref) const {
-  CANOPY_ASSERT(ref.index() < slots_.size() && slots_[ref.index()].used);
-  return slots_[ref.index()].descriptor;
+PeerRef PeerTable::intern(PeerDescriptor descriptor) {
+  const Process process{descriptor.id, descriptor.incarnation};
+  const auto [first, last] = by_process_.equal_range(process);
+  for (auto it = first; it != last; ++it) {
+    if ((*this)[it->second] == descriptor) return it->second;
+  }
+  const PeerRef ref = take_handle();
+  const PeerRef namesake = find(descriptor.id);
+  if (namesake) slots_[slot_of(namesake)].shares_id = true;
+  slots_[slot_of(ref)] = {.id = descriptor.id,
+                          .ref = ref,
+                          .used_at = next_handle_,
+                          .shares_id = static_cast<bool>(namesake)};
+  descriptors_[slot_of(ref)] = std::move(descriptor);
+  by_process_.emplace(process, ref);
+  return ref;
+}
+
+// At most three of four numbers are skipped, so the handles last for a billion peers.
+PeerRef PeerTable::take_handle() {
+  if (size() == capacity_) forget_a_quarter();
+  if (slots_.size() < capacity_) {
+    slots_.emplace_back();
+    descriptors_.emplace_back();
+  }
+  while (slots_[slot_of(PeerRef(next_handle_))].ref) ++next_handle_;
+  CANOPY_ASSERT(next_handle_ < std::numeric_limits<std::uint32_t>::max() - capacity_);
+  return PeerRef(next_handle_++);
+}
+
+// An idle tree names ancestors that nobody looks up for a long time. So among the idle peers, those
+// go first that have restarted since or were never meant to stay.
+void PeerTable::forget_a_quarter() {
+  struct Candidate {
+    std::tuple<bool, bool, bool, std::uint32_t> worth;
+    PeerRef ref;
+  };
+  std::vector<Candidate> candidates;
+  candidates.reserve(size());
+  for (auto it = by_process_.begin(); it != by_process_.end(); ++it) {
+    const auto& [process, ref] = *it;
+    const Slot& slot = slots_[slot_of(ref)];
+    const auto next = std::next(it);
+    const bool is_latest = next == by_process_.end() || next->first.first != process.first;
+    const bool is_lasting = is_latest && !is_transient(descriptors_[slot_of(ref)]);
+    const bool is_recent = next_handle_ - slot.used_at < capacity_ / 4;
+    candidates.push_back({{slot.pins != 0, is_recent, is_lasting, slot.used_at}, ref});
+  }
+  std::ranges::stable_sort(candidates, {}, &Candidate::worth);
+  candidates.resize(capacity_ / 4);
+  for (const Candidate& candidate : candidates) forget(candidate.ref);
+}
+
+void PeerTable::forget(PeerRef ref) {
+  PeerDescriptor& descriptor = descriptors_[slot_of(ref)];
+  auto entry = by_process_.lower_bound({descriptor.id, descriptor.incarnation});
+  while (entry->second != ref) ++entry;
+  by_process_.erase(entry);
+  descriptor = {};
+  slots_[slot_of(ref)] = {};
+  has_forgotten_ = true;
 }
 
 PeerRef PeerTable::find(const Id& id) const {
-  PeerRef latest;
-  const auto [first, last] = index_by_identity_.equal_range(id);
-  for (auto it = first; it != last; ++it) {
-    const PeerRef ref(it->second);
-    if (!latest ||
-        std::pair((*this)[latest].incarnation, latest) < std::pair((*this)[ref].incarnation, ref)) {
-      latest = ref;
-    }
-  }
-  return latest;
+  auto latest = by_process_.upper_bound({id, std::numeric_limits<std::uint64_t>::max()});
+  if (latest == by_process_.begin()) return {};
+  --latest;
+  return latest->first.first == id ? latest->second : PeerRef();
 }
 
-std::size_t PeerTable::sweep_idle(std::span<const PeerRef> in_use) {
-  std::vector<PeerRef> kept(in_use.begin(), in_use.end());
-  for (std::uint32_t index = 0; index < slots_.size(); ++index)
-    if (std::exchange(slots_[index].recent, false)) kept.emplace_back(index);
-  sweep(kept);
-  std::size_t named = 0;
-  for (const PeerRef ref : in_use)
-    if (ref && !std::exchange(slots_[ref.index()].recent, true)) ++named;
-  return named;
+bool PeerTable::is_superseded(PeerRef ref) const {
+  return !contains(ref) || (*this)[find(id(ref))].incarnation > (*this)[ref].incarnation;
 }
 
-void PeerTable::sweep(std::span<const PeerRef> in_use) {
-  std::vector<bool> keep(slots_.size(), false);
-  for (const PeerRef ref : in_use) {
-    if (ref) keep[ref.index()] = true;
-  }
-  for (std::uint32_t index = 0; index < slots_.size(); ++index) {
-    if (!slots_[index].used || keep[index]) continue;
-    const auto [first, last] = index_by_identity_.equal_range(slots_[index].descriptor.id);
-    index_by_identity_.erase(
-        std::find_if(first, last, [index](const auto& entry) { return entry.second == index; }));
-    slots_[index] = {};
-    free_.push_back(index);
-  }
+void PeerTable::pin(PeerRef ref) {
+  if (contains(ref)) ++slots_[slot_of(ref)].pins;
+}
+
+void PeerTable::unpin(PeerRef ref) {
+  if (contains(ref)) --slots_[slot_of(ref)].pins;
 }
 
 }  // namespace canopy

@@ -10,9 +10,9 @@
 #include <compare>
 #include <cstdint>
 #include <deque>
-#include <span>
+#include <functional>
+#include <map>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "base/assert.hpp"
@@ -61,52 +61,82 @@ class PeerRef {
   std::uint32_t index_ = none;
 };
 
+// A handle is never given to a second peer, so code may keep one for as long as it likes.
+//
+// A full table forgets the quarter of its descriptors that it is least likely to need. A forgotten
+// handle stands for a process that has ended: it has the id 0 and no address. If that peer is alive
+// after all, its next message gives it a new handle.
 class PeerTable {
  public:
+  // Four times the links that a daemon may have.
+  static constexpr std::uint32_t daemon_capacity = 32'768;
+
+  // The capacity is a power of two, and at least 4. By default, the table forgets nothing.
+  explicit PeerTable(std::uint32_t capacity = 1U << 31);
+
   // The handle of this descriptor, which is added unless an equal one is there.
   PeerRef intern(PeerDescriptor descriptor);
 
-  // The reference lasts until a sweep() forgets the peer.
-  const PeerDescriptor& operator[](PeerRef ref) const;
-
+  // The reference lasts until the peer is forgotten, which only intern() can cause.
+  const PeerDescriptor& operator[](PeerRef ref) const {
+    return use(ref) ? descriptors_[slot_of(ref)] : forgotten_;
+  }
   // What protocols ask for most, kept apart in a flat array. The reference
   // lasts until the next intern().
-  const Id& id(PeerRef ref) const {
-    CANOPY_ASSERT(ref.index() < ids_.size());
-    return ids_[ref.index()];
+  const Id& id(PeerRef ref) const { return use(ref) ? slots_[slot_of(ref)].id : forgotten_.id; }
+
+  // False if the peer has been forgotten.
+  bool contains(PeerRef ref) const {
+    CANOPY_ASSERT(ref.index() < next_handle_);
+    return slots_[slot_of(ref)].ref == ref;
   }
 
   // The latest incarnation known of this id (of several descriptors with the
   // same one, that of the largest handle); an empty ref if there is none.
   PeerRef find(const Id& id) const;
+  // Whether the table has a later incarnation of the peer, or has forgotten this one.
+  bool is_superseded(PeerRef ref) const;
 
-  // Whether the table has, or once had, another descriptor with this peer's id. If not, a search
+  // Whether another handle may stand for this peer's id. If not, a search
   // for the id need only compare handles.
-  bool shares_id(PeerRef ref) const { return shares_id_[ref.index()]; }
+  bool shares_id(PeerRef ref) const { return has_forgotten_ || slots_[slot_of(ref)].shares_id; }
+
+  // Pinned peers are forgotten last. Each pin() needs its own unpin().
+  void pin(PeerRef ref);
+  void unpin(PeerRef ref);
 
   // Number of descriptors held.
-  std::size_t size() const noexcept { return index_by_identity_.size(); }
-
-  // Forgets every descriptor that `in_use` (any order, duplicates welcome)
-  // does not name; freed handles are used again. A daemon calls it when size()
-  // has grown since the last time, so that hearsay cannot grow the table.
-  void sweep(std::span<const PeerRef> in_use);
-
-  // Also keeps the peers that were in use at the previous call, or were interned since. That
-  // protects handles in pending tasks, which nobody can list. Returns how many `in_use` names.
-  std::size_t sweep_idle(std::span<const PeerRef> in_use);
+  std::size_t size() const noexcept { return by_process_.size(); }
 
  private:
+  // A handle's low bits are the index of its slot. New handles skip the occupied slots.
   struct Slot {
-    PeerDescriptor descriptor;
-    bool used = false;
-    bool recent = false;  // see sweep_idle()
+    Id id;
+    PeerRef ref;                        // empty if the slot is free
+    mutable std::uint32_t used_at = 0;  // `next_handle_` at the latest lookup
+    std::uint32_t pins = 0;
+    bool shares_id = false;
   };
-  std::deque<Slot> slots_;
-  std::vector<Id> ids_;          // by handle
-  std::vector<bool> shares_id_;  // by handle
-  std::vector<std::uint32_t> free_;
-  std::unordered_multimap<Id, std::uint32_t> index_by_identity_;  // looked up, never iterated whole
+  using Process = std::pair<Id, std::uint64_t>;  // id and incarnation
+
+  std::uint32_t slot_of(PeerRef ref) const noexcept { return ref.index() & (capacity_ - 1); }
+  // Like contains(), but it also notes that the peer is still needed.
+  bool use(PeerRef ref) const {
+    if (!contains(ref)) return false;
+    slots_[slot_of(ref)].used_at = next_handle_;
+    return true;
+  }
+  PeerRef take_handle();
+  void forget_a_quarter();
+  void forget(PeerRef ref);
+
+  std::uint32_t capacity_;
+  std::uint32_t next_handle_ = 0;
+  bool has_forgotten_ = false;
+  std::vector<Slot> slots_;
+  std::deque<PeerDescriptor> descriptors_;      // by slot
+  std::multimap<Process, PeerRef> by_process_;  // equal keys are in the order of their handles
+  PeerDescriptor forgotten_{.name = "forgotten"};
 };
 
 }  // namespace canopy

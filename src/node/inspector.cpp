@@ -110,9 +110,4 @@ GroupInfo Inspector::info_of(const scribe::GroupView& view) const {
   return info;
 }
 
-void Inspector::collect_peers(std::vector<PeerRef>& in_use) {
-  for (const auto& walk : tree_walks_)
-    if (auto alive = walk.lock()) alive->collect_peers(in_use);
-}
-
 }  // namespace canopy::node

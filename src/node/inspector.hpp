@@ -35,8 +35,6 @@ class Inspector {
                     const std::shared_ptr<Operation<MemberCount>>& done);
   void groups(const std::shared_ptr<Operation<std::vector<GroupInfo>>>& done);
 
-  void collect_peers(std::vector<PeerRef>& in_use);
-
  private:
   static constexpr std::size_t tree_walks_max = 64;  // at a time
 

@@ -100,7 +100,9 @@ PeerRef Overlay::advertise() {
   hello.peer.addresses = advertised(options_.advertise, bound_, options_.join);
   hello.settings = offered_settings(options_);
   links_.set_self(hello);
-  return peers_.intern(hello.peer);
+  const PeerRef self = peers_.intern(hello.peer);
+  peers_.pin(self);
+  return self;
 }
 
 void Overlay::seed_accepted(const wire::Hello& seed) {
@@ -341,22 +343,6 @@ void Overlay::names_written(boost::system::error_code error) {
 void Overlay::tick() {
   wake_timer_ = TimerQueue::none;
   peer_.tick();
-  sweep_peers();
-}
-
-// Peers that nobody names any more are forgotten when the table has grown. Only from the top of
-// the loop: nobody below holds a handle then.
-void Overlay::sweep_peers() {
-  if (peers_.size() < next_sweep_size_) return;
-  std::vector<PeerRef> in_use{self_};
-  peer_.collect_peers(in_use);
-  links_.collect_refs(in_use);
-  inspector_.collect_peers(in_use);
-  bootstrap_.collect_peers(in_use);
-  name_guard_.collect_peers(in_use);
-  neighbors_.collect_peers(in_use);
-  const std::size_t named = peers_.sweep_idle(in_use);
-  next_sweep_size_ = peers_.size() + std::max<std::size_t>(named, 512);
 }
 
 // --- net::LinkEvents ---

@@ -200,7 +200,6 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   void seed_accepted(const wire::Hello& seed);
   void tick();
   void skip_timeouts();
-  void sweep_peers();
   bool awaits_copies();
   void finish_start();
 
@@ -222,7 +221,7 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   const boost::asio::any_io_executor executor_;
 
   GatewayReceiver gateway_receiver_;
-  PeerTable peers_;
+  PeerTable peers_{PeerTable::daemon_capacity};
   Random random_;
   TimerQueue timers_;
   net::Links links_;
@@ -256,7 +255,6 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   boost::system::error_code ended_by_;  // once stopped; none: by stop()
   TimerQueue::Entry stop_timer_ = TimerQueue::none;
   bool flushing_ = false;  // said goodbye; the links write what is left
-  std::size_t next_sweep_size_ = 512;
 };
 
 }  // namespace canopy::node

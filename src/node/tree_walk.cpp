@@ -107,8 +107,4 @@ void TreeWalk::note_sources(std::size_t index, const wire::TreeReply& reply) {
   }
 }
 
-void TreeWalk::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), peers_.begin(), peers_.end());
-}
-
 }  // namespace canopy::node

@@ -29,8 +29,6 @@ class TreeWalk : public std::enable_shared_from_this<TreeWalk> {
            scribe::TokenKey key, std::size_t nodes_max, std::shared_ptr<Done> done);
   void start(PeerRef root, RouteReport routes);
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   static constexpr std::size_t asked_max = 16;  // at a time
 

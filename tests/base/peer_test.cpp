@@ -5,6 +5,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/random.hpp"
+
 namespace canopy {
 namespace {
 
@@ -24,9 +26,8 @@ TEST(PeerTable, KnowsWhichHandlesShareAnId) {
   const PeerRef restarted = table.intern(peer("one", 2));
   EXPECT_TRUE(table.shares_id(first));
   EXPECT_TRUE(table.shares_id(restarted));
-  table.sweep(std::vector{restarted});
-  ASSERT_EQ(table.intern(peer("two")), first);
-  EXPECT_FALSE(table.shares_id(first));
+  EXPECT_TRUE(table.is_superseded(first));
+  EXPECT_FALSE(table.is_superseded(restarted));
 }
 
 TEST(PeerTable, InternsEqualDescriptorsOnce) {
@@ -79,53 +80,62 @@ TEST(PeerTable, ADescriptorStaysWhereItIsWhileOthersCome) {
   EXPECT_EQ(first, peer("one"));
 }
 
-TEST(PeerTable, ASweepForgetsWhatIsNotInUseAndReusesItsHandles) {
-  PeerTable table;
-  std::vector<PeerRef> refs;
-  for (int i = 0; i < 10; ++i) refs.push_back(table.intern(peer("peer-" + std::to_string(i))));
-  const std::vector<PeerRef> in_use = {refs[7], refs[2], PeerRef(), refs[7]};
-  table.sweep(in_use);
-  EXPECT_EQ(table.size(), 2U);
-  EXPECT_EQ(table[refs[2]], peer("peer-2"));
-  EXPECT_EQ(table.find(Id::hash_of("peer-7")), refs[7]);
-  EXPECT_FALSE(table.find(Id::hash_of("peer-3")));
-  for (int i = 10; i < 18; ++i) {
-    EXPECT_LT(table.intern(peer("peer-" + std::to_string(i))).index(), 10U);
+TEST(PeerTable, AHandleNeverNamesAnotherPeerAndTheTableStaysBounded) {
+  PeerTable table(64);
+  Random random(7);
+  std::vector<std::pair<PeerRef, PeerDescriptor>> given;
+  for (std::uint64_t start = 1; start <= 100'000; ++start) {
+    const PeerDescriptor descriptor = peer("peer-" + std::to_string(random.below(200)), start);
+    const PeerRef ref = table.intern(descriptor);
+    ASSERT_TRUE(given.empty() || given.back().first < ref);
+    given.emplace_back(ref, descriptor);
+    ASSERT_LE(table.size(), 64U);
+    ASSERT_EQ(table.find(descriptor.id), ref);
+    const auto& [earlier, expected] = given[start - 1 - random.below(std::min(start, 150UL))];
+    if (table.contains(earlier)) {
+      ASSERT_EQ(table[earlier], expected);
+    } else {
+      ASSERT_EQ(table.id(earlier), Id());
+      ASSERT_TRUE(table[earlier].addresses.empty() && table.is_superseded(earlier));
+    }
   }
-  EXPECT_EQ(table.size(), 10U);
-  EXPECT_EQ(table[refs[2]], peer("peer-2"));
+  EXPECT_LT(given.back().first.index(), 400'000U);
 }
 
-TEST(PeerTable, ASweepKeepsTheOtherIncarnationsOfAnId) {
-  PeerTable table;
-  const PeerRef kept = table.intern(peer("one", 1));
-  table.intern(peer("one", 2));
-  table.sweep(std::vector<PeerRef>{kept});
-  EXPECT_EQ(table.find(Id::hash_of("one")), kept);
-  EXPECT_EQ(table.size(), 1U);
+TEST(PeerTable, RestartsAndTransientPeersDoNotDisplaceAnIdlePeer) {
+  PeerTable table(16);
+  const PeerRef idle = table.intern(peer("idle"));
+  for (std::uint64_t start = 1; start <= 1000; ++start) {
+    table.intern(peer("restarting", start));
+    PeerDescriptor visitor = peer("visitor-" + std::to_string(start));
+    visitor.roles = role::transient;
+    table.intern(visitor);
+  }
+  EXPECT_EQ(table[idle], peer("idle"));
 }
 
-TEST(PeerTable, AHandleOutlivesTheSweepAfterItsLastUse) {
-  PeerTable table;
-  const PeerRef listed = table.intern(peer("listed"));
-  const PeerRef heard = table.intern(peer("heard"));
-  table.intern(peer("idle"));
-  EXPECT_EQ(table.sweep_idle(std::vector{listed, PeerRef(), listed}), 1U);
-  EXPECT_EQ(table.size(), 3U);
-  table.intern(peer("heard"));
-  EXPECT_EQ(table.sweep_idle({}), 0U);
-  EXPECT_EQ(table.size(), 2U);
-  EXPECT_EQ(table[listed], peer("listed"));
-  EXPECT_EQ(table[heard], peer("heard"));
-  table.sweep_idle({});
-  EXPECT_EQ(table.size(), 0U);
+TEST(PeerTable, ReplacedHostsDoNotDisplaceAPeerThatIsPinnedOrInUse) {
+  PeerTable table(16);
+  const PeerRef pinned = table.intern(peer("pinned"));
+  const PeerRef unpinned = table.intern(peer("unpinned"));
+  const PeerRef used = table.intern(peer("used"));
+  table.pin(pinned);
+  table.pin(unpinned);
+  table.unpin(unpinned);
+  for (int host = 0; host < 1000; ++host) {
+    table.intern(peer("host-" + std::to_string(host)));
+    ASSERT_EQ(table.id(used), Id::hash_of("used"));
+  }
+  EXPECT_EQ(table[pinned], peer("pinned"));
+  EXPECT_FALSE(table.contains(unpinned));
+  const PeerRef returned = table.intern(peer("unpinned"));
+  EXPECT_NE(returned, unpinned);
+  EXPECT_TRUE(table.shares_id(returned));
 }
 
-TEST(PeerTableDeathTest, AForgottenPeerIsNotLookedUp) {
+TEST(PeerTableDeathTest, AnEmptyHandleIsNotLookedUp) {
   PeerTable table;
-  const PeerRef ref = table.intern(peer("one"));
-  table.sweep({});
-  EXPECT_DEATH(table[ref], "assertion failed");
+  table.intern(peer("one"));
   EXPECT_DEATH(table[PeerRef()], "assertion failed");
 }
 

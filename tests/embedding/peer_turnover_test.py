@@ -1,4 +1,4 @@
-"""Daemons forget peers that have gone, and keep those that their groups still need."""
+"""Peers that come and go quickly lose no message."""
 
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -6,12 +6,11 @@ from concurrent.futures import ThreadPoolExecutor
 from harness.full_run import FULL
 from python_case import WAIT, PythonCase, canopy
 
-# A daemon first lists the peers that it needs at 512, and forgets the others at its next sweep.
-VISITORS = 3000 if FULL else 540
+VISITORS = 3000 if FULL else 60
 
 
 class Turnover(PythonCase):
-    def test_every_visitors_message_arrives_while_the_table_of_peers_is_swept(self):
+    def test_every_visitors_message_arrives(self):
         first = self.start_daemon("a")
         second = self.start_daemon("b", "--join", first.peer_address())
         reader, seed = self.client(second), first.peer_address()
@@ -26,8 +25,7 @@ class Turnover(PythonCase):
             list(pool.map(visit, range(VISITORS)))
         self.assertCountEqual([int(subscription.receive(WAIT).data) for _ in range(VISITORS)],
                               range(VISITORS))
-        known = first.counters()["node.peers_known"]
-        self.assertLess(known, VISITORS) if FULL else self.assertGreater(known, 512)
+        self.assertGreater(first.counters()["node.peers_known"], VISITORS)
 
 
 if __name__ == "__main__":

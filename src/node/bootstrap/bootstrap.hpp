@@ -69,7 +69,6 @@ class Bootstrap final : private LifeCycleHost {
   std::uint64_t disk_failures() const {
     return cluster_record_.failures() + peer_record_.failures();
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const { life_.collect_peers(in_use); }
 
  private:
   // LifeCycleHost

@@ -307,10 +307,6 @@ std::string LifeCycle::described(const std::string& seed) const {
   return (seeds_.is_remembered(seed) ? "known peer " : "seed ") + seeds_.name_of(seed);
 }
 
-void LifeCycle::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Contact& contact : contacts_) in_use.push_back(contact.peer);
-}
-
 // --- Readiness ---
 
 // Seeds that are down excuse the last survivor of a ring, but not a node that nobody has accepted.

@@ -129,7 +129,6 @@ class LifeCycle {
   bool is_remembered(const std::string& seed) const { return seeds_.is_remembered(seed); }
   // Whether this node is dialling all its seeds.
   bool searching(MonoTime now) const { return !settled() || now < search_until_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Contact {

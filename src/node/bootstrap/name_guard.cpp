@@ -7,7 +7,6 @@
 
 #include "base/options/option_value.hpp"
 #include "io/log.hpp"
-#include "overlay/pastry/body_peers.hpp"
 
 namespace canopy::node {
 
@@ -79,13 +78,6 @@ void NameGuard::superseded(PeerRef by) {
                             other.addresses.empty() ? "an unknown address"
                                                     : format_endpoint(other.addresses.front()),
                             other.name));
-}
-
-void NameGuard::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [joiner, held] : held_joins_) {
-    in_use.insert(in_use.end(), {joiner, held.from});
-    pastry::collect_body_peers(get<wire::Routed>(held.message), in_use);
-  }
 }
 
 }  // namespace canopy::node

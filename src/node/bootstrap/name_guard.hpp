@@ -27,7 +27,6 @@ class NameGuard {
   void superseded(PeerRef by);
 
   std::uint64_t joins_dropped() const noexcept { return joins_dropped_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   static constexpr std::size_t held_joins_max = 64;

@@ -137,8 +137,4 @@ void NeighborWatch::call_ended(const Id& id, boost::system::error_code error, Pe
   if (peer) found_(peer);
 }
 
-void NeighborWatch::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), neighbors_.begin(), neighbors_.end());
-}
-
 }  // namespace canopy::node

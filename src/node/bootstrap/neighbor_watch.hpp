@@ -30,7 +30,6 @@ class NeighborWatch {
   // Whether this process was a neighbour, and has not returned.
   bool is_absent(PeerRef peer) const;
   GonePeers& gone() noexcept { return gone_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   static constexpr std::size_t absent_max = 16;

@@ -109,7 +109,7 @@ void Links::send(PeerRef to, wire::Message message) {
   if (!entry || !entry->link) {
     const PeerDescriptor& peer = peers_[to];
     const PeerEntry* other = book_.linked(peer.id);
-    const bool stale = other && other->incarnation > peer.incarnation;
+    const bool stale = !peers_.contains(to) || (other && other->incarnation > peer.incarnation);
     const bool full = !entry && book_.size() >= options_.peers_max;
     if (shutting_down_ || stale || full || peer.id == self_.peer.id) {
       if (full && !shutting_down_) ++counters_.peers_over_limit;
@@ -411,16 +411,6 @@ wire::LinkProgress Links::progress(PeerRef peer) {
   progress.delivered += *base;
   entry->bytes_committed = progress.committed += *base;
   return progress;
-}
-
-void Links::collect_refs(std::vector<PeerRef>& refs) const {
-  book_.for_each([&](const PeerEntry& entry) {
-    refs.insert(refs.end(), entry.refs.begin(), entry.refs.end());
-    if (entry.challenge) refs.push_back(entry.challenge->peer);
-  });
-  for (const auto& [number, link] : links_) {
-    if (link->use.peer) refs.push_back(link->use.peer);
-  }
 }
 
 LinkCounters Links::counters() const {

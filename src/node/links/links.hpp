@@ -88,9 +88,6 @@ class Links final : private LinkHost {
   wire::LinkStatus status(PeerRef peer);
   wire::LinkProgress progress(PeerRef peer);
 
-  // Every PeerRef in use here, for PeerTable::sweep(). Duplicates are possible.
-  void collect_refs(std::vector<PeerRef>& refs) const;
-
   // Stops listening and dialling, writes all the messages that wait for
   // linked peers and closes, within drain_time_max; then calls `done`. Nothing
   // is received any more, and what is sent is dropped.

@@ -11,13 +11,14 @@ constexpr std::size_t refs_max = 16;  // of one process; those beyond are looked
 }
 
 PeerEntry* PeerBook::cached(PeerRef peer) const noexcept {
-  return peer.index() < by_ref_.size() ? by_ref_[peer.index()] : nullptr;
+  const auto found = by_ref_.find(peer);
+  return found == by_ref_.end() ? nullptr : found->second;
 }
 
 void PeerBook::name(PeerEntry& entry, PeerRef peer) {
   if (entry.refs.size() >= refs_max) return;
-  if (peer.index() >= by_ref_.size()) by_ref_.resize(peer.index() + 1, nullptr);
-  by_ref_[peer.index()] = &entry;
+  by_ref_[peer] = &entry;
+  peers_.pin(peer);
   entry.refs.push_back(peer);
 }
 
@@ -62,7 +63,10 @@ std::vector<PeerEntry*> PeerBook::others(const PeerEntry& entry) const {
 
 void PeerBook::erase(PeerEntry& entry) {
   CANOPY_ASSERT(!entry.link && !entry.dial && !entry.greeting && !entry.challenge);
-  for (const PeerRef peer : entry.refs) by_ref_[peer.index()] = nullptr;
+  for (const PeerRef peer : entry.refs) {
+    by_ref_.erase(peer);
+    peers_.unpin(peer);
+  }
   entries_.erase({entry.id, entry.incarnation});
 }
 

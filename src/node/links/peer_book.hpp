@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -58,7 +59,7 @@ struct PeerEntry {
 class PeerBook {
  public:
   // All outlive the book.
-  PeerBook(const PeerTable& peers, const OutboxLimits& limits, ClassCounts& dropped_full)
+  PeerBook(PeerTable& peers, const OutboxLimits& limits, ClassCounts& dropped_full)
       : peers_(peers), limits_(limits), dropped_full_(dropped_full) {}
 
   // The entry of the process that this descriptor names; null if there is none.
@@ -89,11 +90,11 @@ class PeerBook {
   PeerEntry* cached(PeerRef peer) const noexcept;
   void name(PeerEntry& entry, PeerRef peer);
 
-  const PeerTable& peers_;
+  PeerTable& peers_;
   const OutboxLimits& limits_;
   ClassCounts& dropped_full_;
   std::map<Key, std::unique_ptr<PeerEntry>> entries_;
-  std::vector<PeerEntry*> by_ref_;  // by PeerRef::index(), for the way of every message
+  std::unordered_map<PeerRef, PeerEntry*> by_ref_;  // these handles are pinned in the table
 };
 
 }  // namespace canopy::net

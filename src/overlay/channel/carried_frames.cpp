@@ -163,10 +163,4 @@ void CarriedFrames::tick() {
   if (!loads_.empty() || !held_.empty() || !memberships_.empty()) start_ticks();
 }
 
-void CarriedFrames::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [group, membership] : memberships_) in_use.push_back(membership.publisher);
-  for (const auto& [key, load] : loads_) in_use.push_back(key.first);
-  for (const auto& [key, held] : held_) in_use.push_back(key.first);
-}
-
 }  // namespace canopy::channel

@@ -21,7 +21,6 @@ class CarriedFrames {
   // Takes every delivery, whether it is carried or not.
   void on_delivery(PeerRef from, const interest::pb::Delivery& delivery, const Buffer& body);
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Membership {

@@ -338,9 +338,4 @@ void Carrier::review_members() {
   }
 }
 
-void Carrier::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, recipient] : recipients_) in_use.push_back(peer);
-  for (const auto& [peer, rate] : other_rates_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::channel

@@ -52,7 +52,6 @@ class Carrier final : public scribe::LoanCarrier {
   bool is_drained() const;
   // For good, because this peer departs.
   void close();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
   std::uint64_t carried() const noexcept { return carried_; }
 

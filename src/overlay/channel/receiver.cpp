@@ -267,9 +267,4 @@ void Receiver::tick() {
   host_.env.wake_at(std::min({sweep_at_, poll_at_, answer_at_}));
 }
 
-void Receiver::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [channel, stream] : streams_) in_use.push_back(channel.publisher);
-  for (const Address& member : waiting_) in_use.push_back(member.publisher);
-}
-
 }  // namespace canopy::channel

@@ -68,7 +68,6 @@ class Receiver {
 
   void on_delivery(PeerRef from, const interest::pb::Delivery& delivery, const Buffer& body);
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Inlet {

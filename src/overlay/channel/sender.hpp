@@ -143,7 +143,6 @@ class Sender {
   std::vector<Copy> clear();
   // Returns whether it has reviewed the destinations.
   bool tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Channel {

@@ -18,10 +18,6 @@ constexpr int asked_members_max = 1024;  // in one probe
 
 constexpr unsigned loss_ticks_max = 3600 * ticks_per_heartbeat;
 
-bool has_restarted(const PeerTable& peers, PeerRef peer) {
-  return peers[peers.find(peers.id(peer))].incarnation > peers[peer].incarnation;
-}
-
 }  // namespace
 
 void Sender::start_ticks() {
@@ -53,7 +49,7 @@ void Sender::unreachable(PeerRef peer) {
   Remote& receiver = found->second;
   receiver.suspected = true;
   // Other failures show an outage, and not that the process has ended.
-  if (has_restarted(host_.env.peers(), peer) || host_.env.link_status(peer).refused)
+  if (host_.env.peers().is_superseded(peer) || host_.env.link_status(peer).refused)
     ++receiver.link_failures;
 }
 
@@ -203,7 +199,7 @@ bool Sender::review_destinations(Remote& receiver) {
       // A NATS client is disconnected only for a counted loss, so the count outlasts a long outage.
       if (destination.dropped != 0 && !destination.gone && receiver.down &&
           destination.idle_ticks < loss_ticks_max &&
-          !has_restarted(host_.env.peers(), receiver.peer))
+          !host_.env.peers().is_superseded(receiver.peer))
         continue;
       destinations_.erase({receiver.peer.index(), destination.member});
       receiver.destinations.erase(std::uint64_t{destination.member});
@@ -281,7 +277,7 @@ void Sender::note_silence(Remote& receiver) {
                        (is_silent || std::ranges::none_of(receiver.destinations, repeats));
   // A firewall can refuse connections too, so the messages of subscribers are still kept.
   const auto subscribes = [](const auto& one) { return one.second.route; };
-  const bool has_ended = refuses && (has_restarted(host_.env.peers(), peer) || !owner_.may_keep() ||
+  const bool has_ended = refuses && (host_.env.peers().is_superseded(peer) || !owner_.may_keep() ||
                                      std::ranges::none_of(receiver.destinations, subscribes));
   const bool has_expired =
       receiver.silent_ticks * host_.heartbeat() / ticks_per_heartbeat > host_.config.retention;
@@ -352,11 +348,6 @@ bool Sender::tick() {
   if (host_.env.now() >= check_at_) check_receipts();
   host_.env.wake_at(std::min(tick_at_, check_at_));
   return is_due;
-}
-
-void Sender::collect_peers(std::vector<PeerRef>& in_use) const {
-  carrier_.collect_peers(in_use);
-  for (const auto& [peer, receiver] : receivers_) in_use.push_back(peer);
 }
 
 }  // namespace canopy::channel

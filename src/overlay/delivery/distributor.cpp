@@ -548,16 +548,4 @@ void Distributor::tick() {
       std::min({notify_at_, gates_.tick(now), partial_.empty() ? never : partial_.begin()->first}));
 }
 
-void Distributor::collect_peers(std::vector<PeerRef>& in_use) const {
-  dispatcher_.channels().collect_peers(in_use);
-  for (const auto& [number, pending] : batches_) {
-    for (const channel::PendingBatch::Item& item : pending.items)
-      if (item.bypassed_root) in_use.push_back(item.bypassed_root);
-    for (const scribe::PublishOutcome& outcome : pending.outcomes)
-      if (outcome.root) in_use.push_back(outcome.root);
-    const auto& unreachable = pending.missed.unreachable;
-    in_use.insert(in_use.end(), unreachable.begin(), unreachable.end());
-  }
-}
-
 }  // namespace canopy::delivery

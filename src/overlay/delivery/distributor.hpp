@@ -41,7 +41,6 @@ class Distributor {
   // Messages that took routes, and those that went through a tree instead.
   std::uint64_t routed() const noexcept { return routed_; }
   std::uint64_t diverted() const noexcept { return routes_.diverted(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Indices = std::vector<std::uint32_t>;

@@ -331,9 +331,4 @@ void Handbacks::tick() {
   finish_departure();
 }
 
-void Handbacks::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (successor_) in_use.push_back(successor_);
-  in_use.insert(in_use.end(), checking_.begin(), checking_.end());
-}
-
 }  // namespace canopy::delivery

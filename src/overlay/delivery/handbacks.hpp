@@ -58,7 +58,6 @@ class Handbacks {
   void on_transfer(PeerRef from, const interest::pb::Transfer& transfer, const Buffer& body);
   void on_answer(PeerRef from, const interest::pb::Transfer& answer);
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
   std::uint64_t handed_back() const noexcept { return handed_back_; }
   std::uint64_t discarded() const noexcept { return discarded_; }

@@ -462,16 +462,4 @@ void Parts::add_counters(const CounterSink& add) const {
       {"pattern.rounds_incomplete", "Those of them that not every peer confirmed in time."});
 }
 
-void Parts::collect_peers(std::vector<PeerRef>& in_use) const {
-  table_.collect_peers(in_use);
-  rounds_.collect_peers(in_use);
-  changes_.collect_peers(in_use);
-  missed_.collect_peers(in_use);
-  replicator_.collect_peers(in_use);
-  distributor_.collect_peers(in_use);
-  receiver_.collect_peers(in_use);
-  carried_.collect_peers(in_use);
-  handbacks_.collect_peers(in_use);
-}
-
 }  // namespace canopy::delivery

@@ -163,7 +163,6 @@ class Parts {
   void tick();
 
   void add_counters(const CounterSink& add) const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   interest::SendFrame sender();

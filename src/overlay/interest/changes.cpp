@@ -382,8 +382,4 @@ void Changes::tick() {
                               delayed_.empty() ? never : delayed_.front().first}));
 }
 
-void Changes::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, version] : sent_ahead_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::interest

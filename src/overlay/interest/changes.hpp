@@ -76,7 +76,6 @@ class Changes {
   void depart();
   void flush();
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Unsent {

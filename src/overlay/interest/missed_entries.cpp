@@ -223,9 +223,4 @@ pb::Missed& MissedEntries::next_entry(PeerRef owner) {
   return *frames.rbegin()->second.frame.mutable_missed();
 }
 
-void MissedEntries::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [owner, report] : reports_) in_use.push_back(owner);
-  for (const auto& [owner, entries] : recent_) in_use.push_back(owner);
-}
-
 }  // namespace canopy::interest

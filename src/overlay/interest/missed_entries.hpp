@@ -36,8 +36,6 @@ class MissedEntries {
   // Whether a subscriber that resumes this group must be told of a possible loss.
   bool may_have_skipped(std::uint64_t name_hash) const;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   struct PendingFrame {
     pb::Frame frame;

@@ -376,11 +376,4 @@ void Replicator::tick() {
                               hold_until_ > now ? hold_until_ : never}));
 }
 
-void Replicator::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const OlderPeers* older : {&without_table_, &without_routes_, &without_rounds_})
-    in_use.insert(in_use.end(), older->linked.begin(), older->linked.end());
-  for (const auto& [peer, fetch] : askers_) in_use.push_back(peer);
-  for (const auto& [peer, pages] : sources_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::interest

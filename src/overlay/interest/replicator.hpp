@@ -56,7 +56,6 @@ class Replicator {
   void on_frame(PeerRef from, const pb::Frame& frame);
 
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   void join();

@@ -397,24 +397,4 @@ void Rounds::tick() {
     host_.env.wake_at(std::min(sent.retry_at, sent.deadline));
 }
 
-void Rounds::collect_peers(std::vector<PeerRef>& in_use) const {
-  const auto add_waiters = [&](const Waiters& waiters) {
-    for (const Waiter& waiter : waiters)
-      if (waiter.child) in_use.push_back(waiter.child);
-  };
-  const auto add_batch = [&](const Batch& batch) {
-    add_waiters(batch.confirmed);
-    add_waiters(batch.answered);
-  };
-  std::ranges::for_each(waiting_, add_batch);
-  std::ranges::for_each(failed_, add_batch);
-  for (const auto& [number, sent] : submitted_) {
-    in_use.push_back(sent.to);
-    add_batch(sent.batch);
-  }
-  for (const auto& [number, waiters] : running_) add_waiters(waiters);
-  for (const auto& [peer, until] : avoided_) in_use.push_back(peer);
-  for (const auto& [peer, number] : taken_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::interest

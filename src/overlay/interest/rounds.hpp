@@ -47,7 +47,6 @@ class Rounds {
   // Publishes what this peer holds. Later submissions of its children are refused.
   void depart();
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
   // The factor by which waits are longer, because late answers have shown the ring to be
   // overloaded.

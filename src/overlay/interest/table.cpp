@@ -312,7 +312,7 @@ bool Table::had_tree(const Filter& filter, MonoTime time) const {
 
 bool Table::awaits_pattern(MonoTime since) const {
   for (const auto& [peer, owner] : owners_) {
-    if (peers_[peers_.find(peers_.id(peer))].incarnation == peers_[peer].incarnation) continue;
+    if (!peers_.is_superseded(peer)) continue;
     for (const auto& [id, filter] : owner.filters) {
       const auto succeeds = [&away = filter](const Entry* other) {
         return other->active && !other->away && other->since > away.since;
@@ -575,10 +575,6 @@ std::vector<PeerRef> Table::members_of(std::uint64_t name_hash, MonoTime since,
       members.push_back(ref);
   }
   return members;
-}
-
-void Table::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [ref, owner] : owners_) in_use.push_back(ref);
 }
 
 }  // namespace canopy::interest

@@ -137,7 +137,6 @@ class Table {
     return !counts || counts->may_be_inbox;
   }
   std::size_t names() const noexcept { return names_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Name {

@@ -53,8 +53,8 @@ void Activation::check_join() {
 
 // Every neighbour whose distance is known learns it, and with it of this node.
 void Activation::announce() {
-  std::vector<PeerRef> known;
-  state_.proximity.collect_peers(known);
+  const std::vector<PeerRef> known(state_.proximity.peers().begin(),
+                                   state_.proximity.peers().end());
   for (const PeerRef peer : known) {
     const std::uint32_t distance = state_.proximity.distance(peer);
     if (distance == unknown_distance || !state_.holds(peer)) continue;

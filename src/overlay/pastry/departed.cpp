@@ -107,8 +107,4 @@ PeerRef Departed::pick(Random& random, MonoTime now) {
   return picked_;
 }
 
-void Departed::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Entry& entry : peers_) in_use.push_back(entry.peer);
-}
-
 }  // namespace canopy::pastry

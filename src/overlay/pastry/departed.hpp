@@ -54,7 +54,6 @@ class Departed {
   PeerRef pick(Random& random, MonoTime now);
 
   std::size_t size() const noexcept { return peers_.size(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Entry {

@@ -6,7 +6,6 @@
 #include <boost/container/small_vector.hpp>
 
 #include "base/rare.hpp"
-#include "overlay/pastry/body_peers.hpp"
 #include "overlay/pastry/state/planted_bug.hpp"
 #include "overlay/wire/codec.hpp"
 
@@ -236,14 +235,6 @@ bool Forwarder::must_wait(const wire::Routed& message) {
   if (!state_.active) return true;
   if (is_join(message) || (takeovers_.empty() && leases_.held())) return false;
   return !next_hop(message).peer && !may_act(message.key);
-}
-
-void Forwarder::collect_peers(std::vector<PeerRef>& in_use) const {
-  seen_hops_.collect_peers(in_use);
-  for (const Held& held : held_) {
-    if (held.from) in_use.push_back(held.from);
-    collect_body_peers(held.message, in_use);
-  }
 }
 
 }  // namespace canopy::pastry

@@ -43,8 +43,6 @@ class Forwarder {
   bool may_act(const Id& key);
   wire::Peers closest(const Id& key, std::size_t k) const;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   Router::Hop next_hop(const wire::Routed& message) const;
   bool may_go_on(PeerRef from, wire::Routed& message, PeerRef& next_hop);

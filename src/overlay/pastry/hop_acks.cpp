@@ -4,8 +4,6 @@
 #include <limits>
 #include <utility>
 
-#include "overlay/pastry/body_peers.hpp"
-
 namespace canopy::pastry {
 namespace {
 
@@ -142,26 +140,12 @@ void HopAcks::start_over() {
   }
 }
 
-void HopAcks::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [hop_id, pending] : pending_) {
-    in_use.push_back(pending.to);
-    if (pending.from) in_use.push_back(pending.from);
-    collect_body_peers(pending.message, in_use);
-  }
-}
-
 bool SeenHops::first(PeerRef from, std::uint32_t hop_id) {
   const Hop hop{from, hop_id};
   if (std::find(hops_.begin(), hops_.end(), hop) != hops_.end()) return false;
   hops_[next_] = hop;
   next_ = static_cast<std::uint8_t>((next_ + 1U) % size);
   return true;
-}
-
-void SeenHops::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Hop& hop : hops_) {
-    if (hop.from) in_use.push_back(hop.from);
-  }
 }
 
 }  // namespace canopy::pastry

@@ -56,7 +56,6 @@ class HopAcks {
   void start_over();
 
   std::size_t size() const noexcept { return pending_.size(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   Duration timeout(PeerRef to, unsigned tries) const;
@@ -78,7 +77,6 @@ class SeenHops {
  public:
   // Whether this hop is new; remembers it.
   bool first(PeerRef from, std::uint32_t hop_id);
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Hop {

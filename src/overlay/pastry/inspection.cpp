@@ -69,12 +69,6 @@ void RouteTraces::cancel_all() {
   }
 }
 
-void RouteTraces::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Open& open : open_) {
-    if (open.hops) in_use.insert(in_use.end(), open.hops->begin(), open.hops->end());
-  }
-}
-
 RingWalk::RingWalk(NodeState& state, Duration deadline, PeersHandler handler)
     : state_(state),
       handler_(std::move(handler)),
@@ -187,11 +181,6 @@ void RingWalk::finish(boost::system::result<wire::Peers> result) {
   deadline_ = overall_deadline_ = never;
   const PeersHandler handler = std::exchange(handler_, nullptr);
   handler(std::move(result));
-}
-
-void RingWalk::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Found& found : found_) in_use.push_back(found.peer);
-  in_use.insert(in_use.end(), silent_.begin(), silent_.end());
 }
 
 }  // namespace canopy::pastry

@@ -32,7 +32,6 @@ class RouteTraces {
   void tick();
   MonoTime deadline() const noexcept;
   void cancel_all();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Open {
@@ -59,8 +58,6 @@ class RingWalk {
   bool finished() const noexcept { return !handler_; }
   // Ends it with errc::shutting_down.
   void cancel();
-
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Found {

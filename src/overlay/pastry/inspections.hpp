@@ -47,10 +47,6 @@ class Inspections {
     for (const auto& walk : walks_) earliest = std::min(earliest, walk->deadline());
     return earliest;
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const {
-    traces_.collect_peers(in_use);
-    for (const auto& walk : walks_) walk->collect_peers(in_use);
-  }
 
  private:
   static constexpr std::size_t walks_max = 16;

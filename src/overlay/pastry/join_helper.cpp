@@ -4,8 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "overlay/pastry/body_peers.hpp"
-
 namespace canopy::pastry {
 
 JoinHelper::Verdict JoinHelper::request(PeerRef joiner, const wire::Routed& message) {
@@ -86,14 +84,6 @@ std::uint32_t JoinHelper::retry_after_ms() const {
   const auto span =
       std::chrono::duration_cast<std::chrono::milliseconds>(state_.config.join_retry_interval / 4);
   return static_cast<std::uint32_t>(std::max<std::int64_t>(span.count(), 1));
-}
-
-void JoinHelper::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (current_) in_use.push_back(current_);
-  for (const Waiting& waiting : waiting_) {
-    in_use.push_back(waiting.joiner);
-    collect_body_peers(waiting.message, in_use);
-  }
 }
 
 }  // namespace canopy::pastry

@@ -44,8 +44,6 @@ class JoinHelper {
   // How long a joiner that found no room should stay away.
   std::uint32_t retry_after_ms() const;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   struct Waiting {
     PeerRef joiner;

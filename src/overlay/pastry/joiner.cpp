@@ -386,16 +386,4 @@ std::optional<std::string_view> Joiner::take_stall() noexcept {
   return std::exchange(stall_, std::nullopt);
 }
 
-void Joiner::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), contacts_.begin(), contacts_.end());
-  in_use.insert(in_use.end(), candidates_.begin(), candidates_.end());
-  for (const Measured& m : measured_) in_use.push_back(m.peer);
-  for (const OpenProbe& probe : probes_) in_use.push_back(probe.peer);
-  in_use.insert(in_use.end(), silent_.begin(), silent_.end());
-  if (member_) in_use.push_back(member_);
-  if (unreachable_) in_use.push_back(unreachable_);
-  if (near_) in_use.push_back(near_);
-  if (helper_) in_use.push_back(helper_);
-}
-
 }  // namespace canopy::pastry

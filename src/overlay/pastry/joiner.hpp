@@ -78,8 +78,6 @@ class Joiner {
   // Why no attempt succeeds; nothing if that was told already.
   std::optional<std::string_view> take_stall() noexcept;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   // What the search for the nearest contact asks for next.
   enum class Stage : std::uint8_t {

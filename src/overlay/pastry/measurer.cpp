@@ -34,8 +34,4 @@ void Measurer::advance() {
   if (waiting_.empty()) waiting_.shrink_to_fit();
 }
 
-void Measurer::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), waiting_.begin(), waiting_.end());
-}
-
 }  // namespace canopy::pastry

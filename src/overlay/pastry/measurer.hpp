@@ -26,8 +26,6 @@ class Measurer {
   bool idle() const noexcept { return waiting_.empty(); }
   void clear() noexcept { waiting_.clear(); }
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   NodeState& state_;
   Prober& prober_;

@@ -90,10 +90,4 @@ void Meeting::step_back() {
   go_on();
 }
 
-void Meeting::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (near_) in_use.push_back(near_);
-  in_use.insert(in_use.end(), way_.begin(), way_.end());
-  in_use.insert(in_use.end(), silent_.begin(), silent_.end());
-}
-
 }  // namespace canopy::pastry

@@ -28,7 +28,6 @@ class Meeting {
   void tick();
   void clear() noexcept;
   MonoTime deadline() const noexcept { return deadline_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   void go_on();

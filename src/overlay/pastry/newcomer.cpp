@@ -80,8 +80,4 @@ bool Newcomer::on_state_reply(const wire::StateReply& reply) {
   return true;
 }
 
-void Newcomer::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), nearest_asked_.begin(), nearest_asked_.end());
-}
-
 }  // namespace canopy::pastry

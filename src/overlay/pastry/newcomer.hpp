@@ -34,8 +34,6 @@ class Newcomer {
   // When the answers that are out are not waited for any longer.
   MonoTime deadline() const noexcept { return deadline_; }
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   bool measuring() const;
   bool asked(PeerRef peer) const;

@@ -61,7 +61,7 @@ void Pastry::depart() {
   parts_.activation.cancel();
   // Whom a joiner has probed counts it in before it hears of the answer.
   std::vector<PeerRef> everybody = state_.distant_lasting_peers();
-  parts_.prober.collect_peers(everybody);
+  parts_.prober.add_probed_and_relays(everybody);
   if (parts_.helper.current()) everybody.push_back(parts_.helper.current());
   parts_.prober.cancel_all();
   parts_.measurer.clear();
@@ -224,26 +224,6 @@ void Pastry::learn_leaf(PeerRef peer) {
 void Pastry::forget(PeerRef peer) {
   const Turn turn(*this);
   parts_.membership.drop(peer, Loss::forgotten);
-}
-
-void Pastry::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.push_back(state_.self);
-  for (const Leaf& leaf : state_.leaves.all()) in_use.push_back(leaf.peer);
-  for (const PeerRef peer : state_.distant_lasting_peers()) in_use.push_back(peer);
-  for (const auto& entry : state_.table.all()) in_use.push_back(entry.peer);
-  for (const auto& entry : state_.neighborhood.all()) in_use.push_back(entry.peer);
-  state_.proximity.collect_peers(in_use);
-  state_.departed.collect_peers(in_use);
-  state_.relays.collect_peers(in_use);
-  parts_.prober.collect_peers(in_use);
-  parts_.acks.collect_peers(in_use);
-  parts_.forwarder.collect_peers(in_use);
-  parts_.measurer.collect_peers(in_use);
-  parts_.meeting.collect_peers(in_use);
-  parts_.helper.collect_peers(in_use);
-  if (parts_.activation.joiner()) parts_.activation.joiner()->collect_peers(in_use);
-  if (parts_.activation.newcomer()) parts_.activation.newcomer()->collect_peers(in_use);
-  parts_.inspections.collect_peers(in_use);
 }
 
 // --- Time ---

@@ -154,8 +154,6 @@ class Pastry {
   void learn_leaf(PeerRef peer);
   // Forgets a dead peer everywhere and tells the application.
   void forget(PeerRef peer);
-  // Every handle this layer still holds, for PeerTable::sweep.
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   class Turn;  // one call from outside; what it left open is settled at its end

@@ -413,10 +413,10 @@ void Prober::settle_deadline() noexcept {
   }
 }
 
-void Prober::collect_peers(std::vector<PeerRef>& in_use) const {
+void Prober::add_probed_and_relays(std::vector<PeerRef>& peers) const {
   for (const Pending& pending : pending_) {
-    in_use.push_back(pending.peer);
-    if (pending.relay) in_use.push_back(pending.relay);
+    peers.push_back(pending.peer);
+    if (pending.relay) peers.push_back(pending.relay);
   }
 }
 

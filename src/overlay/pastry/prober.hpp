@@ -89,7 +89,7 @@ class Prober {
   // This process slept: nobody is to blame for silence. All probes start anew.
   void start_over();
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
+  void add_probed_and_relays(std::vector<PeerRef>& peers) const;
 
  private:
   struct Pending {

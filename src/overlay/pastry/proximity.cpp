@@ -155,8 +155,4 @@ void Proximity::trim(const std::function<bool(PeerRef)>& keep) {
   records_.shrink_to_fit();
 }
 
-void Proximity::collect_peers(std::vector<PeerRef>& in_use) const {
-  in_use.insert(in_use.end(), peers_.begin(), peers_.end());
-}
-
 }  // namespace canopy::pastry

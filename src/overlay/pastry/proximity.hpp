@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/peer.hpp"
@@ -55,7 +56,7 @@ class Proximity {
   void prefetch() const noexcept { prefetch_elements(peers_); }
   // Forgets those records whose peer is not to be kept.
   void trim(const std::function<bool(PeerRef)>& keep);
-  void collect_peers(std::vector<PeerRef>& in_use) const;
+  std::span<const PeerRef> peers() const noexcept { return peers_; }
 
  private:
   struct Record {

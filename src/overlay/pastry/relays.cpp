@@ -118,11 +118,4 @@ MonoTime Relays::deadline() const noexcept {
   return earliest;
 }
 
-void Relays::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Relayed& relayed : relayed_) {
-    in_use.push_back(relayed.peer);
-    in_use.push_back(relayed.relay);
-  }
-}
-
 }  // namespace canopy::pastry

@@ -61,7 +61,6 @@ class Relays {
   // Tries directly whoever is due, with this nonce.
   void tick(std::uint32_t nonce);
   MonoTime deadline() const noexcept;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Relayed {

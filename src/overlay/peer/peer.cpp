@@ -183,11 +183,6 @@ void Peer::add_counters(const CounterSink& add) const {
   interest_.add_counters(add);
 }
 
-void Peer::collect_peers(std::vector<PeerRef>& in_use) const {
-  overlay_.collect_peers(in_use);
-  interest_.collect_peers(in_use);
-}
-
 delivery::Parts::OnMissed Peer::on_missed() {
   return {[this](std::uint64_t filter) { patterns_.missed(filter); },
           [this](const Id& group) { memberships_.lost(group, 0, LossCause::not_subscribed); },

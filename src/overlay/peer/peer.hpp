@@ -56,7 +56,6 @@ class Peer final : private scribe::Events {
   }
   // Those of the layers above Scribe.
   void add_counters(const CounterSink& add) const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   // scribe::Events

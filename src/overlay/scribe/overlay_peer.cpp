@@ -45,9 +45,4 @@ void OverlayPeer::finish_departure() {
   departed_ = !pastry_.awaits_hop_acks();
 }
 
-void OverlayPeer::collect_peers(std::vector<PeerRef>& in_use) const {
-  pastry_.collect_peers(in_use);
-  scribe_.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

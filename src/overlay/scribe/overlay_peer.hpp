@@ -33,8 +33,6 @@ class OverlayPeer {
   Scribe& scribe() noexcept { return scribe_; }
   const Scribe& scribe() const noexcept { return scribe_; }
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   void finish_departure();
 

@@ -591,15 +591,6 @@ const Config& Scribe::config() const { return parts_->core.config; }
 
 const Counters& Scribe::counters() const { return parts_->core.counters; }
 
-void Scribe::collect_peers(std::vector<PeerRef>& in_use) const {
-  const GroupTable& table = parts_->table;
-  for (const auto& [id, group] : table.groups) group.collect_peers(in_use);
-  table.neighbors.collect_peers(in_use);
-  parts_->for_each([&](auto& part) {
-    if constexpr (requires { part.collect_peers(in_use); }) part.collect_peers(in_use);
-  });
-}
-
 // --- pastry::Application ---
 
 ForwardAction Scribe::forward(PeerRef from, wire::Routed& message, PeerRef& next_hop) {

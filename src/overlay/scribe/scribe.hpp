@@ -269,7 +269,6 @@ class Scribe final : public pastry::Application {
   AccessControl& access_control();
   const Config& config() const;
   const Counters& counters() const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
   // pastry::Application
   pastry::ForwardAction forward(PeerRef from, wire::Routed& message, PeerRef& next_hop) override;

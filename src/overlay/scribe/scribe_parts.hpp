@@ -263,7 +263,7 @@ struct Scribe::Parts final : Tree::Listener,
   }
 
   // Calls `visit` with every part, in the order in which their timers run. A part gets
-  // tick(), next_deadline(), collect_peers(), peer_failed() and shut_down() by declaring them.
+  // tick(), next_deadline(), peer_failed() and shut_down() by declaring them.
   template <class Visit>
   void for_each(Visit visit) {
     const auto each = [&](auto&... part) { (visit(part), ...); };

@@ -30,10 +30,9 @@ void introduce_strangers(Simulation& simulation) {
   for (const auto& [id, node] : ring.members()) component_of[node] = node;
   for (const auto& [id, node] : ring.members()) {
     const pastry::Pastry& pastry = simulation.peer(node).pastry();
-    std::vector<PeerRef> known;
-    pastry.collect_peers(known);
-    for (const PeerRef peer : known) {
-      if (!peer || !pastry.remembers(peer)) continue;
+    for (std::uint32_t index = 0; index < simulation.peers().size(); ++index) {
+      const PeerRef peer(index);
+      if (!pastry.remembers(peer)) continue;
       const auto other = component_of.find(simulation.node_of(peer));
       if (other == component_of.end() || other->second == component_of[node]) continue;
       const NodeIndex merged = other->second;

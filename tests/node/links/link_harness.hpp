@@ -42,7 +42,7 @@ class TestPeer final : public LinkEvents {
     wire::Message message;
   };
 
-  PeerTable peers;
+  PeerTable peers{PeerTable::daemon_capacity};
   std::unique_ptr<Links> links;
   Endpoint endpoint;
 

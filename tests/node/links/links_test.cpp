@@ -494,7 +494,7 @@ TEST(Links, ShutdownWritesTheBulkMessagesThatWait) {
   }
 }
 
-TEST(Links, ReportEveryPeerRefThatTheyUse) {
+TEST(Links, KeepTheirPeersInAFullTableAndReportAForgottenOne) {
   asio::io_context io;
   TestPeer a(io, {.name = "a"});
   TestPeer b(io, {.name = "b"});
@@ -503,13 +503,14 @@ TEST(Links, ReportEveryPeerRefThatTheyUse) {
   const PeerRef gone = a.ref_of(unused);
   a.links->send(a.ref_of(b), probe(1));
   ASSERT_TRUE(run_until(io, [&] { return b.inbox.size() == 1; }));
-  std::vector<PeerRef> refs;
-  a.links->collect_refs(refs);
-  EXPECT_NE(std::find(refs.begin(), refs.end(), a.ref_of(b)), refs.end());
-  EXPECT_EQ(std::find(refs.begin(), refs.end(), gone), refs.end());
-  a.peers.sweep(refs);
-  a.links->send(a.ref_of(b), probe(2));
-  ASSERT_TRUE(run_until(io, [&] { return b.inbox.size() == 2; }));
+  const PeerRef linked = a.ref_of(b);
+  for (std::uint32_t host = 0; host < PeerTable::daemon_capacity; ++host)
+    a.peers.intern({.id = Id::hash_of(std::to_string(host))});
+  ASSERT_FALSE(a.peers.contains(gone));
+  a.links->send(gone, probe(2));
+  a.links->send(linked, probe(3));
+  ASSERT_TRUE(run_until(io, [&] { return b.inbox.size() == 2 && a.unreachables.size() == 1; }));
+  EXPECT_EQ(a.ref_of(b), linked);
 }
 
 }  // namespace

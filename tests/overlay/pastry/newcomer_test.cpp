@@ -142,14 +142,6 @@ TEST_F(NewcomerTest, GoesOnFromEachNearerOneButNotForEver) {
   EXPECT_TRUE(newcomer.advance());
 }
 
-TEST_F(NewcomerTest, KeepsTheHandlesOfThoseItAsked) {
-  meet(env.peer("10"), contact_us);
-  EXPECT_FALSE(newcomer.advance());
-  std::vector<PeerRef> in_use;
-  newcomer.collect_peers(in_use);
-  EXPECT_EQ(in_use, std::vector{env.peer("10")});
-}
-
 TEST_F(NewcomerTest, WaitsForTheSilentNoLongerThanForAProbe) {
   entry("8100", 2000);
   EXPECT_FALSE(newcomer.advance());

@@ -83,7 +83,7 @@ TEST_F(ProberTest, TheRelayOfAnAnswerStaysInUse) {
   state.relays.handle(peer, relay);
   prober.heard(peer);
   std::vector<PeerRef> in_use;
-  prober.collect_peers(in_use);
+  prober.add_probed_and_relays(in_use);
   EXPECT_EQ(in_use, (std::vector{peer, relay}));
 }
 

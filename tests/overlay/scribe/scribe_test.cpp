@@ -346,43 +346,5 @@ TEST_F(ScribeTest, ManyGroupsShareTheirHeartbeats) {
   EXPECT_EQ(mismatches, 0u);
 }
 
-TEST_F(ScribeTest, AMemberWhoseLeavingIsNotCountedYetStaysInUse) {
-  build(2);
-  Box& box = net[refs[0]];
-  Environment core{net.config.scribe, box.peer->pastry(), box, box, {}};
-  GroupTable table(core);
-  table.members_changed(group);
-  table.members_changed(group, refs[1]);
-  std::vector<PeerRef> in_use;
-  MemberCounts(core, table).collect_peers(in_use);
-  EXPECT_EQ(in_use, std::vector{refs[1]});
-}
-
-TEST_F(ScribeTest, AChildThatARoundHasCountedStaysInUse) {
-  TrackedRound round({}, false, never, never);
-  ASSERT_TRUE(round.count_once(PeerRef(7)));
-  std::vector<PeerRef> in_use;
-  round.collect_peers(in_use);
-  EXPECT_EQ(in_use, std::vector{PeerRef(7)});
-}
-
-TEST_F(ScribeTest, EveryHandleInUseIsCollected) {
-  build(20);
-  for (const PeerRef ref : refs) ASSERT_FALSE(net.join(ref, prices));
-  net.publish(any(), prices, "hello");
-  for (Box* box : net.live()) {
-    std::vector<PeerRef> in_use;
-    box->scribe().collect_peers(in_use);
-    const auto view = box->scribe().view(group);
-    ASSERT_TRUE(view);
-    for (const PeerRef child : view->children) {
-      EXPECT_NE(std::ranges::find(in_use, child), in_use.end());
-    }
-    if (view->parent) {
-      EXPECT_NE(std::ranges::find(in_use, view->parent), in_use.end());
-    }
-  }
-}
-
 }  // namespace
 }  // namespace canopy::scribe::test

@@ -40,10 +40,6 @@ class Answers {
     if (Entry* entry = find(origin, nonce)) entry->reply = reply;
   }
 
-  void collect_peers(std::vector<PeerRef>& in_use) const {
-    for (const Entry& entry : entries_) in_use.push_back(entry.origin);
-  }
-
  private:
   std::deque<Entry> entries_;
 };

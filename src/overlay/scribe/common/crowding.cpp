@@ -118,8 +118,4 @@ void Crowding::sample() {
     stay_crowded();
 }
 
-void Crowding::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, link] : links_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe

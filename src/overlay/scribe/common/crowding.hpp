@@ -39,8 +39,6 @@ class Crowding {
   std::uint64_t copy_rate() const { return copies_.rate(env_.now()); }
   std::uint64_t send_rate() const { return sent_.current_rate(env_.now()); }
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   struct Link {
     RecentBytes copies;

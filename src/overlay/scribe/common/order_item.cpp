@@ -63,11 +63,6 @@ std::optional<Missed> missed_by(const OrderItem& item, const wire::Position& las
                 get<wire::LostUpTo>(item).congestion};
 }
 
-void collect_peers_of(const OrderItem& item, std::vector<PeerRef>& in_use) {
-  const auto* multicast = get_if<wire::Multicast>(&item);
-  if (multicast && multicast->asking.asker) in_use.push_back(multicast->asking.asker);
-}
-
 std::size_t bytes_of(const OrderItem& item) noexcept {
   const auto* multicast = get_if<wire::Multicast>(&item);
   return sizeof(OrderItem) + (multicast ? multicast->body.size() + multicast->key.size() : 0);

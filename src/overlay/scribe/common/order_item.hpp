@@ -47,8 +47,6 @@ inline LossCause cause_of(const Missed& missed) noexcept {
 // What is missed by taking the item after `last`, on which it follows.
 std::optional<Missed> missed_by(const OrderItem& item, const wire::Position& last) noexcept;
 
-void collect_peers_of(const OrderItem& item, std::vector<PeerRef>& in_use);
-
 // What it occupies, near enough to bound memory.
 std::size_t bytes_of(const OrderItem& item) noexcept;
 

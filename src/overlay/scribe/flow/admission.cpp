@@ -144,10 +144,4 @@ void Admission::clear() {
   sources_ = bytes_ = 0;
 }
 
-void Admission::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [group, turns] : groups_) {
-    for (const auto& [publisher, source] : turns.sources) in_use.push_back(publisher);
-  }
-}
-
 }  // namespace canopy::scribe

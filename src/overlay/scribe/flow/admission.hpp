@@ -51,7 +51,6 @@ class Admission {
   std::vector<Notice> notices(MonoTime now);
 
   void clear();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Held {

@@ -547,16 +547,4 @@ std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
   return slow;
 }
 
-void FlowControl::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (intake_) intake_->collect_peers(in_use);
-  in_use.insert(in_use.end(), crowded_.begin(), crowded_.end());
-  for (const auto& [peer, link] : links_) in_use.push_back(peer);
-  for (const auto& [id, stream] : streams_) {
-    for (const auto& [peer, child] : stream.children) in_use.push_back(peer);
-    for (const Mark& mark : stream.marks) {
-      if (mark.parent) in_use.push_back(mark.parent);
-    }
-  }
-}
-
 }  // namespace canopy::scribe

@@ -94,7 +94,6 @@ class FlowControl {
 
   void tick();
   MonoTime next_deadline() const { return review_at_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Mark {

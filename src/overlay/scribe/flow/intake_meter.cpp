@@ -55,8 +55,4 @@ Duration IntakeMeter::turn_time(MonoTime now) const {
   return std::min(flow_.period * static_cast<Duration::rep>(periods), turn_time_max);
 }
 
-void IntakeMeter::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, sender] : senders_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe

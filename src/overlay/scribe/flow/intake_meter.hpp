@@ -22,8 +22,6 @@ class IntakeMeter {
   // How long a group may have to wait while the others take their turns.
   Duration turn_time(MonoTime now) const;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   void age(MonoTime now);
 

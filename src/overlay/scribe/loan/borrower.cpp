@@ -537,13 +537,4 @@ void Borrower::send_beats() {
   for (const auto& [peer, beat] : beats) post_.add(peer, beat.first);
 }
 
-void Borrower::collect_peers(std::vector<PeerRef>& in_use) const {
-  sender_.collect_peers(in_use);
-  for (const auto& [serial, loan] : loans_) {
-    if (loan.root) in_use.push_back(loan.root);
-    in_use.insert(in_use.end(), loan.awaited.begin(), loan.awaited.end());
-    in_use.insert(in_use.end(), loan.reported.begin(), loan.reported.end());
-  }
-}
-
 }  // namespace canopy::scribe::loan

@@ -91,7 +91,6 @@ class Borrower {
   bool review();
   void check_receipts();
   MonoTime next_check() const noexcept { return sender_.next_check(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Pause {

@@ -420,8 +420,4 @@ void Enrolments::review(Enrolment& enrolment) {
   }
 }
 
-void Enrolments::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const wire::LoanRef& loan : all()) in_use.push_back(loan.holder);
-}
-
 }  // namespace canopy::scribe::loan

@@ -54,7 +54,6 @@ class Enrolments {
   void leave_all();
   // Returns whether there is more to review.
   bool review();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   enum class Joining : std::uint8_t {

@@ -1,6 +1,5 @@
 #include "overlay/scribe/loan/lender.hpp"
 
-#include "overlay/pastry/body_peers.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/state/membership.hpp"
 
@@ -274,11 +273,6 @@ bool Lender::review(Lent& lent) {
   if (!is_lendable(*group) || lent.complaints > post_.reviews_in(complaint_heartbeats * heartbeat))
     recall(*group, lent.group);
   return true;
-}
-
-void Lender::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [key, lent] : lent_) in_use.push_back(lent.loan.holder);
-  for (const Change& change : changes_) pastry::collect_body_peers(change.body, in_use);
 }
 
 }  // namespace canopy::scribe::loan

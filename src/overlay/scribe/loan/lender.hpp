@@ -37,7 +37,6 @@ class Lender {
   void peer_failed(PeerRef peer);
   // Returns whether there is more to review.
   bool review();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Lent {

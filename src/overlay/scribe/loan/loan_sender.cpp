@@ -520,9 +520,4 @@ void Sender::review(Stream& stream) {
     if (batch.message.on_wait) batch.message.on_wait();
 }
 
-void Sender::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, contact] : contacts_) in_use.push_back(peer);
-  for (const Finished& finished : finished_) in_use.push_back(finished.root);
-}
-
 }  // namespace canopy::scribe::loan

@@ -148,7 +148,6 @@ class Sender {
   // Whether batches still wait for the link of a lagging member.
   bool has_lagging_backlog(const Stream& stream) const;
   MonoTime next_check() const noexcept { return check_at_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Finished {

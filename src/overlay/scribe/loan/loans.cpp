@@ -197,10 +197,4 @@ MonoTime Loans::next_deadline() const {
   return std::min({review_at_, enrolments_.next_receipts(), borrower_.next_check()});
 }
 
-void Loans::collect_peers(std::vector<PeerRef>& in_use) const {
-  borrower_.collect_peers(in_use);
-  lender_.collect_peers(in_use);
-  enrolments_.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

@@ -65,7 +65,6 @@ class Loans {
   void shut_down();
   void tick();
   MonoTime next_deadline() const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   void start_reviews();

@@ -292,14 +292,4 @@ void MemberCounts::on_presence(PeerRef from, const wire::PresenceUpdate& update)
   show(*group, update.group, shown_members(update.members, update.complete), update.changes);
 }
 
-void MemberCounts::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (auto news = table_.member_news; !news.empty();)
-    if (const PeerRef left = news.pop().left) in_use.push_back(left);
-  if (!state_) return;
-  for (const auto& [id, change] : state_->changes) {
-    in_use.insert(in_use.end(), change.who.joined.begin(), change.who.joined.end());
-    in_use.insert(in_use.end(), change.who.left.begin(), change.who.left.end());
-  }
-}
-
 }  // namespace canopy::scribe

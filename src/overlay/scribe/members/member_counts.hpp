@@ -62,7 +62,6 @@ class MemberCounts {
   void look();
   void tick();
   MonoTime next_deadline() const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Change {

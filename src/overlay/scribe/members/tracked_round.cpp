@@ -51,11 +51,4 @@ void TrackedRound::finish() {
   done_ = true;
 }
 
-void TrackedRound::collect_peers(wire::Peers& in_use) const {
-  for (const auto* peers : {&awaited_, &counted_, &askers_, &reach.unreachable, &lost.unreachable})
-    in_use.insert(in_use.end(), peers->begin(), peers->end());
-  if (publisher) in_use.push_back(publisher);
-  if (message_.asking.asker) in_use.push_back(message_.asking.asker);
-}
-
 }  // namespace canopy::scribe

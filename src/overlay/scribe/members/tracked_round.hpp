@@ -59,7 +59,6 @@ class TrackedRound {
   bool done() const noexcept { return done_; }
   // Adds what is lost. The message is not needed any more; the result stays.
   void finish();
-  void collect_peers(wire::Peers& in_use) const;
 
  private:
   static constexpr std::size_t askers_max = 4;

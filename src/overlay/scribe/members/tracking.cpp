@@ -396,8 +396,4 @@ void Tracking::tick() {
   }
 }
 
-void Tracking::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, round] : rounds_) round.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

@@ -117,7 +117,6 @@ class Tracking {
   void give_up_all();
   void tick();
   MonoTime next_deadline() const { return timers_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Rounds = std::map<wire::MessageId, TrackedRound>;

@@ -133,7 +133,6 @@ class PlanTable {
   PlanStream* add(const Id& group, std::uint64_t stream, std::uint32_t stripes);
 
   void wake_at(MonoTime deadline);
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
   PlanTimes times() const { return PlanTimes(core_.config); }
 

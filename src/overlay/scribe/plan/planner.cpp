@@ -276,8 +276,4 @@ std::uint64_t Planner::stream_of(const Id& group) const {
   return found == plans_.end() || found->second.surveying ? 0 : found->second.stream;
 }
 
-void Planner::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, plan] : plans_) plan.roster.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

@@ -31,7 +31,6 @@ class Planner {
   std::uint64_t stream_of(const Id& group) const;
 
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Plan {

@@ -193,12 +193,6 @@ bool Plans::has_backlog() const {
   });
 }
 
-void Plans::collect_peers(std::vector<PeerRef>& in_use) const {
-  table_.collect_peers(in_use);
-  relaying_.collect_peers(in_use);
-  planner_.collect_peers(in_use);
-}
-
 // --- Time ---
 
 // Returns whether the group's entry is still needed.

@@ -51,7 +51,6 @@ class Plans final : public PlanHooks {
 
   void tick();
   MonoTime next_deadline() const { return table_.wake; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   void watch_links(const PlanStream& stream);

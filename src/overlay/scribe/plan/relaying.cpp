@@ -246,8 +246,4 @@ void Relaying::measure_uplink() {
   sampled_at_ = now;
 }
 
-void Relaying::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, sample] : samples_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe

@@ -28,8 +28,6 @@ class Relaying {
   void measure_uplink();
   bool has_backlog(const PlanStream& stream) const;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   struct LinkSample {
     std::uint64_t delivered = 0;

@@ -205,11 +205,4 @@ std::optional<std::vector<wire::PlanPlace>> Roster::update(const PeerTable& peer
   return places;
 }
 
-void Roster::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [peer, member] : members_) in_use.push_back(peer);
-  for (const auto& [peer, until] : probation_) in_use.push_back(peer);
-  for (const auto& [peer, bytes] : published_) in_use.push_back(peer);
-  for (const auto& [peer, share] : shares_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe

@@ -39,8 +39,6 @@ class Roster {
   std::optional<std::vector<wire::PlanPlace>> update(const PeerTable& peers, const Uplink& uplink,
                                                      std::uint64_t next, MonoTime now);
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   struct Member {
     wire::PlanPlace place;

@@ -463,8 +463,4 @@ std::size_t Dissemination::window_of(const Group& group) const {
                                 : core_.config.tree_duplicate_window;
 }
 
-void Dissemination::collect_peers(std::vector<PeerRef>& in_use) const {
-  admission_.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

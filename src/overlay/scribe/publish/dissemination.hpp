@@ -61,7 +61,6 @@ class Dissemination {
   MonoTime next_deadline() const { return notify_at_; }
 
   bool acceptable(const Buffer& body) const { return body.size() <= core_.config.body_max; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   bool may_publish(const wire::Publish& publish, Way way);

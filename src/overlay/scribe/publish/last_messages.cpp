@@ -272,11 +272,4 @@ void LastMessages::shut_down() {
   state_->fetch_timers = {};
 }
 
-void LastMessages::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!state_) return;
-  for (const auto& [id, search] : state_->searches) {
-    in_use.insert(in_use.end(), search.askers.begin(), search.askers.end());
-  }
-}
-
 }  // namespace canopy::scribe

@@ -50,7 +50,6 @@ class LastMessages {
   void shut_down();
   void tick();
   MonoTime next_deadline() const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Search {

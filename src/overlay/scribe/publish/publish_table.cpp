@@ -108,11 +108,4 @@ std::vector<std::uint64_t> PublishTable::sent_to(PeerRef peer) const {
   return sequences;
 }
 
-void PublishTable::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [sequence, entry] : pending_) {
-    if (entry.publish->sent_to) in_use.push_back(entry.publish->sent_to);
-    if (entry.publish->via) in_use.push_back(entry.publish->via);
-  }
-}
-
 }  // namespace canopy::scribe

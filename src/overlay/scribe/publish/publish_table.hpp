@@ -124,7 +124,6 @@ class PublishTable {
   std::vector<std::uint64_t> all_to(const Id& group) const;
   // Those that were sent to this peer directly, or through it.
   std::vector<std::uint64_t> sent_to(PeerRef peer) const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Entry {

@@ -775,9 +775,4 @@ void Publisher::shut_down() {
     fail_queued(group, failure_ack(errc::shutting_down), nullptr);
 }
 
-void Publisher::collect_peers(std::vector<PeerRef>& in_use) const {
-  pending_.collect_peers(in_use);
-  roots_known_.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

@@ -99,7 +99,6 @@ class Publisher final : public loan::TreePublishes {
 
   void tick();
   MonoTime next_deadline() const { return std::min(pending_.next_deadline(), expire_at_); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   // One group's queue and window. It exists while either holds something.

@@ -37,8 +37,4 @@ void RootCache::forget_peer(PeerRef root) {
   boost::unordered::erase_if(roots_, [&](const auto& entry) { return entry.second.root == root; });
 }
 
-void RootCache::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [group, cached] : roots_) in_use.push_back(cached.root);
-}
-
 }  // namespace canopy::scribe

@@ -37,7 +37,6 @@ class RootCache {
   void forget_peer(PeerRef root);
 
   std::size_t size() const noexcept { return roots_.size(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   void make_room();

@@ -49,10 +49,7 @@ struct Context {
   // Whether this process of the peer will never answer. That includes versions up to 0.4.0.
   bool has_ended(PeerRef peer) const {
     if (peer == core.self) return false;
-    const PeerTable& peers = table.peers();
-    if (peers[peers.find(peers.id(peer))].incarnation != peers[peer].incarnation ||
-        core.pastry.has_left(peer))
-      return true;
+    if (table.peers().is_superseded(peer) || core.pastry.has_left(peer)) return true;
     return !core.env.link_status(peer).recovery;
   }
   // The same, or its host refuses connections. A firewall can do that too, so this may justify a

@@ -134,10 +134,4 @@ void Fetches::tick() {
   sweep_at_ = entries_.empty() ? never : context_.now() + context_.heartbeat();
 }
 
-void Fetches::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [key, entry] : entries_)
-    for (const auto& [peer, question] : entry.questions)
-      if (peer != resumers) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe::recovery

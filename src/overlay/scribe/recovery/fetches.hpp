@@ -22,7 +22,6 @@ class Fetches {
 
   void tick();
   MonoTime next_deadline() const { return sweep_at_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Question {

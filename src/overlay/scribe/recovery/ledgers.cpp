@@ -287,10 +287,4 @@ void Ledgers::tick() {
   if (ledgers_.empty()) unanswered_.clear();
 }
 
-void Ledgers::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, ledger] : ledgers_)
-    for (const Witness& witness : ledger.witnesses) in_use.push_back(witness.peer);
-  for (const auto& [peer, count] : unanswered_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe::recovery

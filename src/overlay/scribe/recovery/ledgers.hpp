@@ -42,7 +42,6 @@ class Ledgers {
 
   void tick();
   MonoTime next_deadline() const { return expiries_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Entry {

@@ -553,16 +553,4 @@ void Receiver::tick() {
   for (const Id& id : reviews_.take_due(context_.now())) review(id);
 }
 
-void Receiver::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, incident] : incidents_) {
-    in_use.insert(in_use.end(), incident.former_roots.begin(), incident.former_roots.end());
-    const Group* group = context_.table.find(id);
-    if (group == nullptr || !group->inbox) continue;
-    for (const Inbox::Stream& stream : group->inbox->streams()) {
-      if (!stream.hole) continue;
-      for (const auto& [index, held] : stream.hole->held) collect_peers_of(held.message, in_use);
-    }
-  }
-}
-
 }  // namespace canopy::scribe::recovery

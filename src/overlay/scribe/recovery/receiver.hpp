@@ -53,7 +53,6 @@ class Receiver {
 
   void tick();
   MonoTime next_deadline() const { return reviews_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   class Delivery;

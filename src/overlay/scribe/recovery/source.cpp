@@ -188,10 +188,4 @@ void Source::tick() {
   review_at_ = history_.streams().empty() && watched_.empty() ? never : now + context_.heartbeat();
 }
 
-void Source::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [root, reviews] : watched_) in_use.push_back(root);
-  for (const auto& [group, stream] : history_.streams())
-    if (stream.root) in_use.push_back(stream.root);
-}
-
 }  // namespace canopy::scribe::recovery

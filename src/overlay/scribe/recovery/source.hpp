@@ -35,7 +35,6 @@ class Source {
 
   void tick();
   MonoTime next_deadline() const { return std::min(review_at_, reminders_.next()); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   std::uint64_t settled_index(const Id& group, const SendHistory::Stream& stream) const;

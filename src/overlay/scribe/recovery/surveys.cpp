@@ -96,12 +96,4 @@ void Surveys::tick() {
   }
 }
 
-void Surveys::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, open] : open_) {
-    in_use.insert(in_use.end(), open.former_roots.begin(), open.former_roots.end());
-    for (const auto& [peer, asker] : open.askers)
-      if (peer != resumers) in_use.push_back(peer);
-  }
-}
-
 }  // namespace canopy::scribe::recovery

@@ -22,7 +22,6 @@ class Surveys {
 
   void tick();
   MonoTime next_deadline() const { return timers_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Asker {

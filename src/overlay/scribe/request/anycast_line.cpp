@@ -673,18 +673,4 @@ void AnycastLine::wake(MonoTime at) {
   host_.wake(number_, at);
 }
 
-void AnycastLine::collect_peers(std::vector<PeerRef>& in_use) const {
-  const auto add = [&](const wire::Peers& peers) {
-    in_use.insert(in_use.end(), peers.begin(), peers.end());
-  };
-  add(terms_.passed_over);
-  for (const Member& member : members_.all()) in_use.push_back(member.peer);
-  for (const auto& [first, run] : queue_) add(run.declined_by);
-  for (const auto& [first, search] : searches_) {
-    add(search.run.declined_by);
-    add(search.callers);
-  }
-  for (const auto& [first, flight] : flights_) add(flight.run.declined_by);
-}
-
 }  // namespace canopy::scribe

@@ -93,7 +93,6 @@ class AnycastLine {
   void unreachable(PeerRef peer);
   void peer_failed(PeerRef peer);
   void tick();
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Member = KnownMembers::Member;

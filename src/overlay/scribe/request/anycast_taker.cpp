@@ -486,12 +486,4 @@ void AnycastTaker::tick() {
   }
 }
 
-void AnycastTaker::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!state_) return;
-  state_->held.collect_peers(in_use);
-  for (const auto& [service, line] : state_->waiting) {
-    for (const Waiter& waiter : line) in_use.push_back(waiter.origin);
-  }
-}
-
 }  // namespace canopy::scribe

@@ -52,7 +52,6 @@ class AnycastTaker {
   MonoTime next_deadline() const {
     return state_ ? std::min(state_->timers.next(), state_->held.next_deadline()) : never;
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Service = std::pair<Id, bool>;  // the group, and whether a reply is wanted

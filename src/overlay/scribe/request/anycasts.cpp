@@ -219,9 +219,4 @@ void Anycasts::shut_down() {
   state_.reset();
 }
 
-void Anycasts::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!state_) return;
-  for (const auto& [number, line] : state_->lines) line.collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

@@ -54,7 +54,6 @@ class Anycasts final : AnycastLine::Host {
   void shut_down();
   void tick();
   MonoTime next_deadline() const { return state_ ? state_->timers.next() : never; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Run = AnycastLine::Run;

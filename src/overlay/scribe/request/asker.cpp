@@ -376,14 +376,4 @@ void Asker::unreachable(PeerRef peer) {
   if (has_one) core_.pastry.suspect(peer);
 }
 
-void Asker::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!state_) return;
-  for (const auto& [sequence, asked] : state_->asked) {
-    in_use.insert(in_use.end(), asked.takers.begin(), asked.takers.end());
-    const wire::Peers& passed_over = asked.message.passed_over;
-    in_use.insert(in_use.end(), passed_over.begin(), passed_over.end());
-    for (const auto& [peer, progress] : asked.progress) in_use.push_back(peer);
-  }
-}
-
 }  // namespace canopy::scribe

@@ -59,7 +59,6 @@ class Asker {
   MonoTime next_deadline() const {
     return state_ && !state_->timers.empty() ? state_->timers.begin()->first : never;
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   // Of one peer, to a request to all.

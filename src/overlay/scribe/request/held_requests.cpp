@@ -118,8 +118,4 @@ std::vector<Id> HeldRequests::take_overdue() {
   return overdue;
 }
 
-void HeldRequests::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, held] : by_id_) in_use.push_back(held->origin);
-}
-
 }  // namespace canopy::scribe

@@ -52,7 +52,6 @@ class HeldRequests {
   // The groups that are to be released now.
   std::vector<Id> take_overdue();
   MonoTime next_deadline() const { return timers_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Responder {

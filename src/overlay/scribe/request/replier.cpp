@@ -248,9 +248,4 @@ void Replier::shut_down() {
   }
 }
 
-void Replier::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!state_) return;
-  for (const auto& [id, open] : state_->open) in_use.push_back(open.asker);
-}
-
 }  // namespace canopy::scribe

@@ -67,7 +67,6 @@ class Replier {
   MonoTime next_deadline() const {
     return state_ && !state_->timers.empty() ? state_->timers.begin()->first : never;
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Unacked {

@@ -291,10 +291,4 @@ void Administration::send_reply(PeerRef to, const wire::GroupChangeReply& reply)
   }
 }
 
-void Administration::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!state_) return;
-  state_->answers.collect_peers(in_use);
-  for (const auto& [id, drain] : state_->drains) in_use.push_back(drain.change.origin);
-}
-
 }  // namespace canopy::scribe

@@ -40,7 +40,6 @@ class Administration {
   void shut_down();
   void tick();
   MonoTime next_deadline() const;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct State;

@@ -63,8 +63,4 @@ void CatchUp::advance() {
   progress.ask_at = core_.start_timer(std::min(progress.ask_at, now + pause));
 }
 
-void CatchUp::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (progress_) in_use.insert(in_use.end(), progress_->awaited.begin(), progress_->awaited.end());
-}
-
 }  // namespace canopy::scribe

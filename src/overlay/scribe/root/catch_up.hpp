@@ -22,7 +22,6 @@ class CatchUp {
   void peer_failed(PeerRef peer);
   void tick();
   MonoTime next_deadline() const { return progress_ ? progress_->ask_at : never; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Progress {

@@ -36,9 +36,6 @@ class Keeping {
     for (const Wait& wait : waits_) next = std::min(next, wait.deadline);
     return next;
   }
-  void collect_peers(std::vector<PeerRef>& in_use) const {
-    for (const Wait& wait : waits_) in_use.push_back(wait.asker);
-  }
 
  private:
   struct Wait {

@@ -270,12 +270,4 @@ void Requests::shut_down() {
   while (!pending_.all().empty()) end(pending_.all().begin()->first, errc::shutting_down);
 }
 
-void Requests::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [nonce, pending] : pending_.all()) {
-    const auto* look = std::get_if<Look>(&pending.what);
-    if (look && look->peer) in_use.push_back(look->peer);
-  }
-  if (answers_) answers_->collect_peers(in_use);
-}
-
 }  // namespace canopy::scribe

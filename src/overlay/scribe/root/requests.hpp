@@ -49,7 +49,6 @@ class Requests {
   void shut_down();
   void tick();
   MonoTime next_deadline() const { return pending_.next_deadline(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Creation {

@@ -6,7 +6,6 @@
 
 #include "base/assert.hpp"
 #include "base/find.hpp"
-#include "overlay/pastry/body_peers.hpp"
 #include "overlay/scribe/common/group_name.hpp"
 #include "overlay/scribe/root/replica_placement.hpp"
 
@@ -263,14 +262,6 @@ std::vector<Id> RootSearch::peer_failed(PeerRef peer) {
     if (search.unanswered.empty()) finished.push_back(id);
   }
   return finished;
-}
-
-void RootSearch::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, search] : searches_) {
-    in_use.insert(in_use.end(), search.unanswered.begin(), search.unanswered.end());
-    if (search.lost_root) in_use.push_back(search.lost_root);
-    for (const wire::RoutedBody& body : search.held) pastry::collect_body_peers(body, in_use);
-  }
 }
 
 }  // namespace canopy::scribe

@@ -71,7 +71,6 @@ class RootSearch {
   // Probes the peers that these searches have had to ask again.
   void probe_silent_peers(const std::vector<Id>& groups);
   MonoTime next_deadline() const { return timers_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
   // This node has joined a ring, so any group that it is closest to may have another root. That
   // lasts until no handover has come for a while.

@@ -246,22 +246,4 @@ void RootStates::offer_again(RootRecord& record) {
   offer(record);
 }
 
-void RootStates::collect_peers(std::vector<PeerRef>& in_use) const {
-  transfers_.collect_peers(in_use);
-  in_use.insert(in_use.end(), leaving_.begin(), leaving_.end());
-  in_use.insert(in_use.end(), undecided_.begin(), undecided_.end());
-  for (const auto& [id, record] : registry_.records()) {
-    for (const RootRecord::Holder& holder : record.holders) in_use.push_back(holder.peer);
-    if (record.root) in_use.push_back(record.root);
-    if (record.predecessor) in_use.push_back(record.predecessor);
-    if (record.replaced_root) in_use.push_back(record.replaced_root);
-    for (const wire::LoanRef& loan :
-         {record.state.loan, record.revoked, record.taken.loan, record.given.loan})
-      if (loan) in_use.push_back(loan.holder);
-    if (record.given_by) in_use.push_back(record.given_by);
-    if (record.given_to) in_use.push_back(record.given_to);
-    if (record.successor) in_use.push_back(record.successor);
-  }
-}
-
 }  // namespace canopy::scribe

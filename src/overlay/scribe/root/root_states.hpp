@@ -72,7 +72,6 @@ class RootStates {
     if (!is_leaving(peer)) leaving_.push_back(peer);
   }
   void forget_peer(PeerRef peer);
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   void send(const StateTransfers::Batch& batch);

@@ -150,7 +150,6 @@ class Roots {
   void doubt();
   void leaf_failed(PeerRef peer);
   void peer_returned(PeerRef peer);
-  void collect_peers(std::vector<PeerRef>& in_use) const;
   void peer_failed(PeerRef peer);
   void unreachable(PeerRef peer);
   void depart();

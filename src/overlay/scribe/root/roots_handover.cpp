@@ -324,12 +324,6 @@ void Roots::note_alive(PeerRef peer) {
                 [peer](const auto& failed) { return std::get<0>(failed) == peer; });
 }
 
-void Roots::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (!failures_) return;
-  for (const auto& failed : failures_->roots) in_use.push_back(std::get<0>(failed));
-  for (const auto& resender : failures_->resenders) in_use.push_back(resender.first);
-}
-
 void Roots::peer_returned(PeerRef peer) {
   note_alive(peer);
   search_.peer_returned();

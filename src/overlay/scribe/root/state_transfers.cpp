@@ -144,8 +144,4 @@ MonoTime StateTransfers::next_deadline() const noexcept {
   return next;
 }
 
-void StateTransfers::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [key, queue] : queues_) in_use.push_back(key.first);
-}
-
 }  // namespace canopy::scribe

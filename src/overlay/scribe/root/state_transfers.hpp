@@ -68,7 +68,6 @@ class StateTransfers {
   void cancel(PeerRef peer, Purpose purpose, const Id& group);
 
   MonoTime next_deadline() const noexcept;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Queue {

@@ -117,23 +117,6 @@ bool Group::first_sight(const wire::MessageId& id, std::size_t window, std::uint
   return fresh;
 }
 
-void Group::collect_peers(std::vector<PeerRef>& in_use) const {
-  if (known_root) in_use.push_back(known_root);
-  if (loan) in_use.push_back(loan.holder);
-  in_use.insert(in_use.end(), root_path_.begin(), root_path_.end());
-  for (const Child& child : children) in_use.push_back(child.peer);
-  if (parent_) in_use.push_back(parent_);
-  if (former_parent_) in_use.push_back(former_parent_);
-  if (candidate_) in_use.push_back(candidate_);
-  if (left_parent) in_use.push_back(left_parent);
-  if (lost) lost->collect_peers(in_use);
-  if (order) {
-    order->stream.collect_peers(in_use);
-    order->refills.collect_peers(in_use);
-    order->waiting.collect_peers(in_use);
-  }
-}
-
 void Group::become(Standing standing) noexcept {
   CANOPY_ASSERT(!parent_);
   if (!root_role()) seen_since_attached_ = 0;  // what the old root still sends comes late

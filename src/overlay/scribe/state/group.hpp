@@ -220,8 +220,6 @@ class Group {
   std::uint32_t seen_since_attached() const noexcept { return seen_since_attached_; }
   bool has_seen(const wire::MessageId& id) const { return seen_ && seen_->contains(id); }
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   void become(Standing standing) noexcept;
 

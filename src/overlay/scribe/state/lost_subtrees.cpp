@@ -121,10 +121,4 @@ void LostSubtrees::expire(MonoTime now) {
   std::erase_if(subtrees_, [now](const Subtree& subtree) { return subtree.until <= now; });
 }
 
-void LostSubtrees::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Subtree& subtree : subtrees_) {
-    if (subtree.peer) in_use.push_back(subtree.peer);
-  }
-}
-
 }  // namespace canopy::scribe

@@ -53,7 +53,6 @@ class LostSubtrees {
 
   bool empty() const noexcept { return subtrees_.empty(); }
   void expire(MonoTime now);
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Subtree {

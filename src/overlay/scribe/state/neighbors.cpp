@@ -195,10 +195,6 @@ std::size_t Neighbors::edges_from(PeerRef parent) const noexcept {
   return neighbor ? neighbor->child_of.count : 0;
 }
 
-void Neighbors::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Neighbor& neighbor : table_) in_use.push_back(neighbor.peer);
-}
-
 Neighbors::Neighbor* Neighbors::find(PeerRef peer) noexcept {
   const auto place = std::ranges::lower_bound(table_, peer, {}, &Neighbor::peer);
   return place != table_.end() && place->peer == peer ? &*place : nullptr;

@@ -83,7 +83,6 @@ class Neighbors {
     return neighbor ? neighbor->parent_of.count : 0;
   }
   bool contains(PeerRef peer) const noexcept { return find(peer) != nullptr; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Neighbor {

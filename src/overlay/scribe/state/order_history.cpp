@@ -101,10 +101,6 @@ Duration OrderHistory::age_of(const wire::Position& position, MonoTime now) cons
   return next == kept_.begin() ? Duration::zero() : now - std::prev(next)->at;
 }
 
-void OrderHistory::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Kept& kept : kept_) collect_peers_of(kept.item, in_use);
-}
-
 void OrderHistory::split(const wire::Position& position, std::uint32_t count) {
   const auto next = after(position);
   if (next == kept_.begin()) return;

@@ -79,7 +79,6 @@ class OrderHistory {
   Withheld withheld(const wire::Position& position) const noexcept;
   // Where a message lies; none if it is not here any more.
   wire::Position find(const wire::MessageId& id) const noexcept;
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   friend class HistoryRoom;

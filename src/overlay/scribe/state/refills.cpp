@@ -46,9 +46,4 @@ std::optional<wire::Position> Refills::uncovered(const wire::Position& base) con
   return earliest;
 }
 
-void Refills::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const Refill& refill : refills_) in_use.push_back(refill.peer);
-  for (const RefillOnLink& sent : on_links_) in_use.push_back(sent.peer);
-}
-
 }  // namespace canopy::scribe

@@ -59,8 +59,6 @@ class Refills {
   // The earliest cursor from which on a history with this base does not have all.
   std::optional<wire::Position> uncovered(const wire::Position& base) const noexcept;
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   List refills_;
   std::vector<RefillOnLink> on_links_;  // at most one for each peer

@@ -54,9 +54,4 @@ wire::Publish WaitingPublishes::release(Waiting& waiting, MonoTime now) {
   return std::move(publish);
 }
 
-void WaitingPublishes::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [before, early] : early_) in_use.push_back(early.publish.origin);
-  for (const Waiting& waiting : all_) in_use.push_back(waiting.publish.origin);
-}
-
 }  // namespace canopy::scribe

@@ -29,8 +29,6 @@ class WaitingPublishes {
   bool add(const wire::Publish& publish, MonoTime now);
   std::vector<wire::Publish> take_all(MonoTime now);
 
-  void collect_peers(std::vector<PeerRef>& in_use) const;
-
  private:
   struct Waiting {
     wire::Publish publish;

@@ -236,10 +236,4 @@ wire::Relocation BottleneckRemover::relocation(const Id& id, const Group& group,
   return message;
 }
 
-void BottleneckRemover::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [place, until] : dropped_) in_use.push_back(place.second);
-  for (const auto& [place, until] : stayed_) in_use.push_back(place.second);
-  for (const auto& [peer, round_trip] : round_trips_us_) in_use.push_back(peer);
-}
-
 }  // namespace canopy::scribe

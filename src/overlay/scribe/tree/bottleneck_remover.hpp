@@ -34,7 +34,6 @@ class BottleneckRemover {
   void measured(PeerRef peer, Duration round_trip);
   void tick();
   MonoTime next_deadline() const { return look_at_; }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   using Place = std::pair<Id, PeerRef>;  // of a child in a group

@@ -130,11 +130,4 @@ void Relocations::tick() {
   for (const Id& id : timers_.take_due(core_.now())) ask_next(id);
 }
 
-void Relocations::collect_peers(std::vector<PeerRef>& in_use) const {
-  for (const auto& [id, move] : moves_) {
-    in_use.push_back(move.parent);
-    for (const Candidate& candidate : move.candidates) in_use.push_back(candidate.peer);
-  }
-}
-
 }  // namespace canopy::scribe

@@ -41,7 +41,6 @@ class Relocations {
   void measured(PeerRef peer, Duration round_trip);
   void tick();
   MonoTime next_deadline() const { return timers_.next(); }
-  void collect_peers(std::vector<PeerRef>& in_use) const;
 
  private:
   struct Candidate {

@@ -50,9 +50,6 @@ TEST(OrderItem, WhatIsKeptOfARequestAges) {
   EXPECT_EQ(left(Duration::zero()), 2000U);
   EXPECT_EQ(left(std::chrono::milliseconds(500)), 1500U);
   EXPECT_EQ(left(std::chrono::seconds(30)), 0U);
-  std::vector<PeerRef> in_use;
-  collect_peers_of(request, in_use);
-  EXPECT_EQ(in_use, std::vector<PeerRef>{PeerRef{3}});
 }
 
 }  // namespace

@@ -478,20 +478,5 @@ TEST_F(AskerTest, AnOldRequestIsNoneAnyMore) {
   EXPECT_EQ(net[late].scribe().counters().requests_had, had);
 }
 
-TEST_F(AskerTest, EveryPeerInUseIsCollected) {
-  build(10, 2);
-  let_all_reply();
-  ask(refs[5], to_one());
-  const PeerRef member = holder();
-  ASSERT_TRUE(member);
-  net.run_for(100ms);
-  std::vector<PeerRef> at_asker;
-  std::vector<PeerRef> at_member;
-  net[refs[5]].scribe().collect_peers(at_asker);
-  net[member].scribe().collect_peers(at_member);
-  EXPECT_TRUE(std::ranges::count(at_asker, member));
-  EXPECT_TRUE(std::ranges::count(at_member, refs[5]));
-}
-
 }  // namespace
 }  // namespace canopy::scribe::test
