@@ -195,23 +195,26 @@ void Scribe::last(const Id& group, LastCompletion done) {
 
 void Scribe::set_subscribers_full(const Id& group, bool full) {
   Group* found = parts_->table.find(group);
-  if (found && std::exchange(found->subscribers_full, full) != full) parts_->room_changed(group);
+  if (!found || found->local.is_full == full) return;
+  found->local.is_full = full;
+  parts_->room_changed(group);
 }
 
 void Scribe::set_subscribers_drop(const Id& id, bool drop) {
   Group* group = parts_->table.find(id);
-  if (!group || group->subscribers_drop == drop) return;
+  if (!group || group->local.drops == drop) return;
   const auto parts = parts_->operation();
-  group->subscribers_drop = drop;
+  group->local.drops = drop;
   if (drop && (is_user_group(*group->name()) || is_filter_group(*group->name())))
     parts->core.has_had_dropping_subscribers = true;
   parts->table.members_changed(id);
-  if (group->loan && group->member) parts->loans->enrolments().report(*group, id, group->loan);
+  if (group->loan() && group->is_member())
+    parts->loans->enrolments().report(*group, id, group->loan());
 }
 
 bool Scribe::ignores_subscribers(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->ignore_subscribers;
+  return group && group->orders.ignore_subscribers;
 }
 
 wire::Position Scribe::position(const Id& id) const {
@@ -223,15 +226,15 @@ void Scribe::expire_positions(const Id& id) {
   Group* group = parts_->table.find(id);
   if (!group || group->standing() != Standing::root) return;
   parts_->recoveries->ledgers().note_gap(*group, id);
-  if (group->lent) return parts_->loans->lender().expire_positions_afterwards(*group, id);
+  if (group->is_lent()) return parts_->loans->lender().expire_positions_afterwards(*group, id);
   parts_->losses.expire_positions(*group, id);
 }
 
 bool Scribe::retire_positions(const Id& id) {
   Group* group = parts_->table.find(id);
   if (!group || group->standing() != Standing::root) return false;
-  if (group->loan) parts_->loans->lender().recall(*group, id);
-  if (group->lent) return false;
+  if (group->loan()) parts_->loans->lender().recall(*group, id);
+  if (group->is_lent()) return false;
   for (int change = 0; change < 2; ++change) {
     parts_->losses.begin_reign(*group, id, group->last_number);
     parts_->losses.announce_reign(id);
@@ -268,8 +271,9 @@ wire::StreamState Scribe::stream(const Id& id) const {
 
 bool Scribe::has_unreported_loss(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && ((group->losses && !group->losses->is_settled()) || group->in_doubt ||
-                   (group->inbox && group->inbox->has_holes()));
+  return group &&
+         ((group->losses && !group->losses->is_settled()) || group->recovery.has_unexplained_gap ||
+          (group->recovery.inbox && group->recovery.inbox->has_holes()));
 }
 
 std::uint64_t Scribe::count_retained(MonoTime since) const {
@@ -298,11 +302,11 @@ void Scribe::mark_start(const Id& id) {
 
 bool Scribe::recovers(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->member && group->recovers() && !group->durable;
+  return group && group->is_member() && group->recovers() && !group->orders.durable;
 }
 
 void Scribe::note_pattern(const Id& id) {
-  if (Group* group = parts_->table.find(id)) group->feeds_pattern = true;
+  if (Group* group = parts_->table.find(id)) group->local.feeds_pattern = true;
 }
 
 void Scribe::survey(const Id& id, std::uint64_t number) {
@@ -359,7 +363,8 @@ void Scribe::depart() {
 void Scribe::drain_roots() {
   for (const Id& id : parts_->flow.busy_groups()) {
     Group* group = parts_->table.find(id);
-    if (group && group->standing() == Standing::root && !group->lent && !group->children.empty())
+    if (group && group->standing() == Standing::root && !group->is_lent() &&
+        !group->children.empty())
       parts_->flow.drain(*group, id);
   }
 }
@@ -367,7 +372,7 @@ void Scribe::drain_roots() {
 bool Scribe::are_roots_drained() const {
   return std::ranges::all_of(parts_->flow.busy_groups(), [this](const Id& id) {
     const Group* group = parts_->table.find(id);
-    return !group || group->standing() != Standing::root || !group->draining ||
+    return !group || group->standing() != Standing::root || !group->orders.draining ||
            parts_->flow.is_drained(id);
   });
 }
@@ -518,7 +523,7 @@ std::optional<GroupView> Scribe::view(const Id& id) const {
   GroupView view;
   view.group = id;
   view.name = *group->name();
-  view.member = group->member;
+  view.member = group->is_member();
   view.root = group->serves_as_root();
   view.attached = group->in_tree();
   view.parent = group->parent();
@@ -564,7 +569,7 @@ bool Scribe::may_join(const Id& id, const TokenKey& key, bool key_only) const {
 
 bool Scribe::is_durable(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group && group->durable;
+  return group && group->orders.durable;
 }
 
 const wire::GroupState* Scribe::root_state(const Id& id) const {

@@ -184,7 +184,7 @@ bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
   Group* group = table.find(id);
   if (!group || !group->serves_as_root()) return false;
   const RootRecord& record = *roots.record(id);
-  if ((!group->loan && core.now() >= record.claims_until) ||
+  if ((!group->loan() && core.now() >= record.claims_until) ||
       (record.state.created && holds_alternative<wire::GroupCreate>(body)))
     return false;
   // During a handover, the asker repeats it.

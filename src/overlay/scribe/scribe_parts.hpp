@@ -51,7 +51,7 @@ struct Scribe::Parts final : Tree::Listener,
     recoveries->receiver().begin_membership(group, id);
   }
   bool admits_join(const Group& group, const Id& id) override {
-    return !group.loan || !loan::is_lendable(group) ||
+    return !group.loan() || !loan::is_lendable(group) ||
            make_loans().enrolments().admits_join(group, id);
   }
   void child_joins(Group& group, const wire::GroupJoin& join) override {
@@ -117,7 +117,7 @@ struct Scribe::Parts final : Tree::Listener,
   // The group, if this node is a member of it during a loan.
   const Group* enrolled(const Id& id) const {
     const Group* group = table.find(id);
-    return group && group->loan && group->member && !group->order ? group : nullptr;
+    return group && group->loan() && group->is_member() && !group->order ? group : nullptr;
   }
   bool postpone_for_loan(const wire::RoutedBody& body);
 
@@ -140,7 +140,7 @@ struct Scribe::Parts final : Tree::Listener,
   void room_changed(const Id& id) override {
     flow.room_changed(id);
     const Group* group = table.find(id);
-    if (group && group->loan) loans->enrolments().room_changed(*group);
+    if (group && group->loan()) loans->enrolments().room_changed(*group);
   }
 
   // --- Routed messages ---

@@ -52,7 +52,7 @@ const FlowControl::ChildCredit* FlowControl::find(const Id& id, PeerRef child) c
 // --- The root's window ---
 
 bool FlowControl::has_credit(const Group& group, const wire::Publish& publish) {
-  if (group.draining) return false;
+  if (group.orders.draining) return false;
   const Id& id = publish.group;
   const Stream* stream = find_mapped(streams_, id);
   if (stream && stream->in_flight >= stream->window.bytes()) return false;
@@ -111,7 +111,7 @@ bool FlowControl::has_returned(const Id& id, std::uint64_t mark) const {
 
 void FlowControl::drain(Group& group, const Id& id) {
   if (is_carrier(*group.name())) return;  // no other root could take its loads
-  group.draining = true;
+  group.orders.draining = true;
   if (group.unmarked_bytes != 0 || streams_.contains(id)) mark(group, id);
 }
 
@@ -208,9 +208,9 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
     }
     child.sent = mark.number;
     child.probe.sent(mark.number, now);
-    table_.send_in_order(
-        group, entry.peer,
-        wire::CreditRequest{id, mark.number, group.ignore_subscribers, group.draining});
+    table_.send_in_order(group, entry.peer,
+                         wire::CreditRequest{id, mark.number, group.orders.ignore_subscribers,
+                                             group.orders.draining});
   }
   release(group, id, stream);
 }
@@ -222,8 +222,8 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
       group->judge(from, core_.now()) == SenderVerdict::stray) {
     return core_.send(from, wire::Credit{id, request.mark, 0});
   }
-  group->ignore_subscribers = request.ignore_subscribers;
-  group->draining = request.draining;
+  group->orders.ignore_subscribers = request.ignore_subscribers;
+  group->orders.draining = request.draining;
   Stream& stream = activate(*group, id);
   const bool repeated = std::ranges::any_of(stream.marks, [&](const Mark& mark) {
     return mark.parent == from && mark.parent_number >= request.mark;
@@ -290,7 +290,7 @@ void FlowControl::room_changed(const Id& id) {
 }
 
 void FlowControl::release(const Group& group, const Id& id, Stream& stream) {
-  if (group.member && group.wants_pause() && !group.draining) return;
+  if (group.is_member() && group.wants_pause() && !group.orders.draining) return;
   std::uint64_t returned = last_mark_;
   for (const auto& [peer, child] : stream.children) {
     if (child.lagging) continue;
@@ -462,9 +462,9 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
     if (child.sent != 0 && now >= child.asked_at + flow.period / 5 &&
         (std::ranges::count(crowded_, peer) == 0 || core_.pastry.group_backlog(peer, id) == 0)) {
       child.asked_at = now;
-      table_.send_in_order(
-          group, peer,
-          wire::CreditRequest{id, child.sent, group.ignore_subscribers, group.draining});
+      table_.send_in_order(group, peer,
+                           wire::CreditRequest{id, child.sent, group.orders.ignore_subscribers,
+                                               group.orders.draining});
     }
   } else {
     child.waiting_since = now;

@@ -25,11 +25,11 @@ void LossReports::inherit_loan(Group& group, const Id& id, std::uint64_t number,
                                const wire::LoanRef& loan) {
   group.last_number = number;
   follow(group, id, {number}, loan);
-  group.lent = true;
+  group.grant_loan();
 }
 
 void LossReports::set_loan(Group& group, const Id& id, const wire::LoanRef& loan) {
-  if (loan != group.loan) follow(group, id, state(group), loan);
+  if (loan != group.loan()) follow(group, id, state(group), loan);
 }
 
 // Members follow any number of announced changes of reign, but a position outlasts only one.
@@ -39,8 +39,10 @@ void LossReports::expire_positions(Group& group, const Id& id) {
 
 void LossReports::follow(Group& group, const Id& id, const wire::StreamState& stream,
                          const wire::LoanRef& loan) {
-  const wire::LoanRef before = std::exchange(group.loan, loan);
-  if (std::exchange(group.lent, false) && group.serves_as_root())
+  const wire::LoanRef before = group.loan();
+  const bool was_lent = group.is_lent();
+  group.announce_loan(loan);
+  if (was_lent && group.serves_as_root())
     recovery_->ledgers().note_witness(group, id, before.holder);
   // A new root has found the loan of the one that failed, before it numbered anything itself.
   if (loan && group.losses && group.losses->drop_unused_reign(stream.latest) &&
@@ -70,7 +72,7 @@ void LossReports::announce_reign(const Id& id) {
 
 void LossReports::number(Group& group, wire::Multicast& message) {
   // A late message from another root also shows that members may have missed something.
-  if (group.lent || group.last_number == 0 || state(group).latest != group.last_number)
+  if (group.is_lent() || group.last_number == 0 || state(group).latest != group.last_number)
     begin_reign(group, message.group);
   message.sequence = group.last_number += message.count;
   received(group, message);
@@ -119,7 +121,8 @@ void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
   if (!group || group->standing() == Standing::root) return;
   if (from != group->parent() && group->parent()) return;
   if (group->root_role()) return expect(*group, update.group, update.stream);
-  if (group->loan && !update.loan && !group->order) table_.last.heard_of(update.group, update.last);
+  if (group->loan() && !update.loan && !group->order)
+    table_.last.heard_of(update.group, update.last);
   follow(*group, update.group, update.stream, update.loan);
 }
 
@@ -146,9 +149,9 @@ void LossReports::tell(Group& group, const Id& id, std::uint64_t count, LossCaus
 }
 
 void LossReports::tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause) {
-  if (!group.member) return;
+  if (!group.is_member()) return;
   const wire::GroupName& name = *group.name();
-  if (!is_housekeeping(name) && name.name != placement_group_name && !group.durable) {
+  if (!is_housekeeping(name) && name.name != placement_group_name && !group.orders.durable) {
     core_.counters.multicasts_missed += count;
     if (count == 0) ++core_.counters.losses_unknown;
   }
@@ -162,7 +165,7 @@ void LossReports::report_due(Group& group, const Id& id, MonoTime due) {
   }
   if (!group.losses->take_root_change(due)) return;
   // A new root that adopts a loan begins two reigns, which need only one report.
-  if (group.loan) group.losses->take_root_change(due + patience() / 2);
+  if (group.loan()) group.losses->take_root_change(due + patience() / 2);
   tell(group, id, 0, LossCause::root_change);
 }
 
@@ -197,7 +200,7 @@ bool LossReports::announce(const Id& id) {
     if (!group->may_get(child) || flow_.is_dropping(id, child.peer)) continue;
     table_.send_in_order(
         *group, child.peer,
-        wire::StreamUpdate{id, state(*group), group->loan, table_.last.newest(id)});
+        wire::StreamUpdate{id, state(*group), group->loan(), table_.last.newest(id)});
   }
   return !group->children.empty();
 }

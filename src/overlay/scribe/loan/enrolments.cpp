@@ -23,14 +23,14 @@ std::size_t cost_of(const Batch& batch) { return wire::flow_bytes(batch.size, ba
 
 Enrolments::Enrolment& Enrolments::enrol(const Group& group, const Id& id) {
   const auto [found, is_new] =
-      enrolments_.try_emplace(key_of(group.loan), Enrolment{id, group.loan});
-  if (is_new) report(group, id, group.loan);
+      enrolments_.try_emplace(key_of(group.loan()), Enrolment{id, group.loan()});
+  if (is_new) report(group, id, group.loan());
   return found->second;
 }
 
 void Enrolments::report(const Group& group, const Id& id, const wire::LoanRef& loan) {
   wire::LoanCall call = call_of(id, loan, step::report);
-  call.count = group.member ? 1 : 0;
+  call.count = group.is_member() ? 1 : 0;
   call.takes_chains = true;
   call.drops = spares_link(core_.config, group);
   for (const Child& child : group.children)
@@ -41,7 +41,7 @@ void Enrolments::report(const Group& group, const Id& id, const wire::LoanRef& l
 
 void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& before,
                               std::uint64_t latest) {
-  const bool has_changed = before != group.loan;
+  const bool has_changed = before != group.loan();
   if (Enrolment* ended = has_changed && before ? find(before) : nullptr) {
     note(group, *ended);
     ended->lacks_last = false;
@@ -56,12 +56,12 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
     finish_join(group, *ended);
     finish_fetches();
   }
-  if (!group.loan) return;
-  if (!group.member) {
-    if (has_changed) report(group, id, group.loan);
+  if (!group.loan()) return;
+  if (!group.is_member()) {
+    if (has_changed) report(group, id, group.loan());
     return;
   }
-  if (has_changed && find(group.loan)) report(group, id, group.loan);
+  if (has_changed && find(group.loan())) report(group, id, group.loan());
   Enrolment& enrolment = enrol(group, id);
   enrolment.orphaned = false;
   enrolment.tree_number = latest - count_of(latest);
@@ -70,7 +70,7 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
 
 void Enrolments::on_tree_multicast(const Id& id) {
   Group* group = held_bytes_ != 0 ? table_.find(id) : nullptr;
-  Enrolment* enrolment = group && group->loan ? find(group->loan) : nullptr;
+  Enrolment* enrolment = group && group->loan() ? find(group->loan()) : nullptr;
   if (!enrolment || !enrolment->welcomed || !group_of(*enrolment)) return;
   enrolment->waiting_reviews = 0;
   deliver_held(*group, *enrolment);
@@ -98,33 +98,33 @@ void Enrolments::finish_join(Group& group, Enrolment& enrolment) {
 }
 
 bool Enrolments::is_in_step(const Group& group) {
-  const Enrolment* enrolment = find(group.loan);
+  const Enrolment* enrolment = find(group.loan());
   return enrolment && enrolment->welcomed &&
          (enrolment->number == 0 ||
           same_reign(enrolment->number, LossReports::state(group).latest));
 }
 
 void Enrolments::survey_start(Group& group, const Id& id) {
-  const Enrolment* enrolment = find(group.loan);
+  const Enrolment* enrolment = find(group.loan());
   if (!enrolment || !enrolment->welcomed) return;
   if (enrolment->lacks_last) {
-    post_.send(group.loan.holder, call_of(id, group.loan, step::want_last));
+    post_.send(group.loan().holder, call_of(id, group.loan(), step::want_last));
   } else if (enrolment->next == 0) {
     losses_.recovery()->receiver().survey_start(group, id);
   }
 }
 
 void Enrolments::room_changed(const Group& group) {
-  if (Enrolment* enrolment = find(group.loan)) confirm(group, *enrolment);
+  if (Enrolment* enrolment = find(group.loan())) confirm(group, *enrolment);
 }
 
 void Enrolments::fetch_last(const Group& group, const Id& id, std::function<void(bool)> then) {
-  const Enrolment* enrolment = find(group.loan);
+  const Enrolment* enrolment = find(group.loan());
   if (!enrolment || !awaits_last(*enrolment)) return then(true);
-  post_.send(group.loan.holder, call_of(id, group.loan, step::want_last));
+  post_.send(group.loan().holder, call_of(id, group.loan(), step::want_last));
   // That outlasts the root's patience with a borrower that has failed.
   const Duration time = core_.operation_time(2 * core_.config.last_timeout);
-  fetches_.push_back({group.loan, core_.now() + time, std::move(then)});
+  fetches_.push_back({group.loan(), core_.now() + time, std::move(then)});
 }
 
 bool Enrolments::awaits_last(const Enrolment& enrolment) {
@@ -156,7 +156,7 @@ void Enrolments::finish_fetches() {
 }
 
 void Enrolments::leave(const Group& group) {
-  if (Enrolment* enrolment = find(group.loan)) erase(*enrolment);
+  if (Enrolment* enrolment = find(group.loan())) erase(*enrolment);
 }
 
 void Enrolments::leave_all() {
@@ -175,10 +175,10 @@ void Enrolments::erase(Enrolment& enrolment) {
 Group* Enrolments::group_of(Enrolment& enrolment) {
   const Id id = enrolment.group;
   Group* group = table_.find(id);
-  if (group && group->member && is_lendable(*group)) return group;
+  if (group && group->is_member() && is_lendable(*group)) return group;
   const bool was_joining = enrolment.joining == Joining::waiting;
   erase(enrolment);
-  if (group && group->member && was_joining) tree_.complete_joins(id);
+  if (group && group->is_member() && was_joining) tree_.complete_joins(id);
   return nullptr;
 }
 
@@ -213,7 +213,7 @@ void Enrolments::prefetch(std::span<const Id> groups, std::ptrdiff_t next) const
   }
   if (const Group* group = ahead(1) ? table_.find(*ahead(1)) : nullptr) {
     if (group->losses) prefetch_objects(*group->losses);
-    if (group->inbox) prefetch_objects(*group->inbox);
+    if (group->recovery.inbox) prefetch_objects(*group->recovery.inbox);
   }
 }
 
@@ -244,7 +244,7 @@ void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
 // The borrower keeps nothing for a lagging member, so earlier batches will not be sent again.
 void Enrolments::skip_to(Group& group, Enrolment& enrolment, const Batch& batch) {
   // The report that withdrew the policy may have been lost.
-  if (!group.subscribers_drop) report(group, enrolment.group, enrolment.loan);
+  if (!group.local.drops) report(group, enrolment.group, enrolment.loan);
   if (batch.index == enrolment.next) return;
   enrolment.next = batch.index;
   enrolment.follows_tree = false;
@@ -260,7 +260,7 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
   enrolment.number = batch.number;
   enrolment.unnoted += batch.count;
   enrolment.orphaned =
-      group.loan != enrolment.loan && !same_reign(batch.number, LossReports::state(group).latest);
+      group.loan() != enrolment.loan && !same_reign(batch.number, LossReports::state(group).latest);
   note(group, enrolment, after_congestion ? LossCause::congestion : LossCause::peer_failure);
   if (is_reported_lost) return;
   const PeerDescriptor& borrower = table_.peers()[enrolment.loan.holder];
@@ -275,7 +275,7 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
                           .in_routes = (batch.flags & Batch::in_routes) != 0,
                           .chain = batch.chain};
   message.chain.continues = batch.index != 0;
-  group.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
+  group.orders.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
   table_.passed(message, &group);
   losses_.recovery()->receiver().offer(group, std::move(message));
   if (std::exchange(enrolment.lacks_last, false)) finish_fetches();
@@ -317,7 +317,7 @@ void Enrolments::on_sync(PeerRef from, const Sync& sync) {
     if (find_by(fetches_, enrolment->loan, &LastFetch::loan))
       post_.send(from, call_of(enrolment->group, enrolment->loan, step::want_last));
     // A loan ends without waiting for a lagging member. Fetching would add to its congestion.
-    const bool is_congested = sync.closed && group->subscribers_drop;
+    const bool is_congested = sync.closed && group->local.drops;
     if (is_congested) losses_.recovery()->receiver().loosen(*group, enrolment->group);
     if (group->losses && group->losses->knows_reign_of(sync.number)) {
       losses_.received(*group, enrolment->group, sync.number, 0,
@@ -332,7 +332,7 @@ void Enrolments::on_sync(PeerRef from, const Sync& sync) {
   deliver_held(*group, *enrolment);
   const auto held = std::distance(enrolment->held.begin(), enrolment->held.lower_bound(sync.end));
   const bool lacks_some = enrolment->next + static_cast<std::uint64_t>(held) < sync.end;
-  if (!sync.closed && (was_welcomed || sync.end != 0 || group->subscribers_full))
+  if (!sync.closed && (was_welcomed || sync.end != 0 || group->local.is_full))
     confirm(*group, *enrolment, lacks_some ? sync.probe : 0);
 }
 
@@ -392,7 +392,7 @@ void Enrolments::review(Enrolment& enrolment) {
     enrolment.follows_tree = false;
   if (enrolment.welcomed) deliver_held(*group, enrolment);
 
-  if (group->loan != enrolment.loan) {
+  if (group->loan() != enrolment.loan) {
     enrolment.tree_number = 0;
     if (enrolment.next >= enrolment.end && !enrolment.orphaned) return erase(enrolment);
     if (enrolment.quiet_reviews <= post_.reviews_in(expiry_heartbeats * heartbeat)) return;

@@ -26,16 +26,17 @@ bool is_accounted_for(const Group& group, std::uint64_t number) {
 
 Group* Lender::group_of(const Lent& lent) {
   Group* group = table_.find(lent.group);
-  return group && group->serves_as_root() && group->loan == lent.loan ? group : nullptr;
+  return group && group->serves_as_root() && group->loan() == lent.loan ? group : nullptr;
 }
 
 void Lender::watch(const Group& group, const Id& id) {
-  lent_[key_of(group.loan)] = {id, group.loan};
+  lent_[key_of(group.loan())] = {id, group.loan()};
 }
 
 bool Lender::may_lend(const Group& group, const wire::LoanCall& call) {
-  if (!is_lendable(group) || group.draining || group.unannounced || core_.access.limits_rates() ||
-      (group.loan && group.loan != call.loan()) || find_by(changes_, call.group, &Change::group))
+  if (!is_lendable(group) || group.orders.draining || group.unannounced ||
+      core_.access.limits_rates() || (group.loan() && group.loan() != call.loan()) ||
+      find_by(changes_, call.group, &Change::group))
     return false;
   Contest& contest = contests_.try_emplace(call.group, Contest{call.origin}).first->second;
   contest.used_at = core_.now();
@@ -61,10 +62,10 @@ void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_
 }
 
 void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
-  const bool is_current = group.loan == call.loan();
+  const bool is_current = group.loan() == call.loan();
   switch (call.step) {
     case step::ask:
-      if ((!group.member && group.children.empty()) ||
+      if ((!group.is_member() && group.children.empty()) ||
           (group.has_plans && (call.count & ask_flag::replaces_plan) == 0 &&
            !spares_link(core_.config, group)) ||
           keeps_for_lagging_child(group, call.group) ||
@@ -77,30 +78,30 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
       const PeerDescriptor& borrower = table_.peers()[call.origin];
       const bool is_refused = LossReports::state(group).latest != group.last_number ||
                               keeps_for_lagging_child(group, call.group);
-      if (!is_current || (!group.lent && is_refused)) return answer(group, call, step::recall);
+      if (!is_current || (!group.is_lent() && is_refused)) return answer(group, call, step::recall);
       if (is_busy ||
           (call.last_id != 0 && !group.has_seen({borrower.id, borrower.incarnation, call.last_id})))
         return;
-      group.lent = true;
+      group.grant_loan();
       return answer(group, call, step::grant);
     }
     case step::withdraw:
-      if (is_current && !group.lent) losses_.set_loan(group, call.group, {});
+      if (is_current && !group.is_lent()) losses_.set_loan(group, call.group, {});
       // This root has adopted a delayed claim to a loan that has ended.
-      if (is_current && group.lent) lent_.at(key_of(group.loan)).borrower_failed = true;
+      if (is_current && group.is_lent()) lent_.at(key_of(group.loan())).borrower_failed = true;
       return;
     case step::claim: return on_claim(group, call);
     case step::give_back: return take_back(group, call);
     case step::complain:
-      if (is_current) lent_.at(key_of(group.loan)).complained = true;
+      if (is_current) lent_.at(key_of(group.loan())).complained = true;
       return;
     default: return;
   }
 }
 
 void Lender::on_claim(Group& group, const wire::LoanCall& call) {
-  if (group.lent && group.loan == call.loan()) {
-    Lent& lent = lent_.at(key_of(group.loan));
+  if (group.is_lent() && group.loan() == call.loan()) {
+    Lent& lent = lent_.at(key_of(group.loan()));
     if (call.count < lent.claim) return;
     // A repeated claim does not show that the borrower can hear this root.
     if (call.count > lent.claim) lent.quiet_reviews = 0;
@@ -115,16 +116,17 @@ void Lender::on_claim(Group& group, const wire::LoanCall& call) {
   } else {
     start_anew(group, call.group);
     losses_.set_loan(group, call.group, call.loan());
-    group.lent = true;
+    group.grant_loan();
   }
-  lent_.at(key_of(group.loan)).claim = call.count;
+  lent_.at(key_of(group.loan())).claim = call.count;
   answer(group, call, step::adopt);
 }
 
 void Lender::take_back(Group& group, const wire::LoanCall& call) {
   const Id& id = call.group;
-  const bool is_current = group.loan == call.loan();
-  const bool continues = is_current && group.lent && same_reign(call.number, group.last_number) &&
+  const bool is_current = group.loan() == call.loan();
+  const bool continues = is_current && group.is_lent() &&
+                         same_reign(call.number, group.last_number) &&
                          call.number >= group.last_number;
   Contest& contest = contests_.try_emplace(id, Contest{call.origin}).first->second;
   contest.used_at = core_.now();
@@ -139,9 +141,9 @@ void Lender::take_back(Group& group, const wire::LoanCall& call) {
   if (is_new && !continues) {
     start_anew(group, id);
   } else if (is_current) {
-    const bool expires = lent_.at(key_of(group.loan)).expires_positions;
+    const bool expires = lent_.at(key_of(group.loan())).expires_positions;
     if (continues) group.last_number = call.number;
-    group.lent = false;
+    group.announce_loan(call.loan());
     losses_.follow(group, id, {group.last_number}, {});
     if (expires) losses_.expire_positions(group, id);
   }
@@ -160,11 +162,11 @@ void Lender::on_publish(Group& group, const wire::Publish& publish) {
   if (Contest* contest = find_mapped(contests_, publish.group)) {
     if (std::exchange(contest->latest, publish.origin) != publish.origin) {
       contest->changed_at = contest->used_at = core_.now();
-      if (group.lent && !lent_.at(key_of(group.loan)).recalled)
+      if (group.is_lent() && !lent_.at(key_of(group.loan())).recalled)
         contest->recalls = std::min(contest->recalls + 1, recalls_counted_max);
     }
   }
-  if (group.lent || group.loan.holder != publish.origin) recall(group, publish.group);
+  if (group.is_lent() || group.loan().holder != publish.origin) recall(group, publish.group);
 }
 
 // When a publisher starts on hundreds of names, their first messages alone overload some roots. A
@@ -176,13 +178,13 @@ void Lender::offer(const Group& group, const wire::Publish& publish) {
 }
 
 void Lender::recall(Group& group, const Id& id) {
-  if (!group.loan || std::exchange(lent_.at(key_of(group.loan)).recalled, true)) return;
-  post_.send(group.loan.holder, call_of(id, group.loan, step::recall));
-  if (!group.lent) losses_.set_loan(group, id, {});
+  if (!group.loan() || std::exchange(lent_.at(key_of(group.loan())).recalled, true)) return;
+  post_.send(group.loan().holder, call_of(id, group.loan(), step::recall));
+  if (!group.is_lent()) losses_.set_loan(group, id, {});
 }
 
 void Lender::expire_positions_afterwards(Group& group, const Id& id) {
-  lent_.at(key_of(group.loan)).expires_positions = true;
+  lent_.at(key_of(group.loan())).expires_positions = true;
   recall(group, id);
 }
 
@@ -198,9 +200,10 @@ void Lender::release_changes() {
     Group* group = table_.find(change.group);
     if (group && group->standing() == Standing::root) {
       // A borrower that still answers has stopped numbering, and only waits for a slow link.
-      if (group->lent && now > change.since + core_.operation_time(core_.config.request_timeout))
+      if (group->is_lent() &&
+          now > change.since + core_.operation_time(core_.config.request_timeout))
         start_anew(*group, change.group);
-      if (group->lent || now < roots_.record(change.group)->claims_until) return false;
+      if (group->is_lent() || now < roots_.record(change.group)->claims_until) return false;
     }
     auto* create = get_if<wire::GroupCreate>(&change.body);
     std::uint32_t& within_ms =
@@ -242,7 +245,7 @@ bool Lender::review() {
     boost::unordered::erase_if(contests_, [&](auto& entry) {
       const Group* group = table_.find(entry.first);
       const int heartbeats = contest_heartbeats + (1 << entry.second.recalls);
-      return (!group || !group->loan) &&
+      return (!group || !group->loan()) &&
              now > entry.second.used_at + heartbeats * core_.config.heartbeat_interval;
     });
   }
@@ -257,7 +260,7 @@ bool Lender::review(Lent& lent) {
   Duration patience = (lent.recalled ? recall_heartbeats : silence_heartbeats) * heartbeat;
   if (lent.borrower_failed) patience = post_.review_interval();
   if (++lent.quiet_reviews > post_.reviews_in(patience)) {
-    if (group->lent) {
+    if (group->is_lent()) {
       ++core_.counters.loans_revoked;
       start_anew(*group, lent.group);
       roots_.note_revoked(*group, lent.group, lent.loan);

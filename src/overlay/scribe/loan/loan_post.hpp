@@ -28,12 +28,12 @@ inline wire::LoanCall call_of(const Id& group, const wire::LoanRef& loan, std::u
 // Whether this node's link is not to limit the group: its subscribers all have the flow policy
 // `drop`, or it has none and does not relay.
 inline bool spares_link(const Config& config, const Group& group) {
-  return group.member ? group.subscribers_drop : config.relay == RelayPolicy::receive_only;
+  return group.is_member() ? group.local.drops : config.relay == RelayPolicy::receive_only;
 }
 
 // Whether nothing needs the root to see each message.
 inline bool is_lendable(const Group& group) {
-  return !group.order && !group.durable &&
+  return !group.order && !group.orders.durable &&
          (!group.access || (grant_of(group.list(), wire::Right::publish).everybody &&
                             !restricts_joining(group.list())));
 }

@@ -9,7 +9,7 @@ constexpr std::size_t slice_records = 64;
 
 void Loans::on_tree_news(Group& group, const Id& id, const wire::LoanRef& before,
                          std::uint64_t latest) {
-  if (group.loan && group.serves_as_root()) lender_.watch(group, id);
+  if (group.loan() && group.serves_as_root()) lender_.watch(group, id);
   enrolments_.on_tree_news(group, id, before, latest);
 }
 
@@ -61,7 +61,7 @@ void Loans::serve(const wire::LoanCall& call, bool known) {
 void Loans::on_complaint(PeerRef from, const wire::LoanCall& call) {
   const Group* group = host_.table.find(call.group);
   if (!group || (from != core_.self && !group->children.contains(from))) return;
-  if (group->loan != call.loan()) {
+  if (group->loan() != call.loan()) {
     host_.losses.schedule_announcement(call.group);
   } else if (group->serves_as_root()) {
     serve(call, true);
@@ -73,7 +73,7 @@ void Loans::on_complaint(PeerRef from, const wire::LoanCall& call) {
 void Loans::on_deposit(PeerRef from, const wire::LoanCall& call) {
   GroupTable& table = host_.table;
   const Group* group = table.find(call.group);
-  if (!group || group->loan != call.loan() || call.body.empty() ||
+  if (!group || group->loan() != call.loan() || call.body.empty() ||
       (from != core_.self && !group->children.contains(from)))
     return;
   const wire::Multicast last = loan::last_message_of(call, table.peers());

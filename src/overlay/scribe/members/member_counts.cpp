@@ -48,8 +48,8 @@ wire::MemberChanges MemberCounts::take_changes(const Id& id) {
 
 void MemberCounts::watch(const Id& id, bool wanted) {
   Group* group = table_.find(id);
-  if (!group || group->watching == wanted) return;
-  group->watching = wanted;
+  if (!group || group->local.watches_members == wanted) return;
+  group->local.watches_members = wanted;
   table_.members_changed(id);
 }
 
@@ -74,9 +74,10 @@ void MemberCounts::take_news() {
     }
     std::size_t dropped = 0;
     if (left) dropped += went(change_of(id).who, left);
-    if (std::exchange(group->announced, group->member) != group->member) {
+    if (group->local.is_announced != group->is_member()) {
+      group->local.is_announced = group->is_member();
       wire::MemberChanges& who = change_of(id).who;
-      dropped += group->member ? came(who, core_.self) : went(who, core_.self);
+      dropped += group->is_member() ? came(who, core_.self) : went(who, core_.self);
     }
     core_.counters.member_names_dropped += dropped;
     const bool shows = group->serves_as_root() && group->shown.known;
@@ -275,7 +276,7 @@ void MemberCounts::show(Group& group, const Id& id, const ShownMembers& shown,
   for (const Child& child : group.children) {
     if (child.acknowledged && child.below.watched) core_.send(child.peer, update);
   }
-  if (!group.watching) return;
+  if (!group.local.watches_members) return;
   Presence told{shown.members, shown.complete == 1, {}};
   if (before.known) {
     told.changes = std::move(update.changes);

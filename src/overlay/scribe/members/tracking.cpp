@@ -89,7 +89,7 @@ void Tracking::begin(Group& group, const wire::Multicast& message, PeerRef asker
                             .first->second;
   begun.ask(asker);
   begun.reach.members = has_it ? 1 : 0;
-  if (group.member && !has_it && !is_withheld) miss(begun.reach, core_.self);
+  if (group.is_member() && !has_it && !is_withheld) miss(begun.reach, core_.self);
   note_lost(begun, group);
   await_children(begun, group, asker);
   if (is_withheld || (has_it && core_.events.defers_ack(message))) begun.await(core_.self);

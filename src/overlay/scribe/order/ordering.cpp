@@ -70,7 +70,7 @@ GroupOrder& Ordering::ensure(Group& group, const Id& id) {
 void Ordering::start(Group& group, const Id& id, const wire::Position& position) {
   ensure(group, id).stream.start(position);
   if (!group.losses || position.epoch >> epoch_count_shift <= 1) return;
-  if (group.member)
+  if (group.is_member())
     core_.upcalls.call([this, id] { core_.events.lost(id, 0, LossCause::root_change); });
   forward(group, wire::LostUpTo{id, position}, {});
 }
@@ -79,14 +79,14 @@ void Ordering::drop(Group& group, const Id& id) {
   if (!group.order) return;
   GroupOrder& order = *group.order;
   const wire::Position last = std::max(order.stream.position(), order.former);
-  if (last && group.member) {
+  if (last && group.is_member()) {
     core_.upcalls.gap(id, {last.epoch, last.sequence + 1, 0});
     group.former_order = std::make_unique<FormerOrder>(
         FormerOrder{last, std::move(order.seen), std::move(order.latest)});
   }
   core_.counters.publishes_shed += order.waiting.take_all(core_.now()).size();
   group.order.reset();
-  if (last && group.member) recovery_->receiver().loosen(group, id);
+  if (last && group.is_member()) recovery_->receiver().loosen(group, id);
   timers_.cancel(id);
 }
 
@@ -242,7 +242,7 @@ void Ordering::track(Group& group, const OrderItem& item, PeerRef from) {
   // In another place before this one it may have come before the member did.
   const GroupOrder& order = *group.order;
   const bool known = order.seen.contains(multicast->id);
-  const bool has_it = group.member && !order.in_former_gap(position_of(item)) &&
+  const bool has_it = group.is_member() && !order.in_former_gap(position_of(item)) &&
                       !order.overtaken(multicast->id) &&
                       (!known || order.seen.given(multicast->id));
   tracking_.begin(group, *multicast, own ? PeerRef{} : from, own, has_it);
@@ -263,7 +263,7 @@ void Ordering::advance(Group& group, const std::vector<OrderStream::Step>& steps
   for (const OrderStream::Step& step : steps) {
     track(group, step.item, from);
     forward(group, step.item, from);
-    deliver(*group.order, group_of(step.item), step, group.member);
+    deliver(*group.order, group_of(step.item), step, group.is_member());
   }
 }
 

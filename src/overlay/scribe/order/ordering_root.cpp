@@ -119,7 +119,7 @@ void Ordering::handed_over(Group& group, PeerRef to) {
     core_.send(to, publish);
   if (group.order->scope == EpochScope::withdrawn) return;
   // A pattern does not resume, but its members may lack what a root without any has accepted.
-  const bool was_alone = !group.member && group.children.empty();
+  const bool was_alone = !group.is_member() && group.children.empty();
   if (!is_internal(*group.name()) || was_alone) pass_history(group, to);
 }
 
@@ -186,7 +186,8 @@ void Ordering::place(const Id& id, const wire::Publish& publish, const wire::Pos
   if (publish.ack == wire::AckMode::members)
     message.tracking.within_ms = time_at_root(core_, publish.within_ms);
   recovery_->ledgers().note(*group, message);
-  if (group->member && publish.origin == core_.self) group->order->delivered_own_at = core_.now();
+  if (group->is_member() && publish.origin == core_.self)
+    group->order->delivered_own_at = core_.now();
   table_.plans->send_chunks(*group, message, publish);
   std::vector<OrderStream::Step> steps;
   offer_own(stream, message, core_.now(), steps);

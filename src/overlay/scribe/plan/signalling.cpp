@@ -97,7 +97,7 @@ void Signalling::report_self(PlanStream& stream) {
                   .uplink = stream.reported.rate,
                   .saturated = stream.reported.saturated,
                   .site = site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
-                  .drops = group.member && group.subscribers_drop});
+                  .drops = group.is_member() && group.local.drops});
 }
 
 void Signalling::report(PlanStream& stream, const wire::PlanEntry& entry) {

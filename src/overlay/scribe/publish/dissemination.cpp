@@ -78,7 +78,7 @@ void Dissemination::serve(const wire::Publish& publish, Way way) {
 
 // A root that hands over has told its successor where its messages end, and sends no more.
 bool Dissemination::can_admit(const Group& group, const wire::Publish& publish) const {
-  return group.standing() == Standing::root && !group.lent &&
+  return group.standing() == Standing::root && !group.is_lent() &&
          !(group.order && group.order->is_catching_up()) && !roots_.awaits_orphans(publish.group) &&
          !roots_.delays_publishes(publish.group) && flow_.has_credit(group, publish) &&
          (publish.ack != wire::AckMode::members || tracking_.has_room_for(publish.body)) &&
@@ -178,11 +178,11 @@ std::uint32_t Dissemination::publisher_window() const {
 // once is asked about as often as its publisher likes.
 bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
   const Group* group = table_.find(publish.group);
-  if (group->durable && !publish.stored && publish.reply_within_ms == 0) {
+  if (group->orders.durable && !publish.stored && publish.reply_within_ms == 0) {
     acknowledge(publish, errc::unsupported, way);  // tells the publisher to store it first
     return false;
   }
-  if (!group->durable && publish.stored && publish.in_filters) {
+  if (!group->orders.durable && publish.stored && publish.in_filters) {
     acknowledge(publish, errc::no_such_group, way);  // a log's subject is not for this group
     return false;
   }
@@ -202,7 +202,7 @@ bool Dissemination::may_publish(const wire::Publish& publish, Way way) {
                                publish.proof);
   };
   // The log may have stored and acknowledged it before the list changed.
-  const bool was_allowed = publish.stored && group->durable && group->access &&
+  const bool was_allowed = publish.stored && group->orders.durable && group->access &&
                            core_.now() < group->access->former_until &&
                            allows(group->access->former_list);
   if (!was_allowed && !allows(list)) {
@@ -222,9 +222,9 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
     return;
   }
   group->unannounced = false;
-  if (!group->member && group->children.empty()) roots_.note_published(publish.group);
+  if (!group->is_member() && group->children.empty()) roots_.note_published(publish.group);
   const wire::GroupState& state = roots_.record(publish.group)->state;
-  group->ignore_subscribers = state.ignore_subscribers;
+  group->orders.ignore_subscribers = state.ignore_subscribers;
   if (state.created && !publish.in_filters && publish.origin != core_.self)
     core_.events.published_at_root(publish.group, publish.name);
   if (tracked && !tracking_.has_room_for(publish.body)) {
@@ -259,14 +259,14 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
   if (fresh || tracked) {
     wire::Multicast message = multicast_of(publish);
     message.reign = roots_.record(publish.group)->state.epoch;
-    if (group->durable) message.stored = publish.stored;
+    if (group->orders.durable) message.stored = publish.stored;
     losses_.number(*group, message);
     losses_.recovery()->ledgers().note(*group, message);
     if (tracked) {
       message.tracking = {time_at_root(core_, publish.within_ms), Tracking::next_round(*group)};
     }
     table_.plans->send_chunks(*group, message, publish);
-    if (tracked) tracking_.begin(*group, message, {}, true, group->member);
+    if (tracked) tracking_.begin(*group, message, {}, true, group->is_member());
     spread(message, *group, {}, fresh, fresh ? publish.holder : 0);
     flow_.charge(*group, message);
   }
@@ -283,7 +283,7 @@ void Dissemination::acknowledge(const wire::Publish& publish, boost::system::err
     wire::PublishAck ack{publish.id, static_cast<std::uint16_t>(error.value()), core_.self};
     const Group* group = table_.find(publish.group);
     ack.ordered = group && Ordering::serves(*group);
-    ack.no_members = group && !group->member && group->children.empty();
+    ack.no_members = group && !group->is_member() && group->children.empty();
     ack.members_missing =
         ack.no_members && group->lost && group->lost->missing_until(core_.now()) > core_.now();
     if (const RootRecord* record = error ? roots_.record(publish.group) : nullptr) {
@@ -425,7 +425,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
     if (asks) tracking_.passed_by(from, message);
     return;
   }
-  if (asks) tracking_.begin(*group, message, from, false, group->member);
+  if (asks) tracking_.begin(*group, message, from, false, group->is_member());
   // A retry that another root has numbered again goes on, or the subtree would miss that number.
   const bool renumbered = !fresh && !received && group->losses->has_received(message.sequence);
   if (fresh || asks || renumbered)
@@ -437,7 +437,7 @@ void Dissemination::on_multicast(PeerRef from, const wire::Multicast& message) {
 void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef except, bool fresh,
                            std::uint64_t holder) {
   if (message.stored) {
-    group.durable = true;
+    group.orders.durable = true;
     table_.kept.release(message.group, message.id);
   }
   for (const Child& child : group.children) {
@@ -453,7 +453,8 @@ void Dissemination::spread(const wire::Multicast& message, Group& group, PeerRef
     }
   }
   if (fresh) table_.passed(message, &group);
-  if (fresh ? group.member : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {
+  if (fresh ? group.is_member()
+            : message.tracking.within_ms != 0 && group.new_to_member(message.id)) {
     losses_.recovery()->receiver().offer(group, message);
   }
 }

@@ -167,7 +167,7 @@ void Ledgers::take_over(Group& group, PeerRef from, const wire::GroupState& stat
     note_gap(group, state.group);
   group.root_since = std::min(root_since, theirs);
   if (state.has_ledger) note_witness(group, state.group, from);
-  if (state.loan != group.loan) note_witness(group, state.group, state.loan.holder);
+  if (state.loan != group.loan()) note_witness(group, state.group, state.loan.holder);
 }
 
 // --- Witnesses ---

@@ -23,7 +23,7 @@ bool has_open_numbers(const Group& group) {
 // resumed has had it or been told. A receipt counts this member, so it must get a tracked message.
 bool repeats_after_resume(const Group& group, const Inbox::Stream& stream,
                           const wire::Multicast& message) {
-  const std::uint64_t resumed_at = group.inbox->resumed_at;
+  const std::uint64_t resumed_at = group.recovery.inbox->resumed_at;
   return resumed_at != 0 && message.chain.index <= stream.numbered_before_join &&
          message.tracking.within_ms == 0 && !same_reign(message.sequence, resumed_at) &&
          group.losses && !same_reign(group.losses->state().previous, resumed_at);
@@ -77,16 +77,16 @@ class Receiver::Delivery final : public Inbox::Output {
 };
 
 bool Receiver::applies_to(const Group& group) const {
-  return group.member && group.recovers() && context_.core.config.maintenance;
+  return group.is_member() && group.recovers() && context_.core.config.maintenance;
 }
 
 Inbox& Receiver::inbox_of(Group& group) {
   // A stream must be remembered for longer than a root may list it.
-  if (!group.inbox) {
-    group.inbox =
+  if (!group.recovery.inbox) {
+    group.recovery.inbox =
         std::make_shared<Inbox>(context_.table.inbox_bytes, 3 * context_.core.config.retention);
   }
-  return *group.inbox;
+  return *group.recovery.inbox;
 }
 
 Receiver::Incident& Receiver::incident_of(const Id& id) {
@@ -94,35 +94,35 @@ Receiver::Incident& Receiver::incident_of(const Id& id) {
 }
 
 void Receiver::begin_membership(Group& group, const Id& id) {
-  group.joined_at = context_.now();
+  group.recovery.joined_at = context_.now();
   end_incident(group, id);
-  if (!group.member) group.inbox.reset();
-  if (!group.inbox) return;
+  if (!group.is_member()) group.recovery.inbox.reset();
+  if (!group.recovery.inbox) return;
   // The join completes only now, but messages may have come already.
-  for (Inbox::Stream& stream : group.inbox->streams()) stream.started = false;
-  if (!group.inbox->has_holes()) return;
+  for (Inbox::Stream& stream : group.recovery.inbox->streams()) stream.started = false;
+  if (!group.recovery.inbox->has_holes()) return;
   incident_of(id);
   review_by(id, context_.now());
 }
 
 void Receiver::end_incident(Group& group, const Id& id) {
-  if (group.inbox) group.inbox->accounted = 0;
-  group.in_doubt = false;
+  if (group.recovery.inbox) group.recovery.inbox->accounted = 0;
+  group.recovery.has_unexplained_gap = false;
   set_catching_up(group, id, false);
   incidents_.erase(id);
   reviews_.cancel(id);
 }
 
 bool Receiver::backdate(Group& group, const Id& id, MonoTime since) {
-  if (group.inbox && !group.inbox->streams().empty()) return false;
+  if (group.recovery.inbox && !group.recovery.inbox->streams().empty()) return false;
   if (!doubt(group, id, 0, LossCause::not_subscribed)) return false;
-  group.joined_at = std::min(group.joined_at, since);
+  group.recovery.joined_at = std::min(group.recovery.joined_at, since);
   return true;
 }
 
 void Receiver::note_resume(Group& group) {
   if (applies_to(group) && group.losses && inbox_of(group).resumed_at == 0)
-    group.inbox->resumed_at = group.losses->state().latest;
+    group.recovery.inbox->resumed_at = group.losses->state().latest;
 }
 
 // During a failure, ages can be long in transit, and messages then seem younger than the join.
@@ -135,23 +135,24 @@ void Receiver::survey_start(Group& group, const Id& id) {
 void Receiver::on_start(Group& group, const Id& id, const Publishers& publishers) {
   if (!publishers.is_final) return;
   for (const Mark& mark : publishers.marks) {
-    if ((mark.is_numbered || !group.loan) && time_of(mark.age_ms, context_.now()) < group.joined_at)
+    if ((mark.is_numbered || !group.loan()) &&
+        time_of(mark.age_ms, context_.now()) < group.recovery.joined_at)
       start_stream(group, id, mark);
   }
 }
 
 void Receiver::on_loan_start(Group& group, const wire::Multicast& last) {
-  if (!applies_to(group) || !group.inbox || group.inbox->resumed_at == 0 || !last.chain ||
-      group.in_doubt || has_open_numbers(group))
+  if (!applies_to(group) || !group.recovery.inbox || group.recovery.inbox->resumed_at == 0 ||
+      !last.chain || group.recovery.has_unexplained_gap || has_open_numbers(group))
     return;
   start_stream(group, last.group,
                {.stream = stream_of(last), .index = last.chain.index, .is_numbered = true});
 }
 
 void Receiver::start_stream(Group& group, const Id& id, const Mark& mark) {
-  if (is_loose(*group.inbox) || group.inbox->find(mark.stream) != nullptr) return;
+  if (is_loose(*group.recovery.inbox) || group.recovery.inbox->find(mark.stream) != nullptr) return;
   Delivery held(*this, group, id);
-  Inbox::Stream* stream = group.inbox->enter(mark.stream, context_.now(), held);
+  Inbox::Stream* stream = group.recovery.inbox->enter(mark.stream, context_.now(), held);
   if (stream == nullptr) return;
   stream->start = stream->index = mark.index;
   if (mark.is_numbered) stream->numbered_before_join = mark.index;
@@ -174,15 +175,16 @@ bool Receiver::follows_outage(const Id& id) const {
 // If the root has numbered the previous message too, and none of its numbers is missing here, then
 // that message came before the join.
 bool Receiver::may_start(const Group& group, const wire::Multicast& message) const {
-  return is_loose(*group.inbox) ||
-         (message.chain.continues && !group.in_doubt && !has_open_numbers(group));
+  return is_loose(*group.recovery.inbox) ||
+         (message.chain.continues && !group.recovery.has_unexplained_gap &&
+          !has_open_numbers(group));
 }
 
 bool Receiver::reclaim(Group& group, const wire::Multicast& message) {
-  if (!group.in_doubt || !group.inbox || !message.chain) return false;
-  const Inbox::Stream* stream = group.inbox->find(stream_of(message));
+  if (!group.recovery.has_unexplained_gap || !group.recovery.inbox || !message.chain) return false;
+  const Inbox::Stream* stream = group.recovery.inbox->find(stream_of(message));
   if (stream == nullptr || stream->loose || message.chain.index <= stream->index) return false;
-  group.inbox->accounted += message.count;
+  group.recovery.inbox->accounted += message.count;
   return true;
 }
 
@@ -205,7 +207,8 @@ void Receiver::offer(Group& group, wire::Multicast&& message) {
     loosen(group, message.group);
   if (!message.chain) return offer_unchained(group, std::move(message));
   const MonoTime now = context_.now();
-  if (now > inbox.calm_at + context_.heartbeat() && !group.in_doubt && !has_open_numbers(group))
+  if (now > inbox.calm_at + context_.heartbeat() && !group.recovery.has_unexplained_gap &&
+      !has_open_numbers(group))
     inbox.calm_at = now;
   if (inbox.accept_next(message, now)) return deliver(std::move(message));
   offer_chained(group, std::move(message));
@@ -214,7 +217,7 @@ void Receiver::offer(Group& group, wire::Multicast&& message) {
 void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
   const Id id = message.group;
   const MonoTime now = context_.now();
-  Inbox& inbox = *group.inbox;
+  Inbox& inbox = *group.recovery.inbox;
   Inbox::Stream* stream = inbox.find(stream_of(message));
   if (stream == nullptr) {
     Delivery earlier(*this, group, id);
@@ -245,7 +248,7 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
     case Inbox::Verdict::late:
       if (repeats_after_resume(group, *stream, message)) return drop(inbox, message);
       // It has waited on a slow link, and later messages have come another way.
-      if (group.subscribers_drop && is_loose(inbox))
+      if (group.local.drops && is_loose(inbox))
         return context_.host.report_loss(group, id, message.count, LossCause::congestion);
       return deliver(std::move(message));
     case Inbox::Verdict::repeat:
@@ -262,7 +265,7 @@ void Receiver::offer_overtaken(Group& group, const wire::Multicast& message) {
 
 // Its publisher keeps nothing, or a peer on its way is of version 0.4.0 or earlier.
 void Receiver::offer_unchained(Group& group, wire::Multicast&& message) {
-  Inbox& inbox = *group.inbox;
+  Inbox& inbox = *group.recovery.inbox;
   inbox.gap_at = inbox.loose_at = context_.now();
   for (Inbox::Stream& stream : inbox.streams()) {
     if (!same_publisher(stream.id, message.id)) continue;
@@ -318,20 +321,20 @@ bool Receiver::is_delayed(const Group& group, const Id& id, const Inbox::Stream&
       context_.now() >= stream.hole->progress_at + delayed_heartbeats_max * context_.heartbeat())
     return false;
   return is_fetching() ||
-         (group.loan && context_.table.peers().id(group.loan.holder) == stream.id.publisher) ||
+         (group.loan() && context_.table.peers().id(group.loan().holder) == stream.id.publisher) ||
          (group.has_plans && context_.table.plans->is_stalled(id));
 }
 
 void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime made_at) {
   Inbox::Stream* stream =
-      group.inbox && applies_to(group) ? group.inbox->find(page.stream) : nullptr;
+      group.recovery.inbox && applies_to(group) ? group.recovery.inbox->find(page.stream) : nullptr;
   if (stream == nullptr || !stream->hole) return;
   const MonoTime now = context_.now();
   if (page.dropped > stream->index && stream->started && may_still_arrive(group, id)) return;
   incident_of(id).fetched_at = now;
   if (!page.batches.empty()) fetched_at_ = now;
   Delivery fetched(*this, group, id);
-  group.inbox->fill(*stream, page, made_at, group.joined_at, now, fetched);
+  group.recovery.inbox->fill(*stream, page, made_at, group.recovery.joined_at, now, fetched);
   // The next page is due as soon as the subscribers have taken this one.
   if (stream->hole && stream->hole->asked_at == never)
     stream->hole->progress_at = now - context_.heartbeat() / fetch_delay_share;
@@ -339,18 +342,18 @@ void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime ma
 }
 
 void Receiver::set_catching_up(Group& group, const Id& id, bool catching_up) {
-  if (std::exchange(group.catching_up, catching_up) == catching_up) return;
+  if (std::exchange(group.recovery.catching_up, catching_up) == catching_up) return;
   context_.core.upcalls.call([this, id] { context_.host.room_changed(id); });
 }
 
 void Receiver::review_holes(Group& group, const Id& id) {
-  Inbox& inbox = *group.inbox;
+  Inbox& inbox = *group.recovery.inbox;
   const MonoTime now = context_.now();
   const Duration delay = context_.heartbeat() / fetch_delay_share;
   const Duration retry = context_.retry_time(incidents_.size());
   // A former root's relays may still be sending what is missing.
   const bool is_draining = group.has_plans && context_.table.plans->is_draining(id);
-  const bool waits = group.subscribers_full || is_draining;
+  const bool waits = group.local.is_full || is_draining;
   bool is_shrinking = false;
   Delivery held(*this, group, id);
   for (Inbox::Stream& stream : inbox.streams()) {
@@ -374,7 +377,7 @@ void Receiver::review_holes(Group& group, const Id& id) {
 
 void Receiver::note_root(Group& group, const Id& id) {
   const PeerRef root = group.root_path().empty() ? context_.core.self : group.root_path().front();
-  const PeerRef former = std::exchange(group.known_root, root);
+  const PeerRef former = std::exchange(group.recovery.known_root, root);
   if (!former || !applies_to(group)) return;
   const MonoTime now = context_.now();
   Incident& incident = incident_of(id);
@@ -392,10 +395,11 @@ bool Receiver::doubt(Group& group, const Id& id, std::uint64_t count, LossCause 
   if (!applies_to(group)) return false;
   if (cause == LossCause::congestion && !follows_outage(id)) {
     if (group.order) loosen(group, id);
-    if (inbox_of(group).accounted == 0 && !group.inbox->has_holes()) return false;
+    if (inbox_of(group).accounted == 0 && !group.recovery.inbox->has_holes()) return false;
   }
   Incident& incident = incident_of(id);
-  if (!std::exchange(group.in_doubt, true)) incident.doubted_at = context_.now();
+  if (!std::exchange(group.recovery.has_unexplained_gap, true))
+    incident.doubted_at = context_.now();
   incident.missing += count;
   if (count == 0) {
     incident.unknown_loss = cause;
@@ -418,7 +422,8 @@ void Receiver::start_survey(const Id& id, MonoTime time) {
 
 void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& reply) {
   if (!applies_to(group)) return;
-  if (reply.number != 0 && group.inbox && reply.number == group.inbox->start_survey)
+  if (reply.number != 0 && group.recovery.inbox &&
+      reply.number == group.recovery.inbox->start_survey)
     return on_start(group, id, reply.publishers);
   const MonoTime now = context_.now();
   const auto& [marks, gap_age_ms, is_final, known_ms] = reply.publishers;
@@ -436,7 +441,7 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
     Inbox::Stream* stream = inbox.enter(mark.stream, now, held);
     if (stream == nullptr || (stream->loose && stream->index < mark.index)) {
       inbox.gap_at = now;
-    } else if (!stream->started && time_of(mark.age_ms, now) < group.joined_at) {
+    } else if (!stream->started && time_of(mark.age_ms, now) < group.recovery.joined_at) {
       if (!stream->hole) stream->start = stream->index = std::max(stream->index, mark.index);
     } else if (planted_bug != PlantedBug::tail_not_fetched) {
       inbox.expect(*stream, mark.index, now);
@@ -452,16 +457,17 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
 void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
   const Config& config = context_.core.config;
   const MonoTime now = context_.now();
-  const Inbox* inbox = group.inbox.get();
+  const Inbox* inbox = group.recovery.inbox.get();
   MonoTime gap_at = long_stall_at_;
-  MonoTime needed_from = std::max(group.joined_at, incident.doubted_at - config.retention);
+  MonoTime needed_from = std::max(group.recovery.joined_at, incident.doubted_at - config.retention);
   if (inbox != nullptr) {
     gap_at = std::max(gap_at, inbox->gap_at);
     needed_from = std::max(needed_from, inbox->warned_at);
   }
   const auto waits = [&](const Inbox::Stream& stream) { return is_delayed(group, id, stream); };
   if (now < incident.doubted_at + delayed_heartbeats_max * context_.heartbeat() &&
-      (is_fetching() || (inbox != nullptr && std::ranges::any_of(group.inbox->streams(), waits))))
+      (is_fetching() ||
+       (inbox != nullptr && std::ranges::any_of(group.recovery.inbox->streams(), waits))))
     incident.delayed_at = now;
   const bool is_surveyed = incident.survey_at == never;
   const bool is_overdue = now >= std::max(incident.doubted_at, incident.delayed_at) +
@@ -480,10 +486,10 @@ void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
 void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is_complete) {
   const std::uint64_t missing = std::exchange(incident.missing, 0);
   const std::optional<LossCause> unknown = std::exchange(incident.unknown_loss, {});
-  const std::uint64_t accounted = group.inbox ? group.inbox->accounted : 0;
-  if (group.inbox) group.inbox->unaccount(missing);
-  group.in_doubt = false;
-  if (group.inbox && unknown && is_complete) group.inbox->accounted = 0;
+  const std::uint64_t accounted = group.recovery.inbox ? group.recovery.inbox->accounted : 0;
+  if (group.recovery.inbox) group.recovery.inbox->unaccount(missing);
+  group.recovery.has_unexplained_gap = false;
+  if (group.recovery.inbox && unknown && is_complete) group.recovery.inbox->accounted = 0;
   if (is_complete) return;
   if (missing > accounted)
     context_.host.report_loss(group, id, missing - accounted, incident.missing_cause);
@@ -493,14 +499,14 @@ void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is
 void Receiver::close(Group& group, const Id& id) {
   Incident* incident = find_mapped(incidents_, id);
   if (incident == nullptr) return;
-  if (group.member && group.inbox) {
+  if (group.is_member() && group.recovery.inbox) {
     Delivery held(*this, group, id);
-    for (Inbox::Stream& stream : group.inbox->streams())
-      group.inbox->give_up(stream, context_.now(), held);
+    for (Inbox::Stream& stream : group.recovery.inbox->streams())
+      group.recovery.inbox->give_up(stream, context_.now(), held);
     held.flush(false);  // a subscriber that resumes from here must be told of what was given up
   }
   end_doubt(group, id, *incident, false);
-  if (!group.member) group.inbox.reset();
+  if (!group.is_member()) group.recovery.inbox.reset();
   end_incident(group, id);
 }
 
@@ -528,9 +534,9 @@ void Receiver::review(const Id& id) {
   if (!applies_to(*group)) return close(*group, id);
   const MonoTime now = context_.now();
   Incident& incident = incident_of(id);
-  if (group->inbox) review_holes(*group, id);
-  if (group->in_doubt) review_doubt(*group, id, incident);
-  const bool is_open = group->in_doubt || has_open_numbers(*group);
+  if (group->recovery.inbox) review_holes(*group, id);
+  if (group->recovery.has_unexplained_gap) review_doubt(*group, id, incident);
+  const bool is_open = group->recovery.has_unexplained_gap || has_open_numbers(*group);
   if (!is_open) incident.survey_at = never;
   if (now >= incident.survey_at) {
     incident.survey_at = now + context_.retry_time(incidents_.size());
@@ -539,10 +545,10 @@ void Receiver::review(const Id& id) {
         {.group = id, .body = encode(Survey{++surveys_}), .peers = incident.former_roots});
   }
   // The root's numbers may show a hole only after it has been filled.
-  const bool awaits_numbers = group->inbox && group->inbox->accounted != 0 &&
+  const bool awaits_numbers = group->recovery.inbox && group->recovery.inbox->accounted != 0 &&
                               now < incident.fetched_at + context_.core.config.outage_max() / 2;
   if (is_open || awaits_numbers || now < incident.lasts_until ||
-      (group->inbox && group->inbox->has_holes())) {
+      (group->recovery.inbox && group->recovery.inbox->has_holes())) {
     return review_by(id, std::min(incident.survey_at,
                                   std::max(incident.lasts_until, now + context_.heartbeat())));
   }

@@ -60,14 +60,17 @@ bool Source::is_awaited_by_member() {
   for (const auto& [id, stream] : history_.streams()) {
     if (stream.newest.sent_at < recently) continue;
     const Group* group = context_.table.find(id);
-    if (group == nullptr || !group->member || stream.newest.sent_at < group->joined_at) continue;
+    if (group == nullptr || !group->is_member() ||
+        stream.newest.sent_at < group->recovery.joined_at)
+      continue;
     if (context_.host.oldest_pending(id) != nullptr) return true;
     if (!group->recovers()) {  // so no inbox tells what has arrived
       if (stream.newest.sent_at > context_.now() - context_.heartbeat() / 4) return true;
       continue;
     }
     const Mark mark = mark_of(id).value();
-    const Inbox::Stream* had = group->inbox ? group->inbox->find(mark.stream) : nullptr;
+    const Inbox::Stream* had =
+        group->recovery.inbox ? group->recovery.inbox->find(mark.stream) : nullptr;
     if ((had != nullptr ? had->index : 0) < mark.index) return true;
   }
   return false;

@@ -32,7 +32,7 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
     // A root that has left has handed its ledger over.
     for (const PeerRef peer : std::exchange(open.former_roots, {}))
       if (!core.pastry.has_left(peer)) ledgers_.note_witness(group, id, peer);
-    if (group.lent) ledgers_.note_witness(group, id, group.loan.holder);
+    if (group.is_lent()) ledgers_.note_witness(group, id, group.loan().holder);
     ledgers_.ask_witnesses(id);
     const SurveyReply reply{open.passed, ledgers_.publishers(id)};
     const Publishers& list = reply.publishers;
@@ -80,7 +80,7 @@ void Surveys::answer(Group& group, const Id& id, PeerRef asker, const SurveyRepl
   // What the member learns concerns resuming subscribers too, but answers none of their questions.
   const SurveyReply news{asker == resumers ? reply.number : 0, reply.publishers};
   if (asker != resumers) receiver_.on_publishers(group, id, reply);
-  if (!group.member) return;
+  if (!group.is_member()) return;
   context_.core.upcalls.call(
       [&events = context_.core.events, id, news] { events.surveyed(id, news); });
 }

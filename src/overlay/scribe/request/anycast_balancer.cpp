@@ -57,7 +57,7 @@ PeerRef AnycastBalancer::choose_hop(const Group& group, wire::AnycastBalance& ba
   const auto members_below = [](const Child& child) {
     return std::max<std::uint32_t>(child.below.members, 1);
   };
-  const std::uint32_t own = group.member ? 1 : 0;
+  const std::uint32_t own = group.is_member() ? 1 : 0;
   std::uint64_t all = own;
   std::uint64_t near = own;
   std::vector<const Child*> candidates;

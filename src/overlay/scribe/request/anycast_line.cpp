@@ -215,7 +215,7 @@ bool AnycastLine::dispatch_next(MonoTime now, std::uint32_t share) {
 // This node's own member is the nearest, and is preferred while it has room and no backlog.
 AnycastLine::OwnMember AnycastLine::offer_to_own_member() {
   const Group* group = table_.find(terms_.group);
-  if (!group || !group->member || !group->in_tree() || !core_.config.balances_anycasts ||
+  if (!group || !group->is_member() || !group->in_tree() || !core_.config.balances_anycasts ||
       is_among(terms_.passed_over, core_.self))
     return OwnMember::unavailable;
   const AnycastRoom room = core_.events.anycast_room(terms_.group, terms_.wants_reply, false);

@@ -43,7 +43,7 @@ AnycastTaker::State& AnycastTaker::ensure() { return get_or_make(state_, *this);
 
 Group* AnycastTaker::served_group(const Id& id) {
   Group* group = table_.find(id);
-  return group && group->member && group->been_in_tree() && !core_.departing ? group : nullptr;
+  return group && group->is_member() && group->been_in_tree() && !core_.departing ? group : nullptr;
 }
 
 AnycastRoom AnycastTaker::room_of(const Service& service, bool notify) {

@@ -40,7 +40,7 @@ void AnycastVisits::visit(wire::Anycast message) {
   if (!passed_over && taker_.has_taken(message.id)) return reply(message, {}, core_.self);
   if (const PeerRef next = group ? balancer().steer(*group, message) : PeerRef{})
     return core_.send(next, std::move(message));
-  if (group && group->member && group->been_in_tree() && !passed_over &&
+  if (group && group->is_member() && group->been_in_tree() && !passed_over &&
       !is_among(message.visited, core_.self)) {
     const AnycastRoom room = core_.events.anycast_room(message.group, message.wants_reply, false);
     const bool is_standby = room.backlog == standby_backlog;

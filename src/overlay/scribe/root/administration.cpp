@@ -231,7 +231,7 @@ void Administration::review_drains() {
     }
     State::Drain drain = std::move(next->second);
     next = drains.erase(next);
-    if (group) group->draining = false;
+    if (group) group->orders.draining = false;
     if (!serves || now >= drain.asker_leaves_at) continue;  // the asker repeats it, if it waits
     drain.change.within_ms = time_left(drain.asker_leaves_at, now);
     carry_out(drain.change);

@@ -196,14 +196,14 @@ wire::TreeReply Requests::place_in(const wire::TreeRequest& request) {
     }
     reply.in_tree = group->in_tree();
     reply.root = group->serves_as_root();
-    reply.member = group->member;
-    reply.durable = group->durable;
+    reply.member = group->is_member();
+    reply.durable = group->orders.durable;
     reply.position = group->position();
     reply.below = to_wire(tally_of(*group, core_.now()));
     if (request.brief) return reply;
     reply.slow_consumers = flow_.slow_consumers(request.group);
     table_.plans->describe(reply);
-    if (reply.root && group->lent) reply.loan = group->loan;
+    if (reply.root && group->is_lent()) reply.loan = group->loan();
     reply.messages =
         reply.position ? reply.position.sequence : count_of(LossReports::state(*group).latest);
     if (!reply.position) reply.messages += core_.events.routed_messages(request.group);

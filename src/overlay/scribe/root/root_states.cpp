@@ -13,7 +13,7 @@ wire::GroupState state_from_tree(const Group& group, const Id& id) {
   state.group = id;
   state.name = *group.name();
   if (group.order) state.mode = wire::GroupMode::ordered;
-  if (group.durable) state.mode = wire::GroupMode::durable;
+  if (group.orders.durable) state.mode = wire::GroupMode::durable;
   state.access = group.list();
   state.life = group.life();
   state.created = state.access || state.life != 0;
@@ -101,8 +101,8 @@ ReignEnd RootStates::reign_end(const Id& id) const {
   const Group* group = table_.find(id);
   ReignEnd end{ordering_.last_position(id), group ? group->last_number : 0};
   const RootRecord* record = registry_.find(id);
-  if (group && group->lent && record && record->successor) {
-    end.loan = group->loan;
+  if (group && group->is_lent() && record && record->successor) {
+    end.loan = group->loan();
     // An older successor would take the last number for the end.
     return core_.pastry.link_status(record->successor).loans ? end : ReignEnd{};
   }

@@ -161,8 +161,8 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   if (is_failover) table_.unsettle(*group, id);
   tree_.release_parent(*group, id);
   group->become_root();
-  group->draining = false;
-  if (!group->member && group->children.empty()) note_empty(id, false);
+  group->orders.draining = false;
+  if (!group->is_member() && group->children.empty()) note_empty(id, false);
   if (!end && is_user_ordered(record.state)) {
     recover_order(id, record);
   } else if (start != Start::founding || record.state.mode == wire::GroupMode::ordered) {
@@ -182,7 +182,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   const bool is_new = start == Start::founding && !path_changed;
   group->root_since = std::min(group->root_since, is_new ? unused_since(core_) : core_.now());
   losses_.recovery()->ledgers().note_witness(*group, id, replaced_root);
-  group->durable = record.state.mode == wire::GroupMode::durable;
+  group->orders.durable = record.state.mode == wire::GroupMode::durable;
   if (is_failover) losses_.recovery()->ledgers().succeed(*group, id, listing_root, publishers);
   record.state.listing_root = 0;
   list_publishers(id);
@@ -204,7 +204,7 @@ void Roots::recover_order(const Id& id, RootRecord& record) {
   begin_epoch(id, record, end, Succession::uncertain);
   record.state.recovered = end;
   if (is_cut_off())
-    group.order->scope = group.member ? EpochScope::isolated : EpochScope::provisional;
+    group.order->scope = group.is_member() ? EpochScope::isolated : EpochScope::provisional;
 }
 
 // A replica may tell of a peer that has wrongly taken this root for dead.
@@ -231,7 +231,7 @@ bool Roots::may_lose_orphans(const RootRecord& record) {
 // A root that revokes a loan renews the epoch first.
 bool Roots::continue_loan(const Group& group, const wire::LoanCall& claim) {
   RootRecord& record = *registry_.find(claim.group);
-  if (group.loan || group.last_number != record.unused_number || record.failed_epoch == 0 ||
+  if (group.loan() || group.last_number != record.unused_number || record.failed_epoch == 0 ||
       std::exchange(record.failed_epoch, 0) != claim.reign)
     return false;
   record.replaced_root = {};
@@ -252,7 +252,7 @@ void Roots::learn_from_tree(wire::GroupState& state, const Group& group) {
   const wire::AccessRef list = later_life ? group.list() : merged(state.access, group.list());
   const bool another_list = later_life || mark_of(list) != mark_of(state.access);
   wire::GroupMode mode = group.order ? wire::GroupMode::ordered : state.mode;
-  if (group.durable) mode = wire::GroupMode::durable;
+  if (group.orders.durable) mode = wire::GroupMode::durable;
   if (!another_list && mode == state.mode) return;
   rare<"roots: a replica is older than the tree">();
   state.mode = mode;
@@ -443,7 +443,7 @@ void Roots::finish_search(const Id& id) {
   if (withhold_service(id) || postpone_takeover(id)) return;
   const Search search = search_.take(id);
   Group* group = table_.find(id);
-  const bool wanted = group && (group->member || !group->children.empty());
+  const bool wanted = group && (group->is_member() || !group->children.empty());
   if (!group || !group->serves_as_root()) {
     const PeerRef lost_root = search.lost_root ? search.lost_root : last_known_root(group);
     RootRecord* record = registry_.find(id);
@@ -596,7 +596,7 @@ void Roots::plan_refresh() {
 bool Roots::abandoned(const Id& id, RootRecord& record) {
   const Group* group = table_.find(id);
   CANOPY_ASSERT(group);
-  if (group->member || !group->children.empty()) record.touched = core_.now();
+  if (group->is_member() || !group->children.empty()) record.touched = core_.now();
   const Config& config = core_.config;
   const Duration expiry = is_filter_group(record.state.name)
                               ? std::min(config.child_expiry, config.empty_group_expiry)

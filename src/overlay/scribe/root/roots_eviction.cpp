@@ -39,7 +39,7 @@ bool Roots::evict_empty_group(MonoTime time) {
     const RootRecord* record = registry_.find(id);
     const Group* group = table_.find(id);
     if (record && record->own && !record->state.created && group->standing() == Standing::root &&
-        !group->member && group->children.empty()) {
+        !group->is_member() && group->children.empty()) {
       forget_empty_group(id);
       return true;
     }

@@ -258,13 +258,14 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   search_.handover_received();
   record.offered = true;
   const MonoTime root_since = group ? group->root_since : never;
-  const bool had_loan = state.loan || (group && group->lent);
+  const bool had_loan = state.loan || (group && group->is_lent());
   if (was_replaced(record, record.taken)) abdicate(state.group, record);
   // Only the loan's borrower has numbered messages on either side.
   const bool shares_loan =
       state.loan && group && group->serves_as_root() && !record.successor &&
-      (group->lent ? group->loan == state.loan && same_reign(group->last_number, state.last_number)
-                   : record.revoked == state.loan && group->last_number == record.unused_number);
+      (group->is_lent()
+           ? group->loan() == state.loan && same_reign(group->last_number, state.last_number)
+           : record.revoked == state.loan && group->last_number == record.unused_number);
   const bool was_root = group && group->serves_as_root();
   if (shares_loan) {
     ++core_.counters.roots_merged;
@@ -286,7 +287,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
                 unused ? ordering_.last_position(state.group) : wire::Position{},
                 unused ? Succession::rival_unused : Succession::handover);
     if (!unused) record.merged_epoch = record.state.epoch;
-    if (!unused || !group->lent)
+    if (!unused || !group->is_lent())
       losses_.begin_reign(*group, state.group, unused ? group->last_number : 0);
     states_.replicate(state.group, record);
   } else {
@@ -304,7 +305,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
     record.failed_epoch = 0;  // continuing the other root's loan would hide this side's messages
   }
   losses_.recovery()->ledgers().take_over(*group, from, state, root_since);
-  if (state.awaits_claims || (had_loan && !group->lent)) await_claims(record);
+  if (state.awaits_claims || (had_loan && !group->is_lent())) await_claims(record);
   record.predecessor_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
   if (record.state.name == state.name) {
     tree_.adopt_old_root(state.group, from);

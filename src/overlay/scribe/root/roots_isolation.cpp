@@ -81,13 +81,15 @@ bool Roots::needs_root(const Id& id, const Search& search) const {
     if (const auto* request = get_if<wire::TreeRequest>(&body))
       return request->nonce != 0 && !is_cut_off();
     if (holds_alternative<wire::RecoveryData>(body) && is_cut_off())
-      return group && group->member && publishes_.kept_beyond(id, group->position()) != 0;
+      return group && group->is_member() && publishes_.kept_beyond(id, group->position()) != 0;
     const auto* change = get_if<wire::GroupChange>(&body);
     return !change || change->kind != wire::ChangeKind::look || !is_cut_off();
   };
   if (std::ranges::any_of(search.held, waits)) return true;
   if (!group) return false;
-  if (group->member && (!group->position() || group->entering)) return true;
+  if (group->is_member() &&
+      (!group->position() || group->local.state() == LocalMember::State::entering))
+    return true;
   if (is_cut_off())
     return group->order && group->order->root_required_at > core_.pastry.last_heard_at();
   return std::ranges::any_of(group->children,

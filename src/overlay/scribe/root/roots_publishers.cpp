@@ -13,7 +13,7 @@ void Roots::note_publisher(const Id& id, PeerRef publisher) {
     return;
   list_publishers(id, publisher);
   const Group& group = *table_.find(id);
-  if (!group.member && group.children.empty() && !record.was_left) return;
+  if (!group.is_member() && group.children.empty() && !record.was_left) return;
   record.listed_by = core_.now() + core_.config.heartbeat_interval / 5;
   core_.wake_at(record.listed_by);
 }

@@ -15,6 +15,21 @@ bool contains(const wire::Peers& path, PeerRef peer) noexcept {
 
 }  // namespace
 
+Group::Use Group::use_of(const wire::GroupName& name) noexcept {
+  if (!is_recoverable(name)) return Use::housekeeping;
+  return is_filter_group(name) ? Use::filter : Use::application;
+}
+
+void Group::announce_loan(const wire::LoanRef& loan) noexcept {
+  loan_ = loan;
+  loan_stage_ = loan ? LoanStage::announced : LoanStage::none;
+}
+
+void Group::grant_loan() noexcept {
+  CANOPY_ASSERT(loan_stage_ != LoanStage::none);
+  loan_stage_ = LoanStage::granted;
+}
+
 bool Group::on_root_path(PeerRef peer) const noexcept { return contains(root_path_, peer); }
 
 wire::Peers Group::path_below(PeerRef self, std::size_t max) const {
@@ -110,7 +125,7 @@ SenderVerdict Group::judge(PeerRef sender, MonoTime now) const noexcept {
 
 bool Group::first_sight(const wire::MessageId& id, std::size_t window, std::uint32_t count) {
   if (!seen_) seen_ = std::make_unique<DuplicateWindow>();
-  const bool fresh = seen_->insert(id, window, member, count);
+  const bool fresh = seen_->insert(id, window, is_member(), count);
   if (fresh && seen_since_attached_ < std::numeric_limits<std::uint32_t>::max()) {
     ++seen_since_attached_;
   }

@@ -21,6 +21,7 @@
 #include "overlay/scribe/state/children_table.hpp"
 #include "overlay/scribe/state/group_access.hpp"
 #include "overlay/scribe/state/group_order.hpp"
+#include "overlay/scribe/state/local_member.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/scribe/state/lost_subtrees.hpp"
 #include "overlay/wire/scribe_messages.hpp"
@@ -62,26 +63,48 @@ enum class SenderVerdict {
   stray,      // it takes this node for its child by mistake
 };
 
+// Who numbers the messages of a best-effort group (loan/README.md).
+enum class LoanStage : std::uint8_t {
+  none,       // The root numbers them, and there is no loan.
+  announced,  // The tree knows of a loan. Only the root ever gets beyond this stage.
+  granted,    // The holder of the loan numbers them, so the root must not.
+};
+
+// What the root has decided for the whole tree, as far as this node has heard.
+struct RootOrders {
+  bool durable = false;             // A log stores the messages.
+  bool ignore_subscribers = false;  // Publishers do not wait for full subscribers.
+  bool draining = false;            // The root admits no publishes, because it deletes the group.
+};
+
+// What a member needs to get missed messages back (recovery/README.md).
+struct MemberRecovery {
+  std::shared_ptr<recovery::Inbox> inbox;
+  MonoTime joined_at{};
+  PeerRef known_root;
+  // The root's numbers show a loss that has been neither repaired nor reported.
+  bool has_unexplained_gap = false;
+  bool catching_up = false;  // Publishers wait for this member's fetches.
+};
+
 class Group {
  public:
   using Name = std::shared_ptr<const wire::GroupName>;
 
-  explicit Group(Name name)
-      : name_(std::move(name)),
-        recoverable_(is_recoverable(*name_)),
-        is_filter_(is_filter_group(*name_)) {}
+  explicit Group(Name name) : name_(std::move(name)), use_(use_of(*name_)) {}
 
   const Name& name() const noexcept { return name_; }
   // Up to where this node has everything; none where the group is not ordered.
   wire::Position position() const { return order ? order->stream.position() : wire::Position{}; }
 
-  bool member = false;
+  bool is_member() const noexcept { return local.state() != LocalMember::State::absent; }
+
+  LocalMember local;
+  RootOrders orders;
   std::uint8_t refused_for_want_of_room = 0;  // of its JOINs since begin_join
   std::uint8_t refused_as_unknown = 0;        // since it was last in the tree
-  bool watching = false;   // its own members want to know of each other (member_counts.hpp)
-  bool announced = false;  // it was named as one who came, and not yet as one who went
-  MemberTally told;        // to the parent
-  ShownMembers shown;      // to whom it may concern below, and to the own members
+  MemberTally told;                           // to the parent
+  ShownMembers shown;  // to whom it may concern below, and to the own members
   // Until then somebody in the subtree may be counted elsewhere, too, or nowhere.
   MonoTime unsettled_until{};
   PeerRef left_parent;    // since then this node has had none
@@ -95,40 +118,35 @@ class Group {
   std::uint64_t attached_number = 0;  // the latest that its parent had when it attached
   std::uint32_t unmarked_bytes = 0;   // at the root: sent since the last CreditRequest
   std::uint32_t anycasts_taken = 0;   // that want no reply; wraps around
-  bool subscribers_full = false;      // a local subscriber wants publishers to wait
-  bool subscribers_drop = false;      // all local ones have the flow policy `drop`
-  bool ignore_subscribers = false;    // the group's setting, as last heard from the root
-  bool durable = false;
-  bool entering = false;   // the member's first join has not completed yet
-  bool draining = false;   // the root admits no publishes, because it is about to delete the group
-  bool has_plans = false;  // PlanTable has an entry for this stay in the tree
-  bool lent = false;       // at the root: the holder of `loan` numbers the messages
-  bool unannounced = false;  // at the root: patterns have to join before its first message
-  wire::LoanRef loan;        // that is being prepared or is in use
+  bool has_plans = false;             // PlanTable has an entry for this stay in the tree
+  bool unannounced = false;           // at the root: patterns have to join before its first message
+
+  // Empty exactly in the stage `none`.
+  const wire::LoanRef& loan() const noexcept { return loan_; }
+  bool is_lent() const noexcept { return loan_stage_ == LoanStage::granted; }
+  // An empty loan ends the present one. Announcing the present one again takes its grant back.
+  void announce_loan(const wire::LoanRef& loan) noexcept;
+  void grant_loan() noexcept;
 
   // Recovery (recovery/README.md). Ordered groups and logs have histories of their own. But a
   // pattern reads no log, and keeps no position to resume from, so every group needs a ledger.
-  bool has_ledger() const noexcept { return recoverable_; }
+  bool has_ledger() const noexcept { return use_ != Use::housekeeping; }
   bool recovers() const noexcept {
-    return recoverable_ && (!durable || feeds_pattern) && (!order || is_filter_);
+    return has_ledger() && (!orders.durable || local.feeds_pattern) &&
+           (!order || use_ == Use::filter);
   }
-  bool feeds_pattern = false;  // at some time during this membership
-  bool in_doubt = false;     // the root's numbers show a loss that is neither repaired nor reported
-  bool catching_up = false;  // publishers are to wait for the member's fetches
-  PeerRef known_root;
-  std::shared_ptr<recovery::Inbox> inbox;
-  MonoTime joined_at{};
+  MemberRecovery recovery;
   // Including the roots that have handed over to this one, and a time in which there was none.
   MonoTime root_since = never;
   bool wants_pause() const noexcept {
-    return (subscribers_full || catching_up) && !ignore_subscribers;
+    return (local.is_full || recovery.catching_up) && !orders.ignore_subscribers;
   }
 
   std::unique_ptr<GroupAccess> access;
   wire::AccessRef list() const { return access ? access->list : nullptr; }
   std::uint32_t life() const { return access ? access->life : 0; }
   // Of a member: whoever has left has to show one anew.
-  wire::ProofRef proof() const { return access && member ? access->proof : nullptr; }
+  wire::ProofRef proof() const { return access && is_member() ? access->proof : nullptr; }
   GroupAccess& ensure_access() { return get_or_make(access); }
 
   // Of tracked multicasts (tracking.hpp).
@@ -158,7 +176,7 @@ class Group {
     return admitted || (been_in_tree_ && !restricts_joining(list()));
   }
   // Whether there is a reason to be in the tree.
-  bool needed() const noexcept { return member || !children.empty() || root_role(); }
+  bool needed() const noexcept { return is_member() || !children.empty() || root_role(); }
 
   PeerRef parent() const noexcept { return parent_; }
   // The parent before, unless it knows already that it no longer is one.
@@ -215,18 +233,27 @@ class Group {
   }
   // Of one that is not: whether it is new to the member, who has become one since, and
   // has it from now on.
-  bool new_to_member(const wire::MessageId& id) { return member && seen_ && seen_->give(id); }
+  bool new_to_member(const wire::MessageId& id) { return is_member() && seen_ && seen_->give(id); }
   // Messages that were, since the present parent has taken this node or it became the root.
   std::uint32_t seen_since_attached() const noexcept { return seen_since_attached_; }
   bool has_seen(const wire::MessageId& id) const { return seen_ && seen_->contains(id); }
 
  private:
+  // It follows from the name, and is kept because each message needs it.
+  enum class Use : std::uint8_t {
+    housekeeping,  // Its users repair a loss themselves.
+    application,
+    filter,  // The tree of a pattern.
+  };
+
+  static Use use_of(const wire::GroupName& name) noexcept;
   void become(Standing standing) noexcept;
 
   Name name_;
   wire::Peers root_path_;  // from the root down to the parent; kept while joining
   std::unique_ptr<DuplicateWindow> seen_;
   MonoTime former_welcome_until_{};
+  wire::LoanRef loan_;
   PeerRef parent_;
   PeerRef former_parent_;
   PeerRef candidate_;
@@ -237,8 +264,8 @@ class Group {
   Way way_ = Way::usual;
   bool former_parent_told_ = true;
   bool been_in_tree_ = false;
-  bool recoverable_;
-  bool is_filter_;
+  Use use_;
+  LoanStage loan_stage_ = LoanStage::none;
   Standing standing_ = Standing::joining;
 };
 

@@ -16,20 +16,20 @@ MonoTime incomplete_until(const Group& group, MonoTime now) {
 
 bool only_drops(const Group& group) {
   const auto drops = [](const Child& child) { return child.below.drops == 1; };
-  return (!group.member || group.subscribers_drop) && std::ranges::all_of(group.children, drops);
+  return (!group.is_member() || group.local.drops) && std::ranges::all_of(group.children, drops);
 }
 
 MemberTally tally_of(const Group& group, MonoTime now) {
-  std::uint64_t members = group.member ? 1 : 0;
+  std::uint64_t members = group.is_member() ? 1 : 0;
   bool complete = incomplete_until(group, now) == MonoTime{};
-  bool wanted = group.watching;
+  bool wanted = group.local.watches_members;
   for (const Child& child : group.children) {
     members += child.below.members;
     complete = complete && child.below.complete;
     wanted = wanted || child.below.watched;
   }
   const auto told = static_cast<std::uint32_t>(std::min<std::uint64_t>(members, members_max));
-  return to_tally({told, complete, group.member, wanted, told != 0 && only_drops(group)});
+  return to_tally({told, complete, group.is_member(), wanted, told != 0 && only_drops(group)});
 }
 
 std::uint64_t edge_hash(const GroupTable& table, const Group& group, const wire::Peers& path) {
@@ -87,7 +87,7 @@ void set_shown(GroupTable& table, Group& group, const Id& id, const ShownMembers
 }
 
 bool watched(const Group& group) {
-  return group.watching || std::ranges::any_of(group.children, [](const Child& child) {
+  return group.local.watches_members || std::ranges::any_of(group.children, [](const Child& child) {
            return child.below.watched == 1;
          });
 }

@@ -20,7 +20,7 @@ constexpr std::size_t memories_max = 4096;
 
 bool PathCollapse::superfluous(const Id& id) const {
   const Group* group = table_.find(id);
-  return group && !group->member && group->standing() == Standing::attached &&
+  return group && !group->is_member() && group->standing() == Standing::attached &&
          group->children.size() == 1 && group->children.begin()->acknowledged;
 }
 

@@ -84,15 +84,13 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
       key ? core_.access.prove(id, wire::Right::join, key) : group->proof();
   if (group->in_tree() && !access_.may_be_member(*group, id, proof)) return fail_with(errc::denied);
   if (proof || group->access) group->ensure_access().proof = proof;
-  if (!group->member) {
+  if (!group->is_member()) {
     listener_.membership_begins(*group, id);
-    group->entering = !group->in_tree();
-    group->subscribers_full = false;
+    group->local.begin(group->in_tree());
     // A carrier does not know whose messages it has. Passing over a member loses none, because
     // channels and loans then send directly, and wait if their subscribers want that.
-    group->subscribers_drop = core_.has_had_dropping_subscribers && is_carrier(*group->name());
+    group->local.drops = core_.has_had_dropping_subscribers && is_carrier(*group->name());
   }
-  group->member = true;
   table_.members_changed(id);
   waiting_joins_[id].push_back(std::move(done));
   if (group->in_tree()) {
@@ -108,8 +106,8 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
 
 void Tree::give_up_join(const Id& id) {
   Group* group = table_.find(id);
-  CANOPY_ASSERT(group && group->member);
-  group->member = false;
+  CANOPY_ASSERT(group && group->is_member());
+  group->local.end();
   table_.members_changed(id);
   complete(id, group->refused_for_want_of_room > 0 ? no_room_for_group() : errc::timed_out);
   prune(id);
@@ -117,10 +115,8 @@ void Tree::give_up_join(const Id& id) {
 
 void Tree::leave(const Id& id) {
   Group* group = table_.find(id);
-  if (!group || !group->member) return;
-  group->member = false;
-  group->feeds_pattern = false;
-  group->watching = false;
+  if (!group || !group->is_member()) return;
+  group->local.end();
   table_.place_changed(id);
   table_.members_changed(id);
   complete(id, errc::cancelled);
@@ -175,7 +171,7 @@ Tree::Outcome Tree::on_join(const wire::GroupJoin& join, bool may_pass_on) {
     return decline(wire::JoinRefusal::name_conflict);
   }
   // The loan is about to end because of this older peer, which repeats its JOIN.
-  if (group->loan && !core_.pastry.link_status(join.child).loans) return Outcome::handled;
+  if (group->loan() && !core_.pastry.link_status(join.child).loans) return Outcome::handled;
   if (group->on_root_path(join.child)) {
     ++core_.counters.loops_refused;
     return decline(wire::JoinRefusal::loop);
@@ -240,7 +236,7 @@ void Tree::acknowledge(Group& group, const Id& id, Child& child) {
   core_.send(child.peer,
              wire::JoinAck{id, child.nonce, path_below(group), group.position(), group.tracked,
                            group.list(), to_wire(child.below), table_.last.newest(id), group.life(),
-                           LossReports::state(group), group.durable, group.loan});
+                           LossReports::state(group), group.orders.durable, group.loan()});
   if (child.below.watched && group.shown.known) core_.send(child.peer, presence_of(group, id));
   listener_.child_acknowledged(group, id, child.peer);
 }
@@ -491,9 +487,9 @@ void Tree::settled(const Id& id, bool path_changed) {
     if (child.acknowledged || child.nonce == 0) continue;
     if (access_.admit(*group, id, peer)) acknowledge(*group, id, child);
   }
-  if (!group->member) return;
+  if (!group->is_member()) return;
   // A message that was on its way to an earlier membership may have opened a hole since.
-  if (std::exchange(group->entering, false)) listener_.membership_begins(*group, id);
+  if (group->local.enter()) listener_.membership_begins(*group, id);
   if (access_.may_be_member(*group, id)) {
     access_.send_claim(*group, id);  // its JOIN may have been sent before it was a member
     complete_joins(id);
@@ -511,7 +507,7 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
   if (final && from_parent) {
     dropped_by_parent(*group, refusal.group);
     // Its word to the parent may have got lost: the answer to a JOIN is final.
-    if (refusal.reason == wire::JoinRefusal::denied && group->member &&
+    if (refusal.reason == wire::JoinRefusal::denied && group->is_member() &&
         access_.may_be_member(*group, refusal.group)) {
       return look_for_parent(refusal.group, Duration::zero());
     }
@@ -581,7 +577,8 @@ void Tree::dissolve(wire::JoinRefused refusal) {
     }
     remove_child(*group, id, peer);
   }
-  if (reason == wire::JoinRefusal::no_such_group && group->member && !waiting_joins_.contains(id))
+  if (reason == wire::JoinRefusal::no_such_group && group->is_member() &&
+      !waiting_joins_.contains(id))
     listener_.stream_ends(*group, refusal);
   tell_end(id, error_of(reason, core_.config));
   if (group->root_role()) group->step_down();
@@ -593,11 +590,10 @@ void Tree::tell_end(const Id& id, boost::system::error_code error) {
   Group* group = table_.find(id);
   const bool told_by_join = waiting_joins_.contains(id);
   complete(id, error);
-  if (group->member && !told_by_join) {
+  if (group->is_member() && !told_by_join) {
     core_.upcalls.call([&events = core_.events, id, error] { events.detached(id, error); });
   }
-  group->member = false;
-  group->watching = false;
+  group->local.end();
   table_.members_changed(id);
 }
 
@@ -679,7 +675,7 @@ void Tree::on_multicast(const Group& group, const Id& id, PeerRef from, bool fre
 
 void Tree::prune(const Id& id, bool after_leave) {
   Group* group = table_.find(id);
-  if (group && group->serves_as_root() && !group->member && group->children.empty())
+  if (group && group->serves_as_root() && !group->is_member() && group->children.empty())
     listener_.root_is_empty(id, after_leave);
   if (!group || group->needed()) return;
   stop_joining(id);

@@ -11,7 +11,7 @@ namespace {
 constexpr int claim_heartbeats = 2;  // within which children answer a new list
 
 wire::Claim claim_of(const Group& group) {
-  return group.member ? wire::Claim::member : wire::Claim::carries;
+  return group.is_member() ? wire::Claim::member : wire::Claim::carries;
 }
 
 wire::Claim claim_of(const Child& child) { return static_cast<wire::Claim>(child.claim); }

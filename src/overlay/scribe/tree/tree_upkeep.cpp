@@ -92,7 +92,7 @@ void Tree::tell_path(PeerRef child, const Id& id) {
   if (!group || !group->in_tree()) return;
   core_.send(child, wire::RootPathUpdate{id, path_below(*group)});
   if (group->access)
-    core_.send(child, wire::AccessUpdate{id, group->list(), group->life(), group->durable});
+    core_.send(child, wire::AccessUpdate{id, group->list(), group->life(), group->orders.durable});
 }
 
 void Tree::forget_parent(Group& group, const Id& id) {
@@ -112,7 +112,7 @@ void Tree::drop_looped_parent(Group& group, const Id& id) {
 
 void Tree::check_membership(const Id& id) {
   const Group* group = table_.find(id);
-  if (group && group->member && group->in_tree() && !access_.may_be_member(*group, id)) {
+  if (group && group->is_member() && group->in_tree() && !access_.may_be_member(*group, id)) {
     end_membership(id, errc::denied);
   } else {
     prune(id);  // its children may have been denied
@@ -127,7 +127,7 @@ void Tree::end_membership(const Id& id, errc reason) {
 
 void Tree::on_denied(const Id& id) {
   Group* group = table_.find(id);
-  if (group->member) end_membership(id, errc::denied);
+  if (group->is_member()) end_membership(id, errc::denied);
   group = table_.find(id);
   if (!group || group->standing() != Standing::joining) return;
   if (!group->needed()) return prune(id);
@@ -152,14 +152,14 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
   if (life < group.life() || later) return listener_.has_newer_list(group, id);
   const Edge above = edge_above(group, id);
   GroupAccess& access = group.ensure_access();
-  if (group.durable && group.serves_as_root() && life == group.life() &&
+  if (group.orders.durable && group.serves_as_root() && life == group.life() &&
       count_of(group.last_number) != 0) {
     access.former_list = known;
     access.former_until = core_.now() + core_.operation_time(core_.config.request_timeout);
   }
   access.list = list;
   group.access->life = life;
-  if (group.member && restricts_joining(list)) {
+  if (group.is_member() && restricts_joining(list)) {
     const wire::Grant& before = grant_of(known, wire::Right::join);
     if (const TokenKey key = core_.events.rights_changed(id, before, list->join))
       access.proof = core_.access.prove(id, wire::Right::join, key);
@@ -181,8 +181,8 @@ void Tree::take_list(Group& group, const Id& id, const wire::AccessRef& list, st
 }
 
 void Tree::set_durable(Group& group, const Id& id, bool durable) {
-  const bool becomes_durable = durable && !group.durable;
-  group.durable = durable;
+  const bool becomes_durable = durable && !group.orders.durable;
+  group.orders.durable = durable;
   if (!becomes_durable) return;
   for (const Child& child : group.children) {
     if (child.acknowledged)
@@ -301,8 +301,7 @@ void Tree::depart() {
     if (!table_.find(id)) return;
     Group& group = *table_.find(id);
     stop_joining(id);
-    group.member = false;
-    group.watching = false;
+    group.local.end();
     table_.members_changed(id);
     complete(id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) send_off(group, id, peer);
@@ -326,7 +325,7 @@ void Tree::send_off(Group& group, const Id& id, PeerRef peer) {
 void Tree::leave_all() {
   for (const Id& id : table_.group_ids()) {
     Group& group = *table_.find(id);
-    group.member = false;  // if depart() has not come to it yet
+    group.local.end();  // if depart() has not come to it yet
     complete(id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) lose_child(group, id, peer);
     if (group.root_role()) group.step_down();

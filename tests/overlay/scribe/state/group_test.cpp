@@ -112,9 +112,9 @@ TEST_F(GroupTest, OwesAFailedParentNothing) {
 
 TEST_F(GroupTest, IsNeededByItsMemberItsChildrenOrItsRole) {
   EXPECT_FALSE(group.needed());
-  group.member = true;
+  group.local.begin(false);
   EXPECT_TRUE(group.needed());
-  group.member = false;
+  group.local.end();
   group.children.adopt(child, 1, start);
   EXPECT_TRUE(group.needed());
   group.children.remove(child);
