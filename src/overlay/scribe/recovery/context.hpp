@@ -1,4 +1,5 @@
-// What the parts of recovery share. Not thread-safe.
+// What the parts of recovery share: the node's environment, its groups, and the ways to send a
+// record. Not thread-safe.
 #pragma once
 
 #include "overlay/scribe/recovery/inbox.hpp"
@@ -6,27 +7,29 @@
 
 namespace canopy::scribe::recovery {
 
-// The parts of a Scribe node that depend on recovery themselves.
+// What recovery needs from the parts of a Scribe node that depend on recovery themselves.
 class Host {
  public:
-  // A message from this node to itself.
+  // Handles a record that this node has sent to itself.
   virtual void loop_back(const wire::RecoveryData& data) = 0;
-  // The group's oldest publish that still waits for its root; null if there is none.
+  // Returns the group's oldest publish that still waits for its root, or null if there is none.
   virtual const wire::Publish* oldest_pending(const Id& group) = 0;
   // The result of Ledgers::sources() may have changed.
   virtual void sources_changed(const Id& group) = 0;
-  // Where a root or a log has put the batch; none if that is not known.
+  // Returns the position that a root or a log has given the batch, or none if that is not known.
   virtual wire::Position position_of(const Id& group, const KeptBatch& batch) const = 0;
-  // Ordered groups: the root tells where a failed root's order ends, and publishers resend the
-  // rest.
+  // Returns the last position of an ordered group's failed root that this root has found.
   virtual wire::Position recovered(const Id& group) const = 0;
+  // Publishes again what an ordered group's failed root had acknowledged after `end`.
   virtual void resend_beyond(const Id& group, const wire::Position& end) = 0;
+  // Tells the member's subscribers of `count` lost messages. A count of 0 means that it is unknown.
   virtual void report_loss(const Group& group, const Id& id, std::uint64_t count,
                            LossCause cause) = 0;
   // The member now has a tracked multicast that it had held back.
   virtual void acknowledge(const wire::MessageId& message) = 0;
+  // Tells the asker of a request that this member will not reply.
   virtual void decline(const wire::Multicast& request) = 0;
-  // Group::catching_up has changed.
+  // MemberRecovery::catching_up has changed.
   virtual void room_changed(const Id& group) = 0;
 
  protected:
@@ -40,24 +43,28 @@ struct Context {
 
   MonoTime now() const { return core.now(); }
   Duration heartbeat() const { return core.config.heartbeat_interval; }
-  // The pause before a question is repeated, while `count` of them are open.
+  // The pause before a question is repeated. It grows with the `count` of open questions, because
+  // their answers share a link.
   Duration retry_time(std::size_t count) const {
     return heartbeat() / 2 + core.pastry.round_trips().for_answer() * 2 +
            std::chrono::microseconds(40) * static_cast<Duration::rep>(count);
   }
 
-  // Whether this process of the peer will never answer. That includes versions up to 0.4.0.
+  // Whether this process of the peer will never answer. That includes releases up to 0.4.0, which
+  // know no recovery.
   bool has_ended(PeerRef peer) const {
     if (peer == core.self) return false;
     if (table.peers().is_superseded(peer) || core.pastry.has_left(peer)) return true;
     return !core.env.link_status(peer).recovery;
   }
-  // The same, or its host refuses connections. A firewall can do that too, so this may justify a
-  // warning, but not giving up messages.
+  // Whether the peer has ended or its host refuses connections. A firewall can refuse them too, so
+  // this may justify warning of a loss, but never giving up messages.
   bool is_mute(PeerRef peer) const {
     return has_ended(peer) ||
            (peer != core.self && core.env.link_status(peer).refused && !core.pastry.relayed(peer));
   }
+  // Whether the peer may get the group's messages from this node: it is this node or a child with
+  // that right.
   bool is_below(const Group& group, PeerRef peer) const {
     const Child* child = group.children.find(peer);
     return peer == core.self || (child != nullptr && group.may_get(*child));
@@ -67,11 +74,13 @@ struct Context {
                               data.proof);
   }
 
-  // None of these calls back into this node.
+  // None of the next three functions calls back into this node before it returns. A record for this
+  // node is queued, so callers may keep references and iterators.
   void send(PeerRef to, wire::RecoveryData data) const {
     if (to != core.self) return core.send(to, std::move(data));
     core.upcalls.call([this, data = std::move(data)] { host.loop_back(data); });
   }
+  // The record keeps its place among the group's multicasts on that edge.
   void send_down(const Group& group, PeerRef to, const wire::RecoveryData& data) const {
     if (to == core.self) return send(to, data);
     if (is_below(group, to) && !is_mute(to)) table.send_in_order(group, to, data);
@@ -83,22 +92,25 @@ struct Context {
   }
 };
 
-// Stands for this node's resuming subscribers, whose questions are apart from its member's.
+// This asker stands for the node's resuming subscribers. They need other ranges than the node's
+// member does, so their questions are kept apart.
 inline constexpr PeerRef resumers{};
 
-// A question is repeated while its answer waits for a slow link, which needs no second answer.
+// Whether the fetch is a repeat whose first answer probably still waits for the link to the asker.
+// A second answer would only lengthen that queue.
 inline bool is_being_answered(const Context& context, PeerRef asker, const Fetch& fetch) {
+  constexpr std::size_t slow_link_backlog_bytes = std::size_t{64} << 10;
   return fetch.repeated && asker != context.core.self && asker != resumers &&
          context.core.pastry.group_backlog(asker, fetch.group) != 0 &&
-         context.core.pastry.backlog(asker) > (std::size_t{64} << 10);
+         context.core.pastry.backlog(asker) > slow_link_backlog_bytes;
 }
 
-// A member counts as catching up for this long after a page.
+// For this long after a page, members and publishers assume that further fetches are under way.
 inline constexpr int fetching_heartbeats = 10;
 
 inline constexpr std::size_t witnesses_max = 256;
 
-// Returns false if the list is full.
+// Adds a witness (ledgers.hpp) to the list unless it is there. Returns false if the list is full.
 inline bool add_witness(wire::Peers& witnesses, PeerRef peer) {
   if (std::ranges::count(witnesses, peer) != 0) return true;
   if (witnesses.size() == witnesses_max) return false;

@@ -3,15 +3,19 @@
 namespace canopy::scribe::recovery {
 namespace {
 
-constexpr std::size_t fetch_entries_max = 65'536;  // askers repeat the others
-constexpr int cache_heartbeats = 10;               // longer than orphans take to rejoin
+constexpr std::size_t fetch_entries_max = 65'536;
+// Pages and questions are kept for longer than orphans take to rejoin.
+constexpr int cache_heartbeats = 10;
 
+// A page answers a fetch if it accounts for the first missing message. The asker fetches the rest
+// anew.
 bool answers(const Page& page, const Fetch& fetch) {
   return page.after <= fetch.after && fetch.after < page.end;
 }
 
 std::size_t cached_cost(const Page& page, const Buffer& encoded) {
-  return 256 + encoded.size() + page.batches.size() * sizeof(KeptBatch);
+  constexpr std::size_t bookkeeping_bytes = 256;
+  return bookkeeping_bytes + encoded.size() + page.batches.size() * sizeof(KeptBatch);
 }
 
 }  // namespace
@@ -27,13 +31,15 @@ void Fetches::on_fetch(Group& group, PeerRef from, const Fetch& fetch) {
   for (const Cached& cached : entry.pages)
     if (answers(cached.page, fetch)) return answer(group, fetch.group, from, cached);
   Question& question = entry.questions[from];
+  // A question for another range has not been passed on yet.
   if (question.fetch.after != fetch.after) question = {};
   question.fetch = fetch;
   question.asked_at = context_.now();
   pass_on(group, entry, from);
 }
 
-// A parent remembers one question of each child, so only the earliest range is passed on.
+// A parent remembers one question of each child for each stream. So a question waits while another
+// one that begins no later is under way, and on_page() passes it on afterwards.
 void Fetches::pass_on(Group& group, Entry& entry, PeerRef asker) {
   const MonoTime now = context_.now();
   Question& question = entry.questions.at(asker);
@@ -41,14 +47,17 @@ void Fetches::pass_on(Group& group, Entry& entry, PeerRef asker) {
   const Duration patience = context_.retry_time(0) * 3 / 4;
   for (const auto& [peer, other] : entry.questions)
     if (now < other.passed_at + patience && other.fetch.after <= fetch.after) return;
+  // An orphan has nobody to ask, and relies on the asker's next attempt.
   if (!group.serves_as_root() && !group.parent()) return;
   question.passed_at = now;
   if (group.serves_as_root()) {
-    if (ask_publisher(fetch)) return;
+    const bool is_asked = ask_publisher(fetch);
+    if (is_asked) return;
   } else if (context_.core.env.link_status(group.parent()).recovery) {
     return context_.send(group.parent(),
                          {.group = fetch.group, .body = encode(fetch), .urgent = true});
   }
+  // The publisher has ended, or the parent knows no recovery, so no answer can come.
   const Page lost = Page::all_lost(fetch);
   on_page(group, {fetch.group, encode(lost)}, lost);
 }
@@ -68,7 +77,10 @@ bool Fetches::ask_publisher(Fetch fetch) {
   return true;
 }
 
-// The batches may have been acknowledged by a root that did not know the access list, or by none.
+// A page must not bypass the root's checks. If the access list or a rate limit could have refused
+// the batches that no root has acknowledged, they are left out like failed publishes. If the
+// publisher lacks the right, its acknowledged batches count as lost. They may have been
+// acknowledged by a root that did not know the access list.
 void Fetches::on_publisher_page(Group& group, const wire::RecoveryData& data, Page page) {
   const bool is_allowed = context_.may_publish(group, data);
   if (is_allowed && !context_.core.access.limits_rates()) return on_page(group, data, page);
@@ -93,6 +105,7 @@ void Fetches::on_page(Group& group, const wire::RecoveryData& data, const Page& 
     return true;
   });
   if (answered == 0) return;
+  // Only children can ask for the same page later.
   if (!page.batches.empty() && !group.children.empty()) {
     cached_bytes_ += cached_cost(page, data.body);
     entry.pages.push_back(std::move(cached));
@@ -102,6 +115,7 @@ void Fetches::on_page(Group& group, const wire::RecoveryData& data, const Page& 
   if (entry.questions.empty()) return;
   const auto earliest = std::ranges::min_element(
       entry.questions, {}, [](const auto& question) { return question.second.fetch.after; });
+  // The parent keeps only one question of this node, so it may have forgotten this one.
   if (!group.serves_as_root()) earliest->second.passed_at = MonoTime::min();
   pass_on(group, entry, earliest->first);
 }
@@ -113,6 +127,8 @@ void Fetches::answer(Group& group, const Id& id, PeerRef asker, const Cached& ca
     });
   }
   if (asker == context_.core.self) return receiver_.on_page(group, id, cached.page, cached.made_at);
+  // The page's bytes are passed on unchanged, so the time that it has spent in caches travels
+  // beside them.
   context_.send_down(
       group, asker,
       {.group = id, .body = cached.encoded, .cached_ms = age_of(cached.made_at, context_.now())});

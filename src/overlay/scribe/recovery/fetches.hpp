@@ -1,6 +1,8 @@
-// Passes fetches up a tree and on to the publisher, and pages back down the edges that asked. Equal
-// questions merge and pages are cached, so the publisher answers once for any number of members.
-// Not thread-safe.
+// Passes fetches up a tree and on to the publisher, and pages back down the edges that asked.
+//
+// Equal questions merge and pages are cached, so the publisher answers once for any number of
+// members. All of this is soft state: a node may drop any question, because the member repeats its
+// fetch until it gets a page or gives up. Not thread-safe.
 #pragma once
 
 #include <list>
@@ -13,11 +15,11 @@ class Fetches {
  public:
   Fetches(const Context& context, Receiver& receiver) : context_(context), receiver_(receiver) {}
 
-  // From a child, this node's member, or `resumers`.
+  // Takes a fetch from a child, from this node's member, or from `resumers`.
   void on_fetch(Group& group, PeerRef from, const Fetch& fetch);
-  // From the parent.
+  // Takes a page from the parent, or at the root one that has been checked. `data` has it encoded.
   void on_page(Group& group, const wire::RecoveryData& data, const Page& page);
-  // At the root.
+  // Takes a page from its publisher, at the root.
   void on_publisher_page(Group& group, const wire::RecoveryData& data, Page page);
 
   void tick();
@@ -26,17 +28,18 @@ class Fetches {
  private:
   struct Question {
     Fetch fetch;
-    MonoTime asked_at;
-    MonoTime passed_at = MonoTime::min();
+    MonoTime asked_at;                     // When the asker last sent it.
+    MonoTime passed_at = MonoTime::min();  // When this node last passed it on.
   };
   struct Cached {
     Page page;
     Buffer encoded;
-    MonoTime made_at;
+    MonoTime made_at;  // The page's ages count from this time.
   };
+  // What this node keeps for one stream of one group.
   struct Entry {
-    std::map<PeerRef, Question> questions;
-    std::list<Cached> pages;
+    std::map<PeerRef, Question> questions;  // Each asker has only its latest question here.
+    std::list<Cached> pages;                // The first to arrive comes first.
   };
 
   void pass_on(Group& group, Entry& entry, PeerRef asker);

@@ -8,7 +8,8 @@ namespace canopy::scribe::recovery {
 namespace {
 
 std::size_t held_cost(const wire::Multicast& message) {
-  return sizeof(Inbox::Hole::Held) + 64 + message.body.size();
+  constexpr std::size_t map_node_bytes = 64;
+  return sizeof(Inbox::Hole::Held) + map_node_bytes + message.body.size();
 }
 
 }  // namespace
@@ -26,6 +27,7 @@ Inbox::Stream* Inbox::find(const StreamId& id) {
 
 Inbox::Stream* Inbox::enter(const StreamId& id, MonoTime now, Output& output) {
   if (Stream* known = find(id)) return known;
+  // Old streams are forgotten only when their room is needed, so an inbox needs no timer.
   if (streams_.size() == streams_.capacity() || streams_.size() == streams_max) {
     const auto is_old = [&](const Stream& one) {
       return !one.hole && one.heard_at + memory_ < now;
@@ -48,6 +50,8 @@ Inbox::Verdict Inbox::judge(const Stream& stream, const wire::Multicast& message
     return follows || planted_bug == PlantedBug::hole_ignored ? Verdict::next : Verdict::early;
   }
   if (index <= stream.lost_up_to) return Verdict::lost;
+  // The tree brings each message only once, so one from before the start is new unless it was
+  // fetched.
   return index <= stream.start && !stream.was_fetched(message.id) ? Verdict::late : Verdict::repeat;
 }
 
@@ -63,6 +67,7 @@ void Inbox::accept(Stream& stream, wire::Multicast& message) {
   stream.index = message.chain.index;
   if (fresh >= message.count) return;
   const auto rest = static_cast<std::uint32_t>(fresh);
+  // The repeats were fetched or reported before, and have now come through the tree after all.
   unaccount(message.count - rest);
   message = wire::slice(message, message.count - rest, rest);
 }
@@ -81,17 +86,22 @@ void Inbox::hold(Stream& stream, wire::Multicast&& message, MonoTime now) {
   expect(stream, index, now);
   message.body = unpinned(message.body);
   const std::size_t cost = held_cost(message);
-  if (!stream.hole->held.try_emplace(index, Hole::Held{std::move(message), now}).second) return;
+  const bool is_new =
+      stream.hole->held.try_emplace(index, Hole::Held{std::move(message), now}).second;
+  if (!is_new) return;
   held_bytes_ += cost;
   node_bytes_ += cost;
 }
 
-// Moves on to `index`, and delivers the held batches on the way and those that then follow.
+// Moves the stream on to `index`, and delivers the held batches on the way and those that then
+// follow. With `is_loss`, a started stream reports the messages that it skips. The stream must have
+// a hole, which stays open until release().
 void Inbox::advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now,
                     Output& output) {
   const auto skip_to = [&](std::uint64_t last) {
     if (last <= stream.index) return;
-    const std::uint64_t count = last - std::exchange(stream.index, last);
+    const std::uint64_t count = last - stream.index;
+    stream.index = last;
     if (!stream.started) stream.start = last;
     if (!stream.started || !is_loss) return;
     stream.lost_up_to = last;
@@ -104,6 +114,7 @@ void Inbox::advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime 
     auto [message, since] = std::move(held.extract(held.begin()).mapped());
     held_bytes_ -= held_cost(message);
     node_bytes_ -= held_cost(message);
+    // A page has brought this batch in the meantime.
     if (message.chain.index <= stream.index) {
       unaccount(message.count);
       continue;
@@ -128,20 +139,24 @@ void Inbox::release(Stream& stream, MonoTime now, Output& output) {
 
 void Inbox::fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime joined_at,
                  MonoTime now, Output& output) {
+  // A page that begins beyond the index says nothing about the first missing message.
   if (!stream.hole || page.after > stream.index || page.end <= stream.index) return;
-  if (!stream.started && page.dropped > stream.index &&
-      time_of(page.dropped_age_ms, made_at) >= joined_at)
-    gap_at = now;
-  if (!stream.started) calm_at = MonoTime::min();
+  if (!stream.started) {
+    // Some of the dropped messages may be owed, but the page does not say how many.
+    if (page.dropped > stream.index && time_of(page.dropped_age_ms, made_at) >= joined_at)
+      gap_at = now;
+    // This makes the root's numbers, and not the ledger alone, settle a doubt that has a count.
+    calm_at = MonoTime::min();
+  }
   // The page may answer a member that misses more. Later messages are still on their way here.
   const std::uint64_t known = stream.hole->known;
   advance(stream, std::min(page.dropped, known), true, now, output);
   for (const KeptBatch& batch : page.batches) {
     if (batch.index - batch.count >= known) break;
+    // Indexes between the batches of a page belong to failed publishes, which are no loss.
     advance(stream, batch.index - batch.count, false, now, output);
-    if (batch.index <= stream.index ||
-        (!stream.started && time_of(batch.age_ms, made_at) < joined_at))
-      continue;
+    const bool precedes_join = !stream.started && time_of(batch.age_ms, made_at) < joined_at;
+    if (batch.index <= stream.index || precedes_join) continue;
     wire::Multicast message = multicast_from(stream.id, batch);
     accounted += batch.count;
     accept(stream, message);
@@ -165,6 +180,7 @@ void Inbox::loosen(Stream& stream, MonoTime now, Output& output) {
 
 void Inbox::give_up(Stream& stream, MonoTime now, Output& output) {
   if (!stream.hole) return;
+  // It is unknown how many of the missing messages were owed, so they cannot be counted here.
   if (!stream.started) gap_at = now;
   advance(stream, stream.hole->known, true, now, output);
   release(stream, now, output);

@@ -1,5 +1,12 @@
 // Puts each publisher's messages to one group in order at a member. It drops repeats, and holds a
-// batch back while an earlier one of its stream is missing. No I/O. Not thread-safe.
+// batch back while an earlier one of its stream is missing.
+//
+// A stream's index never decreases. Each message that the index passes is delivered, is reported as
+// lost, or is not owed, because its publish failed or came before the join. The exceptions are a
+// loose stream and one that has not started. If those may pass over an owed message, `gap_at` is
+// set, by this class or its caller, so that the root's numbers count the loss.
+//
+// No I/O. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -12,9 +19,10 @@ namespace canopy::scribe::recovery {
 
 class Inbox {
  public:
+  // Gets messages and losses in the order of their stream. It must not call back into the Inbox.
   class Output {
    public:
-    // A batch that was held back, or else fetched.
+    // Takes a batch that was held back, or else one that was fetched.
     virtual void deliver(wire::Multicast&& message, bool was_held) = 0;
     virtual void lose(std::uint64_t count) = 0;
 
@@ -23,41 +31,52 @@ class Inbox {
   };
 
   enum class Verdict : std::uint8_t {
-    next,    // it is in order, though its front may be a repeat
-    early,   // an earlier one is missing
-    late,    // it is from before the member's start, and has no place in the order
-    repeat,  // the member has had it
-    lost,    // the member may have been told of its loss
+    next,    // The batch is in order, though its first messages may be repeats.
+    early,   // An earlier message is missing.
+    late,    // The stream has started after the batch, which has no place in the order.
+    repeat,  // The member has had the batch.
+    lost,    // The member may have been told of its loss, so it must not get the batch any more.
   };
 
+  // A stream has a hole exactly while `known` is above its index, except between accept() and
+  // release(). No held batch is next in order then.
   struct Hole {
     struct Held {
       wire::Multicast message;
       MonoTime since;
     };
-    std::map<std::uint64_t, Held> held;  // by index
-    std::uint64_t known = 0;             // the highest index that exists
+    std::map<std::uint64_t, Held> held;  // The keys are the batches' indexes.
+    std::uint64_t known = 0;             // The highest index that is known to exist.
+    // When the hole opened or the stream last advanced. Receiver times the fetch and giving up from
+    // here, and moves this time to hasten or postpone them.
     MonoTime progress_at;
-    MonoTime asked_at = never;  // since then
+    MonoTime asked_at = never;  // The time of the latest fetch since the stream last advanced.
   };
 
   struct Stream {
     StreamId id;
-    std::uint64_t index = 0;  // everything up to it is done with
+    std::uint64_t index = 0;  // Every message up to this one is done with.
     MonoTime heard_at = {};
     std::unique_ptr<Hole> hole = {};
-    bool started = false;  // otherwise it is not known yet which messages precede the join
-    bool loose = false;    // its next batch is accepted whatever lies before it
+    // Every message after `index` is owed. Until then, the next ones may be older than the join, so
+    // their absence is not counted as a loss.
+    bool started = false;
+    // The next batch is accepted whatever lies before it, and that ends the looseness.
+    bool loose = false;
+    // The latest index that was passed over as not owed, or because the stream was loose.
     std::uint64_t start = 0;
-    std::uint64_t numbered_before_join = 0;  // at least up to this index
+    // A root had numbered the messages up to this index before the join, and perhaps more.
+    std::uint64_t numbered_before_join = 0;
+    // The index of the latest message that was reported as lost.
     std::uint64_t lost_up_to = 0;
+    // The sequences in the ids of all fetched messages lie in this range.
     std::uint64_t first_fetched_id = UINT64_MAX;
     std::uint64_t last_fetched_id = 0;
 
     bool was_fetched(const wire::MessageId& message) const noexcept {
       return first_fetched_id <= message.sequence && message.sequence <= last_fetched_id;
     }
-    // The end of the first missing range.
+    // Returns the last index of the first missing range. The stream must have a hole.
     std::uint64_t missing_until() const;
   };
 
@@ -70,13 +89,15 @@ class Inbox {
   ~Inbox() { node_bytes_ -= held_bytes_; }
 
   Stream* find(const StreamId& id);
-  // Finds or adds the stream, which invalidates the others. Null if there is no room.
+  // Finds or adds the stream. Adding one invalidates pointers to the others. Returns null if there
+  // is no room.
   Stream* enter(const StreamId& id, MonoTime now, Output& output);
   std::span<Stream> streams() noexcept { return {streams_.data(), streams_.size()}; }
   bool has_holes() const noexcept { return holes_ != 0; }
   std::size_t held_bytes() const noexcept { return held_bytes_; }
 
-  // A shortcut for the usual case: accepts the batch if it directly continues the only stream.
+  // Accepts the batch if it directly continues the only stream. This shortcut for the usual case
+  // has the same effect as judge(), accept() and release().
   bool accept_next(const wire::Multicast& message, MonoTime now) noexcept {
     if (streams_.size() != 1) return false;
     Stream& stream = streams_.front();
@@ -89,45 +110,60 @@ class Inbox {
     return true;
   }
   static Verdict judge(const Stream& stream, const wire::Multicast& message);
-  // The member is not owed the messages up to this index.
+  // Starts the stream. The member is not owed its messages up to this index.
   static void start_after(Stream& stream, std::uint64_t index);
-  // For a batch that is `next`. Removes its repeated front. The caller delivers the rest, and then
-  // calls release().
+  // Accepts a batch that is `next`, and removes any repeats from its front. The caller must deliver
+  // the rest, and then call release().
   void accept(Stream& stream, wire::Multicast& message);
+  // Delivers the held batches that are in order now, and closes the hole if nothing is missing.
   void release(Stream& stream, MonoTime now, Output& output);
-  // For a batch that is `early`.
+  // Keeps a batch that is `early`.
   void hold(Stream& stream, wire::Multicast&& message, MonoTime now);
-  // The stream has got at least this far.
+  // Notes that the stream has got at least this far, which opens a hole if the member has not.
   void expect(Stream& stream, std::uint64_t index, MonoTime now);
-  // The page's ages count from `made_at`. Until the stream has started, older messages than
-  // `joined_at` are passed over.
+  // Delivers what the page has of the hole, and reports what the publisher has dropped. The page's
+  // ages count from `made_at`. Until the stream has started, messages from before `joined_at` are
+  // passed over.
   void fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime joined_at, MonoTime now,
             Output& output);
+  // Closes the hole: delivers the held batches, and reports the missing messages in their places.
   void give_up(Stream& stream, MonoTime now, Output& output);
-  // Makes the stream loose, and leaves it to the root's numbers to count what is missing.
+  // Makes the stream loose. It delivers the held batches and reports nothing, so the caller must
+  // set `gap_at`.
   void loosen(Stream& stream, MonoTime now, Output& output);
 
-  // The messages that were fetched or reported as lost, and have not come through the tree.
+  // --- What the Receiver needs to settle a doubt (doubt.hpp) ---
+
+  // Counts the messages that were fetched or reported as lost, and have not come through the tree.
+  // The root's numbers show them as missing too, so they must be subtracted from that count.
   std::uint64_t accounted = 0;
   void unaccount(std::uint64_t count) noexcept { accounted -= std::min(accounted, count); }
-  MonoTime gap_at = MonoTime::min();     // messages up to then may have been passed over uncounted
-  MonoTime loose_at = MonoTime::min();   // when a loss last could not be traced to its stream
-  MonoTime calm_at = MonoTime::min();    // when a message last came while none seemed to be missing
-  MonoTime warned_at = MonoTime::min();  // of a loss of unknown size
-  std::uint64_t start_survey = 0;  // the number of the survey that has asked where streams start
-  std::uint64_t resumed_at = 0;    // the root's latest number when a subscriber first resumed
+  // Messages up to this time may be missing although no stream shows a hole.
+  MonoTime gap_at = MonoTime::min();
+  // When the streams were last loosened, or a message came without a chain.
+  MonoTime loose_at = MonoTime::min();
+  // When a message last came while none seemed to be missing.
+  MonoTime calm_at = MonoTime::min();
+  // When the member was last told that a gap may have cost it an unknown number of messages.
+  MonoTime warned_at = MonoTime::min();
+
+  // --- For subscribers that resume by their position ---
+
+  std::uint64_t start_survey = 0;  // The number of the survey that has asked where streams start.
+  std::uint64_t resumed_at = 0;    // The root's latest number when a subscriber first resumed.
 
  private:
   void advance(Stream& stream, std::uint64_t index, bool is_loss, MonoTime now, Output& output);
 
-  std::size_t holes_ = 0;
-  boost::container::small_vector<Stream, 1> streams_;  // sorted
+  std::size_t holes_ = 0;                              // The number of streams with a hole.
+  boost::container::small_vector<Stream, 1> streams_;  // They are sorted by id.
   std::size_t& node_bytes_;
   Duration memory_;
   std::size_t held_bytes_ = 0;
 };
 
-// The index of the latest message that must come before the batch.
+// Returns the index of the latest message that must come before the batch, or 0 if there is none.
+// That leaves out the failed publishes just before it.
 std::uint64_t predecessor_of(const auto& batch) noexcept {
   const wire::Chain& chain = batch.chain;
   return chain.index - std::min(chain.index, std::uint64_t{batch.count} + chain.skipped);

@@ -5,15 +5,16 @@
 namespace canopy::scribe::recovery {
 namespace {
 
-// A hole may be nothing but two messages that have changed places.
-constexpr int fetch_delay_share = 20;  // of a heartbeat interval
+// A fetch or a survey waits for one such part of a heartbeat interval, because a hole may be
+// nothing but two messages that have changed places.
+constexpr int fetch_delay_share = 20;
 constexpr int survey_delay_share = 5;
 // A member that holds this much back makes publishers wait, as long as its holes are shrinking.
 constexpr std::size_t catching_up_bytes = std::size_t{4} << 20;
 constexpr int catching_up_heartbeats = 3;
-constexpr int delayed_heartbeats_max = 300;
 constexpr int former_root_heartbeats = 4;
 
+// Whether the root's numbers show something missing that has not yet been counted as a loss.
 bool has_open_numbers(const Group& group) {
   if (group.order) return group.order->stream.hole().has_value();
   return group.losses && !group.losses->is_settled();
@@ -32,7 +33,8 @@ bool repeats_after_resume(const Group& group, const Inbox::Stream& stream,
 }  // namespace
 
 // Gives the member what its Inbox releases. The messages take the group's present position, because
-// their own would move a subscriber's backwards. Only the last of them can make that exact.
+// their own would move a subscriber's position backwards. Only the last of them may mark that
+// position as exact (`accounted_bit`), so each is kept until the next event or the destructor.
 class Receiver::Delivery final : public Inbox::Output {
  public:
   Delivery(Receiver& receiver, const Group& group, const Id& id)
@@ -43,7 +45,7 @@ class Receiver::Delivery final : public Inbox::Output {
 
   void deliver(wire::Multicast&& message, bool was_held) override {
     flush(false);
-    // The member has had it, or a gap in its place, while the group was ordered.
+    // The member has had this message, or a report in its place, while the group was ordered.
     if (!was_held && group_.former_order &&
         group_.former_order->latest.latest_of(message.id) >= message.id.sequence)
       return;
@@ -81,7 +83,7 @@ bool Receiver::applies_to(const Group& group) const {
 }
 
 Inbox& Receiver::inbox_of(Group& group) {
-  // A stream must be remembered for longer than a root may list it.
+  // A stream must be remembered for longer than a root may list it, or it would be fetched again.
   if (!group.recovery.inbox) {
     group.recovery.inbox =
         std::make_shared<Inbox>(context_.table.inbox_bytes, 3 * context_.core.config.retention);
@@ -98,7 +100,8 @@ void Receiver::begin_membership(Group& group, const Id& id) {
   end_incident(group, id);
   if (!group.is_member()) group.recovery.inbox.reset();
   if (!group.recovery.inbox) return;
-  // The join completes only now, but messages may have come already.
+  // Messages may have come before the join was complete. Those missing since then may be older than
+  // the join too, so their ages decide again.
   for (Inbox::Stream& stream : group.recovery.inbox->streams()) stream.started = false;
   if (!group.recovery.inbox->has_holes()) return;
   incident_of(id);
@@ -115,26 +118,32 @@ void Receiver::end_incident(Group& group, const Id& id) {
 
 bool Receiver::backdate(Group& group, const Id& id, MonoTime since) {
   if (group.recovery.inbox && !group.recovery.inbox->streams().empty()) return false;
-  if (!doubt(group, id, 0, LossCause::not_subscribed)) return false;
+  // The doubt's survey finds the streams, and the earlier join time makes their messages owed.
+  const bool is_doubted = doubt(group, id, 0, LossCause::not_subscribed);
+  if (!is_doubted) return false;
   group.recovery.joined_at = std::min(group.recovery.joined_at, since);
   return true;
 }
 
 void Receiver::note_resume(Group& group) {
-  if (applies_to(group) && group.losses && inbox_of(group).resumed_at == 0)
-    group.recovery.inbox->resumed_at = group.losses->state().latest;
+  if (!applies_to(group) || !group.losses) return;
+  Inbox& inbox = inbox_of(group);
+  if (inbox.resumed_at == 0) inbox.resumed_at = group.losses->state().latest;
 }
 
-// During a failure, ages can be long in transit, and messages then seem younger than the join.
+// The root is asked now, because during a failure a page can be long in transit. Its messages then
+// seem younger than the join, and the subscriber would get them a second time.
 void Receiver::survey_start(Group& group, const Id& id) {
   if (!applies_to(group) || incidents_.contains(id)) return;
-  inbox_of(group).start_survey = ++surveys_;
+  ++surveys_;
+  inbox_of(group).start_survey = surveys_;
   context_.send(context_.core.self, {.group = id, .body = encode(Survey{surveys_})});
 }
 
 void Receiver::on_start(Group& group, const Id& id, const Publishers& publishers) {
   if (!publishers.is_final) return;
   for (const Mark& mark : publishers.marks) {
+    // During a loan, the root does not see the messages, so only a numbered mark is used.
     if ((mark.is_numbered || !group.loan()) &&
         time_of(mark.age_ms, context_.now()) < group.recovery.joined_at)
       start_stream(group, id, mark);
@@ -154,7 +163,9 @@ void Receiver::start_stream(Group& group, const Id& id, const Mark& mark) {
   Delivery held(*this, group, id);
   Inbox::Stream* stream = group.recovery.inbox->enter(mark.stream, context_.now(), held);
   if (stream == nullptr) return;
-  stream->start = stream->index = mark.index;
+  // The stream does not count as started, because the mark may lag behind the join.
+  stream->index = mark.index;
+  stream->start = mark.index;
   if (mark.is_numbered) stream->numbered_before_join = mark.index;
 }
 
@@ -164,16 +175,14 @@ bool Receiver::is_loose(const Inbox& inbox) const {
   return context_.now() < inbox.loose_at + 2 * context_.core.config.retention;
 }
 
-// A parent cannot tell a child that was out of reach from a slow one, and drops messages for both.
 bool Receiver::follows_outage(const Id& id) const {
   const Incident* incident = find_mapped(incidents_, id);
-  const bool has_rejoined = incident != nullptr && incident->lasts_until != MonoTime{};
-  return context_.now() < std::max(stalled_at_, has_rejoined ? incident->began_at : stalled_at_) +
-                              context_.core.config.outage_max();
+  MonoTime outage_at = stalled_at_;
+  if (incident != nullptr && incident->has_rejoined())
+    outage_at = std::max(outage_at, incident->began_at);
+  return context_.now() < outage_at + context_.core.config.outage_max();
 }
 
-// If the root has numbered the previous message too, and none of its numbers is missing here, then
-// that message came before the join.
 bool Receiver::may_start(const Group& group, const wire::Multicast& message) const {
   return is_loose(*group.recovery.inbox) ||
          (message.chain.continues && !group.recovery.has_unexplained_gap &&
@@ -184,6 +193,7 @@ bool Receiver::reclaim(Group& group, const wire::Multicast& message) {
   if (!group.recovery.has_unexplained_gap || !group.recovery.inbox || !message.chain) return false;
   const Inbox::Stream* stream = group.recovery.inbox->find(stream_of(message));
   if (stream == nullptr || stream->loose || message.chain.index <= stream->index) return false;
+  // The doubt has counted the message already, and end_doubt() subtracts this.
   group.recovery.inbox->accounted += message.count;
   return true;
 }
@@ -202,7 +212,8 @@ void Receiver::offer(Group& group, wire::Multicast&& message) {
   // While a group changes its mode, best-effort messages must still be noted.
   if (!applies && (!message.chain || message.epoch != 0)) return deliver(std::move(message));
   Inbox& inbox = inbox_of(group);
-  // Fetching would add to the congestion.
+  // Messages that a congested link has dropped are not fetched, because that would add to the
+  // congestion.
   if (!applies || (message.after_congestion && !follows_outage(message.group)))
     loosen(group, message.group);
   if (!message.chain) return offer_unchained(group, std::move(message));
@@ -229,6 +240,7 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
       stream->numbered_before_join = stream->start;
     }
   }
+  // The message itself goes out first, and `later` takes the held batches that follow it.
   Delivery later(*this, group, id);
   switch (Inbox::judge(*stream, message)) {
     case Inbox::Verdict::next:
@@ -239,6 +251,7 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
     case Inbox::Verdict::early:
       inbox.hold(*stream, std::move(message), now);
       incident_of(id);
+      // When the node's budget for held batches is used up, the stream that has just grown pays.
       if (context_.table.inbox_bytes > context_.core.config.held_bytes_max)
         inbox.give_up(*stream, now, later);
       if (stream->hole && inbox.held_bytes() >= catching_up_bytes &&
@@ -247,7 +260,7 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
       return review_by(id, now + context_.heartbeat() / fetch_delay_share);
     case Inbox::Verdict::late:
       if (repeats_after_resume(group, *stream, message)) return drop(inbox, message);
-      // It has waited on a slow link, and later messages have come another way.
+      // The batch has waited on a slow link, and later messages have come another way.
       if (group.local.drops && is_loose(inbox))
         return context_.host.report_loss(group, id, message.count, LossCause::congestion);
       return deliver(std::move(message));
@@ -258,15 +271,18 @@ void Receiver::offer_chained(Group& group, wire::Multicast&& message) {
 
 void Receiver::offer_overtaken(Group& group, const wire::Multicast& message) {
   const Inbox::Stream* stream = inbox_of(group).find(stream_of(message));
+  // Only a stream that has been followed without a break can tell whether this is a repeat.
   if (stream != nullptr && !stream->loose && message.chain.index > stream->start)
     return offer(group, message);
   context_.host.report_loss(group, message.group, message.count, LossCause::peer_failure);
 }
 
-// Its publisher keeps nothing, or a peer on its way is of version 0.4.0 or earlier.
+// The message may stand anywhere in its publisher's stream, so that stream can no longer show
+// holes.
 void Receiver::offer_unchained(Group& group, wire::Multicast&& message) {
   Inbox& inbox = *group.recovery.inbox;
-  inbox.gap_at = inbox.loose_at = context_.now();
+  inbox.loose_at = context_.now();
+  inbox.gap_at = inbox.loose_at;
   for (Inbox::Stream& stream : inbox.streams()) {
     if (!same_publisher(stream.id, message.id)) continue;
     if (stream.was_fetched(message.id)) return drop(inbox, message);
@@ -282,6 +298,8 @@ void Receiver::deliver(wire::Multicast&& message) {
 }
 
 void Receiver::drop(Inbox& inbox, const wire::Multicast& message) {
+  // The message was fetched or reported. The root's numbers no longer miss it, now that it has
+  // come.
   inbox.unaccount(message.count);
   context_.core.counters.duplicates_dropped += message.count;
   if (message.asking.asker)
@@ -290,7 +308,8 @@ void Receiver::drop(Inbox& inbox, const wire::Multicast& message) {
 
 void Receiver::loosen(Group& group, const Id& id) {
   Inbox& inbox = inbox_of(group);
-  inbox.gap_at = inbox.loose_at = context_.now();
+  inbox.loose_at = context_.now();
+  inbox.gap_at = inbox.loose_at;
   Delivery held(*this, group, id);
   for (Inbox::Stream& stream : inbox.streams()) inbox.loosen(stream, context_.now(), held);
 }
@@ -298,24 +317,21 @@ void Receiver::loosen(Group& group, const Id& id) {
 // --- Fetching ---
 
 void Receiver::ask(const Id& id, Inbox::Stream& stream) {
-  const bool repeated = std::exchange(stream.hole->asked_at, context_.now()) != never;
+  const bool repeated = stream.hole->asked_at != never;
+  stream.hole->asked_at = context_.now();
   const Fetch fetch{id, stream.id, stream.index, stream.missing_until(), repeated};
   context_.send(context_.core.self, {id, encode(fetch)});
 }
 
-// Through a former parent or a former root's relays.
 bool Receiver::may_still_arrive(const Group& group, const Id& id) const {
   return (group.in_tree() && group.untold_parent() && has_open_numbers(group)) ||
          (group.has_plans && context_.table.plans->is_draining(id));
 }
 
-// The answers for all groups share this node's link, and those of its publishers.
 bool Receiver::is_fetching() const {
   return context_.now() < fetched_at_ + fetching_heartbeats * context_.heartbeat();
 }
 
-// Whether the missing messages, or the answer to their fetch, may be waiting for a full link. A
-// publisher that still holds the group's loan has not failed.
 bool Receiver::is_delayed(const Group& group, const Id& id, const Inbox::Stream& stream) const {
   if (!stream.hole || !group.in_tree() ||
       context_.now() >= stream.hole->progress_at + delayed_heartbeats_max * context_.heartbeat())
@@ -330,6 +346,7 @@ void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime ma
       group.recovery.inbox && applies_to(group) ? group.recovery.inbox->find(page.stream) : nullptr;
   if (stream == nullptr || !stream->hole) return;
   const MonoTime now = context_.now();
+  // A loss report is final, so it waits while the messages may still come another way.
   if (page.dropped > stream->index && stream->started && may_still_arrive(group, id)) return;
   incident_of(id).fetched_at = now;
   if (!page.batches.empty()) fetched_at_ = now;
@@ -342,7 +359,8 @@ void Receiver::on_page(Group& group, const Id& id, const Page& page, MonoTime ma
 }
 
 void Receiver::set_catching_up(Group& group, const Id& id, bool catching_up) {
-  if (std::exchange(group.recovery.catching_up, catching_up) == catching_up) return;
+  if (group.recovery.catching_up == catching_up) return;
+  group.recovery.catching_up = catching_up;
   context_.core.upcalls.call([this, id] { context_.host.room_changed(id); });
 }
 
@@ -359,13 +377,14 @@ void Receiver::review_holes(Group& group, const Id& id) {
   for (Inbox::Stream& stream : inbox.streams()) {
     if (!stream.hole) continue;
     Inbox::Hole& hole = *stream.hole;
+    // This keeps the fetch a little ahead, and the timeout from running, for as long as it waits.
     if (waits && hole.asked_at == never) hole.progress_at = now - delay * 3 / 4;
     if (now >= hole.progress_at + context_.core.config.outage_max() &&
         !is_delayed(group, id, stream)) {
       inbox.give_up(stream, now, held);
       continue;
     }
-    is_shrinking |= now < hole.progress_at + catching_up_heartbeats * context_.heartbeat();
+    if (now < hole.progress_at + catching_up_heartbeats * context_.heartbeat()) is_shrinking = true;
     const MonoTime due = hole.asked_at == never ? hole.progress_at + delay : hole.asked_at + retry;
     if (now >= due) ask(id, stream);
     review_by(id, now >= due ? now + retry : due);
@@ -382,7 +401,11 @@ void Receiver::note_root(Group& group, const Id& id) {
   const MonoTime now = context_.now();
   Incident& incident = incident_of(id);
   incident.lasts_until = now + former_root_heartbeats * context_.heartbeat();
-  if (former != root && !add_witness(incident.former_roots, former)) inbox_of(group).gap_at = now;
+  if (former != root) {
+    // The former root may have acknowledged messages that the new one has never seen.
+    const bool has_room = add_witness(incident.former_roots, former);
+    if (!has_room) inbox_of(group).gap_at = now;
+  }
   start_survey(id, now + context_.heartbeat() / survey_delay_share);
 }
 
@@ -393,20 +416,18 @@ void Receiver::suspect(Group& group, const Id& id) {
 
 bool Receiver::doubt(Group& group, const Id& id, std::uint64_t count, LossCause cause) {
   if (!applies_to(group)) return false;
+  // Congestion is reported at once, unless the count may include messages that have been or will be
+  // fetched or reported.
   if (cause == LossCause::congestion && !follows_outage(id)) {
     if (group.order) loosen(group, id);
     if (inbox_of(group).accounted == 0 && !group.recovery.inbox->has_holes()) return false;
   }
   Incident& incident = incident_of(id);
-  if (!std::exchange(group.recovery.has_unexplained_gap, true))
-    incident.doubted_at = context_.now();
-  incident.missing += count;
-  if (count == 0) {
-    incident.unknown_loss = cause;
-    incident.root_changed = true;
-  } else {
-    incident.missing_cause = cause;
+  if (!group.recovery.has_unexplained_gap) {
+    group.recovery.has_unexplained_gap = true;
+    incident.doubt.begin(context_.now());
   }
+  incident.doubt.add(count, cause);
   start_survey(id, context_.now());
   context_.core.upcalls.call(
       [&events = context_.core.events, id, count, cause] { events.doubted(id, count, cause); });
@@ -415,6 +436,7 @@ bool Receiver::doubt(Group& group, const Id& id, std::uint64_t count, LossCause 
 
 void Receiver::start_survey(const Id& id, MonoTime time) {
   Incident& incident = incident_of(id);
+  // A survey that has left already may have read the ledger before the missing message was in it.
   incident.survey = surveys_ + 1;
   incident.survey_at = std::min(incident.survey_at, time);
   review_by(id, time);
@@ -432,7 +454,8 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
   Delivery held(*this, group, id);
   for (const Mark& mark : marks) {
     Inbox& inbox = inbox_of(group);
-    // A link that has just dropped messages may be doing so again.
+    // A link that has just dropped messages may be doing so again. A mark that is not followed up
+    // counts as a gap.
     if (now < inbox.loose_at + context_.core.config.flow.recovery_time ||
         (inbox.find(mark.stream) == nullptr && is_loose(inbox))) {
       inbox.gap_at = now;
@@ -442,8 +465,12 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
     if (stream == nullptr || (stream->loose && stream->index < mark.index)) {
       inbox.gap_at = now;
     } else if (!stream->started && time_of(mark.age_ms, now) < group.recovery.joined_at) {
-      if (!stream->hole) stream->start = stream->index = std::max(stream->index, mark.index);
+      // Everything up to the mark is older than the join, and so is not owed.
+      if (stream->hole) continue;
+      stream->index = std::max(stream->index, mark.index);
+      stream->start = stream->index;
     } else if (planted_bug != PlantedBug::tail_not_fetched) {
+      // No later batch reveals the loss of a stream's last messages. This opens their hole.
       inbox.expect(*stream, mark.index, now);
     }
   }
@@ -452,48 +479,44 @@ void Receiver::on_publishers(Group& group, const Id& id, const SurveyReply& repl
   review_by(id, now);
 }
 
-// A complete list of publishers shows that nothing is missing. Otherwise, or if a hole may be older
-// than that list, the root's numbers say how many messages have to be accounted for.
 void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
-  const Config& config = context_.core.config;
   const MonoTime now = context_.now();
-  const Inbox* inbox = group.recovery.inbox.get();
-  MonoTime gap_at = long_stall_at_;
-  MonoTime needed_from = std::max(group.recovery.joined_at, incident.doubted_at - config.retention);
-  if (inbox != nullptr) {
-    gap_at = std::max(gap_at, inbox->gap_at);
-    needed_from = std::max(needed_from, inbox->warned_at);
+  Doubt::Evidence evidence{.owed_from = group.recovery.joined_at,
+                           .gap_at = long_stall_at_,
+                           .is_surveyed = incident.survey_at == never,
+                           .is_delayed = is_fetching()};
+  if (Inbox* inbox = group.recovery.inbox.get()) {
+    evidence.owed_from = std::max(evidence.owed_from, inbox->warned_at);
+    evidence.gap_at = std::max(evidence.gap_at, inbox->gap_at);
+    evidence.calm_at = inbox->calm_at;
+    evidence.has_holes = inbox->has_holes();
+    const auto waits = [&](const Inbox::Stream& stream) { return is_delayed(group, id, stream); };
+    evidence.is_delayed = evidence.is_delayed || std::ranges::any_of(inbox->streams(), waits);
   }
-  const auto waits = [&](const Inbox::Stream& stream) { return is_delayed(group, id, stream); };
-  if (now < incident.doubted_at + delayed_heartbeats_max * context_.heartbeat() &&
-      (is_fetching() ||
-       (inbox != nullptr && std::ranges::any_of(group.recovery.inbox->streams(), waits))))
-    incident.delayed_at = now;
-  const bool is_surveyed = incident.survey_at == never;
-  const bool is_overdue = now >= std::max(incident.doubted_at, incident.delayed_at) +
-                                     (is_surveyed ? 2 * config.retention : config.outage_max());
-  const bool has_gap = gap_at > needed_from || is_overdue;
-  const bool is_recent = inbox != nullptr && now < inbox->calm_at + config.retention * 3 / 2;
-  if (has_gap) incident.root_changed = false;
-  if (has_gap && incident.unknown_loss) {
+  const Doubt::Finding finding = incident.doubt.review(context_.core.config, evidence, now);
+  if (finding.warning) {
     inbox_of(group).warned_at = now;
-    context_.host.report_loss(group, id, 0, *std::exchange(incident.unknown_loss, {}));
+    context_.host.report_loss(group, id, 0, *finding.warning);
   }
-  if (is_overdue || (is_surveyed && (inbox == nullptr || !inbox->has_holes())))
-    end_doubt(group, id, incident, incident.root_changed || (is_recent && !has_gap));
+  if (finding.verdict != Doubt::Verdict::open)
+    end_doubt(group, id, incident, finding.verdict == Doubt::Verdict::explained);
 }
 
-void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is_complete) {
-  const std::uint64_t missing = std::exchange(incident.missing, 0);
-  const std::optional<LossCause> unknown = std::exchange(incident.unknown_loss, {});
-  const std::uint64_t accounted = group.recovery.inbox ? group.recovery.inbox->accounted : 0;
-  if (group.recovery.inbox) group.recovery.inbox->unaccount(missing);
+void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is_explained) {
+  const Doubt::Losses losses = incident.doubt.take_losses();
   group.recovery.has_unexplained_gap = false;
-  if (group.recovery.inbox && unknown && is_complete) group.recovery.inbox->accounted = 0;
-  if (is_complete) return;
-  if (missing > accounted)
-    context_.host.report_loss(group, id, missing - accounted, incident.missing_cause);
-  if (unknown) context_.host.report_loss(group, id, 0, *unknown);
+  std::uint64_t accounted = 0;
+  if (Inbox* inbox = group.recovery.inbox.get()) {
+    // Each fetched or reported message may offset only one missing number. A loss of unknown size
+    // uses them all up, or they would hide the numbers of a later doubt.
+    accounted = inbox->accounted;
+    inbox->unaccount(losses.missing);
+    if (losses.unknown && is_explained) inbox->accounted = 0;
+  }
+  if (is_explained) return;
+  if (losses.missing > accounted)
+    context_.host.report_loss(group, id, losses.missing - accounted, losses.missing_cause);
+  if (losses.unknown) context_.host.report_loss(group, id, 0, *losses.unknown);
 }
 
 void Receiver::close(Group& group, const Id& id) {
@@ -503,7 +526,8 @@ void Receiver::close(Group& group, const Id& id) {
     Delivery held(*this, group, id);
     for (Inbox::Stream& stream : group.recovery.inbox->streams())
       group.recovery.inbox->give_up(stream, context_.now(), held);
-    held.flush(false);  // a subscriber that resumes from here must be told of what was given up
+    // The position is not exact: a subscriber that resumes from it must be told what was given up.
+    held.flush(false);
   }
   end_doubt(group, id, *incident, false);
   if (!group.is_member()) group.recovery.inbox.reset();
@@ -530,7 +554,10 @@ void Receiver::review_by(const Id& id, MonoTime time) {
 
 void Receiver::review(const Id& id) {
   Group* group = context_.table.find(id);
-  if (group == nullptr) return static_cast<void>(incidents_.erase(id));
+  if (group == nullptr) {
+    incidents_.erase(id);
+    return;
+  }
   if (!applies_to(*group)) return close(*group, id);
   const MonoTime now = context_.now();
   Incident& incident = incident_of(id);
@@ -540,11 +567,12 @@ void Receiver::review(const Id& id) {
   if (!is_open) incident.survey_at = never;
   if (now >= incident.survey_at) {
     incident.survey_at = now + context_.retry_time(incidents_.size());
-    context_.send(
-        context_.core.self,
-        {.group = id, .body = encode(Survey{++surveys_}), .peers = incident.former_roots});
+    ++surveys_;
+    context_.send(context_.core.self,
+                  {.group = id, .body = encode(Survey{surveys_}), .peers = incident.former_roots});
   }
-  // The root's numbers may show a hole only after it has been filled.
+  // The root's numbers may show a loss only after its hole has been filled. The end of the incident
+  // would forget Inbox::accounted, and the fetched messages could then be reported as lost.
   const bool awaits_numbers = group->recovery.inbox && group->recovery.inbox->accounted != 0 &&
                               now < incident.fetched_at + context_.core.config.outage_max() / 2;
   if (is_open || awaits_numbers || now < incident.lasts_until ||

@@ -11,10 +11,11 @@ namespace {
 bool is_well_formed(const Page& page, std::size_t body_max) {
   std::uint64_t reached = page.after;
   for (const KeptBatch& batch : page.batches) {
-    if (batch.index <= std::exchange(reached, batch.index) || batch.body.size() > body_max ||
+    if (batch.index <= reached || batch.body.size() > body_max ||
         batch.count > std::min(batch.index, batch.last_id) ||
         !wire::is_batch(batch.body.view(), batch.count))
       return false;
+    reached = batch.index;
   }
   return std::max(reached, page.dropped) <= page.end;
 }

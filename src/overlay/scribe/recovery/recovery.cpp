@@ -12,6 +12,7 @@ bool is_question(const recovery::Record& record) {
 
 void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
   const auto decoded = recovery::decode(data.body, context_.core.config.body_max);
+  // A peer that sends a record directly may name only itself as the origin.
   if (!decoded || (from && data.origin && from != data.origin)) {
     ++context_.core.counters.malformed;
     return;
@@ -22,12 +23,13 @@ void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
   Group* group = context_.table.find(data.group);
   const bool is_root = group != nullptr && group->serves_as_root();
   if (is_root && data.origin) on_publisher_record(*group, data, record);
+  // Only a fetch for a publisher and a publisher's record for the root can be routed.
   if (!from) return;
   if (const auto* ping = std::get_if<recovery::Ping>(&record)) {
     if (ping->is_answer) return source_.on_pong(from);
     context_.send(from, {.body = recovery::encode(recovery::Ping{true}), .urgent = true});
   } else if (const auto* reminder = std::get_if<recovery::Reminder>(&record)) {
-    if (!reminder->is_answer) return;
+    if (!reminder->is_answer) return;  // on_publisher_record() has handled it.
     source_.on_reminded(from, data.group);
     context_.host.resend_beyond(data.group, reminder->recovered);
   } else if (std::holds_alternative<recovery::LedgerRequest>(record)) {
@@ -37,13 +39,15 @@ void Recovery::on(PeerRef from, const wire::RecoveryData& data) {
     if (is_root) surveys_.ledger_changed(*group, data.group);
   } else if (is_question(record) && from != context_.core.self &&
              (group == nullptr || !group->children.contains(from))) {
-    // A child that a loan feeds would take seconds to notice that it has been dropped.
+    // The asker takes this node for its parent. During a loan it gets its messages from the
+    // borrower, and would otherwise take seconds to notice that it has been dropped.
     context_.core.send(from, wire::Orphaned{data.group});
   } else if (group != nullptr && !data.origin) {
     on_tree_record(*group, from, data, record);
   }
 }
 
+// Answers count only from the parent, and questions only from those who may get the messages.
 void Recovery::on_tree_record(Group& group, PeerRef from, const wire::RecoveryData& data,
                               const recovery::Record& record) {
   if (from == group.parent()) {
@@ -60,6 +64,7 @@ void Recovery::on_tree_record(Group& group, PeerRef from, const wire::RecoveryDa
   }
 }
 
+// A publisher may speak only of its own streams.
 void Recovery::on_publisher_record(Group& group, const wire::RecoveryData& data,
                                    const recovery::Record& record) {
   const Id publisher = context_.table.peers().id(data.origin);
@@ -70,9 +75,12 @@ void Recovery::on_publisher_record(Group& group, const wire::RecoveryData& data,
   if (reminder == nullptr || reminder->mark.stream.publisher != publisher ||
       group.standing() != Standing::root)
     return;
-  if (group.has_ledger() && context_.may_publish(group, data) &&
-      ledgers_.note(data.group, reminder->mark, false))
-    surveys_.on_reply(group, data.group, {0, {{reminder->mark}}});
+  if (group.has_ledger() && context_.may_publish(group, data)) {
+    // The failed root may not have passed the stream's last messages on. No later message would
+    // reveal that, so the whole tree is told.
+    const bool is_news = ledgers_.note(data.group, reminder->mark, false);
+    if (is_news) surveys_.on_reply(group, data.group, {0, {{reminder->mark}}});
+  }
   context_.send(data.origin, {data.group, recovery::encode(recovery::Reminder{
                                               {}, true, context_.host.recovered(data.group)})});
 }

@@ -1,5 +1,7 @@
-// Recovers lost messages from their publisher's memory (README.md). This class holds the parts,
-// checks who has sent a message, and passes it on. A part of a Scribe node. Not thread-safe.
+// Recovers lost messages from their publisher's memory (README.md).
+//
+// This class owns the parts of recovery, and hands each incoming record to one of them. It checks
+// that the sender may send that record, and the parts rely on this. Not thread-safe.
 #pragma once
 
 #include "overlay/scribe/recovery/fetches.hpp"
@@ -17,7 +19,7 @@ class Recovery {
   recovery::Fetches& fetches() noexcept { return fetches_; }
   recovery::Surveys& surveys() noexcept { return surveys_; }
 
-  // `from` is empty if it was routed.
+  // `from` is empty if the record was routed, and is this node if it has sent the record to itself.
   void on(PeerRef from, const wire::RecoveryData& data);
 
   void for_each(const auto& visit) { visit(source_, ledgers_, receiver_, fetches_, surveys_); }

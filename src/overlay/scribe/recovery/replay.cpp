@@ -27,7 +27,8 @@ void Replay::add(const wire::Multicast& live, MonoTime now) {
   if (!streams_.contains(id)) return;
   Part part{Part::Kind::batch, predecessor_of(live), now, live};
   part.message.body = unpinned(live.body);
-  part.message.asking = {};  // a subscriber that is behind gets a request as a plain message
+  // A subscriber that is behind gets a request as a plain message.
+  part.message.asking = {};
   put(id, live.chain.index, std::move(part), now);
 }
 
@@ -36,43 +37,49 @@ void Replay::add(const Page& page, MonoTime made_at, MonoTime now) {
   if (found == streams_.end()) return;
   found->second.asked_after.reset();
   std::uint64_t reached = std::max(page.after, page.dropped);
-  fill_gaps(page.stream, reached,
-            {Part::Kind::lost, page.after, time_of(page.dropped_age_ms, made_at)}, now);
+  put_where_absent(page.stream, reached,
+                   {Part::Kind::lost, page.after, time_of(page.dropped_age_ms, made_at)}, now);
   for (const KeptBatch& batch : page.batches) {
     Part part{Part::Kind::batch, std::min(reached, batch.index - batch.count),
               time_of(batch.age_ms, made_at)};
     reached = batch.index;
+    // A cursor can be invented, so it gives no right to messages from under another access list.
     if (page.sealed_age_ms && batch.age_ms >= *page.sealed_age_ms) {
       part.kind = Part::Kind::lost;
-      fill_gaps(page.stream, reached, std::move(part), now);
+      put_where_absent(page.stream, reached, std::move(part), now);
     } else {
       part.message = multicast_from(page.stream, batch);
       put(page.stream, reached, std::move(part), now);
     }
   }
-  fill_gaps(page.stream, page.end, {Part::Kind::failed, reached}, now);
+  put_where_absent(page.stream, page.end, {Part::Kind::failed, reached}, now);
 }
 
-// Replaces the parts that end within its range.
+// Adds the part, which replaces those that end within its range.
 void Replay::put(const StreamId& id, std::uint64_t last, Part part, MonoTime now) {
   Stream& stream = streams_.at(id);
-  for (auto next = stream.parts.upper_bound(part.after);
-       next != stream.parts.end() && next->first <= last;)
-    erase(stream, (next++)->first);
+  auto next = stream.parts.upper_bound(part.after);
+  while (next != stream.parts.end() && next->first <= last) {
+    const std::uint64_t key = next->first;
+    ++next;
+    erase(stream, key);
+  }
   bytes_ += cost_of(part);
   node_bytes_ += cost_of(part);
   stream.parts.emplace(last, std::move(part));
   added_.push({id, last, now});
 }
 
-// Adds a range without messages, apart from where there are parts already.
-void Replay::fill_gaps(const StreamId& id, std::uint64_t last, Part part, MonoTime now) {
+// Adds a range without messages only where there is no part yet, so that a batch which is here
+// already never turns into a loss.
+void Replay::put_where_absent(const StreamId& id, std::uint64_t last, Part part, MonoTime now) {
   const auto& parts = streams_.at(id).parts;
   while (part.after < last) {
     const auto next = parts.upper_bound(part.after);
-    const std::uint64_t gap_end = next == parts.end() ? last : std::min(last, next->second.after);
+    const std::uint64_t absent_until =
+        next == parts.end() ? last : std::min(last, next->second.after);
     const std::uint64_t resumes_after = next == parts.end() ? last : next->first;
-    if (gap_end > part.after) put(id, gap_end, part, now);
+    if (absent_until > part.after) put(id, absent_until, part, now);
     part.after = resumes_after;
   }
 }
@@ -96,7 +103,7 @@ std::vector<Fetch> Replay::take_fetches(const Id& group, MonoTime now, Duration 
     const std::uint64_t until = next == stream.parts.end() ? stream.end : next->second.after;
     if (is_repeat && now >= stream.first_asked_at + patience) {
       stream.asked_after.reset();
-      fill_gaps(id, until, {Part::Kind::lost, *wanted, stream.end_sent_at}, now);
+      put_where_absent(id, until, {Part::Kind::lost, *wanted, stream.end_sent_at}, now);
       continue;
     }
     if (!is_repeat) stream.first_asked_at = now;

@@ -16,6 +16,8 @@ Resumption::Place& Resumption::place_in(const StreamId& stream) {
 Resumption::Verdict Resumption::judge(const wire::Multicast& live) {
   Place& place = place_in(stream_of(live));
   if (live.chain.index <= place.index) return Verdict::drop;
+  // A live batch is delivered only whole. One that overlaps the place goes through the Replay,
+  // where take() cuts it.
   const bool follows =
       predecessor_of(live) <= place.index && live.chain.index - live.count >= place.index;
   if (!follows) caught_up_at_ = never;
@@ -41,8 +43,11 @@ bool Resumption::covers_absence(const Publishers& publishers, MonoTime now) cons
   // Ages leave out the time in transit, so a list can seem to begin just after the subscription.
   // One that begins after the subscriber has left may be that of another founding of the group.
   const MonoTime known_by = std::min(needed_from + config_.heartbeat_interval, absence.current_at);
+  // A root up to release 0.5.0 does not say how far its ledger reaches back, and a cursor from the
+  // future has no usable times.
   if (!publishers.known_ms || absence.current_at > now + config_.heartbeat_interval) return false;
   if (publishers.gap_age_ms && time_of(*publishers.gap_age_ms, now) > needed_from) return false;
+  // The ledger must have begun before the absence, and must not have forgotten any of it.
   if (terms_.has_existed && time_of(*publishers.known_ms, now) > known_by) return false;
   return needed_from >= now - ledger_lifetime(config_);
 }
@@ -65,7 +70,8 @@ bool Resumption::precedes(const Replay::Part& part, const Replay::Part& other) c
   return rank(part) < rank(other);
 }
 
-// Passes over what the subscriber is not owed. Null at the stream's end, or if a part is missing.
+// Returns the stream's next part for the subscriber, and moves the place over what it is not owed.
+// Returns null at the stream's end, or if the next part has yet to be fetched.
 const Resumption::PartEntry* Resumption::next_part(const Replay::Stream& stream,
                                                    Place& place) const {
   const MonoTime subscribed_at = terms_.absence->subscribed_at;
@@ -106,7 +112,7 @@ std::optional<Resumption::Step> Resumption::next(Replay& replay, MonoTime now) {
     } else if (place.index < stream.end) {
       stream.wanted_after = std::min(stream.wanted_after.value_or(place.index), place.index);
       is_behind = true;
-      waits |= !stream.asked_after || now < stream.first_asked_at + patience;
+      if (!stream.asked_after || now < stream.first_asked_at + patience) waits = true;
     }
   }
   if (!oldest.entry && !is_behind) caught_up_at_ = now;
@@ -125,6 +131,7 @@ Resumption::Step Resumption::take(const Replay::Stream& stream, Place& place,
          next->second.kind != Replay::Part::Kind::failed && is_lost(next->second);
          ++next)
       step.index = next->first;
+    // Before the start, it is unknown how many of the lost messages were owed.
     step.count = place.started ? step.index - place.index : 0;
   } else {
     const wire::Multicast& batch = entry.second.message;

@@ -14,31 +14,35 @@
 
 namespace canopy::scribe::recovery {
 
-// A cursor, and its times on this node's clock.
+// A subscriber's cursor, with its times converted to this node's clock.
 struct Absence {
   wire::Cursor cursor;
-  MonoTime subscribed_at;
-  MonoTime current_at;
-  MonoTime resumed_at;
+  MonoTime subscribed_at;  // The subscriber is owed nothing from before this time.
+  MonoTime current_at;     // When it last lacked nothing, as far as its peer knew.
+  MonoTime resumed_at;     // When it joined at this node.
 };
 
 class Resumption {
  public:
-  // Whether the root's list of publishers has all that the subscriber may have missed.
+  // Whether the root's ledger lists every stream of which the subscriber may have missed messages.
+  // It leaves `awaited` once, with the first final reply or after an outage's time without one.
   enum class Coverage : std::uint8_t { awaited, complete, incomplete };
   enum class Verdict : std::uint8_t { deliver, drop, hold };
+  // How the streams are merged.
   enum class Order : std::uint8_t {
-    of_publishers,
-    of_group,        // a message without a position counts as lost
-    since_creation,  // the group has become ordered, so such a message comes first
+    of_publishers,   // Only each publisher's order counts.
+    of_group,        // The group is ordered, and a message without a position counts as lost.
+    since_creation,  // The group has become ordered, so a message without a position comes first.
   };
 
   struct Terms {
     std::shared_ptr<const Absence> absence;
-    std::uint64_t survey = 0;  // only the answer to this one or a later one counts
+    // Only the reply to this survey or a later one settles the coverage.
+    std::uint64_t survey = 0;
     // Messages up to then were published under another access list, or to a deleted group.
     MonoTime sealed_at = MonoTime::min();
-    // Otherwise the group may have been founded during the absence.
+    // The group is known to have existed when the subscriber left. Otherwise it may have been
+    // founded during the absence, and its ledger need not reach back further.
     bool has_existed = true;
     Order order = Order::of_publishers;
     // Messages from before then that the cursor lacks have come another way, so they are no loss.
@@ -49,7 +53,8 @@ class Resumption {
   struct Step {
     std::optional<wire::Multicast> message;
     std::uint64_t count = 0;
-    std::uint64_t stream = 0;  // as in wire::CursorMark
+    // These two advance the subscriber's cursor, as in wire::CursorMark.
+    std::uint64_t stream = 0;
     std::uint64_t index = 0;
   };
 
@@ -59,20 +64,23 @@ class Resumption {
   // Judges a live batch. One that is to be held must be added to the Replay.
   Verdict judge(const wire::Multicast& live);
   void on_survey(const SurveyReply& reply, MonoTime now);
-  // Nothing if the subscriber has caught up, or has to wait for a fetch or the survey.
+  // Returns nothing if the subscriber has caught up, or has to wait for a fetch or the survey.
   std::optional<Step> next(Replay& replay, MonoTime now);
 
   bool is_catching_up() const noexcept { return caught_up_at_ == never; }
   MonoTime caught_up_at() const noexcept { return caught_up_at_; }
   Coverage coverage() const noexcept { return coverage_; }
-  // The messages that it has been given or told of.
+  // Counts the messages that next() has returned or reported as lost.
   std::uint64_t accounted() const noexcept { return accounted_; }
   bool ends_in_loss() const noexcept { return ends_in_loss_; }
 
  private:
+  // How far the subscriber has got in one stream.
   struct Place {
-    std::uint64_t index = 0;  // everything up to it is done with
-    bool started = false;     // otherwise the next messages may be older than the subscription
+    std::uint64_t index = 0;  // Every message up to this one is done with. It never decreases.
+    // Every message after `index` is owed. Until then, the next ones may be older than the
+    // subscription.
+    bool started = false;
   };
   using PartEntry = std::pair<const std::uint64_t, Replay::Part>;
 

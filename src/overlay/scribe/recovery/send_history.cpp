@@ -7,11 +7,13 @@
 namespace canopy::scribe::recovery {
 namespace {
 
-constexpr std::size_t block_bytes_max = std::size_t{64} << 10;  // unless it has one batch
-constexpr std::size_t block_overhead = 112;                     // its list node and allocations
+// Only a block with a single batch can be larger.
+constexpr std::size_t block_bytes_max = std::size_t{64} << 10;
+// The cost of a block's list node and allocations.
+constexpr std::size_t block_overhead = 112;
 constexpr std::size_t failed_ranges_max = 1024;
 
-// Precedes each body in a block.
+// This header precedes each body in a block.
 struct BatchHeader {
   std::uint64_t index = 0;
   std::uint64_t last_id = 0;
@@ -41,6 +43,7 @@ wire::Chain SendHistory::add(const Id& group, std::uint64_t last_id, std::uint32
   }
   Block& block = stream->newest;
   wire::Chain chain{stream->number, block.index + count};
+  // Members must not wait for the failed publishes just before this batch.
   if (!stream->failed.empty() && stream->failed.back().last == block.index) {
     chain.skipped = static_cast<std::uint32_t>(
         std::min<std::uint64_t>(block.index - stream->failed.back().after, UINT32_MAX));
@@ -94,6 +97,8 @@ void SendHistory::make_room(Stream& grown) {
   while (bytes() > config_.retention_bytes_max) drop_oldest(choose_victim(grown));
 }
 
+// Returns a stream of at least average size, so that a busy stream cannot evict quiet ones. There
+// always is one, which ends the search.
 SendHistory::Stream& SendHistory::choose_victim(Stream& grown) {
   const auto is_large = [this](const Stream& stream) {
     return stream.bytes * streams_.size() >= block_bytes_;
@@ -102,7 +107,8 @@ SendHistory::Stream& SendHistory::choose_victim(Stream& grown) {
     return grown;
   if (is_large(*largest_)) return *largest_;
   for (auto next = streams_.find(hand_);;) {
-    if (next == streams_.end() || ++next == streams_.end()) next = streams_.begin();
+    if (next != streams_.end()) ++next;
+    if (next == streams_.end()) next = streams_.begin();
     if (!is_large(next->second)) continue;
     hand_ = next->first;
     largest_ = &next->second;
@@ -128,10 +134,14 @@ void SendHistory::withdraw(const Id& group, const wire::Chain& chain, std::uint3
   std::vector<Range>& failed = stream->failed;
   Range range{chain.index - count, chain.index};
   auto next = std::ranges::lower_bound(failed, range.after, {}, &Range::last);
-  for (; next != failed.end() && next->after <= range.last; next = failed.erase(next))
+  // The new range absorbs those that it touches.
+  while (next != failed.end() && next->after <= range.last) {
     range = {std::min(range.after, next->after), std::max(range.last, next->last)};
+    next = failed.erase(next);
+  }
   failed.insert(next, range);
   if (failed.size() <= failed_ranges_max) return;
+  // A failed publish must never be served, so everything up to a forgotten range counts as dropped.
   stream->dropped = std::max(stream->dropped, failed.front().last);
   stream->dropped_sent_at = stream->newest.sent_at;
   failed.erase(failed.begin());
@@ -161,7 +171,11 @@ Page SendHistory::read(const Stream& stream, std::uint64_t after, std::uint64_t 
     }
     return true;
   };
-  if (std::ranges::all_of(stream.older, read_block)) read_block(stream.newest);
+  for (const Block& block : stream.older) {
+    const bool has_room = read_block(block);
+    if (!has_room) return page;
+  }
+  read_block(stream.newest);
   return page;
 }
 

@@ -1,5 +1,8 @@
 // The batches that this node has published lately, for members that have missed them.
 //
+// Each group has one stream, whose indexes have no gaps. Every index above `Stream::dropped`
+// belongs to a kept batch, which may be marked as failed.
+//
 // Bodies are copied into blocks of their stream, so that they pin no other memory and the budget is
 // exact. When it is used up, the largest streams drop their oldest blocks. No I/O. Not thread-safe.
 #pragma once
@@ -15,43 +18,49 @@ namespace canopy::scribe::recovery {
 
 class SendHistory {
  public:
+  // Consecutive batches, each as a header and a body. Pages share the bytes, so they never change
+  // once they are written.
   struct Block {
     std::shared_ptr<char[]> bytes;
     std::uint32_t capacity = 0;
     std::uint32_t used = 0;
-    std::uint64_t index = 0;  // of its newest message
-    MonoTime sent_at = {};    // the same
+    // The index and the time of the newest message.
+    std::uint64_t index = 0;
+    MonoTime sent_at = {};
   };
+  // The indexes in (after, last].
   struct Range {
     std::uint64_t after = 0;
     std::uint64_t last = 0;
   };
   struct Stream {
-    Block newest;  // its index and time outlast its bytes
-    std::uint64_t number = 0;
-    std::size_t bytes = 0;
-    std::vector<Range> failed;  // sorted, and not adjacent
-    std::list<Block> older;
-    std::uint64_t dropped = 0;
+    // Its index and time are the stream's, so they remain when its bytes are dropped.
+    Block newest;
+    std::uint64_t number = 0;   // This is wire::Chain::stream.
+    std::size_t bytes = 0;      // The cost of all of its blocks.
+    std::vector<Range> failed;  // The failed publishes. The ranges are sorted and not adjacent.
+    std::list<Block> older;     // The oldest block comes first.
+    std::uint64_t dropped = 0;  // Messages up to this index are no longer available.
     MonoTime dropped_sent_at = {};
-    PeerRef root;  // that acknowledged last
-    wire::ProofRef proof;
+    PeerRef root;          // The root that was last known to have the latest batch.
+    wire::ProofRef proof;  // It shows a root this node's right to publish.
   };
 
   explicit SendHistory(const Config& config) : config_(config) {}
 
-  // Returns the batch's place in its stream, or none if there is no room for another stream.
-  // `flags` are those of KeptBatch.
+  // Keeps the batch, and returns its place in its stream. Returns no chain if there is no room for
+  // another stream. `flags` are those of KeptBatch.
   wire::Chain add(const Id& group, std::uint64_t last_id, std::uint32_t count, std::uint16_t flags,
                   std::string_view body, MonoTime now);
   // Prefetches the memory that add() will write to.
   void prefetch_end(const Id& group) const;
   // The publish of that batch has failed, so members are to skip it.
   void withdraw(const Id& group, const wire::Chain& chain, std::uint32_t count);
-  // The kept batches with indexes in (after, until], up to about `bytes_max`. Leaves Page::stream
-  // empty.
+  // Returns the kept batches that have messages in (after, until], up to about `bytes_max` but at
+  // least one. It leaves Page::stream empty.
   static Page read(const Stream& stream, std::uint64_t after, std::uint64_t until,
                    std::size_t bytes_max, MonoTime now);
+  // Drops old blocks, and ends the streams that have had no message for the retention time.
   void expire(MonoTime now);
 
   Stream* find(const Id& group) { return find_mapped(streams_, group); }
@@ -63,7 +72,8 @@ class SendHistory {
   std::uint64_t count(Duration age_max, MonoTime now) const;
 
  private:
-  static constexpr std::size_t stream_cost = sizeof(Stream) + 144;  // with its map entries
+  // This includes the stream's entries in the map.
+  static constexpr std::size_t stream_cost = sizeof(Stream) + 144;
 
   void start_block(Stream& stream, std::size_t size);
   void make_room(Stream& grown);
@@ -73,9 +83,9 @@ class SendHistory {
   const Config& config_;
   IdMap<Stream> streams_;
   std::size_t block_bytes_ = 0;
-  Stream* largest_ = nullptr;                   // or nearly so
-  Id hand_;                                     // where the search for a large stream goes on
-  MonoTime dropped_sent_at_ = MonoTime::min();  // of the newest message that is not kept
+  Stream* largest_ = nullptr;  // This is the largest stream, or nearly so.
+  Id hand_;                    // The search for a large stream goes on after this group.
+  MonoTime dropped_sent_at_ = MonoTime::min();  // The time of the newest message that is not kept.
 };
 
 }  // namespace canopy::scribe::recovery

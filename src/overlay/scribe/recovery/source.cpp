@@ -6,7 +6,7 @@ namespace canopy::scribe::recovery {
 namespace {
 
 constexpr std::size_t page_bytes_max = std::size_t{512} << 10;
-// In reviews, of which there is one in each heartbeat interval:
+// These two count reviews, of which there is one in each heartbeat interval.
 constexpr unsigned ping_after = 2;
 constexpr unsigned remind_after = 4;
 
@@ -37,7 +37,8 @@ void Source::sent_through(const Id& group, PeerRef root) {
   if (root != context_.core.self) watched_[root] = 0;
 }
 
-// A publish that still waits for its root may yet be refused.
+// Returns the highest index that a page may contain. A publish that still waits for its root may
+// yet be refused, unless a log has stored it.
 std::uint64_t Source::settled_index(const Id& group, const SendHistory::Stream& stream) const {
   const wire::Publish* pending = context_.host.oldest_pending(group);
   if (pending == nullptr || pending->stored) return stream.newest.index;
@@ -64,7 +65,8 @@ bool Source::is_awaited_by_member() {
         stream.newest.sent_at < group->recovery.joined_at)
       continue;
     if (context_.host.oldest_pending(id) != nullptr) return true;
-    if (!group->recovers()) {  // so no inbox tells what has arrived
+    if (!group->recovers()) {
+      // No inbox tells what has arrived, so a recent message is taken to be on its way.
       if (stream.newest.sent_at > context_.now() - context_.heartbeat() / 4) return true;
       continue;
     }
@@ -78,7 +80,8 @@ bool Source::is_awaited_by_member() {
 
 // --- Fetches ---
 
-// Only the group's root may have the messages, so the answer to any other peer is routed.
+// Only the group's root may have the messages. The answer to any other peer is therefore routed to
+// the group's id, so that nobody can read the history out by asking.
 void Source::on_fetch(PeerRef from, const Fetch& fetch) {
   Environment& core = context_.core;
   const wire::MessageId self = core.next_message_id(0);
@@ -87,6 +90,7 @@ void Source::on_fetch(PeerRef from, const Fetch& fetch) {
   const bool is_direct = from && (from == core.self || (stream != nullptr && from == stream->root));
   const PeerRef hop = is_direct ? from : core.pastry.next_hop(fetch.group);
   if (hop && is_being_answered(context_, hop, fetch)) return;
+  // This stands if the stream has expired, or belongs to an earlier process of this peer.
   Page page = Page::all_lost(fetch);
   if (stream != nullptr && same_publisher(fetch.stream, self) &&
       stream->number == fetch.stream.sequence) {
@@ -100,27 +104,35 @@ void Source::on_fetch(PeerRef from, const Fetch& fetch) {
       page.sealed_age_ms = age_of(sealed_at, context_.now());
     needed_until_ = context_.now() + context_.retry_time(0);
   }
+  // Nothing in the range is settled yet. The asker will repeat its fetch.
   if (page.end <= page.after) return;
   if (!page.batches.empty()) fetched_at_ = context_.now();
   for (const KeptBatch& batch : page.batches) core.counters.messages_resent += batch.count;
   wire::RecoveryData data{fetch.group, encode(page), core.self};
   if (stream != nullptr) data.proof = stream->proof;
-  is_direct ? context_.send(from, std::move(data)) : context_.route(std::move(data));
+  if (is_direct) {
+    context_.send(from, std::move(data));
+  } else {
+    context_.route(std::move(data));
+  }
 }
 
 // --- Roots that fail ---
 
+// A new batch resets the root's count, so the answer to an earlier ping does not end the watch.
 void Source::on_pong(PeerRef root) {
   const auto found = watched_.find(root);
   if (found != watched_.end() && found->second >= ping_after) watched_.erase(found);
 }
 
+// The next review checks the root, however recent its latest batch is.
 void Source::unreachable(PeerRef peer) {
   if (const auto found = watched_.find(peer); found != watched_.end())
     found->second = std::max(found->second, ping_after);
 }
 
-// A root inherits the streams of the one that hands over to it, which was further from the group.
+// Whether the peer may have had the stream in its ledger. Besides the root that acknowledged last,
+// that can be a peer closer to the group's id, to which that root may have handed over.
 bool Source::may_have_served(PeerRef peer, const Id& group,
                              const SendHistory::Stream& stream) const {
   if (!stream.root || stream.root == peer) return stream.root == peer;
@@ -144,7 +156,8 @@ void Source::peer_failed(PeerRef peer) {
 void Source::review_roots() {
   wire::Peers silent;
   for (auto& [root, reviews] : watched_) {
-    if (++reviews < ping_after) continue;
+    ++reviews;
+    if (reviews < ping_after) continue;
     if (reviews >= remind_after || context_.is_mute(root)) {
       silent.push_back(root);
     } else {
@@ -153,11 +166,12 @@ void Source::review_roots() {
   }
   for (const PeerRef root : silent) {
     watched_.erase(root);
+    // A root up to release 0.4.0 answers no pings, so its silence means nothing.
     if (context_.core.env.link_status(root).recovery) peer_failed(root);
   }
 }
 
-// It is repeated, ever less often, until a root answers or the stream expires.
+// A reminder is repeated, ever less often, until a root answers or the stream expires.
 void Source::remind(const Id& group) {
   const std::optional<Mark> mark = mark_of(group);
   if (!mark || context_.core.departing) return;
@@ -182,9 +196,10 @@ void Source::tick() {
   for (const Id& group : reminders_.take_due(now)) remind(group);
   if (now < review_at_) return;
   review_roots();
-  // On a slow link, catching up can take longer than the outage. The history's budget still holds.
-  if (now >= fetched_at_ + fetching_heartbeats * context_.heartbeat() ||
-      now >= expired_at_ + context_.core.config.retention) {
+  // On a slow link, catching up can take longer than the outage. Expiry therefore pauses while
+  // members fetch, for up to one retention time. The history's budget still holds.
+  const bool is_fetched_from = now < fetched_at_ + fetching_heartbeats * context_.heartbeat();
+  if (!is_fetched_from || now >= expired_at_ + context_.core.config.retention) {
     expired_at_ = now;
     history_.expire(now);
   }

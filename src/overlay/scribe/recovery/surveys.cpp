@@ -3,16 +3,21 @@
 namespace canopy::scribe::recovery {
 namespace {
 
-constexpr int survey_pause_share = 10;  // of a heartbeat interval, between two of one group
-constexpr int survey_heartbeats = 15;   // until an unrepeated one is forgotten
+// A node passes on at most this many surveys of one group in a heartbeat interval.
+constexpr int survey_pause_share = 10;
+// A survey that is not repeated is forgotten after this many intervals.
+constexpr int survey_heartbeats = 15;
 
 }  // namespace
 
 void Surveys::on_survey(Group& group, PeerRef from, const wire::RecoveryData& data,
                         const Survey& survey) {
   Open& open = open_[data.group];
-  for (const PeerRef peer : data.peers)
-    if (!add_witness(open.former_roots, peer)) return;
+  for (const PeerRef peer : data.peers) {
+    // A reply that had not heard this witness could hide a loss, so the survey gets none.
+    const bool has_room = add_witness(open.former_roots, peer);
+    if (!has_room) return;
+  }
   // The asker's oldest question stays, or its repeats would outrun the answers of a slow link.
   if (open.askers.count(from) > 1) open.askers.erase(std::prev(open.askers.upper_bound(from)));
   open.askers.emplace(from, Asker{survey.number, last_number_ + 1});
@@ -26,7 +31,8 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
   Environment& core = context_.core;
   open.is_due = false;
   open.passed_at = context_.now();
-  open.passed = ++last_number_;
+  ++last_number_;
+  open.passed = last_number_;
   core.start_timer(timers_, id, context_.now() + survey_heartbeats * context_.heartbeat());
   if (group.standing() == Standing::root) {
     // A root that has left has handed its ledger over.
@@ -36,8 +42,11 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
     ledgers_.ask_witnesses(id);
     const SurveyReply reply{open.passed, ledgers_.publishers(id)};
     const Publishers& list = reply.publishers;
+    // A list that is not final is sent too if it has any content, so that members can start
+    // fetching.
     if (list.is_final || list.gap_age_ms || !list.marks.empty()) on_reply(group, id, reply);
   } else if (group.parent() && !core.env.link_status(group.parent()).recovery) {
+    // A parent up to release 0.4.0 cannot answer, so anything up to now may be missing.
     on_reply(group, id, {open.passed, {.gap_age_ms = 0, .is_final = true}});
   } else if (group.parent()) {
     context_.send(group.parent(),
@@ -62,6 +71,8 @@ void Surveys::on_reply(Group& group, const Id& id, const SurveyReply& reply) {
   }
   Open* open = find_mapped(open_, id);
   if (open == nullptr) return;
+  // Each asker gets one reply, for its newest survey that this one answers. Only a final reply ends
+  // the wait.
   std::map<PeerRef, std::uint64_t> answered;
   std::erase_if(open->askers, [&](const auto& asker) {
     if (asker.second.needs > reply.number) return false;

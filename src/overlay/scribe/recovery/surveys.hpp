@@ -1,6 +1,9 @@
-// Brings the root's list of publishers to the members that ask for it. Questions merge on their way
-// up the tree, and an answer counts only for those that came before its own was sent.
-// Not thread-safe.
+// Brings the root's ledger to the members that ask for it.
+//
+// Surveys merge on their way up the tree. A member concludes from a reply that it lacks nothing, so
+// the ledger must have been read after the member asked. Each node therefore numbers the surveys
+// that it passes on, and a reply counts only for the askers that came before its survey left. Not
+// thread-safe.
 #pragma once
 
 #include "overlay/scribe/recovery/ledgers.hpp"
@@ -13,11 +16,11 @@ class Surveys {
   Surveys(const Context& context, Ledgers& ledgers, Receiver& receiver)
       : context_(context), ledgers_(ledgers), receiver_(receiver) {}
 
-  // From a child, this node's member, or `resumers`.
+  // Takes a survey from a child, from this node's member, or from `resumers`.
   void on_survey(Group& group, PeerRef from, const wire::RecoveryData& data, const Survey& survey);
-  // From the parent, or at the root from this node.
+  // Takes a reply from the parent, or at the root from this node.
   void on_reply(Group& group, const Id& id, const SurveyReply& reply);
-  // At the root: answers if the ledger is complete now.
+  // Answers the open surveys at the root, if the ledger is final now.
   void ledger_changed(Group& group, const Id& id);
 
   void tick();
@@ -25,14 +28,16 @@ class Surveys {
 
  private:
   struct Asker {
-    std::uint64_t number = 0;  // its own
-    std::uint64_t needs = 0;   // the first of this node's numbers that answers it
+    std::uint64_t number = 0;  // The asker's number for its survey, which the reply must carry.
+    std::uint64_t needs = 0;   // The first of this node's numbers whose reply answers it.
   };
+  // The surveys of one group that have no final reply yet.
   struct Open {
-    std::multimap<PeerRef, Asker> askers;
-    wire::Peers former_roots;
+    std::multimap<PeerRef, Asker> askers;  // It has each asker's oldest and newest survey.
+    wire::Peers former_roots;              // The root must hear these witnesses before it answers.
     MonoTime passed_at = MonoTime::min();
-    std::uint64_t passed = 0;
+    std::uint64_t passed = 0;  // The number of the survey that was passed on last.
+    // A survey has come since then. The timer passes it on, and otherwise forgets this record.
     bool is_due = false;
   };
 
