@@ -13,7 +13,10 @@ namespace {
 // A smaller body is copied, because it would keep a whole read buffer alive.
 constexpr std::size_t shared_chunk_bytes_min = 2048;
 
-std::size_t stored_bytes(const wire::Chunk& chunk) { return chunk.body.size() + 256; }
+std::size_t stored_bytes(const wire::Chunk& chunk) {
+  constexpr std::size_t bookkeeping_bytes = 256;
+  return chunk.body.size() + bookkeeping_bytes;
+}
 
 }  // namespace
 
@@ -64,7 +67,8 @@ bool ChunkStore::has(const wire::ChunkRange& range) const {
   return true;
 }
 
-// After a copy, the chunks become slices of it, so that the bytes are kept once.
+// Returns the bodies of the range as one buffer. All of its chunks must be stored. If that needs a
+// copy, the chunks become slices of it, so that the bytes are kept once.
 std::optional<Buffer> ChunkStore::join(const wire::ChunkRange& range, std::size_t body_max) {
   const auto begin = chunks_.find(range.first);
   const auto end = chunks_.upper_bound(range.last());
@@ -97,6 +101,7 @@ std::optional<wire::Multicast> ChunkStore::assemble(std::uint64_t first, std::si
   if (!start || !start->chunk.head || !has(start->chunk.head->chunks)) return std::nullopt;
   wire::Multicast message = *start->chunk.head;
   const std::optional<Buffer> body = join(message.chunks, body_max);
+  // The head has come without its body, so the codec could not make these checks.
   if (!body || !wire::is_batch(body->view(), message.count) ||
       (message.count > 1 && message.count > std::min(message.id.sequence, message.sequence)))
     return std::nullopt;

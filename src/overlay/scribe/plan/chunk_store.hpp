@@ -16,7 +16,8 @@ class ChunkStore {
   struct Stored {
     wire::Chunk chunk;
     MonoTime arrived{};
-    PeerRef log_gateway = {};  // at the root: this peer has been told to cut the chunk itself
+    // At the root, this peer has been told to cut the chunk itself, and so is not sent it.
+    PeerRef log_gateway = {};
   };
   using Chunks = std::map<std::uint64_t, Stored>;
 
@@ -32,17 +33,18 @@ class ChunkStore {
   // Chunks below this number have been discarded, and are not accepted again.
   std::uint64_t floor() const noexcept { return floor_; }
 
-  // Returns false for a duplicate.
+  // Returns false for a duplicate, and for a chunk below the floor.
   bool add(wire::Chunk chunk, MonoTime now, PeerRef log_gateway = {});
   void discard_below(std::uint64_t number);
   // Discards whole multicasts, oldest first, while more than `bytes` are stored.
   void keep_newest(std::size_t bytes);
 
-  // The first of `from`, `from + step`, ... that is not stored.
+  // Returns the first of `from`, `from + step`, ... that is not stored.
   std::uint64_t first_missing(std::uint64_t from, std::uint64_t step = 1) const;
   bool has(const wire::ChunkRange& range) const;
-  // The multicast whose head is chunk `first`, with its timeouts reduced by the time that it has
-  // spent here. Nothing if it is incomplete, or if its body is malformed or above `body_max`.
+  // Returns the multicast whose head is chunk `first`, with its timeouts reduced by the time that
+  // it has spent here. Returns nothing if it is incomplete, or its body is malformed or above
+  // `body_max`.
   std::optional<wire::Multicast> assemble(std::uint64_t first, std::size_t body_max, MonoTime now);
 
  private:

@@ -5,7 +5,8 @@
 namespace canopy::scribe {
 namespace {
 
-constexpr std::size_t load_memory = 64;  // multicasts
+// A stripe's load fades over about this many multicasts.
+constexpr std::size_t load_memory = 64;
 
 }  // namespace
 
@@ -28,7 +29,10 @@ std::vector<wire::Chunk> Chunker::cut(wire::Multicast& message, std::size_t chun
   message.chunks = {stream_, next_, static_cast<std::uint32_t>(count)};
   for (std::size_t& load : loads_) load -= load / load_memory;
   std::vector<wire::Chunk> chunks = chunks_of(message);
-  for (const wire::Chunk& chunk : chunks) loads_[next_++ % loads_.size()] += chunk.body.size();
+  for (const wire::Chunk& chunk : chunks) {
+    loads_[next_ % loads_.size()] += chunk.body.size();
+    ++next_;
+  }
   return chunks;
 }
 

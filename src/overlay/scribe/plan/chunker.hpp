@@ -9,7 +9,8 @@
 
 namespace canopy::scribe {
 
-// The chunks that message.chunks names.
+// Returns the chunks that message.chunks names. The result depends only on the message, so a log
+// gateway cuts the same chunks as the root.
 std::vector<wire::Chunk> chunks_of(const wire::Multicast& message);
 
 class Chunker {
@@ -26,7 +27,7 @@ class Chunker {
 
   std::uint64_t stream_;
   std::uint64_t next_ = 1;
-  std::vector<std::size_t> loads_;  // recent bytes, by stripe
+  std::vector<std::size_t> loads_;  // The bytes that each stripe has carried lately.
 };
 
 }  // namespace canopy::scribe

@@ -20,21 +20,22 @@ class GroupLoad {
  public:
   // What the root has last found out about its children.
   struct Audience {
-    std::size_t receivers = 0;  // on other machines, and able to take part in a plan
-    bool share_zones = false;   // several of them are in the same zone, which is not the root's
-    bool is_heavy = false;      // on a crowded root
+    std::size_t receivers = 0;  // The members on other machines that can take part in a plan.
+    bool share_zones = false;   // Several of them are in the same zone, which is not the root's.
+    bool is_heavy = false;      // The group is a carrier, or is heavy on a crowded root.
   };
 
   explicit GroupLoad(MonoTime now) noexcept : since_(now), sent_at_(now) {}
 
-  std::uint64_t rate() const noexcept { return rate_; }  // bytes per second
-  // It changes more slowly, and so holds for rare messages too.
+  // Both rates are in bytes per second. This one is that of the latest quarter of a second or more.
+  std::uint64_t rate() const noexcept { return rate_; }
+  // This rate changes more slowly, and so holds for rare messages too.
   std::uint64_t average_rate(MonoTime now) const noexcept { return recent_.rate(now); }
   bool is_wide() const noexcept { return audience_.receivers > 1; }
   MonoTime sent_at() const noexcept { return sent_at_; }
   MonoTime busy_at() const noexcept { return busy_at_; }
 
-  // Looking at the children costs too much for every message.
+  // Whether set_audience() is due. Looking at the children costs too much for every message.
   bool wants_audience(std::size_t bytes, MonoTime now) const noexcept {
     return now >= audience_until_ && (bytes_ + bytes >= negligible_bytes || audience_.is_heavy);
   }
@@ -69,6 +70,7 @@ class GroupLoad {
 
  private:
   static constexpr std::size_t negligible_bytes = 512;
+  // This is about 100 Mbit/s.
   static constexpr std::size_t assumed_bytes_per_microsecond = 12;
   static constexpr Duration audience_time = std::chrono::milliseconds(25);
   static constexpr Duration rate_time = std::chrono::milliseconds(250);
@@ -76,6 +78,7 @@ class GroupLoad {
   static std::uint64_t per_second(std::uint64_t bytes, Duration span) noexcept {
     return bytes * 1'000'000 / static_cast<std::uint64_t>(span.count());
   }
+  // Returns the bytes of copies that would still be queued on the assumed link.
   std::size_t burst(MonoTime now) const noexcept {
     const auto carried =
         static_cast<std::size_t>((now - sent_at_).count()) * assumed_bytes_per_microsecond;

@@ -10,7 +10,8 @@ namespace {
 
 constexpr std::size_t fetch_chunks_max = 64;
 
-// The last chunk that must be delivered before the message; 0 if it waits for none of this stream.
+// Returns the last chunk that must be delivered before the message, or 0 if the message waits for
+// no chunk of this stream.
 std::uint64_t awaited_chunk(const wire::Message& message, const PlanStream& stream) {
   if (const auto* barrier = get_if<wire::ChunkBarrier>(&message))
     return barrier->stream == stream.id ? barrier->last : 0;
@@ -24,7 +25,10 @@ std::uint64_t first_to_deliver(const PlanStream& stream, const wire::ChunkBarrie
   return std::min(barrier.first, std::max(stream.place.from, stream.sent_whole + 1));
 }
 
-std::size_t held_cost(const wire::Message& message) { return wire::size_estimate(message) + 512; }
+std::size_t held_cost(const wire::Message& message) {
+  constexpr std::size_t bookkeeping_bytes = 512;
+  return wire::size_estimate(message) + bookkeeping_bytes;
+}
 
 }  // namespace
 
@@ -51,6 +55,7 @@ void Merging::on_edge_message(const Id& group, GroupPlans& plans, PeerRef from,
   plans.held_bytes += held_cost(message);
   queue.push_back({std::move(message), now});
   advance(plans);
+  // Beyond the budget, the missing chunks are given up, which releases the held messages.
   while (plans.held_bytes > core_.config.held_items_bytes_max) {
     plans.after_congestion = true;
     for (PlanStream& stream : plans.streams) give_up(plans, stream);
@@ -72,7 +77,7 @@ void Merging::on_lost(GroupPlans& plans, const wire::ChunkBarrier& lost) {
   PlanStream* stream = plans.find(lost.stream);
   if (!stream || stream->next == 0 || lost.last < stream->next) return;
   stream->lost_below = std::max(stream->lost_below, lost.last + 1);
-  plans.after_congestion |= lost.kind == wire::BarrierKind::overflowed;
+  if (lost.kind == wire::BarrierKind::overflowed) plans.after_congestion = true;
   advance(plans);
 }
 
@@ -80,30 +85,36 @@ void Merging::advance(GroupPlans& plans) {
   for (bool progress = true; progress;) {
     progress = false;
     for (auto queue = plans.held.begin(); queue != plans.held.end();) {
-      const PeerRef sender = (queue++)->first;
+      const PeerRef sender = queue->first;
+      ++queue;  // release() erases a queue that it empties.
       while (release(plans, sender)) progress = true;
     }
-    for (PlanStream& stream : plans.streams) progress |= advance_stream(plans, stream);
+    for (PlanStream& stream : plans.streams) {
+      const bool has_advanced = advance_stream(plans, stream);
+      progress = progress || has_advanced;
+    }
   }
   for (PlanStream& stream : plans.streams) {
+    // The parent has answered the whole fetch, so the next one need not wait for a review.
     if (stream.fetched_last != 0 && stream.chunks.first_missing(stream.next) > stream.fetched_last)
       fetch(plans, stream);
   }
 }
 
-// Takes one step, so that a held message gets its turn between two multicasts.
+// Takes one step, so that a held message gets its turn between two multicasts. Returns whether the
+// stream has advanced.
 bool Merging::advance_stream(GroupPlans& plans, PlanStream& stream) {
   if (stream.next == 0) return false;
   const ChunkStore::Stored* first = stream.chunks.find(stream.next);
   if (first && !first->chunk.head) {
-    ++stream.next;  // the rest of a lost multicast
+    ++stream.next;  // This chunk belongs to a multicast whose head is lost.
     return true;
   }
   if (!first || !stream.chunks.has(first->chunk.head->chunks)) {
     const std::uint64_t lost_below = std::max(stream.lost_below, stream.chunks.floor());
     if (stream.chunks.first_missing(stream.next) >= lost_below) return false;
     rare<"plans: chunks are lost">();
-    plans.after_congestion |= stream.next < stream.congested_below;
+    if (stream.next < stream.congested_below) plans.after_congestion = true;
     const auto later = stream.chunks.all().upper_bound(stream.next);
     const std::uint64_t skipped_to =
         later == stream.chunks.all().end() ? lost_below : std::min(later->first, lost_below);
@@ -117,7 +128,7 @@ bool Merging::advance_stream(GroupPlans& plans, PlanStream& stream) {
   stream.next = range.last() + 1;
   for (const auto& [sender, queue] : plans.held) {
     const auto* barrier = get_if<wire::ChunkBarrier>(&queue.front().message);
-    // pass_barrier() delivers it as that parent's message.
+    // This parent awaits an acknowledgement, so pass_barrier() delivers the multicast from it.
     if (barrier && barrier->stream == stream.id && barrier->ack_within_ms != 0 &&
         barrier->tracked == range.first && barrier->last == range.last())
       return true;
@@ -134,6 +145,7 @@ bool Merging::advance_stream(GroupPlans& plans, PlanStream& stream) {
   return true;
 }
 
+// A tracked multicast waits for the parent's barrier, but not for ever.
 bool Merging::may_deliver_tracked(const GroupPlans& plans, const PlanStream& stream,
                                   const ChunkStore::Stored& head) const {
   return core_.now() >= head.arrived + table_.times().starvation || is_awaited(plans, stream);
@@ -145,7 +157,7 @@ bool Merging::is_awaited(const GroupPlans& plans, const PlanStream& stream) {
          });
 }
 
-// Delivers the sender's oldest held message if its turn has come.
+// Delivers the sender's oldest held message if its turn has come, and returns whether it has.
 bool Merging::release(GroupPlans& plans, PeerRef from) {
   const auto queue = plans.held.find(from);
   if (queue == plans.held.end()) return false;
@@ -165,6 +177,7 @@ bool Merging::release(GroupPlans& plans, PeerRef from) {
   if (const auto* barrier = get_if<wire::ChunkBarrier>(&held.message)) {
     pass_barrier(plans, from, *barrier, held_for);
   } else if (const auto* multicast = get_if<wire::Multicast>(&held.message)) {
+    // The parent has sent this multicast whole, so its chunks must not deliver it again.
     PlanStream* stream = plans.find(multicast->chunks.stream);
     if (stream && stream->next != 0) {
       stream->next = std::max(stream->next, multicast->chunks.last() + 1);
@@ -187,7 +200,8 @@ void Merging::pass_barrier(GroupPlans& plans, PeerRef from, const wire::ChunkBar
   if (!stream) return;
   if (barrier.kind == wire::BarrierKind::detached) {
     rare<"plans: a lagging peer is fed by its Scribe parent">();
-    stream->next = stream->fetched_last = 0;
+    stream->next = 0;
+    stream->fetched_last = 0;
     stream->place = {};
     stream->sinks.clear();
   } else if (barrier.ack_within_ms != 0) {
@@ -200,7 +214,8 @@ void Merging::pass_barrier(GroupPlans& plans, PeerRef from, const wire::ChunkBar
 
 void Merging::deliver(GroupPlans& plans, PeerRef from, wire::Message message) {
   if (auto* multicast = get_if<wire::Multicast>(&message)) {
-    multicast->after_congestion |= std::exchange(plans.after_congestion, false);
+    if (plans.after_congestion) multicast->after_congestion = true;
+    plans.after_congestion = false;
     // Its sender was a parent when it arrived, but may have left while it waited for chunks.
     const Group* group = from ? groups_.find(multicast->group) : nullptr;
     if (group && group->judge(from, core_.now()) == SenderVerdict::stray) {
@@ -213,7 +228,8 @@ void Merging::deliver(GroupPlans& plans, PeerRef from, wire::Message message) {
 
 // --- Missing chunks ---
 
-// Only a parent that has sent a barrier is known to have the chunks before it.
+// Asks a Scribe parent for overdue chunks. Only a parent whose held message waits for them is known
+// to have them, and the present parent is preferred.
 void Merging::fetch(GroupPlans& plans, PlanStream& stream) {
   const MonoTime now = core_.now();
   const Group* group = groups_.find(stream.group);
@@ -231,9 +247,9 @@ void Merging::fetch(GroupPlans& plans, PlanStream& stream) {
        stream.next != 0 && number <= last && request.missing.size() < fetch_chunks_max;
        number = stream.chunks.first_missing(number + 1)) {
     PlanStream::Supply& supply = stream.supplies[stream.stripe_of(number)];
-    supply.fetching |= supply.since != never && now >= supply.since + table_.times().starvation +
-                                                           8 * stream.distance +
-                                                           4 * table_.turn_time;
+    const Duration patience =
+        table_.times().starvation + 8 * stream.distance + 4 * table_.turn_time;
+    if (supply.since != never && now >= supply.since + patience) supply.fetching = true;
     if (!supply.fetching) break;
     request.missing.push_back(number);
   }
@@ -243,7 +259,8 @@ void Merging::fetch(GroupPlans& plans, PlanStream& stream) {
   core_.send(parent, std::move(request));
 }
 
-// The loss is then reported or refilled like any other on the Scribe edge.
+// Counts the chunks that held messages wait for as lost. The loss is then reported or refilled like
+// any other on the Scribe edge.
 void Merging::give_up(GroupPlans& plans, PlanStream& stream) {
   for (const auto& [sender, queue] : plans.held) {
     stream.lost_below =
@@ -259,12 +276,13 @@ void Merging::review(GroupPlans& plans) {
     const Group& group = *groups_.find(stream.group);
     const bool is_delayed =
         group.in_tree() && plans.held.size() == 1 && plans.held.contains(group.parent());
-    if (now >= stream.chunk_at +
-                   (is_delayed ? table_.times().overload : table_.times().abandonment) +
-                   12 * stream.distance + 8 * table_.turn_time) {
+    const Duration patience = (is_delayed ? table_.times().overload : table_.times().abandonment) +
+                              12 * stream.distance + 8 * table_.turn_time;
+    const MonoTime refetch_at =
+        std::max(stream.fetched_at, stream.chunk_at) + table_.times().round + 2 * stream.distance;
+    if (now >= stream.chunk_at + patience) {
       give_up(plans, stream);
-    } else if (stream.fetched_last == 0 || now >= std::max(stream.fetched_at, stream.chunk_at) +
-                                                      table_.times().round + 2 * stream.distance) {
+    } else if (stream.fetched_last == 0 || now >= refetch_at) {
       fetch(plans, stream);
     }
   }

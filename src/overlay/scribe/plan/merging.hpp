@@ -23,12 +23,15 @@ class Merging {
 
   // Takes a message that keeps its place among the multicasts, and delivers it in its turn.
   void on_edge_message(const Id& group, GroupPlans& plans, PeerRef from, wire::Message message);
+  // The parent has answered a fetch by saying that it no longer has the chunks.
   void on_lost(GroupPlans& plans, const wire::ChunkBarrier& lost);
   // Delivers everything that is in order now.
   void advance(GroupPlans& plans);
 
+  // Counts an arriving chunk of any group, for receives_slowly().
   void count_intake(std::size_t bytes);
   bool receives_slowly(const GroupPlans& plans) const;
+  // Fetches the chunks that are overdue, and gives up on those that will not come.
   void review(GroupPlans& plans);
   // Whether a held message waits for chunks of the stream.
   static bool is_awaited(const GroupPlans& plans, const PlanStream& stream);
@@ -49,9 +52,9 @@ class Merging {
   GroupTable& groups_;
   PlanTable& table_;
   Deliver deliver_;
-  std::size_t intake_bytes_ = 0;
+  std::size_t intake_bytes_ = 0;  // The bytes of chunks since `intake_since_`.
   MonoTime intake_since_{};
-  MonoTime intake_fast_at_{};  // when chunks of all groups last added up to the minimum rate
+  MonoTime intake_fast_at_{};  // When the chunks of all groups last added up to the minimum rate.
 };
 
 }  // namespace canopy::scribe

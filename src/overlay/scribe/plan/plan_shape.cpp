@@ -7,7 +7,7 @@
 namespace canopy::scribe {
 namespace {
 
-// Smaller keys are peers.
+// A vertex is a peer or a whole zone. Keys below this one are the indexes of peers.
 constexpr VertexKey first_zone_key = VertexKey{1} << 32;
 
 struct ShapeZone {
@@ -70,6 +70,7 @@ std::map<PeerRef, wire::Peers> PlanShape::update(const Node& root, const std::ve
   for (ShapeZone& zone : zones)
     zone.trees = build_stripe_trees(zone.vertices, stripes, trees_[zone.name]);
 
+  // A peer at the top of its zone's tree gets the stripe from the zone's parent in another zone.
   const auto source_of = [&](std::size_t zone, VertexKey key, std::uint32_t stripe) {
     VertexKey parent = zones[zone].trees.at(key)[stripe];
     while (parent == source_vertex && zone != 0) {
@@ -101,6 +102,7 @@ void relieve_relays(std::map<PeerRef, wire::Peers>& sources,
   }
   if (spare.empty()) return;
   const std::size_t stripes = sources.begin()->second.size();
+  // An edge carries one stripe to one peer. No relay should have more edges than this.
   const std::size_t share =
       std::max(stripes, (stripes * (nodes.size() - 1) + spare.size() - 1) / spare.size());
   std::map<PeerRef, std::size_t> edges;
@@ -119,9 +121,11 @@ void relieve_relays(std::map<PeerRef, wire::Peers>& sources,
       const auto relay =
           std::ranges::find_if(spare, [&](PeerRef other) { return other != node.peer; });
       if (relay == spare.end()) continue;
-      --edges[std::exchange(source, *relay)];
+      --edges[source];
+      source = *relay;
+      ++edges[source];
       inner.insert(source);
-      if (++edges[source] == share) spare.erase(relay);
+      if (edges[source] == share) spare.erase(relay);
       if (root_zone) break;
     }
   }

@@ -29,7 +29,7 @@ class PlanShape {
                                         const Busy& busy, std::uint32_t stripes);
 
  private:
-  std::map<std::string, StripeParents> trees_;  // by zone
+  std::map<std::string, StripeParents> trees_;  // The previous trees of each zone.
 };
 
 // A zone with few relays may have to send more than its hosts can. This moves leaves from relays

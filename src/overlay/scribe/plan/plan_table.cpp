@@ -28,6 +28,7 @@ PlanStream* PlanTable::find(const Id& group, std::uint64_t stream) {
 }
 
 PlanStream* PlanTable::add(const Id& group, std::uint64_t stream, std::uint32_t stripes) {
+  // An entry may be left from an earlier stay in the tree.
   if (!find(group)) plans.erase(group);
   const auto known = plans.find(group);
   if (known == plans.end() ? plans.size() >= core_.config.planned_groups_max
@@ -35,7 +36,8 @@ PlanStream* PlanTable::add(const Id& group, std::uint64_t stream, std::uint32_t 
     return nullptr;
   groups_.find(group)->has_plans = true;
   PlanStream& added = plans[group].streams.emplace_back(group, stream, stripes, chunk_bytes);
-  added.active_at = added.chunk_at = core_.now();
+  added.chunk_at = core_.now();
+  added.active_at = added.chunk_at;
   wake_at(core_.now() + times().review);
   return &added;
 }

@@ -22,7 +22,8 @@ constexpr int missed_reports_max = 4;
 constexpr std::size_t heavy_groups_max = 32;
 
 // Small chunks cost processor time, and large ones delay each hop. A chunk takes about 4 ms at the
-// stream's rate, or up to 10 ms on an uplink that the stream shares with others.
+// stream's rate, or up to 10 ms on an uplink that the stream shares with others. Both rates are in
+// bytes per second.
 std::size_t chunk_bytes_for(const Config& config, std::uint64_t stream_rate, std::uint64_t uplink) {
   const std::size_t smallest = config.plan_chunk_bytes;
   const std::size_t for_uplink = std::min<std::size_t>(uplink / 100, smallest * 11 / 4);
@@ -48,7 +49,8 @@ bool spans_sites(const Environment& core, const Group& group) {
   return farthest >= wire::distant_round_trip && (foreign || farthest > 4 * nearest);
 }
 
-// On a crowded link the announcement is merely late, and each child that is left out costs a copy.
+// Whether the first plan should wait longer for a child's report. On a crowded link the
+// announcement is merely late, and each child that is left out costs a copy.
 bool awaits_children(const Environment& core, const FlowControl& flow, const Id& id,
                      const Group& group, const Roster& roster) {
   return is_crowded(core) && std::ranges::any_of(group.children, [&](const Child& child) {
@@ -89,7 +91,11 @@ GroupLoad::Audience Planner::audience_of(const Group& group, const wire::Publish
     if (child.below.members <= 1 && flow_.is_lagging(publish.group, child.peer)) continue;
     const std::size_t receivers = std::max<std::size_t>(child.below.members, 1);
     audience.receivers += receivers;
-    if (foreign) audience.share_zones |= (zones[zone] += receivers) > 1;
+    if (foreign) {
+      std::size_t& in_zone = zones[zone];
+      in_zone += receivers;
+      if (in_zone > 1) audience.share_zones = true;
+    }
     ++links;
   }
   const std::uint64_t rate =
@@ -105,7 +111,8 @@ bool Planner::is_heavy(const Id& id, std::uint64_t copy_rate) const {
   return copy_rate > (has_room ? fair_share / 8 : 2 * fair_share);
 }
 
-// A new access list ends the plan at once, because the relays know nothing of rights.
+// Returns the group's plan, after ending one that is no longer valid. A new access list ends it at
+// once, because the relays know nothing of rights.
 Planner::Plan* Planner::current_plan(const Id& id) {
   const auto found = plans_.find(id);
   if (found == plans_.end()) return nullptr;
@@ -120,16 +127,17 @@ Planner::Plan* Planner::current_plan(const Id& id) {
 bool Planner::admits(const Group& group, const wire::Publish& publish) {
   const Config& config = core_.config;
   if (group.children.empty() || !config.uses_windows || !config.maintenance) return true;
-  // The table's rounds are heavy when the ring is overloaded, and a plan would add links and delay.
+  // The interest table's group is busy when the ring is overloaded, and a plan would then add links
+  // and delay.
   if (publish.group == table_group_id()) return true;
   const MonoTime now = core_.now();
   GroupLoad& load = load_of(publish.group);
   if (load.wants_audience(is_carrier(publish.name) ? config.body_max : publish.body.size(), now))
     load.set_audience(audience_of(group, publish), now);
-  if (!current_plan(publish.group) && load.is_busy(config, publish.body.size(), now))
-    start(group, publish);
+  const bool has_plan = current_plan(publish.group) != nullptr;
+  if (!has_plan && load.is_busy(config, publish.body.size(), now)) start(group, publish);
   const auto plan = plans_.find(publish.group);
-  return plan == plans_.end() || !plan->second.surveying;
+  return plan == plans_.end() || !plan->second.preparing;
 }
 
 void Planner::start(const Group& group, const wire::Publish& publish) {
@@ -138,7 +146,9 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
   const MonoTime barred = not_before_.deadline_of(publish.group);
   if (core_.departing || (barred != never && now < barred)) return;
   const PeerDescriptor& self = groups_.peers()[core_.self];
-  const std::uint64_t id = mix64(boot_mark(self.id, self.incarnation) + ++streams_started_) | 1;
+  ++streams_started_;
+  // The lowest bit is set because 0 stands for no stream.
+  const std::uint64_t id = mix64(boot_mark(self.id, self.incarnation) + streams_started_) | 1;
   const Duration distance = if_distant(flow_.distance_of(group));
   const std::uint32_t stripes = spans_sites(core_, group) ? site_stripes : config.plan_stripes;
   PlanStream* stream = table_.add(publish.group, id, stripes);
@@ -148,7 +158,7 @@ void Planner::start(const Group& group, const wire::Publish& publish) {
                    .emplace(publish.group, Plan{id, Chunker(id, stripes),
                                                 Roster(core_.self, stripes, config.plan_peers_max),
                                                 access_mark_of(group), now,
-                                                now + table_.times().survey + 3 * distance})
+                                                now + table_.times().preparation + 3 * distance})
                    .first->second;
   plan.roster.locate(site_mark(core_.self, core_.pastry.neighborhood_set(), groups_.peers()),
                      distance);
@@ -166,13 +176,15 @@ void Planner::announce(Plan& plan, PlanStream& stream) {
   const std::size_t size = plan.roster.size();
   const std::size_t wanted =
       1 + std::max(size, std::min(size, reports_per_round) * plans) / reports_per_round;
-  const std::int64_t spacing = plan.spacing =
-      std::max(plan.spacing, static_cast<std::int64_t>(wanted));
+  plan.spacing = std::max(plan.spacing, static_cast<std::int64_t>(wanted));
   plan.announce_at = now + table_.times().round;
   plan.roster.update_shares();
+  // After a stall of this node, the peers' reports may still be waiting to be read.
   if (!core_.clock.is_stale(now))
-    plan.roster.expire(now - missed_reports_max * spacing * table_.times().round);
-  signalling_.announce(stream, plan.rounds++ % static_cast<std::uint64_t>(spacing) == 0);
+    plan.roster.expire(now - missed_reports_max * plan.spacing * table_.times().round);
+  const bool wants_reports = plan.rounds % static_cast<std::uint64_t>(plan.spacing) == 0;
+  ++plan.rounds;
+  signalling_.announce(stream, wants_reports);
 }
 
 void Planner::on_entry(const PlanStream& stream, const wire::PlanEntry& entry) {
@@ -185,9 +197,11 @@ void Planner::on_entry(const PlanStream& stream, const wire::PlanEntry& entry) {
   if (news && present) plan.unanswered += std::int64_t{entry.invited} - 1;
   if (news && !present) ++core_.counters.plan_peers_lost;
   plan.roster.take(entry, now, now + table_.times().probation);
-  if (plan.surveying ? plan.unanswered > 0 : !news) return;
+  // The first plan is made as soon as all have reported, and later ones when a peer comes or goes.
+  const bool needs_update = plan.preparing ? plan.unanswered <= 0 : news;
+  if (!needs_update) return;
   plan.update_at =
-      std::min(plan.update_at, now + (plan.surveying ? Duration() : table_.times().gathering));
+      std::min(plan.update_at, now + (plan.preparing ? Duration() : table_.times().gathering));
   table_.wake_at(plan.update_at);
 }
 
@@ -206,7 +220,7 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
     crowding_of(core_).count({children.data(), children.size()}, message.body.size());
   }
   Plan* plan = current_plan(message.group);
-  if (!plan || plan->surveying) return;
+  if (!plan || plan->preparing) return;
   PlanStream& stream = *table_.find(message.group, plan->stream);
   plan->roster.count_published(publish.origin, message.body.size());
   plan->roster.count_held(publish.holder, message.body.size());
@@ -234,7 +248,7 @@ void Planner::send_chunks(const Group& group, wire::Multicast& message,
 // Returns whether the plan goes on.
 bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   const MonoTime now = core_.now();
-  const MonoTime busy_at = plan.surveying ? now : std::max(load_of(id).busy_at(), plan.began);
+  const MonoTime busy_at = plan.preparing ? now : std::max(load_of(id).busy_at(), plan.began);
   if (now >= busy_at + table_.times().quiet && flow_.in_flight(id) == 0) {
     stream.last_mark = flow_.mark(*groups_.find(id), id);
     return false;
@@ -242,17 +256,18 @@ bool Planner::review(const Id& id, Plan& plan, PlanStream& stream) {
   if (now >= plan.announce_at) announce(plan, stream);
   if (now < plan.update_at) return true;
   plan.update_at = now + table_.times().review;
-  if (plan.surveying && plan.unanswered > 0 && now < plan.began + table_.times().quiet &&
+  if (plan.preparing && plan.unanswered > 0 && now < plan.began + table_.times().quiet &&
       awaits_children(core_, flow_, id, *groups_.find(id), plan.roster))
     return true;
   const auto places = plan.roster.update(groups_.peers(), table_.uplink.estimate(now),
                                          plan.chunker.next_number(), now);
-  if (!places || (plan.surveying && plan.roster.size() < 2)) {
+  if (!places || (plan.preparing && plan.roster.size() < 2)) {
     rare<"plans: too few peers take part">();
     not_before_.schedule(id, now + (places ? table_.times().quiet : table_.times().probation));
     return false;
   }
-  if (std::exchange(plan.surveying, false)) ++core_.counters.plans_started;
+  if (plan.preparing) ++core_.counters.plans_started;
+  plan.preparing = false;
   core_.counters.plan_places_sent += places->size();
   signalling_.hand_out(stream, *places);
   return true;
@@ -263,7 +278,8 @@ void Planner::tick() {
   for (const auto& [id, plan] : plans_) ids.push_back(id);
   for (const Id& id : ids) {
     Plan* plan = current_plan(id);
-    if (plan && review(id, *plan, *table_.find(id, plan->stream))) {
+    const bool goes_on = plan != nullptr && review(id, *plan, *table_.find(id, plan->stream));
+    if (goes_on) {
       table_.wake_at(plan->update_at);
     } else {
       plans_.erase(id);
@@ -273,7 +289,7 @@ void Planner::tick() {
 
 std::uint64_t Planner::stream_of(const Id& group) const {
   const auto found = plans_.find(group);
-  return found == plans_.end() || found->second.surveying ? 0 : found->second.stream;
+  return found == plans_.end() || found->second.preparing ? 0 : found->second.stream;
 }
 
 }  // namespace canopy::scribe

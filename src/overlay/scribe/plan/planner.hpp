@@ -22,12 +22,13 @@ class Planner {
         signalling_(signalling),
         relaying_(relaying) {}
 
-  // As in PlanHooks.
+  // These two implement PlanHooks, which documents them.
   bool admits(const Group& group, const wire::Publish& publish);
   void send_chunks(const Group& group, wire::Multicast& message, const wire::Publish& publish);
 
+  // Takes a report about one peer of a stream that this node has started.
   void on_entry(const PlanStream& stream, const wire::PlanEntry& entry);
-  // The stream of the group's plan, or 0.
+  // Returns the stream of the group's plan, or 0 if it has none or is still preparing one.
   std::uint64_t stream_of(const Id& group) const;
 
   void tick();
@@ -37,6 +38,7 @@ class Planner {
     std::uint64_t stream = 0;
     Chunker chunker;
     Roster roster;
+    // The plan is valid only while the access list and the life of the group have this mark.
     std::uint64_t access_mark = 0;
     MonoTime began{};
     MonoTime update_at{};
@@ -44,9 +46,11 @@ class Planner {
     std::uint64_t rounds = 0;
     // Publishes wait until the invited peers have reported, because copies that have been queued
     // for the Scribe children cannot be taken back.
-    bool surveying = true;
+    bool preparing = true;
+    // Invited peers that have not reported. Each first report adds those that its sender has
+    // invited.
     std::int64_t unanswered = 0;
-    std::int64_t spacing = 1;  // rounds between reports
+    std::int64_t spacing = 1;  // Peers report once in this many rounds. It never shrinks.
   };
 
   GroupLoad& load_of(const Id& id);
@@ -65,7 +69,8 @@ class Planner {
   Relaying& relaying_;
   IdHashMap<GroupLoad> loads_;
   std::map<Id, Plan> plans_;
-  DeadlineSet<Id> not_before_;  // for groups whose last plan could not be made
+  // When each group whose last plan could not be made may try again.
+  DeadlineSet<Id> not_before_;
   MonoTime sweep_at_{};
   std::uint64_t streams_started_ = 0;
 };

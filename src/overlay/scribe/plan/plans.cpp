@@ -18,9 +18,9 @@ Plans::Plans(Environment& core, GroupTable& groups, FlowControl& flow, Merging::
       flow_(flow),
       table_(core, groups),
       relaying_(core, table_),
-      feeds_(core, groups, table_),
+      planned_children_(core, groups, table_),
       merging_(core, groups, table_, std::move(deliver)),
-      signalling_(core, groups, table_, flow, feeds_, relaying_,
+      signalling_(core, groups, table_, flow, planned_children_, relaying_,
                   [this](const PlanStream& stream, const wire::PlanEntry& entry) {
                     planner_.on_entry(stream, entry);
                   }),
@@ -51,6 +51,7 @@ bool Plans::is_draining(const Id& group) {
   const GroupPlans* plans = table_.find(group);
   const MonoTime now = core_.now();
   return plans && std::ranges::any_of(plans->streams, [&](const PlanStream& stream) {
+           // A stream has ended if it has a successor, or if its announcement is overdue.
            const bool ended = &stream != &plans->streams.back() ||
                               now > stream.announced_at + 3 * table_.times().round / 2;
            return ended && stream.next != 0 && stream.next <= stream.highest &&
@@ -73,13 +74,16 @@ bool Plans::receive(PeerRef from, wire::Message& message) {
   } else if (holds_alternative<wire::ChunkBarrier>(message)) {
     on_edge_message(from, message);
   } else if (const auto* data = get_if<wire::RecoveryData>(&message)) {
-    return !table_.plans.empty() && !data->origin && data->peers.empty() &&
-           on_edge_message(from, message);
+    // Records that come down the tree keep their place among the multicasts. They have neither an
+    // origin nor peers.
+    if (table_.plans.empty() || data->origin || !data->peers.empty()) return false;
+    return on_edge_message(from, message);
   } else {
-    return !table_.plans.empty() &&
-           holds_any_of<wire::Multicast, wire::CreditRequest, wire::StreamUpdate, wire::EpochStart,
-                        wire::LostUpTo, wire::LatestPosition>(message) &&
-           on_edge_message(from, message);
+    if (table_.plans.empty() ||
+        !holds_any_of<wire::Multicast, wire::CreditRequest, wire::StreamUpdate, wire::EpochStart,
+                      wire::LostUpTo, wire::LatestPosition>(message))
+      return false;
+    return on_edge_message(from, message);
   }
   return true;
 }
@@ -89,16 +93,20 @@ void Plans::on_chunk(PeerRef from, const wire::Chunk& chunk) {
   PlanStream* stream = plans ? plans->find(chunk.stream) : nullptr;
   if (!stream || stream->own || chunk.body.size() > core_.config.body_max) return;
   if (chunk.head && chunk.head->omitted != 0) {
-    // If the body is not here, the chunks are missed and asked for like any others.
+    // This node is the log gateway, and cuts the chunks from the body that it has kept. If the body
+    // is not here, the chunks are missed and asked for like any others.
     wire::Multicast message = *chunk.head;
-    if (message.chunks.count == 0 || !groups_.kept.restore(message)) return;
+    if (message.chunks.count == 0) return;
+    const bool has_body = groups_.kept.restore(message);
+    if (!has_body) return;
     std::vector<wire::Chunk> parts = chunks_of(message);
     parts.front().floor = chunk.floor;
     for (const wire::Chunk& part : parts) on_chunk(from, part);
     return;
   }
   merging_.count_intake(chunk.body.size());
-  if (!relaying_.on_chunk(*stream, from, chunk)) return;
+  const bool is_new = relaying_.on_chunk(*stream, from, chunk);
+  if (!is_new) return;
   if (chunk.head) watch_links(*stream);
   merging_.advance(*plans);
 }
@@ -108,6 +116,7 @@ void Plans::watch_links(const PlanStream& stream) {
   for (const PeerRef sink : stream.place.sinks) flow_.watch_link(group, stream.group, sink);
 }
 
+// A request with `from` comes from a sink. One without it is a Scribe child's fetch.
 void Plans::on_request(PeerRef from, const wire::ChunkRequest& request) {
   if (request.from != 0) {
     PlanStream* stream = table_.find(request.group, request.stream);
@@ -117,7 +126,7 @@ void Plans::on_request(PeerRef from, const wire::ChunkRequest& request) {
   const Group* group = groups_.find(request.group);
   const Child* child = group ? group->children.find(from) : nullptr;
   if (child && group->may_get(*child))
-    feeds_.on_fetch(from, request, flow_.is_lagging(request.group, from));
+    planned_children_.on_fetch(from, request, flow_.is_lagging(request.group, from));
 }
 
 // A former parent's barrier still says where the plan's multicasts begin, but its other messages
@@ -149,7 +158,7 @@ void Plans::child_left(const Id& group, PeerRef child) {
   GroupPlans* plans = table_.find(group);
   if (!plans) return;
   for (PlanStream& stream : plans->streams) {
-    stream.feeds.erase(child);
+    stream.planned_children.erase(child);
     std::erase_if(stream.routes, [&](const auto& route) {
       if (route.second == child) signalling_.report(stream, {route.first, wire::PlanStatus::gone});
       return route.second == child;
@@ -164,7 +173,7 @@ void Plans::unreachable(PeerRef peer) {
     for (PlanStream& stream : plans.streams) {
       const auto route = stream.routes.find(peer);
       if (route != stream.routes.end() && route->second == peer) {
-        feeds_.end(stream, peer, false);
+        planned_children_.end(stream, peer, false);
         signalling_.report(stream, {peer, wire::PlanStatus::gone});
       } else if (std::ranges::count(stream.place.sources, peer) != 0) {
         signalling_.report(stream, {peer, wire::PlanStatus::suspect});
@@ -195,7 +204,8 @@ bool Plans::has_backlog() const {
 
 // --- Time ---
 
-// Returns whether the group's entry is still needed.
+// Returns whether the group's entry is still needed. A departing node keeps it while chunks wait
+// for their links, so that has_backlog() goes on reporting them.
 bool Plans::review(const Id& id, GroupPlans& plans) {
   const MonoTime now = core_.now();
   if (!table_.find(id)) return core_.departing && has_backlog();
@@ -210,10 +220,13 @@ bool Plans::review(const Id& id, GroupPlans& plans) {
     if (now < stream.active_at + table_.times().expiry + 4 * table_.turn_time ||
         Merging::is_awaited(plans, stream))
       return false;
-    while (!stream.feeds.empty()) feeds_.end(stream, stream.feeds.begin()->first, false);
+    while (!stream.planned_children.empty())
+      planned_children_.end(stream, stream.planned_children.begin()->first, false);
     return true;
   });
-  return groups_.find(id)->has_plans = !plans.streams.empty();
+  const bool has_streams = !plans.streams.empty();
+  groups_.find(id)->has_plans = has_streams;
+  return has_streams;
 }
 
 void Plans::tick() {
@@ -223,8 +236,10 @@ void Plans::tick() {
   if (now >= review_at_) {
     review_at_ = now + table_.times().review;
     table_.turn_time = flow_.turn_time();
-    for (auto plans = table_.plans.begin(); plans != table_.plans.end();)
-      plans = review(plans->first, plans->second) ? std::next(plans) : table_.plans.erase(plans);
+    for (auto plans = table_.plans.begin(); plans != table_.plans.end();) {
+      const bool is_needed = review(plans->first, plans->second);
+      plans = is_needed ? std::next(plans) : table_.plans.erase(plans);
+    }
     relaying_.measure_uplink();
   }
   planner_.tick();

@@ -12,7 +12,7 @@ class Plans final : public PlanHooks {
  public:
   Plans(Environment& core, GroupTable& groups, FlowControl& flow, Merging::Deliver deliver);
 
-  // PlanHooks
+  // These implement PlanHooks, which documents them.
   bool admits(const Group& group, const wire::Publish& publish) override {
     return planner_.admits(group, publish);
   }
@@ -24,10 +24,10 @@ class Plans final : public PlanHooks {
       watch_links(*stream);
   }
   bool carries(PeerRef child, const wire::Multicast& message) override {
-    return feeds_.carries(child, message);
+    return planned_children_.carries(child, message);
   }
   void send_barriers(const Id& group, PeerRef child) override {
-    feeds_.send_barriers(group, child);
+    planned_children_.send_barriers(group, child);
   }
   bool receives_slowly(const Id& group) override;
   bool awaits_chunks(const Id& group) override;
@@ -36,6 +36,7 @@ class Plans final : public PlanHooks {
   void describe(wire::TreeReply& reply) override;
 
   // Takes the message if it belongs to a plan, or must keep its place among planned multicasts.
+  // Returns whether it has, in which case the message may have been moved from.
   bool receive(PeerRef from, wire::Message& message);
 
   void child_acknowledged(const Id& group, PeerRef child) {
@@ -64,7 +65,7 @@ class Plans final : public PlanHooks {
   FlowControl& flow_;
   PlanTable table_;
   Relaying relaying_;
-  Feeds feeds_;
+  PlannedChildren planned_children_;
   Merging merging_;
   Signalling signalling_;
   Planner planner_;

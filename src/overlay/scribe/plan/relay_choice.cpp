@@ -10,9 +10,9 @@ constexpr double worthwhile_gain = 1.15;
 // Only an uplink this many times slower than usual counts as weak.
 constexpr double weak_factor = 2;
 
-// The rate that an ordinary relay is assumed to reach. Weak relays hold back those below them, so
-// this is a high quantile. Until more peers than the root's own children have reached their
-// limits, the others may be as fast as the root.
+// Returns the rate that an ordinary relay is assumed to reach. Weak relays hold back those below
+// them, so this is a high quantile. Until more peers than the root's own children have reached
+// their limits, the others may be as fast as the root.
 double usual_uplink(const std::vector<RelayCandidate>& peers, const Uplink& root,
                     std::uint32_t stripes) {
   std::vector<std::uint64_t> rates;
@@ -32,6 +32,7 @@ double usual_uplink(const std::vector<RelayCandidate>& peers, const Uplink& root
 void choose_relays(std::vector<RelayCandidate>& peers, const Uplink& root, std::uint32_t stripes) {
   if (peers.empty()) return;
   const double usual = usual_uplink(peers, root, stripes);
+  // The rate of the stream that this peer could sustain as one of so many relays.
   const auto stream_rate = [&](const RelayCandidate& peer, std::size_t relays) {
     const auto measured = static_cast<double>(peer.uplink.rate);
     const bool weak = peer.uplink.saturated && measured * weak_factor < usual;
@@ -41,7 +42,7 @@ void choose_relays(std::vector<RelayCandidate>& peers, const Uplink& root, std::
   };
   std::vector<RelayCandidate*> best_first;
   for (RelayCandidate& peer : peers) {
-    peer.relays &= peer.willing;
+    if (!peer.willing) peer.relays = false;
     if (peer.willing) best_first.push_back(&peer);
   }
   std::ranges::stable_sort(best_first, std::greater(), [&](const RelayCandidate* peer) {

@@ -13,8 +13,8 @@ namespace canopy::scribe {
 struct RelayCandidate {
   bool willing = true;
   Uplink uplink = {};
-  double published = 0;  // the share of the stream that it sends to the root, 0..1
-  bool relays = true;    // the previous choice, and the result
+  double published = 0;  // The share of the stream that it sends to the root, from 0 to 1.
+  bool relays = true;    // The caller passes the previous choice, and gets the new one.
 };
 
 void choose_relays(std::vector<RelayCandidate>& peers, const Uplink& root, std::uint32_t stripes);

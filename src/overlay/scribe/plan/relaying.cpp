@@ -7,7 +7,7 @@
 namespace canopy::scribe {
 namespace {
 
-// Requests that have overtaken the place that confirms them.
+// A request can overtake the place that confirms it. A stream keeps this many such requests.
 constexpr std::ptrdiff_t unconfirmed_sinks_max = 256;
 
 bool is_sink(const PlanStream& stream, PeerRef peer, std::uint32_t stripe) {
@@ -16,7 +16,8 @@ bool is_sink(const PlanStream& stream, PeerRef peer, std::uint32_t stripe) {
   return index < sinks.size() && (stream.place.sink_stripes[index] >> stripe & 1U) != 0;
 }
 
-// A relay that has joined lately also gets the earlier chunks that its sinks need.
+// Returns the first chunk of the stripe that this node needs and lacks. A relay that has joined
+// lately also needs the earlier chunks that its sinks want.
 std::uint64_t first_wanted(PlanStream& stream, std::uint32_t stripe) {
   std::uint64_t from = stream.next != 0 ? stream.next : stream.place.from;
   for (const PlanStream::Sink& sink : stream.sinks) {
@@ -25,8 +26,12 @@ std::uint64_t first_wanted(PlanStream& stream, std::uint32_t stripe) {
   from = std::max(from, stream.chunks.floor());
   from += (stripe + stream.stripes() - stream.stripe_of(from)) % stream.stripes();
   auto& [begin, end] = stream.supplies[stripe].stored;
-  if (from < begin || from > end) begin = end = from;
-  return end = stream.chunks.first_missing(end, stream.stripes());
+  if (from < begin || from > end) {
+    begin = from;
+    end = from;
+  }
+  end = stream.chunks.first_missing(end, stream.stripes());
+  return end;
 }
 
 }  // namespace
@@ -71,13 +76,18 @@ void Relaying::serve_unasked(PlanStream& stream) {
 // Whether a chunk that the sink asks for again is not merely on its way. Sending the stripe a
 // second time would only slow a link that is already late.
 bool Relaying::has_lost(const PlanStream& stream, PlanStream::Sink& sink) const {
-  if (std::exchange(sink.unasked, false) ||
-      core_.pastry.group_backlog(sink.peer, stream.group) != 0)
+  if (sink.unasked) {
+    sink.unasked = false;  // This is its first request, and not a repeat.
     return false;
+  }
+  if (core_.pastry.group_backlog(sink.peer, stream.group) != 0) return false;
   if (core_.pastry.link_status(sink.peer).round_trip < wire::distant_round_trip) return true;
   if (!stream.chunks.find(sink.from)) return false;
   const wire::LinkProgress link = core_.pastry.link_progress(sink.peer);
-  if (std::exchange(sink.missed, sink.from) != sink.from) {
+  // On a distant path, the chunk counts as lost only if the sink still asks for it after TCP has
+  // delivered all that was sent before its first repeat.
+  if (sink.missed != sink.from) {
+    sink.missed = sink.from;
     sink.missed_before = link.committed;
     return false;
   }
@@ -109,8 +119,10 @@ void Relaying::on_request(PlanStream& stream, PeerRef from, std::uint64_t first)
       return;
     sink = stream.sinks.insert(sink, {from, first});
   }
-  const bool was_served = std::exchange(sink->served, is_sink(stream, from, stripe));
-  const std::uint64_t sent_from = std::exchange(sink->from, first);
+  const bool was_served = sink->served;
+  const std::uint64_t sent_from = sink->from;
+  sink->served = is_sink(stream, from, stripe);
+  sink->from = first;
   if (!sink->served) return;
   if (was_served && first < sent_from) {
     send_stored(stream, *sink, sent_from);
@@ -156,11 +168,13 @@ bool Relaying::on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chu
                         PeerRef log_gateway) {
   const MonoTime now = core_.now();
   const std::uint32_t stripe = stream.stripe_of(chunk.number);
-  if (!stream.chunks.add(chunk, now, log_gateway)) {
+  const bool is_new = stream.chunks.add(chunk, now, log_gateway);
+  if (!is_new) {
     ++core_.counters.chunks_duplicate;
     return false;
   }
-  stream.active_at = stream.chunk_at = now;
+  stream.active_at = now;
+  stream.chunk_at = now;
   stream.highest = std::max(stream.highest, chunk.number);
   stream.root_floor = std::max(stream.root_floor, chunk.floor);
   if (stream.place.version != 0 && stream.place.sources[stripe] == from)
@@ -191,7 +205,9 @@ wire::Peers Relaying::review(PlanStream& stream) {
   for (std::uint32_t stripe = 0; !stream.own && stripe < stream.stripes(); ++stripe) {
     PlanStream::Supply& supply = stream.supplies[stripe];
     const std::uint64_t wanted = first_wanted(stream, stripe);
-    const bool advanced = std::exchange(supply.wanted, wanted) != wanted && !supply.fetching;
+    // Chunks that the Scribe parent has supplied are no progress of the source.
+    const bool advanced = supply.wanted != wanted && !supply.fetching;
+    supply.wanted = wanted;
     if (wanted > stream.highest || advanced || supply.since == never || core_.clock.is_stale(now)) {
       supply.since = wanted > stream.highest ? never : now;
       continue;
@@ -216,7 +232,8 @@ bool Relaying::has_backlog(const PlanStream& stream) const {
   });
 }
 
-// A backlog on a few links may be the fault of their receivers.
+// The uplink counts as backlogged only if most links are, because a backlog on a few of them may be
+// the fault of their receivers.
 void Relaying::measure_uplink() {
   decltype(samples_) samples;
   std::uint64_t bytes = 0;

@@ -16,10 +16,12 @@ class Relaying {
  public:
   Relaying(Environment& core, PlanTable& table) : core_(core), table_(table) {}
 
+  // Adopts the place unless a newer one has come, serves its sinks, and asks its new sources.
   void take_place(PlanStream& stream, const wire::PlanPlace& place);
   // Stores and forwards the chunk, except to its `log_gateway`. Returns whether it is new.
   bool on_chunk(PlanStream& stream, PeerRef from, const wire::Chunk& chunk,
                 PeerRef log_gateway = {});
+  // The peer wants the stripe of chunk `first`, starting there.
   void on_request(PlanStream& stream, PeerRef from, std::uint64_t first);
 
   // Asks again for missing chunks. Returns the sources that seem to have failed.
@@ -38,6 +40,8 @@ class Relaying {
   bool has_lost(const PlanStream& stream, PlanStream::Sink& sink) const;
   void ask(PlanStream& stream, std::uint32_t stripe);
   void ask_for_earlier(PlanStream& stream, std::uint32_t stripe);
+  // Sends the sink's stripe from Sink::from up to, but not including, `end`. A log gateway gets the
+  // chunks that it was to cut itself only with `again`.
   void send_stored(const PlanStream& stream, const PlanStream::Sink& sink,
                    std::uint64_t end = UINT64_MAX, bool again = false);
   void send(PeerRef to, const wire::Chunk& chunk);

@@ -33,20 +33,26 @@ void Roster::take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation
   if (entry.status != wire::PlanStatus::present) {
     if (!contains(entry.peer)) return;
     if (probation_.size() < peers_max_) probation_[entry.peer] = probation_end;
-    if (entry.status == wire::PlanStatus::gone) changed_ |= members_.erase(entry.peer) != 0;
+    if (entry.status == wire::PlanStatus::gone) {
+      members_.erase(entry.peer);
+      changed_ = true;
+    }
     return;
   }
   if (members_.size() >= peers_max_ && !contains(entry.peer)) return;
   const auto [found, added] = members_.try_emplace(entry.peer);
   Member& member = found->second;
-  changed_ |= added;
-  if (added) member.site = entry.site;
-  if (added && entry.drops) member.trial_until = now + trial_time;
+  if (added) {
+    changed_ = true;
+    member.site = entry.site;
+    if (entry.drops) member.trial_until = now + trial_time;
+  }
   member.willing = entry.relays;
   member.uplink = {entry.uplink, entry.saturated};
   member.heard_at = now;
-  member.resend |= entry.version != member.place.version &&
-                   now >= member.placed_at + place_travel_time + 2 * distance_;
+  const bool has_lost_place = entry.version != member.place.version &&
+                              now >= member.placed_at + place_travel_time + 2 * distance_;
+  if (has_lost_place) member.resend = true;
 }
 
 void Roster::locate(std::uint64_t site, Duration distance) noexcept {
@@ -55,9 +61,9 @@ void Roster::locate(std::uint64_t site, Duration distance) noexcept {
 }
 
 void Roster::expire(MonoTime heard_before) {
-  changed_ |= 0 != std::erase_if(members_, [&](const auto& member) {
-                return member.second.heard_at < heard_before;
-              });
+  const std::size_t expired = std::erase_if(
+      members_, [&](const auto& member) { return member.second.heard_at < heard_before; });
+  if (expired != 0) changed_ = true;
 }
 
 void Roster::count_published(PeerRef publisher, std::size_t bytes) {
@@ -65,7 +71,7 @@ void Roster::count_published(PeerRef publisher, std::size_t bytes) {
     published_[publisher] += bytes;
 }
 
-// A majority vote (Boyer and Moore), with a bounded lead so that it follows changes.
+// This is a majority vote (Boyer and Moore), with a bounded lead so that it follows changes.
 void Roster::count_held(std::uint64_t log_gateway, std::size_t bytes) {
   if (log_gateway == leading_log_gateway_) {
     log_gateway_lead_ = std::min(log_gateway_lead_ + bytes, log_gateway_lead_max);
@@ -84,7 +90,7 @@ void Roster::update_log_gateway(const PeerTable& peers) {
   const PeerRef log_gateway = found == members_.end() ? PeerRef{} : found->first;
   const bool starts = log_gateway && found->second.willing && !probation_.contains(log_gateway) &&
                       share_of(root_) > 0.5;
-  changed_ |= log_gateway != log_gateway_ || starts != starts_at_log_gateway_;
+  if (log_gateway != log_gateway_ || starts != starts_at_log_gateway_) changed_ = true;
   log_gateway_ = log_gateway;
   starts_at_log_gateway_ = starts;
 }
@@ -113,18 +119,23 @@ void Roster::update_relays(const Uplink& uplink, MonoTime now) {
   for (auto& [peer, member] : members_) {
     const bool excluded = !member.willing || probation_.contains(peer) || peer == log_gateway_ ||
                           (can_spare_them && is_on_trial(member));
-    const bool returns = std::exchange(member.excluded, excluded) && !excluded;
+    // A peer whose exclusion ends counts as a relay again, because choose_relays() would add it
+    // only for a large gain.
+    const bool returns = member.excluded && !excluded;
+    member.excluded = excluded;
     candidates.push_back({!excluded, member.uplink, share_of(peer), member.relays || returns});
   }
   choose_relays(candidates, uplink, stripes_);
   auto chosen = candidates.begin();
   for (auto& [peer, member] : members_) {
-    changed_ |= member.relays != chosen->relays;
-    member.relays = (chosen++)->relays;
+    if (member.relays != chosen->relays) changed_ = true;
+    member.relays = chosen->relays;
+    ++chosen;
   }
 }
 
-// Replaces the zones with measured sites, unless the operator has named several.
+// Replaces the zones with measured sites, unless the operator has named several. Returns whether it
+// has replaced them.
 bool Roster::infer_zones(const PeerTable& peers, std::vector<PlanShape::Node>& nodes) const {
   std::vector<SiteReport> reports;
   for (const PlanShape::Node& node : nodes) {
@@ -154,7 +165,8 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
       nodes, starts_at_log_gateway_ ? log_gateway_ : root_, &PlanShape::Node::peer);
   std::erase_if(
       nodes, [this](const auto& node) { return node.peer == root_ || node.peer == log_gateway_; });
-  // Otherwise the plans of all roots would give the same peers the same stripes and extra sinks.
+  // The order starts at the root's id. Otherwise the plans of all roots would give the same peers
+  // the same stripes and extra sinks.
   if (!distant) {
     std::ranges::stable_sort(nodes, {}, [&](const PlanShape::Node& node) {
       return peers.id(node.peer).high64() - peers.id(root_).high64();
@@ -177,6 +189,7 @@ void Roster::reshape(const PeerTable& peers, std::uint64_t next) {
     place.peer = peer;
     place.version = member.place.version;
     place.from = member.place.version == 0 ? next : member.place.from;
+    // A place that has not changed keeps its version, and is not sent again.
     if (place == member.place) continue;
     place.version = version_;
     member.place = std::move(place);
@@ -193,10 +206,12 @@ std::optional<std::vector<wire::PlanPlace>> Roster::update(const PeerTable& peer
       std::ranges::count_if(members_, [](const auto& member) { return member.second.relays; }));
   if (members_.size() > peers_per_relay_max * std::max<std::size_t>(relays / 2, 1))
     return std::nullopt;
-  if (std::exchange(changed_, false)) reshape(peers, next);
+  if (changed_) reshape(peers, next);
+  changed_ = false;
   std::vector<wire::PlanPlace> places;
   const auto collect = [&](Member& member) {
-    if (!std::exchange(member.resend, false)) return;
+    if (!member.resend) return;
+    member.resend = false;
     member.placed_at = now;
     places.push_back(member.place);
   };

@@ -21,11 +21,12 @@ class Roster {
 
   // A peer that is reported as gone or suspect does not relay before `probation_end`.
   void take(const wire::PlanEntry& entry, MonoTime now, MonoTime probation_end);
-  // The root's own site mark, and the longest round trip to its children.
+  // Sets the root's own site mark (sites.hpp), and the longest round trip to its children.
   void locate(std::uint64_t site, Duration distance) noexcept;
+  // Removes the peers that have not reported since that time.
   void expire(MonoTime heard_before);
   void count_published(PeerRef publisher, std::size_t bytes);
-  // `log_gateway` is wire::Publish::holder.
+  // Counts bytes whose bodies a gateway has kept. `log_gateway` is wire::Publish::holder.
   void count_held(std::uint64_t log_gateway, std::size_t bytes);
   // The member that has the bodies of most of the stream, if any. The root is its only source. It
   // does not relay, because it sends the stream to the root. But if the root publishes the stream,
@@ -42,11 +43,12 @@ class Roster {
  private:
   struct Member {
     wire::PlanPlace place;
-    bool willing = true;
-    bool relays = true;
-    bool excluded = false;  // it was unwilling or on probation at the last update
-    bool resend = false;
-    MonoTime trial_until = MonoTime::min();  // of one whose subscribers drop
+    bool willing = true;    // Its latest report has offered to relay.
+    bool relays = true;     // It is chosen as a relay.
+    bool excluded = false;  // It could not be chosen at the last update.
+    bool resend = false;    // The next update() returns its place.
+    // A member whose subscribers drop stays a leaf until then, if the others can spare it.
+    MonoTime trial_until = MonoTime::min();
     Uplink uplink;
     std::uint64_t site = 0;
     MonoTime heard_at{};
@@ -67,14 +69,14 @@ class Roster {
   std::map<PeerRef, MonoTime> probation_;
   std::map<PeerRef, std::size_t> published_;
   std::map<PeerRef, double> shares_;
-  std::uint64_t leading_log_gateway_ = 0;
-  std::size_t log_gateway_lead_ = 0;  // in bytes, over all others together
+  std::uint64_t leading_log_gateway_ = 0;  // The boot mark that leads the vote of count_held().
+  std::size_t log_gateway_lead_ = 0;       // Its lead in bytes over all others together.
   PeerRef log_gateway_;
   bool starts_at_log_gateway_ = false;
   PlanShape shape_;
   Duration distance_{};
   std::uint32_t version_ = 0;
-  bool changed_ = false;
+  bool changed_ = false;  // The next update() must build the trees again.
 };
 
 }  // namespace canopy::scribe

@@ -5,7 +5,7 @@
 namespace canopy::scribe {
 namespace {
 
-// Keeps a message within the limit of a header even if all names and addresses are long.
+// This keeps a message within the limit of a header even if all names and addresses are long.
 constexpr std::size_t peers_per_message = 96;
 
 }  // namespace
@@ -23,7 +23,7 @@ void Signalling::announce(PlanStream& stream, bool wants_reports) {
   for (const Child& child : group.children) {
     if (!may_invite(group, child)) continue;
     ++stream.invited;
-    feeds_.send_barriers(stream.group, child.peer);
+    planned_children_.send_barriers(stream.group, child.peer);
     core_.send(child.peer,
                wire::PlanUpdate{stream.group, stream.id, stream.stripes(), wants_reports});
   }
@@ -35,7 +35,7 @@ void Signalling::child_acknowledged(const Id& id, PeerRef child) {
   const Group& group = *groups_.find(id);
   for (PlanStream& stream : plans->streams) {
     // The child may have lost its state. Its report shows whether it still has a place.
-    feeds_.end(stream, child, false);
+    planned_children_.end(stream, child, false);
     if (stream.announced_at + table_.times().quiet > core_.now() &&
         may_invite(group, *group.children.find(child)))
       core_.send(child, wire::PlanUpdate{id, stream.id, stream.stripes(), true});
@@ -53,7 +53,8 @@ void Signalling::on_update(PeerRef from, const wire::PlanUpdate& update) {
   if (!stream || stream->own) return;
   if (!update.places.empty()) return hand_out(*stream, update.places);
   // An announcement must not circle in a loop that the tree has yet to notice.
-  const bool moved = std::exchange(stream->announcer, from) != from;
+  const bool moved = stream->announcer != from;
+  stream->announcer = from;
   if (moved || now >= stream->announced_at + table_.times().review)
     announce(*stream, update.wants_reports || moved);
   if (update.wants_reports || moved) report_self(*stream);
@@ -67,8 +68,9 @@ void Signalling::hand_out(PlanStream& stream, const std::vector<wire::PlanPlace>
     const auto route = stream.routes.find(place.peer);
     if (route == stream.routes.end() || !group.children.contains(route->second)) continue;
     by_child[route->second].push_back(&place);
+    // Once a child has its own place, this node may rely on the plan for it.
     if (place.peer == route->second && !flow_.is_lagging(stream.group, place.peer))
-      stream.feeds.try_emplace(place.peer, PlanStream::Feed{place.from});
+      stream.planned_children.try_emplace(place.peer, PlanStream::PlannedChild{place.from});
   }
   for (const auto& [child, subtree] : by_child) {
     wire::PlanUpdate update{stream.group, stream.id, stream.stripes()};
@@ -133,7 +135,8 @@ void Signalling::on_report(PeerRef from, const wire::PlanReport& received) {
     if (entry.peer == core_.self) continue;
     if (entry.status == wire::PlanStatus::gone) {
       const auto route = stream->routes.find(entry.peer);
-      if (route == stream->routes.end() || route->second != from) continue;  // it has moved
+      // The report is out of date if the peer has moved to another child's subtree.
+      if (route == stream->routes.end() || route->second != from) continue;
       stream->routes.erase(route);
     }
     if (entry.status == wire::PlanStatus::present) {
@@ -143,7 +146,7 @@ void Signalling::on_report(PeerRef from, const wire::PlanReport& received) {
         continue;
       stream->routes[entry.peer] = from;
       if (entry.peer == from && entry.version != 0)
-        stream->feeds.try_emplace(from, PlanStream::Feed{entry.from});
+        stream->planned_children.try_emplace(from, PlanStream::PlannedChild{entry.from});
     }
     report(*stream, entry);
   }
@@ -154,12 +157,12 @@ void Signalling::on_report(PeerRef from, const wire::PlanReport& received) {
 void Signalling::review(PlanStream& stream) {
   const Group& group = *groups_.find(stream.group);
   wire::Peers children;
-  for (const auto& [child, feed] : stream.feeds) children.push_back(child);
+  for (const auto& [child, planned] : stream.planned_children) children.push_back(child);
   for (const PeerRef child : children) {
     if (!group.children.contains(child)) {
-      feeds_.end(stream, child, false);
+      planned_children_.end(stream, child, false);
     } else if (flow_.is_lagging(stream.group, child)) {
-      feeds_.end(stream, child, true);
+      planned_children_.end(stream, child, true);
       report(stream, {child, wire::PlanStatus::gone});
     }
   }

@@ -8,7 +8,7 @@
 #include <functional>
 
 #include "overlay/scribe/flow/flow_control.hpp"
-#include "overlay/scribe/plan/feeds.hpp"
+#include "overlay/scribe/plan/planned_children.hpp"
 #include "overlay/scribe/plan/relaying.hpp"
 
 namespace canopy::scribe {
@@ -19,18 +19,21 @@ class Signalling {
   using AtRoot = std::function<void(const PlanStream& stream, const wire::PlanEntry& entry)>;
 
   Signalling(Environment& core, GroupTable& groups, PlanTable& table, const FlowControl& flow,
-             Feeds& feeds, Relaying& relaying, AtRoot at_root)
+             PlannedChildren& planned_children, Relaying& relaying, AtRoot at_root)
       : core_(core),
         groups_(groups),
         table_(table),
         flow_(flow),
-        feeds_(feeds),
+        planned_children_(planned_children),
         relaying_(relaying),
         at_root_(std::move(at_root)) {}
 
+  // Whether the child may learn of a stream: the tree has admitted it, and it knows relay plans.
   bool may_invite(const Group& group, const Child& child) const;
   void announce(PlanStream& stream, bool wants_reports);
+  // Takes this node's own place, and passes the others to the children that lead to their peers.
   void hand_out(PlanStream& stream, const std::vector<wire::PlanPlace>& places);
+  // Passes the entry towards the root, together with others that come shortly after it.
   void report(PlanStream& stream, const wire::PlanEntry& entry);
 
   void on_update(PeerRef from, const wire::PlanUpdate& update);
@@ -48,7 +51,7 @@ class Signalling {
   GroupTable& groups_;
   PlanTable& table_;
   const FlowControl& flow_;
-  Feeds& feeds_;
+  PlannedChildren& planned_children_;
   Relaying& relaying_;
   AtRoot at_root_;
 };

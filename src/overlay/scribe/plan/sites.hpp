@@ -11,12 +11,13 @@
 
 namespace canopy::scribe {
 
+// Returns the lowest id among this peer and its near neighbours.
 std::uint64_t site_mark(PeerRef self, const pastry::NeighborhoodSet& neighbors,
                         const PeerTable& peers);
 
 struct SiteReport {
   std::uint64_t id = 0;
-  std::uint64_t mark = 0;  // 0 if the peer has named none
+  std::uint64_t mark = 0;  // The peer's site_mark(), or 0 if it has named none.
 };
 
 // Returns each peer's site. All peers that are alone in theirs share the site 0.

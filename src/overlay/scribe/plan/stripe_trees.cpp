@@ -15,7 +15,8 @@ using Indices = std::vector<std::size_t>;
 // A tree is built anew once its kept edges make it this much deeper than necessary.
 constexpr std::size_t extra_depth_max = 2;
 
-// How many children each relay has in each stripe.
+// Decides how many children each relay has in each stripe. A relay first keeps those that it had,
+// up to an equal share.
 class ChildSlots {
  public:
   ChildSlots(Indices relays, Indices edges, std::size_t vertices)
@@ -40,6 +41,7 @@ class ChildSlots {
   }
 
  private:
+  // Gives the relay unassigned edges of the stripe, until it has `limit` in all stripes together.
   void add(std::size_t stripe, std::size_t relay, std::size_t limit) {
     const std::size_t count = std::min(unassigned_[stripe], limit - std::min(limit, used_[relay]));
     slots_[stripe][relay] += count;
@@ -64,12 +66,15 @@ class ChildSlots {
     }
   }
 
-  Indices relays_;  // sorted
-  Indices unassigned_;
-  Indices used_;
-  std::vector<Indices> slots_;
+  Indices relays_;              // They are sorted.
+  Indices unassigned_;          // For each stripe, the edges that have no relay yet.
+  Indices used_;                // For each vertex, its edges in all stripes.
+  std::vector<Indices> slots_;  // For each stripe and vertex, the number of children.
 };
 
+// Builds the tree of one stripe, in which each vertex has at most its number of `slots` as
+// children. It attaches the inner vertices first, then the leaves whose previous parent has room,
+// and then the other leaves as high as possible.
 class StripeTree {
  public:
   StripeTree(const Indices& members, const Indices& slots, const Indices& previous)
@@ -119,7 +124,8 @@ class StripeTree {
       edges.pop_back();
       if (parent != source_index) {
         if (free_[parent] == 0) continue;
-        if (--free_[parent] == 0) open_.erase({depths_[parent], parent});
+        --free_[parent];
+        if (free_[parent] == 0) open_.erase({depths_[parent], parent});
         depths_[vertex] = depths_[parent] + 1;
       }
       parents[vertex] = parent;
@@ -132,7 +138,8 @@ class StripeTree {
   Indices free_;
   Indices depths_;
   std::vector<Indices> former_children_;
-  std::set<std::pair<std::size_t, std::size_t>> open_;  // depth and vertex, if it has a free slot
+  // The depth and index of each attached vertex that has a free slot.
+  std::set<std::pair<std::size_t, std::size_t>> open_;
 };
 
 std::vector<Indices> previous_by_index(const std::vector<StripeVertex>& vertices,

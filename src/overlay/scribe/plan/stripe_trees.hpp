@@ -18,7 +18,8 @@ inline constexpr VertexKey no_vertex = source_vertex - 1;
 struct StripeVertex {
   VertexKey key = 0;
   bool relays = false;
-  std::uint32_t stripes = ~std::uint32_t{0};  // those that it needs; a relay needs all
+  // It has one bit for each stripe that the vertex needs. A relay needs all of them.
+  std::uint32_t stripes = ~std::uint32_t{0};
 };
 
 // Each vertex's parent by stripe, or no_vertex where it does not need the stripe.

@@ -12,8 +12,8 @@
 namespace canopy::scribe {
 
 struct Uplink {
-  std::uint64_t rate = 0;  // bytes per second: the highest that the node has reached lately
-  bool saturated = false;  // it had more to send, so the rate is its limit
+  std::uint64_t rate = 0;  // The most bytes per second that the node has reached lately.
+  bool saturated = false;  // The node had more to send, so the rate is its limit.
 
   friend bool operator==(const Uplink&, const Uplink&) = default;
 };
@@ -28,7 +28,8 @@ class UplinkMeter {
     // Peaks age only while the node sends, so a relay that was found slow and relieved stays so.
     sending_ += span;
     if (sending_ >= peak_memory) {
-      earlier_peak_ = std::exchange(peak_, 0);
+      earlier_peak_ = peak_;
+      peak_ = 0;
       sending_ = {};
     }
     // A distant path may acknowledge much at once, also just after it has become shorter.

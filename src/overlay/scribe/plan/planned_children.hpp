@@ -9,17 +9,19 @@
 
 namespace canopy::scribe {
 
-class Feeds {
+class PlannedChildren {
  public:
-  Feeds(Environment& core, GroupTable& groups, PlanTable& table)
+  PlannedChildren(Environment& core, GroupTable& groups, PlanTable& table)
       : core_(core), groups_(groups), table_(table) {}
 
-  // As in PlanHooks.
+  // These two implement PlanHooks. If carries() returns true, the child is owed a barrier, and
+  // send_barriers() sends those that are owed.
   bool carries(PeerRef child, const wire::Multicast& message);
   void send_barriers(const Id& group, PeerRef child);
 
   // The child gets multicasts from this node again. With `detach`, it also gives up its place.
   void end(PlanStream& stream, PeerRef child, bool detach);
+  // Sends the child the chunks that it misses, or tells it that they are lost.
   void on_fetch(PeerRef child, const wire::ChunkRequest& request, bool lagging);
 
  private:
