@@ -26,6 +26,7 @@ Buffer slice_batch(const Buffer& body, std::uint32_t count, std::uint32_t first,
   BatchReader reader(body.view(), count);
   for (std::uint32_t i = 0; i < first; ++i) reader.next();
   std::string_view content = reader.next();
+  // A batch of one message has no size prefix.
   const char* const begin = content.data() - (length > 1 ? batch_prefix_size : 0);
   for (std::uint32_t i = 1; i < length; ++i) content = reader.next();
   return body.slice(static_cast<std::size_t>(begin - body.data()),

@@ -17,7 +17,8 @@
 
 namespace canopy::wire {
 
-inline constexpr std::size_t batch_bytes_max = std::size_t{64} << 10;  // unless it has one message
+// Only a batch of one message can be larger.
+inline constexpr std::size_t batch_bytes_max = std::size_t{64} << 10;
 inline constexpr std::uint32_t batch_count_max = 1024;
 inline constexpr std::size_t batch_prefix_size = sizeof(std::uint32_t);
 
@@ -41,7 +42,7 @@ struct Batch {
 // Whether the size prefixes match the count. Everything below requires that they do.
 bool is_batch(std::string_view body, std::uint32_t count) noexcept;
 
-// The body of the `length` messages from index `first`.
+// Returns the body of the `length` messages from index `first`, without copying them.
 Buffer slice_batch(const Buffer& body, std::uint32_t count, std::uint32_t first,
                    std::uint32_t length);
 
@@ -74,7 +75,7 @@ class BatchReader {
     return *plain;
   }
 
-  // The body of the batch of unread messages.
+  // Returns the body of the batch of unread messages.
   std::string_view rest() const noexcept {
     return prefixed_ && left_ == 1 ? rest_.substr(batch_prefix_size) : rest_;
   }

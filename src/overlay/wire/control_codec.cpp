@@ -17,6 +17,7 @@ bool is_mode(std::uint32_t mode) {
   return mode <= static_cast<std::uint32_t>(wire::GroupMode::durable);
 }
 
+// Whether the body is a batch of `count` well-formed contents.
 bool has_contents(const Buffer& body, std::uint32_t count) {
   return wire::is_batch(body.view(), count) &&
          wire::has_valid_contents(body.view(), count, body.size());
@@ -72,8 +73,10 @@ bool is_valid(const Request& in, const Buffer& body) {
   switch (in.what_case()) {
     case Request::kRoute: return is_id(in.route());
     case Request::kCreate: return is_mode(in.create().mode()) && is_valid(in.create().access());
-    case Request::kJoin:
-      return std::max(in.join().from_kind(), in.join().until_kind()) <= 3;  // ReplayStart::Kind
+    case Request::kJoin: {
+      constexpr std::uint32_t last_start_kind = 3;  // The highest value of ReplayStart::Kind.
+      return std::max(in.join().from_kind(), in.join().until_kind()) <= last_start_kind;
+    }
     case Request::kSetAccess: return is_valid(in.set_access().access());
     case Request::kPublish:
     case Request::kAnycast:
@@ -102,10 +105,11 @@ bool is_valid(const Answer& in, const Buffer& body) {
     case Answer::kBatchOutcome: return is_valid(in.batch_outcome().published());
     case Answer::kJoined: return is_id(in.joined().group_id()) && is_mode(in.joined().mode());
     case Answer::kMessage: return is_valid(in.message().id()) && has_contents(body, 1);
-    case Answer::kMessageBatch:
-      return is_valid(in.message_batch().id()) &&
-             (in.message_batch().named() ? has_named_contents : has_contents)(
-                 body, in.message_batch().count());
+    case Answer::kMessageBatch: {
+      const auto& batch = in.message_batch();
+      return is_valid(batch.id()) && (batch.named() ? has_named_contents(body, batch.count())
+                                                    : has_contents(body, batch.count()));
+    }
     case Answer::kTaken: return is_valid(in.taken().id()) && is_valid(in.taken().member());
     case Answer::kReplied:
       return is_valid(in.replied().id()) && has_contents(body, 1) &&

@@ -21,6 +21,7 @@ RequestEnvelope request(T* (Request::*field)(), T value = {}, Buffer body = {}) 
 
 // For the verbs that take a group and a token.
 template <class T>
+// Builds a request for a verb that takes a group and a token.
 RequestEnvelope group_request(T* (Request::*field)(), const wire::GroupName& group,
                               const std::string& token = {}, Buffer body = {}) {
   T value;
@@ -34,7 +35,7 @@ RequestEnvelope group_request(T* (Request::*field)(), const wire::GroupName& gro
   return request(field, std::move(value), std::move(body));
 }
 
-// The value of a 32-bit `_ms` field, which saturates.
+// Converts a time for a 32-bit `_ms` field. A time outside the field's range becomes its limit.
 inline std::uint32_t to_ms(std::chrono::milliseconds time) {
   return static_cast<std::uint32_t>(std::clamp<std::int64_t>(time.count(), 0, UINT32_MAX));
 }

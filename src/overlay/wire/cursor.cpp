@@ -30,6 +30,7 @@ void Cursor::note(const CursorMark& mark) {
   }
   entries_.insert(known, {mark.stream, mark.index, latest_});
   std::erase_if(entries_, [this](const Entry& entry) { return is_expired(entry); });
+  // A cursor that forgot a stream would repeat it, so it becomes unusable until this entry expires.
   if (entries_.size() > streams_max) entries_ = {{CursorMark::not_kept, 0, latest_}};
 }
 
@@ -62,7 +63,8 @@ std::string Cursor::encode(std::size_t listed_max) const {
   std::size_t listed = 0;
   for (const Entry& entry : entries_) {
     if (is_expired(entry)) continue;
-    if (entry.stream == CursorMark::not_kept || ++listed > listed_max) return {};
+    ++listed;
+    if (entry.stream == CursorMark::not_kept || listed > listed_max) return {};
     out.u64(entry.stream);
     out.varint(entry.index);
     out.u8(static_cast<std::uint8_t>((latest_ - entry.time) / std::chrono::seconds(1)));

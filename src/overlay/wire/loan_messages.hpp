@@ -1,4 +1,5 @@
-// The messages of loans (scribe/loan/README.md).
+// The messages of loans (scribe/loan/README.md), as plain structs. Under a loan, a group's sole
+// publisher, the *borrower*, numbers its messages in place of the root and sends them directly.
 #pragma once
 
 #include "overlay/wire/scribe_messages.hpp"
@@ -9,17 +10,17 @@ namespace canopy::wire {
 namespace loan_step {
 // From the borrower to the root:
 inline constexpr std::uint32_t ask = 1;
-inline constexpr std::uint32_t take = 2;       // after the publish `last_id`, if that is set
-inline constexpr std::uint32_t claim = 3;      // `count` numbers the claims
-inline constexpr std::uint32_t give_back = 4;  // also sent by a member that has lost the borrower
-inline constexpr std::uint32_t withdraw = 14;  // instead of `take`
+inline constexpr std::uint32_t take = 2;       // It follows the publish `last_id`, if that is set.
+inline constexpr std::uint32_t claim = 3;      // `count` numbers the claims.
+inline constexpr std::uint32_t give_back = 4;  // A member that has lost the borrower sends it too.
+inline constexpr std::uint32_t withdraw = 14;  // It is sent instead of `take`.
 // From the root to the borrower:
-inline constexpr std::uint32_t grant = 5;  // the group has `count` members
-inline constexpr std::uint32_t adopt = 6;  // answers the claim `count`
+inline constexpr std::uint32_t grant = 5;  // The group has `count` members.
+inline constexpr std::uint32_t adopt = 6;  // It answers the claim with the number `count`.
 inline constexpr std::uint32_t recall = 7;
 inline constexpr std::uint32_t settled = 8;
 // From a peer of the tree to the borrower:
-inline constexpr std::uint32_t report = 9;  // `count` is 1 if the peer is a member
+inline constexpr std::uint32_t report = 9;  // `count` is 1 if the peer is a member.
 inline constexpr std::uint32_t leave = 10;
 inline constexpr std::uint32_t want_last = 11;
 // From the borrower to a member:
@@ -33,28 +34,28 @@ inline constexpr std::uint32_t deposit = 15;
 // A step in the life of one loan. Those for the root can be routed.
 struct LoanCall {
   Id group = {};
-  PeerRef origin = {};  // the borrower, whoever sends the call
+  PeerRef origin = {};  // This is the borrower, whoever sends the call.
   std::uint32_t serial = 0;
   std::uint32_t step = 0;
   std::uint32_t count = 0;
-  std::uint64_t number = 0;  // the latest one (scribe/state/loss_meter.hpp)
-  std::uint64_t reign = 0;   // as in Multicast
+  std::uint64_t number = 0;  // The group's latest number (scribe/state/loss_meter.hpp).
+  std::uint64_t reign = 0;   // See Multicast::reign.
   std::uint64_t last_id = 0;
-  Buffer body = {};                 // of the message `last_id`
-  bool ignore_subscribers = false;  // as in GroupState
+  Buffer body = {};                 // The body of the message `last_id`.
+  bool ignore_subscribers = false;  // See GroupState::ignore_subscribers.
   Peers children = {};
-  Chain chain = {};           // of the message `last_id`
-  bool takes_chains = false;  // in a report, since 0.5.0
-  bool drops = false;         // in a report: see loan::spares_link()
+  Chain chain = {};           // The chain of the message `last_id`.
+  bool takes_chains = false;  // A report says that batches may carry chains. Since 0.5.0.
+  bool drops = false;         // A report carries this for loan::spares_link().
 
   LoanRef loan() const noexcept { return {origin, serial}; }
 };
 
 // Messages and receipts of any number of loans.
 struct LoanData {
-  Buffer header = {};  // scribe/loan/loan_records.hpp
+  Buffer header = {};  // scribe/loan/loan_records.hpp has its format.
   Buffer body = {};
-  // Only for the sender's outbox, as in InterestData.
+  // These two are not transmitted. They are for the sender's outbox, as in InterestData.
   Id key = {};
   bool urgent = false;
 };

@@ -24,6 +24,7 @@ IdHash hash_publish_id(std::string_view id) noexcept {
     low = mix64(low + word);
   }
   store_big_endian(hash.data(), high);
+  // The lowest bit is set because all zeros stand for no id.
   store_big_endian(hash.data() + sizeof(high), static_cast<std::uint32_t>(low) | 1U);
   return hash;
 }

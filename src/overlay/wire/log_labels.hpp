@@ -11,7 +11,7 @@
 namespace canopy::wire {
 
 inline constexpr std::size_t publish_id_bytes_max = 1024;
-inline constexpr std::size_t subjects_max = 16;  // of one log
+inline constexpr std::size_t subjects_max = 16;  // The limit is for each log.
 
 // Logs store these, so the function must never change. All zeros stand for no id.
 using IdHash = std::array<char, 12>;
@@ -28,7 +28,7 @@ struct LogLabels {
   // Empty, or an encoded durable::Condition. The batch then has one message.
   std::string condition = {};
 
-  // Indices must increase.
+  // Sets the id of the message at `index`. Each call must have a higher index than the last.
   void set_id(std::uint32_t index, const IdHash& id);
   void add_name(std::string_view name);
   LogLabels slice(std::uint32_t first, std::uint32_t count) const;
@@ -36,9 +36,11 @@ struct LogLabels {
 
 using LabelsRef = std::shared_ptr<const LogLabels>;
 
+// Returns zeros for a message beyond the end of `ids`.
 IdHash id_at(std::string_view ids, std::uint32_t index) noexcept;
 
-// Whether `names` holds exactly `count` names, none of them empty. The others require that.
+// Whether `names` holds exactly `count` names, none of them empty. The functions below require
+// that.
 bool has_names(std::string_view names, std::uint32_t count) noexcept;
 // Removes the first name.
 std::string_view take_name(std::string_view& names) noexcept;

@@ -19,7 +19,8 @@ enum class WireType : std::uint8_t { varint = 0, fixed64 = 1, bytes = 2 };
 
 constexpr std::size_t header_bytes_max = 512;
 constexpr std::size_t varint_bytes_max = 10;
-constexpr std::size_t part_bytes_max = 127;  // its length takes one byte
+// The length of a nested message must fit into one byte.
+constexpr std::size_t part_bytes_max = 127;
 
 constexpr std::uint64_t tag_of(unsigned field, WireType type) {
   return field << 3U | static_cast<unsigned>(type);
@@ -51,7 +52,7 @@ void walk(Cursor& cursor, T& value) {
 
 template <class Cursor, Is<Chain> T>
 void walk(Cursor& cursor, T& value) {
-  auto& [stream, index, skipped, continues, delayed] = value;  // the last is not transmitted
+  auto& [stream, index, skipped, continues, delayed] = value;  // `delayed` is not transmitted.
   cursor.number(140, stream);
   cursor.number(141, index);
   cursor.number(142, skipped);
@@ -129,12 +130,13 @@ void walk(Cursor& cursor, T& value) {
 template <class Cursor, class T>
 requires Is<T, LoanData> || Is<T, InterestData>
 void walk(Cursor& cursor, T& value) {
-  auto& [header, body, key, urgent] = value;  // the last two are not transmitted
+  auto& [header, body, key, urgent] = value;  // The last two are not transmitted.
   cursor.buffer(1, header);
   cursor.batch(body, 1, 0);
 }
 
-// Appends fields to a small buffer.
+// Appends fields to a small buffer. Like Protobuf, it leaves out those with their default value.
+// After the first failed require(), good() is false and the bytes mean nothing.
 class Output {
  public:
   // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): only written bytes are read.
@@ -151,18 +153,21 @@ class Output {
 
   template <class T>
   void number(unsigned field, T value) noexcept {
-    if (value == T{} || !begin(field, WireType::varint, varint_bytes_max)) return;
+    if (value == T{}) return;
+    if (!begin(field, WireType::varint, varint_bytes_max)) return;
     varint(static_cast<std::uint64_t>(value));
   }
   void count(unsigned field, std::uint32_t count) noexcept { number(field, count - 1); }
   void fixed(unsigned field, std::uint64_t value) noexcept {
-    if (value == 0 || !begin(field, WireType::fixed64, sizeof value)) return;
+    if (value == 0) return;
+    if (!begin(field, WireType::fixed64, sizeof value)) return;
     for (std::size_t i = 0; i < sizeof value; ++i)
       bytes_[size_ + i] = static_cast<char>(value >> 8 * i);
     size_ += sizeof value;
   }
   void text(unsigned field, std::string_view text) noexcept {
-    if (text.empty() || !begin(field, WireType::bytes, varint_bytes_max + text.size())) return;
+    if (text.empty()) return;
+    if (!begin(field, WireType::bytes, varint_bytes_max + text.size())) return;
     varint(text.size());
     std::memcpy(&bytes_[size_], text.data(), text.size());
     size_ += text.size();
@@ -203,14 +208,18 @@ class Output {
   }
   void varint(std::uint64_t value) noexcept {
     std::size_t at = size_;
-    for (; value >= 0x80; value >>= 7) bytes_[at++] = static_cast<char>(value | 0x80);
+    for (; value >= 0x80; value >>= 7) {
+      bytes_[at] = static_cast<char>(value | 0x80);
+      ++at;
+    }
     bytes_[at] = static_cast<char>(value);
     size_ = at + 1;
   }
   template <class Write>
   void nested(unsigned field, Write write) {
     if (!begin(field, WireType::bytes, 1)) return;
-    const std::size_t start = ++size_;
+    ++size_;  // This byte gets the length afterwards.
+    const std::size_t start = size_;
     write();
     require(size_ - start <= part_bytes_max);
     bytes_[start - 1] = static_cast<char>(size_ - start);
@@ -224,7 +233,8 @@ class Output {
   std::array<char, header_bytes_max> bytes_;
 };
 
-// Takes fields from a header. One that is not next counts as absent.
+// Takes fields from a header, in the order of their numbers. A field that is not next counts as
+// absent, so an unknown or misplaced one is left over, and complete() is false.
 class Input {
  public:
   Input(const Frame& frame, const PeerTable& peers) noexcept
@@ -278,9 +288,10 @@ class Input {
     const std::string_view inner = bytes(field).value_or("");
     const std::string_view outer = std::exchange(rest_, inner);
     walk(*this, value);
-    require(std::exchange(rest_, outer).empty());
+    require(rest_.empty());
+    rest_ = outer;
   }
-  // Only a peer that the table has already, and with the same description.
+  // Accepts only a peer that the table has already, and with the same description.
   void peer(unsigned field, PeerRef& ref) {
     const auto found = bytes(field);
     if (!found) return;
@@ -311,6 +322,7 @@ class Input {
       const auto byte = static_cast<std::uint8_t>(rest_[i]);
       value |= std::uint64_t{byte & 0x7fU} << 7 * i;
       if (byte >= 0x80) continue;
+      // Only the shortest encoding of a number of up to 64 bits is accepted.
       require((i == 0 || byte != 0) && (i + 1 < varint_bytes_max || byte == 1));
       rest_.remove_prefix(i + 1);
       return value;
@@ -369,10 +381,12 @@ bool read(T& message, const Frame& frame, const PeerTable& peers, ReceiveDiction
   }
   walk(input, message);
   Id* const group = input.noted_group();
-  if (!input.complete() || group == nullptr) return input.complete();
+  if (!input.complete()) return false;
+  if (group == nullptr) return true;
   if (has_whole) {
     *group = whole;
-    return alias == 0 || groups.define(alias, whole);
+    if (alias == 0) return true;
+    return groups.define(alias, whole);
   }
   const std::optional<Id> known = groups.find(alias);
   if (known) *group = *known;
@@ -383,7 +397,9 @@ template <class T>
 void read_if(std::optional<Message>& to, const Frame& frame, const PeerTable& peers,
              ReceiveDictionary& groups) {
   if (frame.kind != static_cast<std::uint8_t>(kind_info<T>.kind)) return;
-  if (!read(to.emplace().template emplace<T>(), frame, peers, groups)) to.reset();
+  T& message = to.emplace().template emplace<T>();
+  const bool is_read = read(message, frame, peers, groups);
+  if (!is_read) to.reset();
 }
 
 }  // namespace

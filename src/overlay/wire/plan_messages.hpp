@@ -15,11 +15,12 @@ inline constexpr std::uint32_t chunks_per_multicast_max = 4096;
 // A peer's position in a plan.
 struct PlanPlace {
   PeerRef peer = {};
-  std::uint32_t version = 0;  // grows with each change
-  std::uint64_t from = 0;     // the first chunk that the peer gets through the plan
-  Peers sources = {};         // by stripe
+  std::uint32_t version = 0;  // It grows with each change of the place.
+  std::uint64_t from = 0;     // The first chunk that the peer gets through the plan.
+  Peers sources = {};         // The peer's source for each stripe.
   Peers sinks = {};
-  std::vector<std::uint32_t> sink_stripes = {};  // for each sink, one bit per stripe
+  // For each sink, this has one bit for each stripe that it gets.
+  std::vector<std::uint32_t> sink_stripes = {};
 
   friend bool operator==(const PlanPlace&, const PlanPlace&) = default;
 };
@@ -34,22 +35,23 @@ struct PlanUpdate {
 };
 
 enum class PlanStatus : std::uint8_t {
-  present = 0,  // reported by the peer itself
-  suspect = 1,  // it does not answer a peer that it should relay to
-  gone = 2,     // its Scribe parent has lost it, or feeds it directly
+  present = 0,  // The peer reports this itself.
+  suspect = 1,  // It does not answer a peer that it should relay to.
+  gone = 2,     // Its Scribe parent has lost it, or sends it whole multicasts.
 };
 
+// What the root learns about one peer. The fields after `status` count only if that is `present`.
 struct PlanEntry {
   PeerRef peer = {};
   PlanStatus status = PlanStatus::present;
-  std::uint32_t version = 0;  // of its place; 0 if it has none
-  std::uint64_t from = 0;     // as in its place
-  std::uint32_t invited = 0;  // children to which it has announced the stream
-  bool relays = true;         // it is willing to
-  std::uint64_t uplink = 0;   // bytes per second that it has been seen to send
-  bool saturated = false;     // it cannot send faster than that
-  std::uint64_t site = 0;     // see scribe/plan/sites.hpp; 0 from releases before 0.3.0
-  bool drops = false;  // its link may be too slow for the stream, which nobody is to wait for
+  std::uint32_t version = 0;  // The version of its place, or 0 if it has none.
+  std::uint64_t from = 0;     // PlanPlace::from of that place.
+  std::uint32_t invited = 0;  // The number of children to which it has announced the stream.
+  bool relays = true;         // It is willing to relay.
+  std::uint64_t uplink = 0;   // The bytes per second that it has been seen to send.
+  bool saturated = false;     // It cannot send faster than that.
+  std::uint64_t site = 0;     // See scribe/plan/sites.hpp. Releases before 0.3.0 send 0.
+  bool drops = false;         // All of its subscribers drop, so nobody is to wait for its link.
 };
 
 // Travels up the Scribe tree.
@@ -63,15 +65,15 @@ struct PlanReport {
 struct Chunk {
   Id group = {};
   std::uint64_t stream = 0;
-  std::uint64_t number = 0;  // from 1
+  std::uint64_t number = 0;  // A stream's chunks count from 1.
   Buffer body = {};
-  // Only in a multicast's first chunk:
-  std::shared_ptr<const Multicast> head = {};  // without its body
-  std::uint64_t floor = 0;                     // the root has discarded the chunks below this one
+  // Only a multicast's first chunk has these two.
+  std::shared_ptr<const Multicast> head = {};  // The multicast without its body.
+  std::uint64_t floor = 0;                     // The root has discarded the chunks below this one.
 };
 
-// To a source: send the stripe of chunk `from`, starting there. To a Scribe parent, with `from` 0:
-// send the `missing` chunks.
+// Asks a source for the stripe of chunk `from`, starting there. If `from` is 0, it asks a Scribe
+// parent for the `missing` chunks instead.
 struct ChunkRequest {
   Id group = {};
   std::uint64_t stream = 0;
@@ -80,10 +82,10 @@ struct ChunkRequest {
 };
 
 enum class BarrierKind : std::uint8_t {
-  passed = 0,      // the plan carries the multicasts from `first` to `last`
-  detached = 1,    // the same, and later multicasts come from the sender itself
-  lost = 2,        // the sender no longer has the requested chunks up to `last`
-  overflowed = 3,  // the same, because the receiver was too slow
+  passed = 0,      // The plan carries the chunks from `first` to `last`.
+  detached = 1,    // As `passed`, and later multicasts come from the sender itself.
+  lost = 2,        // The sender no longer has the requested chunks up to `last`.
+  overflowed = 3,  // As `lost`, because the receiver was too slow.
 };
 
 // Stands for multicasts on an edge of the Scribe tree. What follows it on the edge waits for them.

@@ -82,6 +82,7 @@ std::vector<Message> split_for_older_peer(const Message& message) {
       single.body = std::make_shared<const RoutedBody>(std::move(part));
       parts.emplace_back(std::move(single));
     }
+    // The acknowledgement of the last part's hop stands for that of the whole batch.
     if (!parts.empty()) get<Routed>(parts.back()).hop_id = routed->hop_id;
   } else if (const auto* relay = get_if<Relay>(&message); relay && relay->message) {
     for (Message& part : split_for_older_peer(*relay->message)) {

@@ -16,15 +16,15 @@ MessageId first_id(const Batched& batch) noexcept {
   return {batch.id.publisher, batch.id.incarnation, batch.id.sequence - (batch.count - 1)};
 }
 
-// The `length` messages from index `first`.
+// Returns the `length` messages from index `first`.
 Publish slice(const Publish& batch, std::uint32_t first, std::uint32_t length);
 Multicast slice(const Multicast& batch, std::uint32_t first, std::uint32_t length);
 
 std::vector<Publish> split(const Publish& batch);
 std::vector<Multicast> split(const Multicast& batch);
 
-// The single messages that replace this one for a peer without feature::flow_control, also inside
-// Routed and Relay. Empty if it carries no batch.
+// Returns the single messages that replace this one for a peer without feature::flow_control, also
+// inside Routed and Relay. The result is empty if the message carries no batch.
 std::vector<Message> split_for_older_peer(const Message& message);
 
 }  // namespace canopy::wire
