@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <optional>
 
 #include <boost/asio/post.hpp>
 #include <boost/asio/prefer.hpp>
@@ -50,6 +51,30 @@ struct Bridges::Bridge {
     removing,   // its record is being erased
     over,
   };
+  // Whether it has a subscription. This is independent of the stage, and only on() changes it.
+  enum class Membership : std::uint8_t {
+    // It has none, and no failure is being retried: a first or deliberate join is under way, the
+    // node is shutting down, or the bridge has given its subscription up.
+    absent,
+    // It has none, because a join has failed or the subscription has ended. It tries again for as
+    // long as it listens.
+    retrying,
+    // `subscription` is the one that it reads.
+    joined,
+  };
+  // The two failures occur only while the bridge is not joined.
+  enum class JoinEvent : std::uint8_t {
+    succeeded,
+    failed,
+    node_has_gone,  // The join has failed for good.
+    left,           // It no longer reads its subscription, if it had one.
+  };
+  // The messages and losses that are on their way to the queue.
+  struct Part {
+    std::size_t messages = 0;  // They are the first of `received`.
+    std::uint64_t lost = 0;    // They are still included in Bridge::lost.
+    StreamPosition position;   // It is set only if the part has all of `received`.
+  };
   // Where its next subscription begins.
   enum class Start : std::uint8_t {
     resume,     // after `position`
@@ -71,9 +96,20 @@ struct Bridges::Bridge {
   // In place of the cursor, once the bridge has had or counted all messages of a deleted group.
   static constexpr std::string_view group_deleted = "deleted";
 
+  bool is_joined() const { return membership == Membership::joined; }
+  void on(JoinEvent event) {
+    switch (event) {
+      case JoinEvent::succeeded: membership = Membership::joined; break;
+      case JoinEvent::failed: membership = Membership::retrying; break;
+      case JoinEvent::node_has_gone: membership = Membership::absent; break;
+      case JoinEvent::left:
+        if (is_joined()) membership = Membership::absent;
+        break;
+    }
+  }
   // Such a bridge can read its backlog again.
   bool reads_log() const {
-    if (joined) return subscription.mode() == GroupMode::durable;
+    if (is_joined()) return subscription.mode() == GroupMode::durable;
     return !stand_in && start == Start::resume && durable::is_log_epoch(position.epoch);
   }
   bool has_position() const { return position != StreamPosition{} && position != never_joined; }
@@ -87,19 +123,21 @@ struct Bridges::Bridge {
            committed != stored_position && stage < Stage::removing;
   }
   std::size_t queued() const {
-    return (joined ? SubscriptionReader::of(subscription).queued_events() : 0) +
+    return (is_joined() ? SubscriptionReader::of(subscription).queued_events() : 0) +
            (stand_in ? SubscriptionReader::of(stand_in).queued_events() : 0);
   }
   std::uint64_t backlog() const {
     const std::uint64_t unread = reads_log() ? log_end - std::min(log_end, position.sequence) : 0;
     return received.size() + std::max<std::uint64_t>(queued(), unread);
   }
+  // A part must be on its way.
   void complete_part() {
-    if (sending_position != StreamPosition{}) stored_position = sending_position;
-    received.erase(received.begin(), received.begin() + static_cast<std::ptrdiff_t>(sending));
-    lost -= sending_lost;
-    is_sending = false;
-    if (sending != 0) progress_at = net::mono_now();
+    const Part part = *sending;
+    sending.reset();
+    if (part.position != StreamPosition{}) stored_position = part.position;
+    received.erase(received.begin(), received.begin() + static_cast<std::ptrdiff_t>(part.messages));
+    lost -= part.lost;
+    if (part.messages != 0) progress_at = net::mono_now();
   }
   void fail_requests(boost::system::error_code error) {
     for (const auto& operation : std::exchange(additions, {})) operation->complete(error, {});
@@ -130,8 +168,7 @@ struct Bridges::Bridge {
   std::set<MessageId> from_stand_in;  // which the subscription may repeat
   std::size_t before_join = 0;        // the events that the stand-in had when the latest join began
   Start start = Start::resume;
-  bool joined = false;
-  bool retries_join = false;
+  Membership membership = Membership::absent;
   bool verbatim_token = false;  // the form to present next (see TokenText)
   bool joined_first = false;    // before this node's first publish
   std::shared_ptr<PublishPause> pause;
@@ -140,11 +177,10 @@ struct Bridges::Bridge {
   // Copying:
   boost::asio::steady_timer send_timer;
   std::deque<Message> received;
-  std::size_t sending = 0;         // the first of them
-  std::uint64_t sending_lost = 0;  // are counted with them
-  StreamPosition sending_position;
-  std::uint64_t attempt = 0;  // the outcomes of earlier ones are ignored
-  bool is_sending = false;
+  // It is set from next_part() until the part is stored, refused or given up, also while it waits
+  // to be sent again. Whatever abandons a part must also raise `attempt`.
+  std::optional<Part> sending;
+  std::uint64_t attempt = 0;                // the outcomes of earlier ones are ignored
   bool has_news = false;                    // a part is due even without messages
   bool may_have_lost_backlog = false;       // in the previous run; until its first events
   std::shared_ptr<BacklogMark::Hold> mark;  // active while anything is not stored

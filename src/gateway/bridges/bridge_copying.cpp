@@ -44,9 +44,9 @@ std::string place_of(const Message& message) {
 
 // Takes the next step, if there is one. It may be called at any time.
 void Bridges::advance(const BridgePtr& bridge) {
-  if (bridge->is_sending || bridge->stage > Bridge::Stage::flushing) return;
-  if (bridge->joined && bridge->stand_in) return;  // whose messages come first
-  while (bridge->joined && bridge->received.empty() && watch(bridge)) receive(bridge);
+  if (bridge->sending || bridge->stage > Bridge::Stage::flushing) return;
+  if (bridge->is_joined() && bridge->stand_in) return;  // whose messages come first
+  while (bridge->is_joined() && bridge->received.empty() && watch(bridge)) receive(bridge);
   if (!bridge->received.empty() || bridge->has_news) return send(bridge);
   bridge->from_stand_in.clear();
   if (bridge->stage == Bridge::Stage::flushing) flushed(bridge);
@@ -84,7 +84,7 @@ void Bridges::receive(const BridgePtr& bridge) {
     });
     take(*bridge, std::move(events));
     bridge->subscription.leave();
-    bridge->joined = false;
+    bridge->on(Bridge::JoinEvent::left);
     bridge->start = Bridge::Start::log_start;
     return join(bridge);
   }
@@ -122,7 +122,7 @@ void Bridges::received(const BridgePtr& bridge, std::vector<Event> events) {
     missed(*bridge, 0, LossCause::unknown);
   bridge->may_have_lost_backlog = false;
   bridge->has_news |= !ended || bridge->lost != 0 || (is_closed_ && !bridge->cursor.empty());
-  if (ended) bridge->joined = false;
+  if (ended) bridge->on(Bridge::JoinEvent::left);
   if (!ended || bridge->stage >= Bridge::Stage::flushing) return;
   if (log_.allow())
     log::warn("the bridge from {} to {} lost its subscription: {}", bridge->shown_group,
@@ -165,14 +165,11 @@ queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
       action.multicasts.back().shown_group =
           shown_name({message.group.name, bridge.group.creator}, cluster_);
   }
-  bridge.sending = action.multicasts.size();
-  bridge.sending_lost = bridge.lost;
-  if (bridge.sending == bridge.received.size()) {
+  if (action.multicasts.size() == bridge.received.size()) {
     action.position = bridge.position;
     action.cursor = bridge.cursor;
   }
-  bridge.sending_position = action.position;
-  bridge.is_sending = true;
+  bridge.sending = Bridge::Part{action.multicasts.size(), bridge.lost, action.position};
   bridge.has_news = false;
   ++bridge.attempt;
   return action;
@@ -193,20 +190,20 @@ void Bridges::sent(const BridgePtr& bridge, const queue::Outcome& outcome) {
   if (outcome.has_error()) {
     const queue::Error& error = outcome.error();
     if (!error.redirect.empty() || is_gone(error)) return queue_has_gone(bridge);
-    if (bridge->joined) bridge->problem = error.message;
+    if (bridge->is_joined()) bridge->problem = error.message;
     if (passes(error.code)) return later(bridge, bridge->send_timer, send_pause, &Bridges::send);
     if (log_.allow())
       log::error("the queue {} rejected a message from {}: {}", bridge->name.queue.name,
                  bridge->shown_group, error.message);
-    lose(*bridge, bridge->sending);
-    bridge->sending_lost = 0;
-    bridge->sending_position = {};
+    lose(*bridge, bridge->sending->messages);
+    bridge->sending->lost = 0;
+    bridge->sending->position = {};
   } else {
     const BridgeCounts& counts = get<queue::Bridge>(*outcome).counts;
     if (counts.refused > bridge->counts.refused)
       log_refused(*bridge, counts.refused - bridge->counts.refused);
     update_counts(*bridge, counts);
-    if (bridge->joined) bridge->problem.clear();
+    if (bridge->is_joined()) bridge->problem.clear();
   }
   bridge->complete_part();
   commit(bridge);
@@ -229,7 +226,7 @@ void Bridges::update_counts(Bridge& bridge, const BridgeCounts& counts) {
 // A queue refuses by the size of the payload, so these are the largest messages of the part.
 void Bridges::log_refused(const Bridge& bridge, std::size_t count) {
   if (!log_.allow()) return;
-  std::vector<const Message*> part(bridge.sending);
+  std::vector<const Message*> part(bridge.sending->messages);
   for (std::size_t i = 0; i < part.size(); ++i) part[i] = &bridge.received[i];
   std::ranges::stable_sort(part, std::greater(),
                            [](const Message* one) { return one->payload.size(); });

@@ -85,7 +85,7 @@ void Bridges::review(const BridgePtr& bridge) {
 void Bridges::stop_listening(Bridge& bridge) {
   bridge.stage = std::max(bridge.stage, Bridge::Stage::flushing);
   take_stand_in(bridge);
-  if (bridge.joined) bridge.subscription.drain();
+  if (bridge.is_joined()) bridge.subscription.drain();
 }
 
 // A bridge whose removal fails keeps any backlog, and goes on.
@@ -97,8 +97,12 @@ void Bridges::flushed(const BridgePtr& bridge) {
   const auto go_on = [bridge](Bridges& self, auto error) {
     bridge->fail_requests(error);
     bridge->stage = Bridge::Stage::listening;
-    if (!bridge->joined) self.join(bridge);
-    bridge->is_sending ? self.send(bridge) : self.advance(bridge);
+    if (!bridge->is_joined()) self.join(bridge);
+    if (bridge->sending) {
+      self.send(bridge);
+    } else {
+      self.advance(bridge);
+    }
   };
   const bool has_unstored = bridge->backlog() != 0 || (bridge->reads_log() && bridge->awaits_root);
   if (has_unstored && bridge->unstored == UnstoredMessages::keep) {
@@ -135,7 +139,8 @@ void Bridges::give_up(Bridge& bridge) {
   bridge.received.clear();
   bridge.subscription.leave();
   bridge.stand_in = {};
-  bridge.joined = bridge.is_sending = false;
+  bridge.on(Bridge::JoinEvent::left);
+  bridge.sending.reset();
   ++bridge.attempt;
 }
 
@@ -202,7 +207,7 @@ void Bridges::store_forwarded(queue::SendMulticasts action,
       return done(is_gone ? errc::conflict : errc::unavailable, false);
     }
     const BridgePtr bridge = self.find(name);
-    done({}, bridge && (bridge->joined || bridge->stand_in));
+    done({}, bridge && (bridge->is_joined() || bridge->stand_in));
   });
 }
 
@@ -223,7 +228,7 @@ bool Bridges::drain(std::chrono::steady_clock::time_point deadline) {
   for (const BridgePtr& bridge : all()) finish(bridge);
   // The executor may not be running, and stop() can end a bridge that has no backlog.
   const auto is_idle = [](const BridgePtr& one) {
-    return one->backlog() == 0 && (!one->joined || net::mono_now() >= one->linger_end);
+    return one->backlog() == 0 && (!one->is_joined() || net::mono_now() >= one->linger_end);
   };
   while (!std::ranges::all_of(all(), is_idle)) {
     const auto now = std::chrono::steady_clock::now();

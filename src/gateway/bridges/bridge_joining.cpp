@@ -73,7 +73,7 @@ void Bridges::join(const BridgePtr& bridge) {
   node_.join(relative_name(bridge->group, cluster_), options,
              bound(bridge, [](Bridges& self, const BridgePtr& one, error_code error,
                               Subscription subscription) {
-               if (one->joined || one->stage >= Bridge::Stage::flushing) return;
+               if (one->is_joined() || one->stage >= Bridge::Stage::flushing) return;
                error ? self.join_failed(one, error) : self.joined(one, std::move(subscription));
              }));
 }
@@ -89,7 +89,8 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
     bridge->stand_in = {};
     bridge->start = Bridge::Start::resume;
   }
-  bridge->retries_join = error != errc::shutting_down;  // otherwise the node is gone
+  bridge->on(error == errc::shutting_down ? Bridge::JoinEvent::node_has_gone
+                                          : Bridge::JoinEvent::failed);
   bridge->problem = problem_of(error);
   if (bridge->position == StreamPosition{}) {
     bridge->position = Bridge::never_joined;
@@ -112,7 +113,8 @@ void Bridges::join_failed(const BridgePtr& bridge, error_code error) {
     advance(bridge);
   }
   bridge->pause.reset();
-  if (bridge->retries_join) later(bridge, bridge->join_timer, join_pause, &Bridges::join);
+  if (bridge->membership == Bridge::Membership::retrying)
+    later(bridge, bridge->join_timer, join_pause, &Bridges::join);
 }
 
 // Only a log makes its deletion wait for a bridge that is away.
@@ -153,8 +155,7 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   reader.feeds_bridge = true;
   reader.returns = is_in_cluster_;
   reader.keep_cursor();
-  bridge->joined = true;
-  bridge->retries_join = false;
+  bridge->on(Bridge::JoinEvent::succeeded);
   bridge->problem.clear();
   bridge->joined_first = bridge->pause && !bridge->pause->has_leaked();
   bridge->pause.reset();
@@ -210,7 +211,7 @@ void Bridges::take_stand_in(Bridge& bridge) {
 void Bridges::end_stand_in(const BridgePtr& bridge) {
   const auto earlier = std::ssize(bridge->received);
   take_stand_in(*bridge);
-  if (bridge->joined && bridge->reads_log()) {
+  if (bridge->is_joined() && bridge->reads_log()) {
     // The log has the right order, so the stand-in supplies only what came before it.
     auto events = SubscriptionReader::of(bridge->subscription).poll(SIZE_MAX, {}).events;
     const auto first = bridge->received.begin() + earlier;

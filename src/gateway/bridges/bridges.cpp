@@ -116,7 +116,8 @@ void Bridges::store(queue::BridgeName name, const std::shared_ptr<Add>& operatio
     if (outcome.has_error()) return operation->fail(bridge_error(outcome.error().code));
     const BridgePtr bridge = self.ensure(get<queue::Bridge>(*outcome));
     // A stored bridge fails its first attempt if the gateway is opened before the node starts.
-    if (bridge->joined || (!bridge->problem.empty() && !bridge->retries_join)) {
+    const bool is_retrying = bridge->membership == Bridge::Membership::retrying;
+    if (bridge->is_joined() || (!bridge->problem.empty() && !is_retrying)) {
       operation->complete({}, self.info(*bridge));
     } else {
       bridge->additions.push_back(operation);
@@ -245,7 +246,8 @@ void Bridges::check_logs(const std::shared_ptr<void>& listing) {
   if (!log_checks_.expired()) return;
   std::vector<BridgePtr> due;
   for (const auto& [name, bridge] : bridges_)
-    if (bridge->joined && bridge->subscription.mode() == GroupMode::durable) due.push_back(bridge);
+    if (bridge->is_joined() && bridge->subscription.mode() == GroupMode::durable)
+      due.push_back(bridge);
   std::ranges::stable_sort(due, {}, &Bridge::log_check);
   due.resize(std::min(due.size(), log_checks_max));
   const auto round = std::make_shared<const std::uint64_t>(++log_check_rounds_);
@@ -286,7 +288,7 @@ BridgeInfo Bridges::info(const Bridge& bridge) const {
     info.queue = "topic:" + target->name;
     info.queue_url = target->arn();
   }
-  info.joined = bridge.joined;
+  info.joined = bridge.is_joined();
   info.problem = shortened(bridge.problem.empty() ? bridge.log_problem : bridge.problem);
   if (info.problem.empty() && bridge.counts.sent == 0 && looks_like_pattern(bridge.group.name))
     info.problem =
