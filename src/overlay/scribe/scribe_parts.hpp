@@ -88,7 +88,7 @@ struct Scribe::Parts final : Tree::Listener,
   }
   PeerRef successor(const Id& id) const override {
     const RootRecord* record = roots.record(id);
-    return record && record->own ? record->successor : PeerRef{};
+    return record && record->is_own() ? record->successor : PeerRef{};
   }
   bool may_be_replaced(const Id& id) const override { return roots.may_be_replaced(id); }
   void epoch_overtaken(const Id& id) override { roots.epoch_overtaken(id); }

@@ -36,7 +36,7 @@ bool of_its_mode(const Group& group, const wire::Position& stamp) {
 
 // What may be from before this root's reign, or of what it has sent itself.
 bool possible(const Group& group, const RootRecord* record, const wire::Position& stamp) {
-  if (!record || !record->own) return false;
+  if (!record || !record->is_own()) return false;
   if (stamp.epoch != record->state.epoch) return stamp.epoch < record->state.epoch;
   if (!group.order) return (stamp.sequence & ~best_effort_stamp) <= count_of(group.last_number);
   return group.order->sequencer && stamp <= group.order->sequencer->last();
@@ -196,7 +196,7 @@ void LastMessages::on_request(PeerRef from, const wire::LastRequest& request) {
 void LastMessages::on_reply(PeerRef from, const wire::LastReply& reply, const RootRecord* record) {
   const Group* group = table_.find(reply.group);
   const bool given =
-      group && group->serves_as_root() && record && record->given_by == from && record->own;
+      group && group->serves_as_root() && record && record->given_by == from && record->is_own();
   const bool from_parent = group && group->parent() == from;
   const bool known = given || from_parent || (group && group->children.contains(from));
   if (!known || !of_its_mode(*group, reply.stamp)) {

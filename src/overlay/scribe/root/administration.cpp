@@ -224,7 +224,8 @@ void Administration::review_drains() {
   for (auto next = drains.begin(); next != drains.end();) {
     const Id id = next->first;
     Group* group = table_.find(id);
-    const bool serves = group && group->standing() == Standing::root && !roots_.record(id)->doubted;
+    const bool serves =
+        group && group->standing() == Standing::root && !roots_.record(id)->is_in_doubt();
     if (serves && now < next->second.give_up_at && !flow_.is_drained(id)) {
       ++next;
       continue;

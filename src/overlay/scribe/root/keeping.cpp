@@ -37,7 +37,7 @@ void Keeping::look_after_kept() {
       error = errc::unconfirmed;
     } else if (!is_kept(wait.group, *record)) {
       // The group was deleted or handed over, so this node's reviews do not replicate it.
-      if (!record->own) states_.spread(wait.group, *record);
+      if (!record->is_own()) states_.spread(wait.group, *record);
       if (core_.now() < wait.deadline) return false;
       error = errc::unconfirmed;
     } else if (!core_.events.is_recorded(record->state)) {

@@ -23,7 +23,7 @@ void ReplicaRepair::begin_review() {
 
 void ReplicaRepair::review(const Id& id, RootRecord& record) {
   if (!is_persistent(record.state) || record.placed_in == ring_version_) return;
-  if (!record.own) {
+  if (!record.is_own()) {
     pass_on(id, record);
   } else if (states_.is_replicated(id, record)) {
     record.placed_in = ring_version_;
@@ -34,7 +34,7 @@ void ReplicaRepair::review(const Id& id, RootRecord& record) {
 // Only the root counts a group, so that the counts of all peers can be added up.
 void ReplicaRepair::count_shortage(const Id& id, RootRecord& record) {
   if (record.placed_in == ring_version_ || !record.state.created ||
-      !(record.own || core_.pastry.is_root(id))) {
+      !(record.is_own() || core_.pastry.is_root(id))) {
     record.short_since = never;
     return;
   }
@@ -61,7 +61,7 @@ void ReplicaRepair::pass_on(const Id& id, RootRecord& record) {
   RootRegistry::keep_only(record, holders);
   const bool is_holder =
       has_peer(holders, core_.self) && is_in_view(core_.pastry.lasting_leaves(), id);
-  if (is_holder || record.own) record.is_surplus = false;
+  if (is_holder || record.is_own()) record.is_surplus = false;
   bool is_placed = true;
   for (const PeerRef keeper : record.is_surplus ? wire::Peers() : states_.keepers(id)) {
     // With more replicas than leaves on one side, copies would otherwise go around the ring.
@@ -79,7 +79,7 @@ void ReplicaRepair::pass_on(const Id& id, RootRecord& record) {
 
 // The assumption ends when the root fails, which only its leaves are sure to notice.
 void ReplicaRepair::rely_on_root(RootRecord& record) {
-  if (record.own || !is_persistent(record.state)) return;
+  if (record.is_own() || !is_persistent(record.state)) return;
   RootRegistry::confirm(record, record.root, record.state.epoch, record.state.version);
   if (!core_.pastry.leaf_set().contains(record.root)) return;
   for (const PeerRef keeper : states_.keepers(record.state.group)) {

@@ -170,7 +170,7 @@ boost::system::error_code RootAdministration::change_mode(RootRecord& record,
                                                           wire::GroupMode mode) {
   const Id id = record.state.group;
   const Group* group = table_.find(id);
-  if (record.state.created || !record.own || !group) return errc::mode_conflict;
+  if (record.state.created || !record.is_own() || !group) return errc::mode_conflict;
   const bool in_use = group->is_member() || !group->children.empty();
   if (in_use && record.state.mode != wire::GroupMode::best_effort) return errc::mode_conflict;
   record.state.mode = mode;

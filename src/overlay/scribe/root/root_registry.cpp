@@ -69,7 +69,7 @@ wire::GroupState RootRegistry::told(const RootRecord& record, MonoTime now) {
 std::vector<Id> RootRegistry::own_groups() const {
   std::vector<Id> ids;
   for (const auto& [id, record] : records_) {
-    if (record.own) ids.push_back(id);
+    if (record.is_own()) ids.push_back(id);
   }
   return ids;
 }
@@ -77,7 +77,7 @@ std::vector<Id> RootRegistry::own_groups() const {
 std::vector<Id> RootRegistry::expired(MonoTime untouched_since, MonoTime now) const {
   std::vector<Id> ids;
   for (const auto& [id, record] : records_) {
-    if (record.own || !record.offered || record.state.awaits_log_removal()) continue;
+    if (record.is_own() || record.offer_pending || record.state.awaits_log_removal()) continue;
     const bool over =
         record.state.deleted() ? record.forget_at <= now : record.touched < untouched_since;
     if (over) ids.push_back(id);
@@ -88,7 +88,7 @@ std::vector<Id> RootRegistry::expired(MonoTime untouched_since, MonoTime now) co
 std::map<PeerRef, ReplicaSet> RootRegistry::confirmed() const {
   std::map<PeerRef, ReplicaSet> sets;
   for (const auto& [id, record] : records_) {
-    if (!record.own) continue;
+    if (!record.is_own()) continue;
     for (const RootRecord::Holder& holder : record.holders) {
       if (holds(record, holder.peer)) sets[holder.peer].add(record.state);
     }
@@ -106,16 +106,16 @@ void RootRegistry::forget_holder(PeerRef holder) {
 ReplicaSet RootRegistry::replicas_of(PeerRef root) const {
   ReplicaSet set;
   for (const auto& [id, record] : records_) {
-    if (!record.own && record.root == root && !record.state.deleted()) set.add(record.state);
+    if (!record.is_own() && record.root == root && !record.state.deleted()) set.add(record.state);
   }
   return set;
 }
 
 void RootRegistry::touch_replicas(PeerRef root, MonoTime now) {
   for (auto& [id, record] : records_) {
-    if (record.own || record.root != root) continue;
+    if (record.is_own() || record.root != root) continue;
     record.touched = now;
-    record.rootless = false;  // it was given up wrongly
+    record.change_role(RoleEvent::root_heard);  // The root may have been given up wrongly.
   }
 }
 
@@ -127,8 +127,8 @@ void RootRegistry::disown_replicas(PeerRef root) {
 
 void RootRegistry::root_gone(PeerRef root) {
   for (auto& [id, record] : records_) {
-    if (!record.own && record.root == root) record.rootless = true;
-    std::erase_if(record.holders, [root, rootless = record.rootless](const auto& holder) {
+    if (record.root == root) record.change_role(RoleEvent::root_failed);
+    std::erase_if(record.holders, [root, rootless = record.is_rootless()](const auto& holder) {
       return holder.peer == root || (rootless && holder.status == CopyStatus::assumed);
     });
     if (record.predecessor == root) record.predecessor = {};

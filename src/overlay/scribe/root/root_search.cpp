@@ -66,7 +66,7 @@ bool RootSearch::expects_rival(const Id& id, const Search& search, const RootRec
   const Duration limit =
       core_.operation_time(rival_timeouts_max * core_.config.root_search_timeout);
   if (!rings_are_merging() || core_.now() >= search.started + limit) return false;
-  const bool is_root = record && record->own;
+  const bool is_root = record && record->is_own();
   if (search.early || (is_root && !core_.pastry.is_root(id))) return true;
   return search.best && !search.best->deleted() &&
          (!is_root || search.best->epoch > record->state.epoch);
@@ -147,7 +147,7 @@ bool RootSearch::has_asked_all_holders(const Id& id, const Search& search) const
 
 bool RootSearch::go_on(const Id& id, const RootRecord* record) {
   Search& search = searches_.at(id);
-  const bool is_root = record && record->own;
+  const bool is_root = record && record->is_own();
   const bool is_uninformed = !is_root && !has_heard_a_keeper(id, search);
   const bool ring_has_changed =
       is_newcomer() || rings_are_merging() || core_.now() < peer_failed_at_ + patience();

@@ -34,7 +34,7 @@ bool RootStates::is_replicated(const Id& id, const RootRecord& record) const {
 }
 
 void RootStates::replicate(const Id& id, RootRecord& record, Occasion occasion) {
-  if (!record.own) return;
+  if (!record.is_own()) return;
   const wire::Peers closest = holders(record);
   RootRegistry::keep_only(record, closest);
   record.is_surplus = false;
@@ -196,7 +196,7 @@ bool RootStates::among_closest(const Id& id, std::size_t count) const {
 
 // To whoever is the root, if that is another.
 void RootStates::offer(const RootRecord& record) {
-  if (!record.own) offer(RootRegistry::told(record, core_.now()));
+  if (!record.is_own()) offer(RootRegistry::told(record, core_.now()));
 }
 
 void RootStates::offer(const wire::GroupState& state) {
@@ -221,17 +221,17 @@ void RootStates::offer_kept() {
   // Where this node is to keep a replica, the next root has had time to confirm it.
   const MonoTime overdue = core_.now() - 2 * core_.config.child_refresh_interval;
   const auto is_overdue = [overdue](const RootRecord& record) {
-    return record.rootless && record.touched < overdue;
+    return record.is_rootless() && record.touched < overdue;
   };
   std::vector<Id> ids;
   for (const auto& [id, record] : registry_.records()) {
-    if (is_overdue(record) || !record.offered) ids.push_back(id);
+    if (is_overdue(record) || record.offer_pending) ids.push_back(id);
   }
   core_.in_slices(std::move(ids), [this, is_overdue](const Id& id) {
     RootRecord* record = registry_.find(id);
     if (record && is_overdue(*record)) {
       offer_again(*record);
-    } else if (record && !record->offered) {
+    } else if (record && record->offer_pending) {
       offer(*record);
     }
   });
@@ -242,7 +242,8 @@ void RootStates::offer_kept() {
 void RootStates::offer_again(RootRecord& record) {
   if (core_.pastry.is_root(record.state.group)) return;
   rare<"roots: a replica whose root has gone is offered">();
-  record.rootless = record.offered = false;
+  record.change_role(RoleEvent::state_offered);
+  record.offer_pending = true;
   offer(record);
 }
 

@@ -80,15 +80,17 @@ bool Roots::hold_in_doubt(const Id& id, const wire::RoutedBody& body) {
   if (!record) return false;
   // A publisher that sends directly is on this side, unless it remembers this root from before the
   // partition.
-  if (!record->doubted && !(record->unchecked && search_.contains(id)))
-    return (from_stranger || record->isolated) && hold_for_rival(id, body);
+  if (!record->is_in_doubt() &&
+      !(record->rival_check() != RivalCheck::none && search_.contains(id)))
+    return (from_stranger || record->rival_check() == RivalCheck::due_after_isolation) &&
+           hold_for_rival(id, body);
   hold(id, body);
   return true;
 }
 
 bool Roots::hold_for_rival(const Id& id, const wire::RoutedBody& body) {
   const RootRecord* record = search_.rings_are_merging() ? registry_.find(id) : nullptr;
-  if (!record || !record->unchecked) return false;
+  if (!record || record->rival_check() == RivalCheck::none) return false;
   hold(id, body);
   return true;
 }
@@ -135,7 +137,7 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
   }
   const bool is_failover = start == Start::takeover && !end;
   const PeerRef replaced_root =
-      is_failover && (record.rootless || (is_user_ordered(record.state) && is_cut_off()))
+      is_failover && (record.is_rootless() || (is_user_ordered(record.state) && is_cut_off()))
           ? record.root
           : PeerRef{};
   const std::uint64_t listing_root = record.state.listing_root;
@@ -148,8 +150,9 @@ void Roots::serve(const Id& id, RootRecord& record, Start start, const ReignEnd&
     record.orphans_until = orphans_until_;
     core_.wake_at(orphans_until_);
   }
-  record.own = true;
-  record.unchecked = record.doubted = record.rootless = record.rivalled = false;
+  record.change_role(RoleEvent::service_began);
+  record.change_rival_check(RivalEvent::checked);
+  record.rivalled = false;
   record.touched = core_.now();
   record.successor = record.given_to = {};
   record.holders.clear();
@@ -293,7 +296,7 @@ void Roots::begin_rounds(Group& group, RootRecord& record) {
 
 void Roots::renew_epoch(const Id& id) {
   RootRecord* record = registry_.find(id);
-  CANOPY_ASSERT(record && record->own);
+  CANOPY_ASSERT(record && record->is_own());
   begin_epoch(id, *record);
   states_.replicate(id, *record);
   keeping_.note_change(id);
@@ -318,7 +321,7 @@ void Roots::ring_changed() {
 // What is from before is sent again if somebody waits for it yet; else another root has
 // served it meanwhile, or it has failed.
 void Roots::doubt() {
-  for (auto& [id, record] : registry_.records()) record.doubted = record.own;
+  for (auto& [id, record] : registry_.records()) record.change_role(RoleEvent::was_absent);
   search_.drop_held();
 }
 
@@ -340,19 +343,19 @@ void Roots::review() {
     if (!registry_.find(id)) continue;  // it has made room for another
     RootRecord& record = *registry_.find(id);
     if (!review_definition(id, record)) continue;
-    const bool inherits = !record.own && core_.pastry.is_root(id) && core_.pastry.may_act(id);
-    if (record.own ? !search_.may_trace() : inherits && search_.size() >= review_searches_max)
+    const bool inherits = !record.is_own() && core_.pastry.is_root(id) && core_.pastry.may_act(id);
+    if (record.is_own() ? !search_.may_trace() : inherits && search_.size() >= review_searches_max)
       return pause_at(id);
     repair().review(id, record);
-    if (record.own) {
+    if (record.is_own()) {
       review_own(id, record);
     } else if (inherits) {
-      if (record.state.deleted() && record.offered && !table_.find(id)) continue;
+      if (record.state.deleted() && !record.offer_pending && !table_.find(id)) continue;
       if (is_user_ordered(record.state) &&
           (is_cut_off() || is_rejoining(false) || majority_.is_lost()))
         continue;
       start_search(id);
-    } else if (record.rootless && !is_persistent(record.state) &&
+    } else if (record.is_rootless() && !is_persistent(record.state) &&
                !states_.among_closest(id, core_.config.root_replicas)) {
       states_.offer_again(record);
     }
@@ -452,7 +455,7 @@ void Roots::finish_search(const Id& id) {
       keeping_.note_change(id);
     }
     if (record) {
-      record->offered = true;
+      record->offer_pending = false;
       serve(id, *record, Start::takeover);
       if (!search.best && record->root == lost_root) record->replaced_root = lost_root;
     } else if (wanted && core_.config.creators && !group->list() && !group->been_in_tree() &&
@@ -468,8 +471,8 @@ void Roots::finish_search(const Id& id) {
     }
   }
   if (RootRecord* record = registry_.find(id)) {
-    record->unchecked = false;
-    if (record->doubted) {
+    record->change_rival_check(RivalEvent::checked);
+    if (record->is_in_doubt()) {
       end_doubt(id, *record, search);
       group = table_.find(id);
       if (group && group->standing() == Standing::root && Ordering::serves(*group) &&
@@ -506,7 +509,7 @@ void Roots::give_up_search(const Id& id, Duration retry, Service service) {
 // is taken up where that ends.
 void Roots::abdicate(const Id& id, RootRecord& record) {
   rare<"roots: one in doubt finds another">();
-  record.own = record.doubted = false;
+  record.change_role(RoleEvent::service_stopped);
   // A node that has given up peers may have been on one side of a partition before its pause.
   record.rivalled = core_.pastry.counters().evictions != 0;
   Group* group = table_.find(id);
@@ -518,11 +521,11 @@ void Roots::abdicate(const Id& id, RootRecord& record) {
 // If others have had another root meanwhile, what that has numbered comes before
 // what this one will.
 void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
-  record.doubted = false;
-  if (!record.own || !search.best || !supersedes(*search.best, record.state)) return;
+  record.change_role(RoleEvent::search_ended);
+  if (!record.is_own() || !search.best || !supersedes(*search.best, record.state)) return;
   // The successor has begun, and has been told where this root ends.
   if (record.successor && record.given) return;
-  if (!keep(*search.best) || !record.own) return;
+  if (!keep(*search.best) || !record.is_own()) return;
   rare<"roots: one in doubt had a stand-in meanwhile">();
   tell_of_rival(id, record);
 }
@@ -551,7 +554,8 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
   const PeerTable& peers = core_.env.peers();
   if (reply.root && closer_to(reply.group, peers.id(from), peers.id(core_.self))) {
     RootRecord* record = registry_.find(reply.group);
-    if (!record || !record->own || record->doubted) return redirect_search(reply.group, from);
+    if (!record || !record->is_own() || record->is_in_doubt())
+      return redirect_search(reply.group, from);
     const Group* group = table_.find(reply.group);
     const GroupOrder* order = group ? group->order.get() : nullptr;
     if (order && order->scope == EpochScope::provisional && !record->replaced_root)
@@ -575,7 +579,7 @@ void Roots::on_state_reply(PeerRef from, const wire::RootStateReply& reply) {
     return;
   }
   RootRecord* record = registry_.find(reply.group);
-  if (record && record->doubted) return abdicate(reply.group, *record);
+  if (record && record->is_in_doubt()) return abdicate(reply.group, *record);
   if (search->unanswered.empty() || search->best) finish_search(reply.group);
   const Group* group = table_.find(reply.group);
   if (group && group->serves_as_root()) tree_.adopt_old_root(reply.group, from);
@@ -606,7 +610,7 @@ bool Roots::abandoned(const Id& id, RootRecord& record) {
 
 void Roots::refresh_own(const Id& id) {
   RootRecord* record = registry_.find(id);
-  if (!record || !record->own || core_.departing) return;
+  if (!record || !record->is_own() || core_.departing) return;
   if (!abandoned(id, *record)) return states_.replicate(id, *record);
   forget_empty_group(id);
 }

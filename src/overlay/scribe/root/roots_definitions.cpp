@@ -86,10 +86,10 @@ bool Roots::await_majority(const Id& id, const wire::GroupState& state) {
 
 // Returns false if the record has been removed.
 bool Roots::review_definition(const Id& id, RootRecord& record) {
-  if (!record.own && !is_persistent(record.state)) return true;
+  if (!record.is_own() && !is_persistent(record.state)) return true;
   const Validity validity = core_.events.validity_of(record.state);
   if (validity == Validity::obsolete) {
-    if (record.own) {
+    if (record.is_own()) {
       // This node has missed the deletion, so it cannot tell its members where the messages ended.
       ++record.state.life;
       table_.find(id)->step_down();
@@ -98,7 +98,7 @@ bool Roots::review_definition(const Id& id, RootRecord& record) {
     forget(id);
     return false;
   }
-  const bool is_serving = record.own && !record.doubted && !record.successor;
+  const bool is_serving = record.is_own() && !record.is_in_doubt() && !record.successor;
   if (is_serving && validity == Validity::incomplete) {
     // A root that is behind the record replaces it only if no peer can have the later definition,
     // and if its own is as strict.
@@ -127,8 +127,8 @@ bool Roots::review_definition(const Id& id, RootRecord& record) {
 // The state stays as a replica, and the members wait for a root that has the later definition.
 void Roots::resign(const Id& id, RootRecord& record) {
   Group& group = *table_.find(id);
-  record.own = false;
-  record.offered = false;
+  record.change_role(RoleEvent::service_stopped);
+  record.offer_pending = true;
   ordering_.resign(group);
   group.step_down();
   tree_.look_for_parent(id, core_.config.heartbeat_interval);

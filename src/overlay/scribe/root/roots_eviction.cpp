@@ -38,8 +38,8 @@ bool Roots::evict_empty_group(MonoTime time) {
     const Id id = empty_.take_due(time, 1).front();
     const RootRecord* record = registry_.find(id);
     const Group* group = table_.find(id);
-    if (record && record->own && !record->state.created && group->standing() == Standing::root &&
-        !group->is_member() && group->children.empty()) {
+    if (record && record->is_own() && !record->state.created &&
+        group->standing() == Standing::root && !group->is_member() && group->children.empty()) {
       forget_empty_group(id);
       return true;
     }
@@ -67,7 +67,7 @@ void Roots::forget_oldest_deletions(std::size_t kept, std::size_t count_max) {
   if (registry_.records().size() <= kept) return;
   std::vector<std::pair<MonoTime, Id>> deletions;
   for (const auto& [id, record] : registry_.records())
-    if (record.state.deleted() && !record.own && !record.state.awaits_log_removal())
+    if (record.state.deleted() && !record.is_own() && !record.state.awaits_log_removal())
       deletions.emplace_back(record.forget_at, id);
   if (deletions.size() <= kept) return;
   const std::size_t count = std::min(deletions.size() - kept, count_max);

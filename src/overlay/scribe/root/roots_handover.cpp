@@ -29,7 +29,7 @@ Duration predecessor_grace(const Config& config) {
 
 // Whether `state` continues the order that this node is still handing over.
 bool has_come_back(const RootRecord& record, const wire::GroupState& state) {
-  return record.own && record.successor && is_beyond(state.closed, record.given.closed);
+  return record.is_own() && record.successor && is_beyond(state.closed, record.given.closed);
 }
 
 void note_taken(RootRecord& record, const ReignEnd& end) {
@@ -57,7 +57,7 @@ void Roots::on_state_request(PeerRef from, const wire::RootStateRequest& request
   reply.bereft_for_ms =
       static_cast<std::uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(bereft).count());
   const PeerTable& peers = core_.env.peers();
-  const bool own = record && record->own;
+  const bool own = record && record->is_own();
   if (own && closer_to(request.group, peers.id(from), peers.id(core_.self))) {
     const bool is_closest =
         !record->successor || closer_to(request.group, peers.id(from), peers.id(record->successor));
@@ -92,7 +92,7 @@ void Roots::trace_successor(const Id& id, RootRecord& record) {
     if (!traced) return;
     traced->tracing = false;
     const PeerTable& peers = core_.env.peers();
-    if (closest && traced->own && !traced->successor && may_succeed(*traced, closest) &&
+    if (closest && traced->is_own() && !traced->successor && may_succeed(*traced, closest) &&
         closer_to(id, peers.id(closest), peers.id(core_.self)))
       begin_handover(id, *traced, closest);
   });
@@ -131,7 +131,7 @@ void Roots::handed_over_to(PeerRef peer, const Id& id) {
   ++core_.counters.handovers;
   transfers_.cancel(peer, Purpose::handover, id);  // a second copy would name another end
   RootRecord& record = *registry_.find(id);
-  record.own = record.doubted = false;
+  record.change_role(RoleEvent::service_stopped);
   record.successor = {};
   record.given_to = peer;
   record.given_until = core_.now() + core_.answer_time(predecessor_grace(core_.config));
@@ -183,7 +183,7 @@ void Roots::on_leaving(PeerRef peer) {
 void Roots::lose_successor(PeerRef peer) {
   transfers_.cancel(peer);
   for (auto& [id, record] : registry_.records()) {
-    if (!record.own || record.successor != peer) continue;
+    if (!record.is_own() || record.successor != peer) continue;
     resume(id, record);
     if (core_.departing) {
       rare<"roots: the successor of one that departs is lost">();
@@ -202,7 +202,7 @@ void Roots::depart() {
     }
   }
   for (auto& [id, record] : registry_.records()) {
-    if (record.own) hand_over_or_drop(id, record);
+    if (record.is_own()) hand_over_or_drop(id, record);
   }
   repair().pass_all_on();
   states_.send_transfers();
@@ -214,19 +214,19 @@ void Roots::abandon_handovers() {
   for (auto& [id, record] : registry_.records()) {
     if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
     record.successor = {};
-    record.own = record.doubted = false;
+    record.change_role(RoleEvent::service_stopped);
   }
 }
 
 void Roots::send_state_ahead(const Id& id) {
   const RootRecord* record = registry_.find(id);
-  if (record && record->own && record->successor) states_.send_ahead(record->successor, id);
+  if (record && record->is_own() && record->successor) states_.send_ahead(record->successor, id);
 }
 
 // This node leaves.
 void Roots::hand_over_or_drop(const Id& id, RootRecord& record) {
   if (const PeerRef next = states_.successor(id)) return begin_handover(id, record, next);
-  record.own = record.doubted = false;
+  record.change_role(RoleEvent::service_stopped);
   table_.find(id)->step_down();
   tree_.prune(id);
 }
@@ -256,7 +256,7 @@ bool Roots::take_over(PeerRef from, const wire::GroupState& state) {
   note_taken(record, ReignEnd::of(state));
   if (record.taken.is_withdrawn()) watch_resender(from, state.group);
   search_.handover_received();
-  record.offered = true;
+  record.offer_pending = false;
   const MonoTime root_since = group ? group->root_since : never;
   const bool had_loan = state.loan || (group && group->is_lent());
   if (was_replaced(record, record.taken)) abdicate(state.group, record);
@@ -339,14 +339,15 @@ void Roots::peer_returned(PeerRef peer) {
   if (was_cut_off) failures().evicted_at.fill(MonoTime::min());
   for (auto& [id, record] : registry_.records()) {
     // A root that is stopping may have left the tree already.
-    const Group* group = was_cut_off && record.own ? table_.find(id) : nullptr;
+    const Group* group = was_cut_off && record.is_own() ? table_.find(id) : nullptr;
     if (group && may_lose_orphans(record) && group->lost) {
       record.orphans_until = core_.now() + core_.answer_time(5 * heartbeat / 4);
       orphans_until_ = std::max(orphans_until_, record.orphans_until);
       core_.wake_at(record.orphans_until);
     }
-    record.isolated = (record.unchecked && record.isolated) || core_.pastry.leaf_set().empty();
-    record.unchecked = record.own;
+    record.change_rival_check(core_.pastry.leaf_set().empty()
+                                  ? RivalEvent::peer_returned_to_lone_node
+                                  : RivalEvent::peer_returned);
   }
 }
 
@@ -388,7 +389,7 @@ void Roots::report_gap(const Id& id) {
   if (!record) return;
   wire::GroupState state = RootRegistry::told(*record, core_.now());
   state.closed = every_round;
-  record->own ? adopt(state) : states_.offer(state);
+  record->is_own() ? adopt(state) : states_.offer(state);
 }
 
 // Tells the members that they may have missed the messages of another root.

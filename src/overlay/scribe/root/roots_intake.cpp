@@ -25,7 +25,7 @@ bool Roots::keep(const wire::GroupState& state) {
   const RootRecord* before = registry_.find(state.group);
   const wire::AccessRef list_before = before ? before->state.access : nullptr;
   const std::uint32_t life_before = before ? before->state.life : 0;
-  const bool served = before && before->own;
+  const bool served = before && before->is_own();
   const wire::GroupState own = served ? before->state : wire::GroupState{};
   RootRecord* record = store(state);
   if (!record) return false;
@@ -37,20 +37,20 @@ bool Roots::keep(const wire::GroupState& state) {
     ++core_.counters.access_conflicts;
   }
   // Another root has deleted it, so this one cannot tell its members where the messages ended.
-  if (record->own && record->state.deleted()) table_.find(state.group)->step_down();
-  if (record->own && withdraw_deleted(state.group, *record)) return true;
+  if (record->is_own() && record->state.deleted()) table_.find(state.group)->step_down();
+  if (record->is_own() && withdraw_deleted(state.group, *record)) return true;
   const bool became_durable =
       record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
   const bool changed = mark != mark_of(list_before) || record->state.life != life_before ||
                        became_durable || record->state.first_store != own.first_store ||
                        record->state.subjects != own.subjects;
-  if (record->own && changed) access_changed(state.group, *record);
-  if (record->own && *table_.find(state.group)->name() != record->state.name) {
+  if (record->is_own() && changed) access_changed(state.group, *record);
+  if (record->is_own() && *table_.find(state.group)->name() != record->state.name) {
     // Two groups of one id, founded apart: this node's has lost.
-    record->own = record->doubted = false;
+    record->change_role(RoleEvent::service_stopped);
     tree_.fail(state.group, wire::JoinRefusal::name_conflict);
   }
-  if (record->own) settle_mode(state.group, *record);
+  if (record->is_own()) settle_mode(state.group, *record);
   plan_refresh();
   if (is_persistent(state)) plan_review();
   return true;
@@ -88,16 +88,17 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   RootRecord& record = *registry_.find(state.group);
   if (record.root && record.root != from) record.former_root = record.root;
   record.root = from;
-  record.rootless = record.is_surplus = false;
+  record.change_role(RoleEvent::root_heard);
+  record.is_surplus = false;
   if (!adds_to(state, record.state)) repair().rely_on_root(record);
   // It may be stricter than the root knows, or deleted.
   const bool newer =
       mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
-  if (!record.own && newer) {
-    record.offered = false;
+  if (!record.is_own() && newer) {
+    record.offer_pending = true;
     states_.offer(record);
   } else {
-    record.offered = true;
+    record.offer_pending = false;
   }
   return true;
 }
@@ -106,12 +107,12 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
 bool Roots::keep_copy(PeerRef from, const wire::GroupState& state) {
   RootRecord* record = registry_.find(state.group);
   const bool redefines = !record || !same_definition(record->state, merged(record->state, state));
-  if (redefines || (!record->own && supersedes(state, record->state))) {
+  if (redefines || (!record->is_own() && supersedes(state, record->state))) {
     if (!keep(state)) return false;
     record = registry_.find(state.group);
-    if (!record->own) record->holders.clear();
+    if (!record->is_own()) record->holders.clear();
   }
-  if (record->own) return true;
+  if (record->is_own()) return true;
   // The sender may be about to leave, and relies on this node.
   record->placed_in = 0;
   record->is_surplus = false;
@@ -173,7 +174,7 @@ void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
 
 void Roots::access_changed(const Id& id, RootRecord& record) {
   ++record.state.version;
-  if (Group* group = table_.find(id); group && record.own) {
+  if (Group* group = table_.find(id); group && record.is_own()) {
     tree_.take_list(*group, id, record.state.access, record.state.life);
     tree_.set_durable(*group, id, record.state.mode == wire::GroupMode::durable);
     tree_.check_membership(id);
@@ -188,8 +189,8 @@ bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
   record.successor = record.predecessor = {};
   // Every later message for the group comes here too, and must not undo the replicas'
   // confirmations.
-  if (record.own) record.holders.clear();
-  record.own = record.doubted = false;
+  if (record.is_own()) record.holders.clear();
+  record.change_role(RoleEvent::service_stopped);
   if (table_.find(id)) tree_.fail(id, wire::JoinRefusal::no_such_group);
   return true;
 }
@@ -202,13 +203,13 @@ void Roots::forget(const Id& id) {
 
 void Roots::restore(const wire::GroupState& state) {
   if (!valid(state)) return;
-  if (const RootRecord* in_use = registry_.find(state.group); in_use && in_use->offered) {
+  if (const RootRecord* in_use = registry_.find(state.group); in_use && !in_use->offer_pending) {
     if (keep(state)) states_.offer(*in_use);
     return;
   }
   RootRecord* record = store(state);
   if (!record) return;
-  record->offered = false;
+  record->offer_pending = true;
   record->is_surplus = true;
   keeping_.on_restored(record->state);
   states_.offer(*record);
@@ -221,11 +222,12 @@ void Roots::adopt(const wire::GroupState& state) {
   const bool removes_log = before && before->state.log_removed < state.log_removed;
   if (!keep(state)) return;
   RootRecord& record = *registry_.find(state.group);
-  record.offered = true;
+  record.offer_pending = false;
   if (removes_log) states_.send_to_closest(state.group);
-  if (state.closed && record.own && !record.successor && core_.now() >= record.rival_told_until)
+  if (state.closed && record.is_own() && !record.successor &&
+      core_.now() >= record.rival_told_until)
     tell_of_rival(state.group, record);
-  if (!record.own && core_.pastry.is_root(state.group) &&
+  if (!record.is_own() && core_.pastry.is_root(state.group) &&
       core_.events.validity_of(record.state) == Validity::valid &&
       (!is_user_ordered(record.state) || majority_.is_confirmed())) {
     serve(state.group, record, Start::takeover);
@@ -234,12 +236,12 @@ void Roots::adopt(const wire::GroupState& state) {
 
 void Roots::on_offered(const wire::GroupChangeReply& reply) {
   const RootRecord* offered = registry_.find(reply.group);
-  if (!offered || offered->offered) return;  // nothing was asked
+  if (!offered || !offered->offer_pending) return;  // nothing was asked
   for (const wire::GroupState& state : reply.states) {
     if (state.group == reply.group && valid(state)) keep(state);
   }
   if (RootRecord* record = registry_.find(reply.group)) {
-    record->offered = true;
+    record->offer_pending = false;
     record->touched = core_.now();
   }
 }

@@ -50,7 +50,7 @@ void Roots::isolation_ended(MonoTime began) {
     if (group.standing() == Standing::joining) {
       tree_.look_for_parent(id, core_.config.heartbeat_interval / 20);
     } else if (group.standing() == Standing::root && group.order->scope == EpochScope::shared) {
-      registry_.find(id)->doubted = true;
+      registry_.find(id)->change_role(RoleEvent::was_absent);
       group.order->diverged = !was_paused && group.order->delivered_own_at > began;
     }
   }
@@ -106,13 +106,13 @@ bool Roots::postpone_takeover(const Id& id) {
     return false;
   const Search& search = search_.at(id);
   const bool is_alone = core_.pastry.leaf_set().empty();
-  if (record && record->own) {
+  if (record && record->is_own()) {
     const bool links_may_lag =
         failures_ && core_.now() < failures_->isolated_until + core_.config.heartbeat_interval;
     const bool expects_news =
         is_alone || links_may_lag || !search.unanswered.empty() ||
         (search.best && search.best->epoch > ordering_.last_position(id).epoch);
-    if (!record->doubted || !expects_news || !is_rejoining(true)) return false;
+    if (!record->is_in_doubt() || !expects_news || !is_rejoining(true)) return false;
   } else if (is_cut_off()) {
     if (needs_root(id, search)) return false;
     const Duration left = core_.pastry.last_heard_at() + core_.config.retention - core_.now();
@@ -128,7 +128,7 @@ bool Roots::postpone_takeover(const Id& id) {
         search.started + core_.answer_time(5 * core_.config.heartbeat_interval / 4);
     const Duration wait =
         core_.answer_time((knows_end ? 2 : 5) * core_.config.heartbeat_interval / 4);
-    if (is_alone || !record || !record->rootless || core_.pastry.has_left(record->root) ||
+    if (is_alone || !record || !record->is_rootless() || core_.pastry.has_left(record->root) ||
         core_.now() >= std::min(limit, std::max(orphans_until_, failures().evicted_at[0] + wait)))
       return false;
   }
@@ -140,21 +140,22 @@ bool Roots::postpone_takeover(const Id& id) {
 
 void Roots::epoch_overtaken(const Id& id) {
   const RootRecord& record = *registry_.find(id);
-  if (!record.doubted || !is_user_ordered(record.state)) return renew_epoch(id);
+  if (!record.is_in_doubt() || !is_user_ordered(record.state)) return renew_epoch(id);
   if (!search_.start(id, {})) search_.prolong(id);
 }
 
 bool Roots::may_be_replaced(const Id& id) const {
   const RootRecord* record = is_rejoining(true) ? registry_.find(id) : nullptr;
-  return record && is_user_ordered(record->state) && (record->doubted || !record->own);
+  return record && is_user_ordered(record->state) && (record->is_in_doubt() || !record->is_own());
 }
 
 // The search of a root in doubt may have ended before the link to its replacement was back.
 bool Roots::was_replaced(const RootRecord& record, const ReignEnd& end) const {
   if (end.is_withdrawn()) return false;
-  if (record.doubted) return true;
-  return record.own && !record.successor && is_user_ordered(record.state) && !end.is_unused() &&
-         is_rejoining(false) && end.closed > ordering_.last_position(record.state.group);
+  if (record.is_in_doubt()) return true;
+  return record.is_own() && !record.successor && is_user_ordered(record.state) &&
+         !end.is_unused() && is_rejoining(false) &&
+         end.closed > ordering_.last_position(record.state.group);
 }
 
 void Roots::succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs) {

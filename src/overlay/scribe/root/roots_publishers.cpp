@@ -29,7 +29,7 @@ bool Roots::delays_publishes(const Id& id) const {
 void Roots::list_publishers(const Id& id, PeerRef next, PeerRef ended) {
   RootRecord* record = registry_.find(id);
   const Group* group = table_.find(id);
-  if (!record || !record->own || !group || group->standing() != Standing::root) return;
+  if (!record || !record->is_own() || !group || group->standing() != Standing::root) return;
   wire::GroupState& state = record->state;
   std::optional<std::vector<std::uint64_t>> listed;
   if (!core_.pastry.leaf_set().full()) listed = losses_.recovery()->ledgers().sources(*group, id);

@@ -67,7 +67,7 @@ TEST(RootRegistry, RootAndHolderAgreeAboutReplicas) {
   RootRegistry at_root(10, 1h);
   RootRegistry at_holder(10, 1h);
   RootRecord& own = *at_root.merge(state(1, 1), start);
-  own.own = true;
+  own.change_role(RoleEvent::service_began);
   EXPECT_TRUE(at_root.confirmed().empty());
   RootRegistry::confirm(own, holder, 1, 1);
   at_holder.merge(state(1, 1), start)->root = root;
@@ -97,20 +97,20 @@ TEST(RootRegistry, ARootThatIsBackStillHasItsReplicas) {
   RootRecord& record = *registry.merge(state(1, 1), start);
   record.root = root;
   registry.root_gone(PeerRef(2));
-  EXPECT_FALSE(record.rootless);
+  EXPECT_FALSE(record.is_rootless());
   registry.root_gone(root);
-  EXPECT_TRUE(record.rootless);
+  EXPECT_TRUE(record.is_rootless());
   registry.touch_replicas(root, start + 5s);
-  EXPECT_FALSE(record.rootless);
+  EXPECT_FALSE(record.is_rootless());
 }
 
 TEST(RootRegistry, ReplicasThatNoRootConfirmsExpireButOwnStatesStay) {
   RootRegistry registry(10, 1h);
   registry.merge(state(1, 1), start);
   EXPECT_TRUE(registry.expired(start, start).empty());
-  registry.find(Id::hash_of("prices"))->own = true;
+  registry.find(Id::hash_of("prices"))->change_role(RoleEvent::service_began);
   EXPECT_TRUE(registry.expired(start + 1s, start).empty());
-  registry.find(Id::hash_of("prices"))->own = false;
+  registry.find(Id::hash_of("prices"))->change_role(RoleEvent::service_stopped);
   EXPECT_EQ(registry.expired(start + 1s, start), std::vector{Id::hash_of("prices")});
 }
 
