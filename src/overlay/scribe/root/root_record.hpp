@@ -133,8 +133,8 @@ struct RootRecord {
   wire::LoanRef revoked = {};
 
   // --- As a root that was handed the group (roots_handover.cpp) ---
-  // The peer from which the order continues. It may be closer to the id, but is not given the group
-  // back before `predecessor_until`.
+  // The old root, or after a failure the child that has the end of the order. It may be closer to
+  // the id, but is not given the group before `predecessor_until`.
   PeerRef predecessor;
   PeerRef given_by;  // The peer that handed over last. Unlike `predecessor`, it is never cleared.
   MonoTime predecessor_until{};

@@ -219,9 +219,9 @@ const RootSearch::Search* RootSearch::on_reply(PeerRef from, const wire::RootSta
   Search& search = entry->second;
   if (std::erase(search.unanswered, from) == 0) return nullptr;
   if (!reply.catching_up) search.caught_up.push_back(from);
-  const Duration bereft =
+  const Duration suspect_for =
       std::min<Duration>(std::chrono::milliseconds(reply.bereft_for_ms), core_.config.child_expiry);
-  others_bereft_until_ = std::max(others_bereft_until_, core_.now() + bereft);
+  others_suspect_until_ = std::max(others_suspect_until_, core_.now() + suspect_for);
   for (const wire::GroupState& state : reply.states) {
     if (state.group != reply.group ||
         !names(state.name, state.group, core_.pastry.config().id_bits)) {

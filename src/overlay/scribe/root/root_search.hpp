@@ -1,11 +1,12 @@
 // Asks the nodes closest to a group's id for its state before this node becomes its root, and holds
 // a bounded number of routed messages meanwhile. Roots acts on the result.
 //
-// A silent peer may be busy, or its link slow. So a search repeats its question until each holder
-// (replica_placement.hpp) has answered or has failed, for 16 times Config::root_search_timeout, or
-// up to Config::child_expiry while handovers keep coming. If no keeper that has caught up has
-// answered by then, it drops its messages and begins again. A search ends after one timeout only if
-// such a keeper knows nothing of the group, and the ring has not changed lately. Not thread-safe.
+// A search asks in rounds. A silent peer may be busy, or its link slow, so a round repeats its
+// question until each holder (replica_placement.hpp) has answered or has failed. The search lasts
+// for at most 16 times Config::root_search_timeout, or up to Config::child_expiry while handovers
+// keep coming. If no keeper that has caught up has answered by then, it drops its messages and
+// begins again. A search ends after one timeout only if such a keeper knows nothing of the group,
+// and the ring has not changed lately. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -20,23 +21,24 @@ namespace canopy::scribe {
 class RootSearch {
  public:
   struct Search {
-    std::uint32_t nonce = 0;
-    wire::Peers asked;  // in this round; only compared
+    // These describe the current round.
+    std::uint32_t nonce = 0;  // It is 0 until the first round begins.
+    wire::Peers asked;
     wire::Peers unanswered;
-    wire::Peers caught_up;  // of those that have answered; only compared
-    std::optional<wire::GroupState> best;
+    wire::Peers caught_up;  // These have answered, and have all the states that they are to keep.
 
+    std::optional<wire::GroupState> best;  // The merge of the states in all answers so far.
     std::vector<wire::RoutedBody> held;
-    std::vector<MonoTime> held_since;  // for each of them
+    std::vector<MonoTime> held_since;  // It has one entry for each held message.
     MonoTime started{};
-    Duration wait{};      // for the answers; it doubles with each repetition
-    Duration pause{};     // between two rounds of questions; the same
-    bool moving = false;  // the group may have passed from one peer to another during this round
-    bool early = false;   // the round began before the leaf set of a merged ring was complete
-    bool paused = false;
-    bool overdue = false;  // an answer in this round
-    bool wide = false;     // asks the whole leaf set
-    PeerRef lost_root;     // of the tree that this node was in
+    Duration wait{};       // How long to wait for answers. It doubles with each repetition.
+    Duration pause{};      // How long to wait between two rounds. It doubles too.
+    bool moving = false;   // The group may have passed from one peer to another during this round.
+    bool early = false;    // The round began before the leaf set of a merged ring was complete.
+    bool paused = false;   // The timer marks the end of a pause, after which a new round begins.
+    bool overdue = false;  // A timeout has passed in this round without all answers.
+    bool wide = false;     // Rounds ask the whole leaf set, and not only the holders.
+    PeerRef lost_root;     // The root of the tree that this node was in.
   };
 
   // All searches together hold as many messages as this number of groups may hold each.
@@ -52,12 +54,13 @@ class RootSearch {
   void drop_held();
   // Returns false if there is nobody to ask, so the search is complete already.
   bool start(const Id& id, PeerRef lost_root);
-  // All have answered without a root being found, or the search's timer is due. Returns false if
-  // the search is over. `record` is this node's record of the group, if any.
+  // Call it when all peers have answered without a root being found, or the search's timer is due.
+  // Returns false if the search is over. `record` is this node's record of the group, if any.
   bool go_on(const Id& id, const RootRecord* record);
   bool contains(const Id& id) const { return searches_.contains(id); }
   std::size_t size() const { return searches_.size(); }
   std::vector<Id> all() const;
+  // Ends the search. The result lacks held requests and anycasts whose senders have given up.
   Search take(const Id& id);
   const Search& at(const Id& id) const { return searches_.at(id); }
   void forget_answers(const Id& id) { searches_.at(id).best.reset(); }
@@ -86,14 +89,17 @@ class RootSearch {
   // This lasts longer: a connection that has survived the partition waits for TCP's retransmission.
   bool links_may_lag() const;
   // Finds the peer at which the route to the group ends: empty if that is this node, or on failure.
-  // Needs may_trace().
+  // The caller must check may_trace() first.
   void trace(const Id& id, std::function<void(PeerRef)> done);
   bool may_trace() const;
 
   // This node has restarted or a close neighbour has failed, so states may have been lost.
-  void suspect_lost_states() { bereft_until_ = core_.now() + core_.config.child_expiry; }
-  MonoTime bereft_until() const { return bereft_until_; }
-  MonoTime strays_until() const { return std::max(bereft_until_, others_bereft_until_); }
+  void suspect_lost_states() { states_suspect_until_ = core_.now() + core_.config.child_expiry; }
+  // Other peers are told this time as RootStateReply::bereft_for_ms.
+  MonoTime states_suspect_until() const { return states_suspect_until_; }
+  // Until then, a group without a state may still have a tree, because its root and all holders
+  // may have been lost together.
+  MonoTime strays_until() const { return std::max(states_suspect_until_, others_suspect_until_); }
 
  private:
   bool is_newcomer() const { return core_.now() < newcomer_until_; }
@@ -112,18 +118,16 @@ class RootSearch {
   const CatchUp& catch_up_;
   std::map<Id, Search> searches_;
   DeadlineSet<Id> timers_;
-  Quota held_;  // of all searches
+  Quota held_;  // All searches share it.
   MonoTime newcomer_until_{};
   MonoTime peer_failed_at_ = MonoTime::min();
-  MonoTime handover_at_{};  // the latest that this node got as a newcomer
+  MonoTime handover_at_{};  // When this node last got a handover as a newcomer.
   std::uint32_t last_search_nonce_ = 0;
   std::uint32_t traces_ = 0;
   MonoTime peer_returned_at_ = MonoTime::min();
-  // Until then a group that is unknown here may have a tree yet: its root and all that
-  // stood in for it may have been lost at once. By what this node has seen itself, and
-  // by what others say, which is not passed on lest it go round for ever.
-  MonoTime bereft_until_{};
-  MonoTime others_bereft_until_{};
+  MonoTime states_suspect_until_{};
+  // What other peers suspect is not passed on, because it could circulate for ever.
+  MonoTime others_suspect_until_{};
 };
 
 }  // namespace canopy::scribe

@@ -1,24 +1,40 @@
-// Being the root of groups: finding out what a group is, keeping its state on
-// the peers around, taking over from a failed root and handing over to a closer
-// peer.
+// Makes this node the root of groups, and passes them on to other roots.
 //
-// A peer that becomes the root of a group asks the other holders of its state before it answers
-// for the group: a tree may exist, and its own copy may be out of date. Routed
-// messages wait meanwhile, in bounded number. So does a root that was stopped for a
-// while, before it serves again: another may have taken over. An old root serves its tree until
-// the new one has its state and has taken it for its child, so that messages
-// reach everybody by one way or both.
+// The root of a group keeps the group's state on the peers closest to its id. Before a node serves
+// a group that was not handed to it, it asks those peers in a *search*, because a tree may exist
+// and its own copy may be out of date. A bounded number of routed messages wait meanwhile. An old
+// root serves its tree until the new one has its state and has taken it as a child, so that
+// messages reach everybody by one way or both.
+//
+// RootRecord (root_record.hpp) has this node's role for each group. One file covers each case:
+//
+//   roots_takeover.cpp     The root has died, or the group is new. Start reading here.
+//   roots_handover.cpp     The root departs, or a closer peer has arrived.
+//   roots_rivals.cpp       There may be two roots, after a pause or a partition.
+//   roots_isolation.cpp    A node that hears no peer has ordered groups.
+//   roots_definitions.cpp  A created group's state is missing or out of date.
+//   roots_intake.cpp       States arrive from other peers or from the disk.
+//   roots_publishers.cpp   The root lists its publishers for the next one.
+//   roots_eviction.cpp     Unused states make room.
+//   roots.cpp              Epochs, loans, and the periodic work.
+//
 // A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <functional>
-#include <optional>
+#include <memory>
 #include <string>
 
 #include "base/lazy.hpp"
+#include "overlay/scribe/root/eviction_policy.hpp"
+#include "overlay/scribe/root/failed_roots.hpp"
+#include "overlay/scribe/root/isolation_history.hpp"
 #include "overlay/scribe/root/keeping.hpp"
 #include "overlay/scribe/root/majority.hpp"
+#include "overlay/scribe/root/orphan_wait.hpp"
 #include "overlay/scribe/root/replica_repair.hpp"
+#include "overlay/scribe/root/resenders.hpp"
+#include "overlay/scribe/root/review_schedule.hpp"
 #include "overlay/scribe/root/root_search.hpp"
 #include "overlay/scribe/root/root_states.hpp"
 #include "overlay/scribe/state/group_table.hpp"
@@ -33,13 +49,13 @@ class Roots {
  public:
   // How a search has ended.
   enum class Service : std::uint8_t {
-    served,
-    unknown,           // there is no such group
-    needs_majority,    // an ordered group waits
-    needs_definition,  // a missing peer may have it
-    needs_creation,    // nobody has it, so a create may define the group
+    served,            // This node serves the group.
+    unknown,           // There is no such group.
+    needs_majority,    // An ordered group waits, because this node may be in a minority.
+    needs_definition,  // A missing peer may have the group's definition.
+    needs_creation,    // Nobody has the definition, so a create may give one.
   };
-  // Called with each message that waited for a search, once it is over.
+  // Called with each message that waited for a search, once that is over.
   using Replay = std::function<void(const wire::RoutedBody& body, Service service)>;
 
   // This node's own acknowledged messages to ordered groups.
@@ -55,49 +71,57 @@ class Roots {
         LossReports& losses, RootSearch& search, RootStates& states, Keeping& keeping,
         Publishes& publishes, Replay replay);
 
-  // This node is to be the root of a group that it is in the tree of.
+  const RootRecord* record(const Id& id) const { return registry_.find(id); }
+
+  // --- Taking over (roots_takeover.cpp) ---
+  // The link to a peer has broken. Pastry has not evicted the peer yet.
+  void unreachable(PeerRef peer);
+  void leaf_failed(PeerRef peer);
+  void peer_failed(PeerRef peer);
+  // This node is in the group's tree, and its search for a parent has ended at itself.
   void become_root_of(const Id& id);
-  // Whether this node serves the group as its root. If it does not yet but is to
-  // (Pastry has delivered a message here), it starts to; as long as that takes,
-  // the answer is no and the message is kept for later if there is room.
+  // Pastry has delivered a JOIN here. If this node is in the group's tree, it becomes the root.
+  void prepare_for_join(const Id& id);
+  // Pastry has delivered a message here. Returns whether this node serves the group. If it does
+  // not, the message starts a search and waits for it, provided that there is room.
   bool serve_or_hold(const Id& id, const wire::RoutedBody& body);
-  // For each message that this root is to serve: whether it has to ask first if
-  // it still is the root. The message is kept for later if there is room; but not
-  // one that may have waited here while another root has had it: whoever still
-  // wants it served sends it again.
+  void on_state_reply(PeerRef from, const wire::RootStateReply& reply);
+  // Serves a group that has had no root so far, or whose state is lost.
+  void found(wire::GroupState state);
+  // Whether publishes must wait, because a best-effort tree cannot send them again to the members
+  // that are still below the failed root.
+  bool awaits_orphans(const Id& id) const {
+    const RootRecord* kept = core_.now() < orphans_until() ? registry_.find(id) : nullptr;
+    return kept && core_.now() < kept->orphans_until;
+  }
+  // At an ordered group's root: what it has of a failed root's order. Publishers resend the rest.
+  wire::Position recovered(const Id& id) const;
+
+  // --- Handing over (roots_handover.cpp) ---
+  void on_state_request(PeerRef from, const wire::RootStateRequest& request);
+  // A message waits for this group's handover, so its state does not wait for those of others.
+  void send_state_ahead(const Id& id);
+  void depart();
+  // The time for departing is over, and the trees of the remaining groups are about to go.
+  void abandon_handovers();
+  // Whether a departing node still has to pass states on.
+  bool has_copies_to_send() const {
+    return transfers_.has_copies() || reviews_.next_review_at() <= core_.now();
+  }
+
+  // --- Two roots (roots_rivals.cpp) ---
+  // This process was paused, so others may have taken over from it.
+  void doubt();
+  void peer_returned(PeerRef peer);
+  // Call it for each message that this root is about to serve. Returns whether the root must first
+  // find out if there is another. The message then waits for the search, unless there is no room or
+  // it may be from before a pause. Its sender repeats a message that is dropped.
   bool hold_in_doubt(const Id& id, const wire::RoutedBody& body);
   // The same for a routed message while rings merge: it may come from the other side, whose members
   // are still below another root.
   bool hold_for_rival(const Id& id, const wire::RoutedBody& body);
-  // A JOIN is delivered here: a group whose tree this node is in
-  // has this node for its root from now on.
-  void prepare_for_join(const Id& id);
-
-  // What another peer has kept of a group that this is the root of.
-  void adopt(const wire::GroupState& state);
-
-  // --- The host's disk ---
-  // What it had at the start.
-  void restore(const wire::GroupState& state);
-  void on_offered(const wire::GroupChangeReply& reply);
-
-  const RootRecord* record(const Id& id) const { return registry_.find(id); }
-  // Whether publishes must wait, because a best-effort tree cannot send them again to the members
-  // that are still below the failed root.
-  bool awaits_orphans(const Id& id) const {
-    const RootRecord* kept = core_.now() < orphans_until_ ? registry_.find(id) : nullptr;
-    return kept && core_.now() < kept->orphans_until;
-  }
-  // Returns whether nobody but the claim's holder has numbered messages since its loan began.
-  bool continue_loan(const Group& group, const wire::LoanCall& claim);
-  void note_revoked(const Group& group, const Id& id, const wire::LoanRef& loan);
-  // Somebody has got further in the group's order, or rounds, than this root: it
-  // begins a larger epoch.
-  void renew_epoch(const Id& id);
   // Makes the group's root tell the members that they may have missed messages.
   void report_gap(const Id& id);
-  // At an ordered group's root: what it has of a failed root's order. Publishers resend the rest.
-  wire::Position recovered(const Id& id) const;
 
   // --- Ordered groups at a node that hears no peer (roots_isolation.cpp) ---
   void isolation_ended(MonoTime began);
@@ -113,143 +137,172 @@ class Roots {
   bool must_wait(const Id& id);
   bool awaits_majority() { return majority_.is_lost(); }
   void adopt_from_gateway(wire::GroupState state);
-  // Returns whether the state had none, and has one now.
+  // Returns whether the state had no generation, and has one now.
   bool assign_generation(wire::GroupState& state) const;
 
-  // --- Empty groups that nobody has created (roots_eviction.cpp) ---
-  // Unless its subscribers have `left`, they are given time to come back.
-  void note_empty(const Id& id, bool left);
-  // A group without members has had a message, and so starts its time again.
-  void note_published(const Id& id);
-  // In roots_publishers.cpp. This root is about to serve a publish, which may then have to wait.
+  // --- Arriving states (roots_intake.cpp) ---
+  void on_states(PeerRef from, const wire::RootStates& message);
+  void on_states_ack(PeerRef from, const wire::RootStatesAck& message);
+  // A newcomer asks whether it has all its copies (catch_up.hpp).
+  void on_catch_up_request(PeerRef from, const wire::RootStateRequest& request);
+  // Takes a state that the host's disk had at the start.
+  void restore(const wire::GroupState& state);
+  // Takes a state that another peer has offered to the group's root.
+  void adopt(const wire::GroupState& state);
+  // The root has answered an offer of this node.
+  void on_offered(const wire::GroupChangeReply& reply);
+  // The group's definition has changed. Tells the tree, the replicas and the disk.
+  void access_changed(const Id& id, RootRecord& record);
+  // If the state is a tombstone, ends the service and the tree, and returns true.
+  bool withdraw_deleted(const Id& id, RootRecord& record);
+
+  // --- The list of publishers (roots_publishers.cpp) ---
+  // This root is about to serve a publish, which may then have to wait.
   void note_publisher(const Id& id, PeerRef publisher);
   bool delays_publishes(const Id& id) const;
   // Brings GroupState::publishers up to date. Peers that live stay listed, except `ended`.
   void list_publishers(const Id& id, PeerRef next = {}, PeerRef ended = {});
   void unlist_publisher(PeerRef ended);
-  void note_in_use(const Id& id) { empty_.cancel(id); }
+
+  // --- Empty groups that nobody has created (roots_eviction.cpp) ---
+  // Unless the group's subscribers have `left`, they are given time to come back.
+  void note_empty(const Id& id, bool left);
+  // A group without members has had a message, and so starts its time again.
+  void note_published(const Id& id);
+  void note_in_use(const Id& id) { eviction_.remove_empty(id); }
   // Forgets the first group that may go at that time. Returns false if there is none.
   bool evict_empty_group(MonoTime time);
 
-  // --- For RootAdministration ---
-  void found(wire::GroupState state);
+  // --- Epochs, loans and time (roots.cpp) ---
+  // The caller replicates the state afterwards. `closed` is where the previous epoch ended.
   void begin_epoch(const Id& id, RootRecord& record, const wire::Position& closed = {},
                    Succession succession = Succession::handover);
-  void access_changed(const Id& id, RootRecord& record);
-  bool withdraw_deleted(const Id& id, RootRecord& record);
-
-  // --- Messages ---
-  void on_states(PeerRef from, const wire::RootStates& message);
-  void on_states_ack(PeerRef from, const wire::RootStatesAck& message);
-  void on_state_request(PeerRef from, const wire::RootStateRequest& request);
-  void on_state_reply(PeerRef from, const wire::RootStateReply& reply);
-
+  // Begins a larger epoch and replicates it, as when a peer has got further than this root.
+  void renew_epoch(const Id& id);
+  // Returns whether nobody but the claim's holder has numbered messages since its loan began.
+  bool continue_loan(const Group& group, const wire::LoanCall& claim);
+  void note_revoked(const Group& group, const Id& id, const wire::LoanRef& loan);
   void activated();
   void ring_changed();
-  // This process was stopped: others may have taken over from it.
-  void doubt();
-  void leaf_failed(PeerRef peer);
-  void peer_returned(PeerRef peer);
-  void peer_failed(PeerRef peer);
-  void unreachable(PeerRef peer);
-  void depart();
-  // The time for departing is over, and the trees of the remaining groups are about to go.
-  void abandon_handovers();
-  // Whether a departing node still has to pass states on.
-  bool has_copies_to_send() const { return transfers_.has_copies() || review_at_ <= core_.now(); }
-  // A newcomer asks whether it has all its copies (catch_up.hpp).
-  void on_catch_up_request(PeerRef from, const wire::RootStateRequest& request);
-  // A message waits for this group's handover, so its state does not wait for those of others.
-  void send_state_ahead(const Id& id);
   void tick();
   MonoTime next_deadline() const;
 
  private:
   using Search = RootSearch::Search;
 
-  bool valid(const wire::GroupState& state) const;
-  bool meet_stranger(const wire::RoutedBody& body);
-  void hold(const Id& id, const wire::RoutedBody& body);
-  void start_search(const Id& id, PeerRef lost_root = {});
-  void continue_search(const Id& id);
-  void finish_search(const Id& id);
-  void abdicate(const Id& id, RootRecord& record);
-  void end_doubt(const Id& id, RootRecord& record, const Search& search);
-  void redirect_search(const Id& id, PeerRef root);
+  // How a root begins to serve.
+  enum class Start {
+    founding,  // No earlier root is known.
+    takeover,  // It follows another root. Without that root's end, this is a failover.
+    merge,     // It may have numbered messages beside the root that hands over.
+  };
 
-  // Ends the search without a root. This node's members ask again after `retry`.
-  void give_up_search(const Id& id, Duration retry, Service service);
+  // What this node remembers of failures. It is allocated on first use, to keep idle nodes small.
+  struct Failures {
+    OrphanWait orphans;
+    FailedRoots roots;
+    IsolationHistory isolation;
+    Resenders resenders;
+  };
 
-  // In roots_definitions.cpp:
+  // The nonces of state requests that name no group, and only probe a peer.
+  static constexpr std::uint32_t liveness_probe_nonce = 1;
+  static constexpr std::uint32_t resend_probe_nonce = 2;
+
+  Failures& failures() { return get_or_make(failures_); }
+  MonoTime orphans_until() const { return failures_ ? failures_->orphans.until() : MonoTime{}; }
+  ReplicaRepair& repair() { return get_or_make(repair_, core_, states_); }
+  static bool is_user_ordered(const wire::GroupState& state) {
+    return state.mode == wire::GroupMode::ordered && is_user_group(state.name);
+  }
   bool is_obsolete(const wire::GroupState& state) const {
     return core_.events.validity_of(state) == Validity::obsolete;
   }
+
+  // --- roots_takeover.cpp ---
+  void review_replica(const Id& id, RootRecord& record, bool inherits);
+  void hold(const Id& id, const wire::RoutedBody& body);
+  void start_search(const Id& id, PeerRef lost_root = {});
+  void continue_search(const Id& id);
+  void on_closer_root(const Id& id, PeerRef root);
+  void redirect_search(const Id& id, PeerRef root);
+  void give_up_search(const Id& id, Duration retry, Service service);
+  void finish_search(const Id& id);
+  void serve_what_was_found(const Id& id, const Search& search);
+  void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
+  void assume_root_role(RootRecord& record, bool is_failover);
+  void recover_order(const Id& id, RootRecord& record);
+  void await_claims(RootRecord& record);
+  void expect_strays(Group& group);
+  static bool may_lose_orphans(const RootRecord& record);
+  static void learn_from_tree(wire::GroupState& state, const Group& group);
+
+  // --- roots_handover.cpp ---
+  void review_own(const Id& id, RootRecord& record);
+  bool may_succeed(const RootRecord& record, PeerRef peer) const;
+  void trace_successor(const Id& id, RootRecord& record);
+  void begin_handover(const Id& id, RootRecord& record, PeerRef closer);
+  void handed_over_to(PeerRef peer, const Id& id);
+  void resume(const Id& id, RootRecord& record);
+  void on_leaving(PeerRef peer);
+  void lose_successor(PeerRef peer);
+  void hand_over_or_drop(const Id& id, RootRecord& record);
+  bool was_taken(PeerRef from, const wire::GroupState& state) const;
+  bool take_over(PeerRef from, const wire::GroupState& state);
+  void serve_handed_over(RootRecord& record, const wire::GroupState& state);
+
+  // --- roots_rivals.cpp ---
+  bool meet_stranger(const wire::RoutedBody& body);
+  void abdicate(const Id& id, RootRecord& record);
+  void end_doubt(const Id& id, RootRecord& record, const Search& search);
+  void merge_with_rival(Group& group, RootRecord& record, const wire::GroupState& theirs);
+  void report_lost_rivals();
+  void report_gaps(const std::vector<Id>& groups);
+  void tell_of_rival(const Id& id, RootRecord& record);
+
+  // --- roots_isolation.cpp ---
+  bool is_cut_off() const;
+  bool is_rejoining(bool root_is_needed) const;
+  void minority_ended(MonoTime noticed_at);
+  bool needs_root(const Id& id, const Search& search) const;
+  bool postpone_takeover(const Id& id);
+  bool expects_replacement(const Id& id, const RootRecord& record, const Search& search) const;
+  bool awaits_end_of_order(const Id& id, const Search& search);
+  bool was_replaced(const RootRecord& record, const ReignEnd& end) const;
+  void succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs);
+  void withdraw_epoch(const Id& id, const RootRecord& record);
+  void probe_resenders();
+
+  // --- roots_definitions.cpp ---
   wire::GroupState state_found(const Id& id, const Search& search) const;
   bool withhold_service(const Id& id);
   bool await_majority(const Id& id, const wire::GroupState& state);
   bool review_definition(const Id& id, RootRecord& record);
   void resign(const Id& id, RootRecord& record);
 
-  // In roots_isolation.cpp:
-  static bool is_user_ordered(const wire::GroupState& state) {
-    return state.mode == wire::GroupMode::ordered && is_user_group(state.name);
-  }
-  void minority_ended(MonoTime noticed_at);
-  bool is_cut_off() const;
-  bool is_rejoining(bool root_is_needed) const;
-  bool needs_root(const Id& id, const Search& search) const;
-  bool postpone_takeover(const Id& id);
-  bool was_replaced(const RootRecord& record, const ReignEnd& end) const;
-  void succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs);
-  void withdraw_epoch(const Id& id, const RootRecord& record);
-  void watch_resender(PeerRef peer, const Id& id);
-  void probe_resenders();
-  void on_resender_reply(PeerRef peer, bool is_resending);
+  // --- roots_intake.cpp ---
+  bool valid(const wire::GroupState& state) const;
+  bool keep(const wire::GroupState& state);
+  bool keep_replica(PeerRef from, const wire::GroupState& state);
+  bool keep_copy(PeerRef from, const wire::GroupState& state);
+  void settle_mode(const Id& id, const RootRecord& record);
+  void report_lost(const wire::GroupState& state, std::string what);
+  void report_other_order(const wire::GroupState& theirs);
 
-  void recover_order(const Id& id, RootRecord& record);
-  // With `merge`, this node may have numbered messages beside the root that hands over.
-  enum class Start { founding, takeover, merge };
-  void serve(const Id& id, RootRecord& record, Start start, const ReignEnd& end = {});
-  // Somebody may hold a loan that this root does not know of, so changes of the group wait.
-  void await_claims(RootRecord& record);
-  void note_alive(PeerRef peer);
-  struct Failures;
-  Failures& failures();
-  ReplicaRepair& repair() { return get_or_make(repair_, core_, states_); }
-  static bool may_lose_orphans(const RootRecord& record);
-  void begin_rounds(Group& group, RootRecord& record);
-  void resume(const Id& id, RootRecord& record);
-  void expect_strays(Group& group);
-  static void learn_from_tree(wire::GroupState& state, const Group& group);
+  // --- roots_eviction.cpp ---
+  MonoTime eviction_deadline() const;
   void forget(const Id& id);
   void forget_empty_group(const Id& id);
   void forget_replicas(PeerRef root, const std::vector<Id>& groups);
   void forget_oldest_deletions(std::size_t kept, std::size_t count_max);
   void make_room();
-  MonoTime eviction_deadline() const;
-  // Merges the state into the registry, which makes room if it can. Null if it is full.
   RootRecord* store(const wire::GroupState& state);
 
-  void review();
-  void review_own(const Id& id, RootRecord& record);
-  bool may_succeed(const RootRecord& record, PeerRef peer) const;
-  void trace_successor(const Id& id, RootRecord& record);
-  void begin_handover(const Id& id, RootRecord& record, PeerRef closer);
-  void hand_over_or_drop(const Id& id, RootRecord& record);
-  void on_leaving(PeerRef peer);
-  void lose_successor(PeerRef peer);
-  bool was_taken(PeerRef from, const wire::GroupState& state) const;
-  bool take_over(PeerRef from, const wire::GroupState& state);
-  bool keep(const wire::GroupState& state);
-  void report_lost(const wire::GroupState& state, std::string what);
-  void report_other_order(const wire::GroupState& theirs);
-  void settle_mode(const Id& id, const RootRecord& record);
-  bool keep_replica(PeerRef from, const wire::GroupState& state);
-  bool keep_copy(PeerRef from, const wire::GroupState& state);
-  void handed_over_to(PeerRef peer, const Id& id);
-  void report_lost_rivals();
-  void tell_of_rival(const Id& id, RootRecord& record);
+  // --- roots.cpp ---
+  void begin_rounds(Group& group, RootRecord& record);
   void plan_review();
+  void begin_review(MonoTime now);
+  void review();
   void plan_refresh();
   void refresh();
   void refresh_own(const Id& id);
@@ -265,30 +318,16 @@ class Roots {
   RootStates& states_;
   Keeping& keeping_;
   Publishes& publishes_;
-  RootRegistry& registry_;                 // of states_
-  StateTransfers& transfers_;              // of states_
-  std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
+  RootRegistry& registry_;     // of states_
+  StateTransfers& transfers_;  // of states_
   Replay replay_;
+
   Majority majority_{core_};
-  struct Failures {
-    MonoTime partition_ended_at = MonoTime::min();  // the restart of a failed root is none
-    // Neighbours that have just failed, and the groups whose root they were.
-    std::vector<std::tuple<PeerRef, MonoTime, std::vector<Id>>> roots;
-    std::map<PeerRef, MonoTime> ended_at;  // leaves whose links have broken; only compared
-    std::array<MonoTime, 2> evicted_at = {MonoTime::min(), MonoTime::min()};  // the latest first
-    MonoTime isolated_until = MonoTime::min();
-    // Peers that have withdrawn an epoch of these groups, and when they were last heard.
-    std::map<PeerRef, std::pair<MonoTime, std::vector<Id>>> resenders;
-  };
-  static constexpr std::uint32_t resend_probe_nonce = 2;  // of a state request without a group
-  std::unique_ptr<Failures> failures_;                    // made by failures()
-  MonoTime orphans_until_ = {};
-  MonoTime review_at_ = never;
-  std::optional<Id> review_from_;  // where a review that is under way continues
-  MonoTime review_resumes_at_{};
+  ReviewSchedule reviews_;
+  EvictionPolicy eviction_;
+  std::unique_ptr<ReplicaRepair> repair_;  // made by repair()
+  std::unique_ptr<Failures> failures_;     // made by failures()
   MonoTime refresh_at_ = never;
-  DeadlineSet<Id> empty_;  // by the time from which they may be evicted
-  MonoTime full_until_{};  // the registry had nothing to spare, and is not searched again yet
 };
 
 }  // namespace canopy::scribe

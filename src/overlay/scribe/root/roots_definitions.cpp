@@ -1,7 +1,8 @@
 // The part of Roots that compares states with this node's records of created names.
 //
-// Only a few peers hold a definition, so a search may end without it. The record then keeps the
-// name from being founded as an open, best-effort group: its callers wait and fail instead.
+// Only a few peers hold a group's definition, so a search may end without it. But every peer has a
+// short record of each created name (common/name_memory.hpp), which is not a RootRecord. It keeps
+// the name from being founded as an open, best-effort group: its callers wait and fail instead.
 #include <algorithm>
 
 #include "overlay/scribe/root/roots.hpp"
@@ -31,7 +32,7 @@ wire::GroupState Roots::state_found(const Id& id, const Search& search) const {
     if (group && *group->name() == state.name) learn_from_tree(state, *group);
   } else if (group) {
     state = state_from_tree(*group, id);
-    // A tree does not know its generation, but it cannot be of a later one than the record.
+    // A tree does not know its generation, but it cannot be later than the name's record.
     if (state.created) state.generation = core_.events.history_of(state).generation;
   } else {
     for (const wire::RoutedBody& body : search.held)
@@ -40,7 +41,8 @@ wire::GroupState Roots::state_found(const Id& id, const Search& search) const {
   return state;
 }
 
-// Returns whether the search must not end with this node serving the group.
+// Keeps a search from ending with this node as the root, if the name's record or the lack of a
+// majority forbids that. Returns whether it has prolonged the search or given it up.
 bool Roots::withhold_service(const Id& id) {
   if (const Group* group = table_.find(id); group && group->serves_as_root()) return false;
   const Search& search = search_.at(id);
@@ -73,9 +75,12 @@ bool Roots::withhold_service(const Id& id) {
   return true;
 }
 
-// Returns whether this is an ordered group that must not start an order yet.
+// Returns whether this is an ordered group that must not start an order yet. Its search is then
+// prolonged, or given up if this node is known to be in a minority.
 bool Roots::await_majority(const Id& id, const wire::GroupState& state) {
-  if (!is_user_ordered(state) || state.deleted() || majority_.is_confirmed()) return false;
+  if (!is_user_ordered(state) || state.deleted()) return false;
+  const bool has_majority = majority_.is_confirmed();
+  if (has_majority) return false;
   if (majority_.is_lost()) {
     give_up_search(id, core_.config.heartbeat_interval, Service::needs_majority);
   } else {
@@ -84,7 +89,8 @@ bool Roots::await_majority(const Id& id, const wire::GroupState& state) {
   return true;
 }
 
-// Returns false if the record has been removed.
+// Compares the state with the name's record, and corrects whichever is behind. Returns false if the
+// RootRecord has been erased.
 bool Roots::review_definition(const Id& id, RootRecord& record) {
   if (!record.is_own() && !is_persistent(record.state)) return true;
   const Validity validity = core_.events.validity_of(record.state);
@@ -98,10 +104,10 @@ bool Roots::review_definition(const Id& id, RootRecord& record) {
     forget(id);
     return false;
   }
-  const bool is_serving = record.is_own() && !record.is_in_doubt() && !record.successor;
+  const bool is_serving = record.role() == RootRole::root && !record.successor;
   if (is_serving && validity == Validity::incomplete) {
-    // A root that is behind the record replaces it only if no peer can have the later definition,
-    // and if its own is as strict.
+    // A root that is behind the name's record replaces it only if no peer can have the later
+    // definition, and if its own is as strict.
     const NameHistory history = core_.events.history_of(record.state);
     const bool is_as_strict = record.state.created && record.state.mode >= history.mode &&
                               (is_restricted(record.state.access) || !history.restricted);
@@ -111,11 +117,13 @@ bool Roots::review_definition(const Id& id, RootRecord& record) {
       return true;
     }
   }
-  if (is_serving && record.state.created && assign_generation(record.state))
-    access_changed(id, record);
+  if (is_serving && record.state.created) {
+    const bool has_changed = assign_generation(record.state);
+    if (has_changed) access_changed(id, record);
+  }
   if (core_.events.is_recorded(record.state)) return true;
-  // A record that is ahead of the holders would close the name if this root failed. But one holder
-  // that cannot confirm, as with a full disk, must not leave the name unprotected.
+  // If the name's record were ahead of the holders, a failure of this root would close the name.
+  // But one holder that cannot confirm, as with a full disk, must not leave the name unprotected.
   const bool has_copy = std::ranges::any_of(record.holders, [&](const RootRecord::Holder& holder) {
     return RootRegistry::holds(record, holder.peer);
   });
@@ -135,7 +143,7 @@ void Roots::resign(const Id& id, RootRecord& record) {
   tree_.prune(id);
 }
 
-// For a definition that comes from an older peer or from a tree.
+// A definition lacks a generation if it comes from a tree, or from a peer up to version 0.5.0.
 bool Roots::assign_generation(wire::GroupState& state) const {
   if (state.generation != 0) return false;
   const NameHistory history = core_.events.history_of(state);

@@ -11,16 +11,19 @@ namespace canopy::scribe {
 
 namespace {
 
-constexpr std::size_t states_max = 1024;  // in one message, as the codec carries them
+constexpr std::size_t states_max = 1024;  // The codec carries no more in one message.
 
 }  // namespace
 
+// Whether the state's name matches its id, and the record of that name does not rule it out.
 bool Roots::valid(const wire::GroupState& state) const {
   const bool fits = names(state.name, state.group, core_.pastry.config().id_bits);
   if (!fits) ++core_.counters.malformed;
   return fits && !is_obsolete(state);
 }
 
+// Merges a state into this node's record. If this node serves the group, it also applies what has
+// changed, which may end its service. Returns false if there is no room for the record.
 bool Roots::keep(const wire::GroupState& state) {
   const RootRecord* before = registry_.find(state.group);
   const wire::AccessRef list_before = before ? before->state.access : nullptr;
@@ -37,8 +40,11 @@ bool Roots::keep(const wire::GroupState& state) {
     ++core_.counters.access_conflicts;
   }
   // Another root has deleted it, so this one cannot tell its members where the messages ended.
-  if (record->is_own() && record->state.deleted()) table_.find(state.group)->step_down();
-  if (record->is_own() && withdraw_deleted(state.group, *record)) return true;
+  if (record->is_own() && record->state.deleted()) {
+    table_.find(state.group)->step_down();
+    withdraw_deleted(state.group, *record);
+    return true;
+  }
   const bool became_durable =
       record->state.mode == wire::GroupMode::durable && own.mode != record->state.mode;
   const bool changed = mark != mark_of(list_before) || record->state.life != life_before ||
@@ -46,7 +52,7 @@ bool Roots::keep(const wire::GroupState& state) {
                        record->state.subjects != own.subjects;
   if (record->is_own() && changed) access_changed(state.group, *record);
   if (record->is_own() && *table_.find(state.group)->name() != record->state.name) {
-    // Two groups of one id, founded apart: this node's has lost.
+    // Two names with the same id were founded apart, and this node's has lost the merge.
     record->change_role(RoleEvent::service_stopped);
     tree_.fail(state.group, wire::JoinRefusal::name_conflict);
   }
@@ -63,6 +69,7 @@ void Roots::settle_mode(const Id& id, const RootRecord& record) {
   if (group.standing() == Standing::root && Ordering::serves(group) != ordered) renew_epoch(id);
 }
 
+// Tells the host what the merge of two roots' states has discarded, if anything.
 void Roots::report_lost(const wire::GroupState& state, std::string what) {
   if (what.empty()) return;
   rare<"roots: what one of two roots had is not kept">();
@@ -72,7 +79,7 @@ void Roots::report_lost(const wire::GroupState& state, std::string what) {
   });
 }
 
-// Members of the one have not had what the other gave places, and are told a gap.
+// The members of each root have missed the messages that the other has ordered, and get a gap.
 void Roots::report_other_order(const wire::GroupState& theirs) {
   const wire::Position own = ordering_.last_position(theirs.group);
   if (!own || !theirs.closed || own.epoch == theirs.closed.epoch || is_filter_group(theirs.name))
@@ -82,6 +89,7 @@ void Roots::report_other_order(const wire::GroupState& theirs) {
       "one side's message order. Subscribers may have missed messages published on the other side");
 }
 
+// Keeps a state that its root has sent. Returns whether the batch may be confirmed.
 bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   // A group that nobody has created can do without its replica, and must not hold up the others.
   if (!keep(state)) return !state.created;
@@ -91,7 +99,7 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   record.change_role(RoleEvent::root_heard);
   record.is_surplus = false;
   if (!adds_to(state, record.state)) repair().rely_on_root(record);
-  // It may be stricter than the root knows, or deleted.
+  // This node may have a stricter access list or a later life, which the root must then learn.
   const bool newer =
       mark_of(record.state.access) != mark_of(state.access) || record.state.life > state.life;
   if (!record.is_own() && newer) {
@@ -103,6 +111,7 @@ bool Roots::keep_replica(PeerRef from, const wire::GroupState& state) {
   return true;
 }
 
+// Keeps a state that another holder has sent. Returns whether the batch may be confirmed.
 // A root ignores the epoch of a copy. It learns of a second root from its searches.
 bool Roots::keep_copy(PeerRef from, const wire::GroupState& state) {
   RootRecord* record = registry_.find(state.group);
@@ -123,19 +132,28 @@ bool Roots::keep_copy(PeerRef from, const wire::GroupState& state) {
 
 void Roots::on_states(PeerRef from, const wire::RootStates& message) {
   if (message.states.size() > states_max) return;
-  if (core_.departing) return core_.send(from, wire::RootStatesAck{message.nonce, true});
+  if (core_.departing) {
+    core_.send(from, wire::RootStatesAck{.nonce = message.nonce, .leaving = true});
+    return;
+  }
   forget_replicas(from, message.forgotten);
   bool all_kept = true;
   for (const wire::GroupState& state : message.states) {
     // Its sender must end the tree of a deleted group, not attach it here.
     if (message.handover && is_obsolete(state)) all_kept = false;
     if (!valid(state)) continue;
-    const bool handed = message.handover && !state.deleted();
-    all_kept &= handed           ? take_over(from, state)
-                : message.copies ? keep_copy(from, state)
-                                 : keep_replica(from, state);
+    bool is_kept = false;
+    if (message.handover && !state.deleted()) {
+      is_kept = take_over(from, state);
+    } else if (message.copies) {
+      is_kept = keep_copy(from, state);
+    } else {
+      is_kept = keep_replica(from, state);
+    }
+    if (!is_kept) all_kept = false;
   }
-  if (all_kept) core_.send(from, wire::RootStatesAck{message.nonce, false});
+  // Without a confirmation, the sender repeats the whole batch.
+  if (all_kept) core_.send(from, wire::RootStatesAck{.nonce = message.nonce});
 }
 
 void Roots::on_catch_up_request(PeerRef from, const wire::RootStateRequest& request) {
@@ -148,14 +166,18 @@ void Roots::on_catch_up_request(PeerRef from, const wire::RootStateRequest& requ
 }
 
 void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
-  if (message.nonce == 0) {
+  const bool answers_digest = message.nonce == 0;
+  if (answers_digest) {
     states_.on_digest_answer(from, message.differs && !message.leaving);
     if (message.leaving) on_leaving(from);
     return;
   }
   const auto batch = transfers_.confirmed(from, message.nonce, core_.now());
   if (!batch) return;
-  if (message.leaving) return on_leaving(from);
+  if (message.leaving) {
+    on_leaving(from);
+    return;
+  }
   for (const Id& id : batch->groups) {
     RootRecord* record = registry_.find(id);
     if (!record) continue;
@@ -164,7 +186,7 @@ void Roots::on_states_ack(PeerRef from, const wire::RootStatesAck& message) {
     } else if (batch->purpose == Purpose::copy) {
       RootRegistry::confirm_sent(*record, from);
     } else if (!transfers_.queued(from, Purpose::replica, id)) {
-      // Else it has changed since, and goes once more.
+      // A state that had changed since it was sent would be queued again.
       RootRegistry::confirm(*record, from, record->state.epoch, record->state.version);
     }
   }
@@ -186,7 +208,8 @@ void Roots::access_changed(const Id& id, RootRecord& record) {
 bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
   if (!record.state.deleted()) return false;
   if (record.successor) transfers_.cancel(record.successor, Purpose::handover, id);
-  record.successor = record.predecessor = {};
+  record.successor = {};
+  record.predecessor = {};
   // Every later message for the group comes here too, and must not undo the replicas'
   // confirmations.
   if (record.is_own()) record.holders.clear();
@@ -195,12 +218,8 @@ bool Roots::withdraw_deleted(const Id& id, RootRecord& record) {
   return true;
 }
 
-void Roots::forget(const Id& id) {
-  registry_.erase(id);
-  empty_.cancel(id);
-  keeping_.note_change(id);
-}
-
+// The ring may have changed the group while this node was down, so the state is offered to the
+// root, whose answer brings the current one.
 void Roots::restore(const wire::GroupState& state) {
   if (!valid(state)) return;
   if (const RootRecord* in_use = registry_.find(state.group); in_use && !in_use->offer_pending) {
@@ -224,19 +243,22 @@ void Roots::adopt(const wire::GroupState& state) {
   RootRecord& record = *registry_.find(state.group);
   record.offer_pending = false;
   if (removes_log) states_.send_to_closest(state.group);
-  if (state.closed && record.is_own() && !record.successor &&
-      core_.now() >= record.rival_told_until)
-    tell_of_rival(state.group, record);
-  if (!record.is_own() && core_.pastry.is_root(state.group) &&
-      core_.events.validity_of(record.state) == Validity::valid &&
-      (!is_user_ordered(record.state) || majority_.is_confirmed())) {
-    serve(state.group, record, Start::takeover);
+  // An offer that names an end comes from report_gap().
+  const bool reports_gap = state.closed && record.is_own() && !record.successor;
+  if (reports_gap && core_.now() >= record.rival_told_until) tell_of_rival(state.group, record);
+  const bool may_serve = !record.is_own() && core_.pastry.is_root(state.group) &&
+                         core_.events.validity_of(record.state) == Validity::valid;
+  if (!may_serve) return;
+  if (is_user_ordered(record.state)) {
+    const bool has_majority = majority_.is_confirmed();
+    if (!has_majority) return;
   }
+  serve(state.group, record, Start::takeover);
 }
 
 void Roots::on_offered(const wire::GroupChangeReply& reply) {
   const RootRecord* offered = registry_.find(reply.group);
-  if (!offered || !offered->offer_pending) return;  // nothing was asked
+  if (!offered || !offered->offer_pending) return;
   for (const wire::GroupState& state : reply.states) {
     if (state.group == reply.group && valid(state)) keep(state);
   }

@@ -23,27 +23,31 @@ bool has_user_order(const Group* group) {
 
 }  // namespace
 
+// Whether this node hears nobody, has evicted peers, and could still catch up from the ring's
+// history if its links returned now.
 bool Roots::is_cut_off() const {
   const MonoTime since = core_.pastry.last_heard_at();
   return core_.config.maintenance && core_.pastry.is_isolated() &&
          core_.pastry.counters().evictions != 0 && core_.now() < since + core_.config.retention;
 }
 
+// Whether an isolation has ended so recently that this node's view of the ring cannot be trusted.
 // Links return one by one, and probes that were sent during the cut may still evict live peers.
+// The time is shorter if somebody is waiting for a root.
 bool Roots::is_rejoining(bool root_is_needed) const {
+  if (!failures_) return false;
+  const IsolationHistory& isolation = failures_->isolation;
   const int heartbeats = root_is_needed ? rejoin_heartbeats_if_needed : rejoin_heartbeats;
   const Duration heartbeat = core_.config.heartbeat_interval;
-  if (!failures_ ||
-      core_.now() >= failures_->isolated_until + core_.answer_time(heartbeats * heartbeat))
-    return false;
+  if (!isolation.ended_within(core_.answer_time(heartbeats * heartbeat), core_.now())) return false;
   return core_.pastry.leaf_set().empty() ||
-         search_.peer_returned_at() >= failures_->isolated_until ||
-         failures_->evicted_at[0] > failures_->isolated_until - 2 * heartbeat;
+         isolation.has_changed_ring(search_.peer_returned_at(), heartbeat);
 }
 
+// Members of ordered groups look for their parents again, and roots for their replacements.
 void Roots::isolation_ended(MonoTime began) {
   if (!core_.config.maintenance || core_.departing || (table_.groups.empty() && !failures_)) return;
-  failures().isolated_until = core_.now();
+  failures().isolation.isolation_ended(core_.now());
   const bool was_paused = core_.clock.is_stale(core_.now());
   for (auto& [id, group] : table_.groups) {
     if (!has_user_order(&group)) continue;
@@ -59,7 +63,8 @@ void Roots::isolation_ended(MonoTime began) {
 // The smaller side of a cut returns like a node that was alone. But the members on this side have
 // had a root's last messages, so these must not get later positions.
 void Roots::minority_ended(MonoTime noticed_at) {
-  if (failures().isolated_until >= noticed_at) return;  // it was alone, and has returned already
+  const bool has_returned_from_isolation = failures().isolation.ended_at() >= noticed_at;
+  if (has_returned_from_isolation) return;
   isolation_ended(noticed_at);
   for (auto& [id, group] : table_.groups)
     if (has_user_order(&group) && group.standing() == Standing::root) group.order->diverged = true;
@@ -75,6 +80,8 @@ void Roots::require_root(const Id& id) {
     tree_.look_for_parent(id, Duration::zero());
 }
 
+// Whether a held message, a local client or a new child is waiting for this node to serve. A member
+// that already has a position can wait for the old root instead.
 bool Roots::needs_root(const Id& id, const Search& search) const {
   const Group* group = table_.find(id);
   const auto waits = [&](const wire::RoutedBody& body) {
@@ -96,23 +103,16 @@ bool Roots::needs_root(const Id& id, const Search& search) const {
                              [](const Child& child) { return !child.acknowledged; });
 }
 
-// Returns whether the search must not end with this node serving the group yet.
+// Keeps a search for a user's ordered group from ending with this node as the root, if it is too
+// early for that. Returns whether it has prolonged, redirected or given up the search.
 bool Roots::postpone_takeover(const Id& id) {
-  const Group* group = table_.find(id);
   const RootRecord* record = registry_.find(id);
-  if (!core_.config.maintenance ||
-      !(record ? is_user_ordered(record->state) && !record->state.deleted()
-               : has_user_order(group)))
-    return false;
+  const bool is_ordered = record ? is_user_ordered(record->state) && !record->state.deleted()
+                                 : has_user_order(table_.find(id));
+  if (!core_.config.maintenance || !is_ordered) return false;
   const Search& search = search_.at(id);
-  const bool is_alone = core_.pastry.leaf_set().empty();
   if (record && record->is_own()) {
-    const bool links_may_lag =
-        failures_ && core_.now() < failures_->isolated_until + core_.config.heartbeat_interval;
-    const bool expects_news =
-        is_alone || links_may_lag || !search.unanswered.empty() ||
-        (search.best && search.best->epoch > ordering_.last_position(id).epoch);
-    if (!record->is_in_doubt() || !expects_news || !is_rejoining(true)) return false;
+    if (!expects_replacement(id, *record, search)) return false;
   } else if (is_cut_off()) {
     if (needs_root(id, search)) return false;
     const Duration left = core_.pastry.last_heard_at() + core_.config.retention - core_.now();
@@ -121,27 +121,52 @@ bool Roots::postpone_takeover(const Id& id) {
   } else if (const PeerRef closer = core_.pastry.next_hop(id); closer && is_rejoining(false)) {
     redirect_search(id, closer);
     return true;
-  } else if (!is_rejoining(needs_root(id, search))) {
-    // Only the failed root's children know where its order has ended.
-    const bool knows_end = group && Ordering::recoverable(*group, false).end;
-    const MonoTime limit =
-        search.started + core_.answer_time(5 * core_.config.heartbeat_interval / 4);
-    const Duration wait =
-        core_.answer_time((knows_end ? 2 : 5) * core_.config.heartbeat_interval / 4);
-    if (is_alone || !record || !record->is_rootless() || core_.pastry.has_left(record->root) ||
-        core_.now() >= std::min(limit, std::max(orphans_until_, failures().evicted_at[0] + wait)))
-      return false;
+  } else {
+    const bool expects_old_root = is_rejoining(needs_root(id, search));
+    if (!expects_old_root && !awaits_end_of_order(id, search)) return false;
   }
   search_.prolong(id);
   return true;
+}
+
+// Whether this root in doubt may still hear from a root that has replaced it.
+bool Roots::expects_replacement(const Id& id, const RootRecord& record,
+                                const Search& search) const {
+  const bool has_just_returned =
+      failures_ && failures_->isolation.ended_within(core_.config.heartbeat_interval, core_.now());
+  const bool expects_news = core_.pastry.leaf_set().empty() || has_just_returned ||
+                            !search.unanswered.empty() ||
+                            (search.best && search.best->epoch > ordering_.last_position(id).epoch);
+  return record.is_in_doubt() && expects_news && is_rejoining(true);
+}
+
+// Only the failed root's children know where its order has ended, so its successor gives them time
+// to rejoin. The wait is shorter if some position is known already.
+bool Roots::awaits_end_of_order(const Id& id, const Search& search) {
+  const RootRecord* record = registry_.find(id);
+  const bool root_has_died =
+      record && record->is_rootless() && !core_.pastry.has_left(record->root);
+  if (!root_has_died || core_.pastry.leaf_set().empty()) return false;
+  const Group* group = table_.find(id);
+  const bool knows_end = group && Ordering::recoverable(*group, false).end;
+  const Duration heartbeat = core_.config.heartbeat_interval;
+  const Duration longest = core_.answer_time(OrphanWait::after_silence(heartbeat));
+  const Duration wait = knows_end ? core_.answer_time(heartbeat / 2) : longest;
+  const MonoTime rejoined_at =
+      std::max(orphans_until(), failures().isolation.last_eviction_at() + wait);
+  return core_.now() < std::min(search.started + longest, rejoined_at);
 }
 
 // --- A root that was replaced ---
 
 void Roots::epoch_overtaken(const Id& id) {
   const RootRecord& record = *registry_.find(id);
-  if (!record.is_in_doubt() || !is_user_ordered(record.state)) return renew_epoch(id);
-  if (!search_.start(id, {})) search_.prolong(id);
+  if (!record.is_in_doubt() || !is_user_ordered(record.state)) {
+    renew_epoch(id);
+    return;
+  }
+  const bool is_under_way = search_.start(id, {});
+  if (!is_under_way) search_.prolong(id);
 }
 
 bool Roots::may_be_replaced(const Id& id) const {
@@ -149,7 +174,8 @@ bool Roots::may_be_replaced(const Id& id) const {
   return record && is_user_ordered(record->state) && (record->is_in_doubt() || !record->is_own());
 }
 
-// The search of a root in doubt may have ended before the link to its replacement was back.
+// Whether a handover with this end comes from a root that has replaced this one. This root need not
+// be in doubt any more, because its search may have ended before the link to that root was back.
 bool Roots::was_replaced(const RootRecord& record, const ReignEnd& end) const {
   if (end.is_withdrawn()) return false;
   if (record.is_in_doubt()) return true;
@@ -158,10 +184,13 @@ bool Roots::was_replaced(const RootRecord& record, const ReignEnd& end) const {
          end.closed > ordering_.last_position(record.state.group);
 }
 
+// This node has abdicated, and now continues after its replacement's messages. It resends those of
+// its own that the replacement had not recovered.
 void Roots::succeed_replacement(const Id& id, RootRecord& record, const wire::GroupState& theirs) {
   GroupOrder& order = *table_.find(id)->order;
   const wire::Position own_end = order.stream.position();
-  const bool was_cut_off = !core_.clock.is_stale(failures().isolated_until);
+  // A pause looks like an isolation too, so only one that ended after the latest stall counts.
+  const bool was_cut_off = !core_.clock.is_stale(failures().isolation.ended_at());
   const bool may_have_more = (record.rivalled || was_cut_off) && own_end != theirs.recovered;
   // This node's member has those messages ahead of the replacement's, so nobody may get them later.
   const bool diverged = order.diverged;
@@ -175,40 +204,29 @@ void Roots::succeed_replacement(const Id& id, RootRecord& record, const wire::Gr
 
 // --- A root that only served its own publishers ---
 
+// A provisional epoch is withdrawn if the group goes back to the replaced root, and if this node
+// stays and still keeps every message of that epoch. Otherwise the two orders are merged.
 void Roots::withdraw_epoch(const Id& id, const RootRecord& record) {
   GroupOrder* order = table_.find(id)->order.get();
   if (!order || order->scope != EpochScope::provisional) return;
   const auto [epoch, count] = ordering_.last_position(id);
-  if (core_.departing || record.successor != record.replaced_root ||
-      publishes_.kept_beyond(id, {epoch, 0}) != count)
-    return order->end_provisional();
+  const bool can_withdraw = !core_.departing && record.successor == record.replaced_root &&
+                            publishes_.kept_beyond(id, {epoch, 0}) == count;
+  if (!can_withdraw) {
+    order->end_provisional();
+    return;
+  }
   order->scope = EpochScope::withdrawn;
   publishes_.resend_beyond(id, {epoch, 0});
 }
 
-// At the ring's root. If that peer dies before it has resent its messages, nothing else shows them.
-void Roots::watch_resender(PeerRef peer, const Id& id) {
-  auto& [heard_at, groups] = failures().resenders[peer];
-  heard_at = core_.now();
-  groups.push_back(id);
-}
-
+// This runs at the root to which such epochs were given back (resenders.hpp).
 void Roots::probe_resenders() {
-  std::erase_if(failures().resenders, [this](const auto& resender) {
-    const auto& [heard_at, groups] = resender.second;
-    if (core_.now() < heard_at + core_.config.outage_max()) {
-      core_.send(resender.first, wire::RootStateRequest{.nonce = resend_probe_nonce});
-      return false;
-    }
-    core_.in_slices(groups, [this](const Id& id) { report_gap(id); });
-    return true;
-  });
-}
-
-void Roots::on_resender_reply(PeerRef peer, bool is_resending) {
-  auto& resenders = failures().resenders;
-  if (!is_resending) resenders.erase(peer);
-  if (resenders.contains(peer)) resenders[peer].first = core_.now();
+  const auto probe = [this](PeerRef peer) {
+    core_.send(peer, wire::RootStateRequest{.nonce = resend_probe_nonce});
+  };
+  const auto report = [this](const std::vector<Id>& groups) { report_gaps(groups); };
+  failures().resenders.review(core_.now(), core_.config.outage_max(), probe, report);
 }
 
 }  // namespace canopy::scribe

@@ -5,14 +5,17 @@
 
 namespace canopy::scribe {
 
-// A successor that is slow delays the first message only briefly.
+// A new publisher's first message waits until the next root has the longer list, but only briefly
+// if that peer is slow.
 void Roots::note_publisher(const Id& id, PeerRef publisher) {
   RootRecord& record = *registry_.find(id);
-  if (record.state.listing_root == 0 ||
+  const bool has_list = record.state.listing_root != 0;
+  if (!has_list ||
       std::ranges::binary_search(record.state.publishers, core_.boot_mark_of(publisher)))
     return;
   list_publishers(id, publisher);
   const Group& group = *table_.find(id);
+  // Nobody can miss the message if the group has no member, and none that may resume.
   if (!group.is_member() && group.children.empty() && !record.was_left) return;
   record.listed_by = core_.now() + core_.config.heartbeat_interval / 5;
   core_.wake_at(record.listed_by);
@@ -42,13 +45,14 @@ void Roots::list_publishers(const Id& id, PeerRef next, PeerRef ended) {
     listed->erase(std::unique(listed->begin(), listed->end()), listed->end());
   }
   if (listed && listed->size() > wire::GroupState::publishers_max) listed.reset();
-  if (listed ? state.listing_root != 0 && *listed == state.publishers : state.listing_root == 0)
-    return;
+  const bool had_list = state.listing_root != 0;
+  const bool is_unchanged = listed ? had_list && *listed == state.publishers : !had_list;
+  if (is_unchanged) return;
   state.listing_root = listed ? core_.boot_mark_of(core_.self) : 0;
   state.publishers = std::move(listed).value_or(std::vector<std::uint64_t>());
   ++state.version;
   states_.replicate(id, *record);
-  keeping_.note_change(id);  // a create or an access change may be waiting for the latest version
+  keeping_.note_change(id);  // A create or an access change may be waiting for the latest version.
 }
 
 void Roots::unlist_publisher(PeerRef ended) {
