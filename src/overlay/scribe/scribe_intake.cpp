@@ -1,4 +1,7 @@
 // Checks and ages the messages that reach a Scribe node, and passes them to its parts.
+//
+// A message says how long its sender still waits. To *age* it is to subtract the time that it has
+// spent held at a node, or in a socket while this process was stalled.
 #include "overlay/scribe/common/routed.hpp"
 #include "overlay/scribe/scribe_parts.hpp"
 
@@ -15,41 +18,45 @@ bool Scribe::Parts::well_formed(const wire::Routed& message) {
   return fits;
 }
 
-// What a message says of the time that its origin has: false if that is over.
+// Ages one timeout. Returns false if it has run out.
 bool Scribe::Parts::age(std::uint32_t& within_ms, PeerRef origin, std::uint32_t waited_ms) {
-  if (within_ms == 0) return true;  // it says nothing
+  if (within_ms == 0) return true;  // The message has no timeout.
   const MonoTime came = core.now() - std::chrono::milliseconds(waited_ms);
   const std::uint32_t left = origin == core.self ? within_ms : core.left_of(within_ms, came);
   within_ms = left - std::min(left, waited_ms);
   return within_ms != 0;
 }
 
+// Returns false if the message is too late, and must be dropped.
 bool Scribe::Parts::age(wire::RoutedBody& body, std::uint32_t waited_ms) {
   if (auto* publish = get_if<wire::Publish>(&body)) {
     // A publisher waits for the answers to its announcement, and a late one does no harm.
     if (publish->reply_within_ms != 0 && is_internal(publish->name)) return true;
-    // Late or not, it is published: only its publisher knows no more of it.
+    // A late publish is still delivered, although its publisher no longer waits for the result.
     age(publish->reply_within_ms, publish->origin, waited_ms);
-    if (!age(publish->within_ms, publish->origin, waited_ms)) publish->within_ms = 1;
+    const bool in_time = age(publish->within_ms, publish->origin, waited_ms);
+    if (!in_time) publish->within_ms = 1;  // 0 would mean that it has no timeout.
     return true;
   }
   if (auto* anycast = get_if<wire::Anycast>(&body)) {
-    if (age(anycast->within_ms, anycast->origin, waited_ms)) return true;
-    ++core.counters.anycasts_late;
-    return false;
+    const bool in_time = age(anycast->within_ms, anycast->origin, waited_ms);
+    if (!in_time) ++core.counters.anycasts_late;
+    return in_time;
   }
-  auto* create = get_if<wire::GroupCreate>(&body);
-  auto* change = get_if<wire::GroupChange>(&body);
-  const bool in_time = create   ? age(create->within_ms, create->origin, waited_ms)
-                       : change ? age(change->within_ms, change->origin, waited_ms)
-                                : true;
+  bool in_time = true;
+  if (auto* create = get_if<wire::GroupCreate>(&body)) {
+    in_time = age(create->within_ms, create->origin, waited_ms);
+  } else if (auto* change = get_if<wire::GroupChange>(&body)) {
+    in_time = age(change->within_ms, change->origin, waited_ms);
+  }
   if (!in_time) ++core.counters.changes_late;
   return in_time;
 }
 
-// Whether it may be from before this process was stopped, and another root have served it
-// since. Whoever still waits for it sends it again. A root that serves knows better,
-// unless it had to wait itself.
+// Returns whether the publish must be dropped, and counts it if so. It may be from before a stall
+// of this process, and another root may have served it since. A publisher that still waits sends it
+// again. If the publish has not waited at a node, it is dropped only after a long stall, and not by
+// a root that serves the group, because that root finds out whether it was replaced.
 bool Scribe::Parts::outlived(const wire::Publish& publish, std::uint32_t waited_ms) {
   const MonoTime came = core.now() - std::chrono::milliseconds(waited_ms);
   if (publish.origin == core.self || !core.clock.is_stale(came)) return false;
@@ -61,17 +68,19 @@ bool Scribe::Parts::outlived(const wire::Publish& publish, std::uint32_t waited_
   return true;
 }
 
-// The same where this process was stopped meanwhile or the message had to wait. Nothing
-// if its sender waits no longer, and has been told that nothing was done.
+// Returns the message's body, which is an aged copy if this process has stalled or the message has
+// waited. Returns null if the message must be dropped.
 std::shared_ptr<const wire::RoutedBody> Scribe::Parts::aged(const wire::Routed& message) {
   core.look_at_clock();
   if (message.waited_ms == 0 && !core.clock.is_stale(core.now())) return message.body;
   const auto* publish = get_if<wire::Publish>(message.body.get());
   if (publish && outlived(*publish, message.waited_ms)) return nullptr;
   auto older = std::make_shared<wire::RoutedBody>(*message.body);
-  return age(*older, message.waited_ms) ? older : nullptr;
+  const bool in_time = age(*older, message.waited_ms);
+  return in_time ? older : nullptr;
 }
 
+// This is the forward() upcall of the Scribe paper. It stops a message that this node can serve.
 ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRef&) {
   if (holds_alternative<wire::OpaqueBody>(*message.body)) return ForwardAction::proceed;
   if (!well_formed(message)) return ForwardAction::stop;
@@ -81,12 +90,12 @@ ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRe
   message.body = aged(message);
   if (!message.body) return ForwardAction::stop;
   message.waited_ms = 0;
-  if (core.departing) return ForwardAction::proceed;  // others serve it
+  if (core.departing) return ForwardAction::proceed;  // Another peer will serve it.
   const auto* anycast = get_if<wire::Anycast>(message.body.get());
   const Group* group = table.find(message.key);
   if (!group) return ForwardAction::proceed;
   if (group->standing() == Standing::root) {
-    // Closer peers there may be, but none that has taken the group over.
+    // There may be closer peers, but none of them has taken the group over yet.
     answer(*message.body, true);
     return ForwardAction::stop;
   }
@@ -100,24 +109,31 @@ ForwardAction Scribe::Parts::forward(PeerRef from, wire::Routed& message, PeerRe
 ForwardAction Scribe::Parts::forward_join(PeerRef from, wire::Routed& message) {
   const auto& join = get<wire::GroupJoin>(*message.body);
   if (join.child == core.self) {
-    // What has come back from a random first hop goes on by the usual way.
+    // This node's own JOIN has no sender when it leaves. If a detour leads it back here, it is
+    // dropped, and the join timer repeats it. A straight JOIN passes every node outside the tree.
     return from && !join.straight ? ForwardAction::stop : ForwardAction::proceed;
   }
   ++core.counters.joins_received;
-  // Whoever is on the way into the ring or out of it takes no children.
+  // A node that is joining the ring or departing takes no children.
   if (core.departing || !core.pastry.active()) return ForwardAction::proceed;
   const Group* group = table.find(join.group);
   if (join.straight && (!group || !group->in_tree())) return ForwardAction::proceed;
-  if (tree.on_join(join, true) != Tree::Outcome::handled) return ForwardAction::proceed;
+  const Tree::Outcome outcome = tree.on_join(join, true);
+  if (outcome != Tree::Outcome::handled) return ForwardAction::proceed;
   last.on_join(join, roots.record(join.group));
   return ForwardAction::stop;
 }
 
+// This is the deliver() upcall of the Scribe paper: this node is the closest to the group's id.
 void Scribe::Parts::deliver(const wire::RoutedBody& body) {
-  if (const auto* join = get_if<wire::GroupJoin>(&body)) return deliver_join(*join);
-  if (const auto* data = get_if<wire::RecoveryData>(&body); data && !data->origin)
-    return recoveries->on({}, *data);
-  if (roots.serve_or_hold(*group_of(body), body)) answer(body, true);
+  if (const auto* join = get_if<wire::GroupJoin>(&body)) {
+    deliver_join(*join);
+  } else if (const auto* data = get_if<wire::RecoveryData>(&body); data && !data->origin) {
+    recoveries->on({}, *data);
+  } else {
+    const bool serves = roots.serve_or_hold(*group_of(body), body);
+    if (serves) answer(body, true);
+  }
 }
 
 void Scribe::Parts::deliver_join(const wire::GroupJoin& join) {
@@ -132,35 +148,51 @@ void Scribe::Parts::deliver_join(const wire::GroupJoin& join) {
   last.on_join(join, roots.record(join.group));
 }
 
-// As the group's root, which serves it (`known`) or has found that nobody does.
+// Handles a message as the group's root. If the group is `known`, this node serves it. Otherwise a
+// search has found that nobody does.
 void Scribe::Parts::answer(const wire::RoutedBody& body, bool known) {
   if (const auto* publish = get_if<wire::Publish>(&body)) {
-    if (!known) return dissemination.refuse_unknown(*publish);
+    if (!known) {
+      dissemination.refuse_unknown(*publish);
+      return;
+    }
     if (roots.hold_for_rival(publish->group, body)) return;
     dissemination.serve(*publish, Dissemination::Way::routed);
   } else if (const auto* anycast = get_if<wire::Anycast>(&body)) {
-    if (known && roots.hold_for_rival(anycast->group, body)) return;
-    known ? visits.visit(*anycast) : visits.refuse_unknown(*anycast);
+    if (!known) {
+      visits.refuse_unknown(*anycast);
+      return;
+    }
+    if (roots.hold_for_rival(anycast->group, body)) return;
+    visits.visit(*anycast);
   } else if (const auto* call = get_if<wire::LoanCall>(&body)) {
     make_loans().serve(*call, known);
   } else if (const auto* data = get_if<wire::RecoveryData>(&body)) {
     recoveries->on({}, *data);
   } else if (const auto* create = get_if<wire::GroupCreate>(&body)) {
-    if (!postpone_for_loan(body)) requests.on_create(*create);
+    if (postpone_for_loan(body)) return;
+    requests.on_create(*create);
   } else if (const auto* request = get_if<wire::TreeRequest>(&body)) {
     requests.on_tree_request(*request);
   } else if (const auto* change = get_if<wire::GroupChange>(&body)) {
     const bool alters =
         change->kind != wire::ChangeKind::look && change->kind != wire::ChangeKind::offer;
-    if (!alters || changes.refusal(*change) || !postpone_for_loan(body))
-      administration.on_change(*change);
+    // A change that is going to be refused need not wait for a loan to end.
+    if (alters && !changes.refusal(*change)) {
+      if (postpone_for_loan(body)) return;
+    }
+    administration.on_change(*change);
   }
 }
 
-// After a search. If the group has to wait, whatever gets no answer is repeated by its sender.
+// Handles a message that has waited for a search. If the group cannot be served yet, some messages
+// get no answer, and their senders repeat them.
 void Scribe::Parts::answer_held(const wire::RoutedBody& body, Roots::Service service) {
   using enum Roots::Service;
-  if (service == served || service == unknown) return answer(body, service == served);
+  if (service == served || service == unknown) {
+    answer(body, service == served);
+    return;
+  }
   if (const auto* publish = get_if<wire::Publish>(&body)) {
     dissemination.refuse_for_now(*publish);
   } else if (const auto* change = get_if<wire::GroupChange>(&body)) {
@@ -179,15 +211,16 @@ void Scribe::Parts::answer_held(const wire::RoutedBody& body, Roots::Service ser
 }
 
 // A creation, a deletion or a new access list must not be bypassed by the borrower of a loan.
+// Returns whether the change has to wait, so that the caller must not carry it out.
 bool Scribe::Parts::postpone_for_loan(const wire::RoutedBody& body) {
   const Id id = *group_of(body);
   Group* group = table.find(id);
   if (!group || !group->serves_as_root()) return false;
   const RootRecord& record = *roots.record(id);
-  if ((!group->loan() && core.now() >= record.claims_until) ||
-      (record.state.created && holds_alternative<wire::GroupCreate>(body)))
-    return false;
-  // During a handover, the asker repeats it.
+  const bool may_be_lent = group->loan() || core.now() < record.claims_until;
+  const bool changes_nothing = record.state.created && holds_alternative<wire::GroupCreate>(body);
+  if (!may_be_lent || changes_nothing) return false;
+  // During a handover, the change is dropped, and the asker repeats it.
   if (group->standing() == Standing::root) make_loans().lender().postpone(*group, id, body);
   return true;
 }
@@ -198,8 +231,13 @@ void Scribe::Parts::on(PeerRef from, wire::Publish& message) {
   if (!is_internal(message.name)) message.reply_within_ms = core.left_of(message.reply_within_ms);
   if (!dissemination.acceptable(message.body)) {
     ++core.counters.limits_met;
-  } else if (!outlived(message, 0)) {
-    if (message.omitted != 0) return dissemination.pass_to_root(from, std::move(message));
+    return;
+  }
+  if (outlived(message, 0)) return;
+  if (message.omitted != 0) {
+    // This node is the log gateway, which has the body (state/kept_bodies.hpp).
+    dissemination.pass_to_root(from, std::move(message));
+  } else {
     dissemination.on_direct_publish(from, message);
   }
 }

@@ -76,7 +76,11 @@ struct Scribe::Parts final : Tree::Listener,
   void table_is_full() override { roots.evict_empty_group(never); }
   bool awaits_majority() override { return roots.awaits_majority(); }
   void stream_ends(Group& group, const wire::JoinRefused& end) override {
-    group.order ? ordering.close(group, end) : losses.close(group, end);
+    if (group.order) {
+      ordering.close(group, end);
+    } else {
+      losses.close(group, end);
+    }
     recoveries->receiver().close(group, end.group);
   }
   void has_newer_list(const Group& group, const Id& id) override { states.offer_list(group, id); }
@@ -99,11 +103,13 @@ struct Scribe::Parts final : Tree::Listener,
     return publisher.kept_beyond(id, end);
   }
   void resend_beyond(const Id& id, const wire::Position& end) override {
-    publisher.resend_beyond(
-        id, end, [this, id, failed = std::make_shared<bool>()](const PublishOutcome& outcome) {
-          if (outcome.error && !std::exchange(*failed, true) && core.pastry.active())
-            roots.report_gap(id);
-        });
+    // However many of the resent messages fail, the members are told of one gap.
+    const auto has_failed = std::make_shared<bool>(false);
+    publisher.resend_beyond(id, end, [this, id, has_failed](const PublishOutcome& outcome) {
+      if (!outcome.error || *has_failed) return;
+      *has_failed = true;
+      if (core.pastry.active()) roots.report_gap(id);
+    });
   }
 
   // --- Loans ---
@@ -114,7 +120,7 @@ struct Scribe::Parts final : Tree::Listener,
                       std::uint64_t latest) override {
     make_loans().on_tree_news(group, id, before, latest);
   }
-  // The group, if this node is a member of it during a loan.
+  // Returns the group if this node is a member of it during a loan, and otherwise null.
   const Group* enrolled(const Id& id) const {
     const Group* group = table.find(id);
     return group && group->loan() && group->is_member() && !group->order ? group : nullptr;
@@ -143,7 +149,7 @@ struct Scribe::Parts final : Tree::Listener,
     if (group && group->loan()) loans->enrolments().room_changed(*group);
   }
 
-  // --- Routed messages ---
+  // --- Routed messages (scribe_intake.cpp) ---
   pastry::ForwardAction forward(PeerRef from, wire::Routed& message, PeerRef& next_hop);
   pastry::ForwardAction forward_join(PeerRef from, wire::Routed& message);
   void deliver(const wire::RoutedBody& body);
@@ -156,7 +162,7 @@ struct Scribe::Parts final : Tree::Listener,
   bool outlived(const wire::Publish& publish, std::uint32_t waited_ms);
   bool age(std::uint32_t& within_ms, PeerRef origin, std::uint32_t waited_ms);
 
-  // --- Direct ones ---
+  // --- Direct messages ---
   void handle(PeerRef from, wire::Message& message) {
     visit([&](auto& m) { on(from, m); }, message);
   }
@@ -172,7 +178,8 @@ struct Scribe::Parts final : Tree::Listener,
     last.on_join_ack(from, m);
   }
   void on(PeerRef from, const wire::JoinRefused& m) {
-    if (!relocations.on_refused(from, m)) tree.on_join_refused(from, m);
+    const bool is_handled = relocations.on_refused(from, m);
+    if (!is_handled) tree.on_join_refused(from, m);
   }
   void on(PeerRef from, const wire::GroupJoin& m) {
     tree.on_direct_join(from, m);
@@ -201,11 +208,20 @@ struct Scribe::Parts final : Tree::Listener,
   void on(PeerRef from, const wire::RootStates& m) { roots.on_states(from, m); }
   void on(PeerRef from, const wire::RootStatesAck& m) { roots.on_states_ack(from, m); }
   void on(PeerRef from, const wire::ReplicaDigest& m) { states.on_digest(from, m); }
+  // The nonce 0 marks the questions of a newcomer that is catching up (root/catch_up.hpp).
   void on(PeerRef from, const wire::RootStateRequest& m) {
-    m.nonce == 0 ? roots.on_catch_up_request(from, m) : roots.on_state_request(from, m);
+    if (m.nonce == 0) {
+      roots.on_catch_up_request(from, m);
+    } else {
+      roots.on_state_request(from, m);
+    }
   }
   void on(PeerRef from, const wire::RootStateReply& m) {
-    m.nonce == 0 ? catch_up.on_reply(from, m) : roots.on_state_reply(from, m);
+    if (m.nonce == 0) {
+      catch_up.on_reply(from, m);
+    } else {
+      roots.on_state_reply(from, m);
+    }
   }
   void on(PeerRef from, const wire::EpochStart& m) { ordering.on_item(from, m); }
   void on(PeerRef from, const wire::LostUpTo& m) { ordering.on_item(from, m); }
@@ -233,16 +249,21 @@ struct Scribe::Parts final : Tree::Listener,
   void on(PeerRef from, wire::GatewayData& m) {
     core.upcalls.call([this, from, data = std::move(m)] { core.events.gateway_data(from, data); });
   }
+  // No other message is meant for Scribe's parts.
   template <class OfPastry>
   void on(PeerRef, const OfPastry&) {
     ++core.counters.malformed;
   }
 
-  // What follows from this node's places in the trees as they are now.
+  // Does the work that the latest event has made possible. Scribe::flush() calls it.
   void watch() {
-    do {
+    // Admitting held publishes or flushing loans may let queued publishes go, so this repeats.
+    bool has_progressed = true;
+    while (has_progressed) {
       publisher.send_queued();
-    } while (dissemination.admit() || (loans && loans->flush()));
+      has_progressed = dissemination.admit();
+      if (!has_progressed && loans) has_progressed = loans->flush();
+    }
     tree.send_waiting_joins();
     if (!remover && table.neighbors.children_entries() != 0)
       remover = std::make_unique<BottleneckRemover>(core, table);
@@ -251,12 +272,14 @@ struct Scribe::Parts final : Tree::Listener,
     counts.look();
   }
 
-  // Users are told from the next tick on what came of a call of theirs.
+  // The results of a user's call are reported from the next tick on. This requests that tick, and
+  // the end of the turn at which loans send what they have collected.
   void tell_later() {
     if (!core.upcalls.empty()) core.wake_at(core.now());
     if (loans && !loans->is_flushed()) core.events.request_end_of_turn();
   }
-  // Access to the parts for one expression, after which tell_later() is called.
+  // Returns a pointer to the parts that calls tell_later() when it is destroyed, which is usually
+  // at the end of the caller's expression.
   auto operation() {
     const auto end = [](Parts* parts) { parts->tell_later(); };
     return std::unique_ptr<Parts, decltype(end)>(this, end);
@@ -331,10 +354,11 @@ struct Scribe::Parts final : Tree::Listener,
   Repair repair{core, table, tree, counts};
   LastMessages last{core, table};
   Relocations relocations{core, table, tree};
-  std::unique_ptr<BottleneckRemover> remover;  // from the first child on, to keep idle nodes small
-  std::unique_ptr<PathCollapse> collapse;      // from the first group on
+  // To keep idle nodes small, watch() makes these two for the first child and the first group.
+  std::unique_ptr<BottleneckRemover> remover;
+  std::unique_ptr<PathCollapse> collapse;
   MonoTime departure_deadline = never;
-  std::size_t left_behind = 0;  // at that deadline
+  std::size_t left_behind = 0;  // The groups that were not handed over by that deadline.
 };
 
 }  // namespace canopy::scribe

@@ -5,7 +5,8 @@ namespace canopy::scribe {
 namespace {
 
 constexpr Duration catch_up_pause_min = std::chrono::milliseconds(10);
-// If all lasting leaves are new, there may be nobody to get states from.
+// If all lasting leaves are new, there may be nobody to get states from. A node then stops waiting
+// after so many search timeouts without copies.
 constexpr int source_timeouts_max = 4;
 
 }  // namespace
@@ -13,7 +14,8 @@ constexpr int source_timeouts_max = 4;
 void CatchUp::activated() {
   if (!core_.config.maintenance || is_transient(core_.env.peers()[core_.self])) return;
   progress_ = std::make_unique<Progress>();
-  progress_->started = progress_->copies_seen_at = core_.now();
+  progress_->started = core_.now();
+  progress_->copies_seen_at = progress_->started;
   tick();
 }
 
@@ -24,8 +26,10 @@ void CatchUp::tick() {
     for (const pastry::Leaf& leaf : core_.pastry.lasting_leaves().all())
       progress.awaited.push_back(leaf.peer);
   }
-  if (progress.awaited.empty() || now >= progress.started + core_.config.child_expiry)
-    return progress_.reset();
+  if (progress.awaited.empty() || now >= progress.started + core_.config.child_expiry) {
+    progress_.reset();
+    return;
+  }
   const Duration timeout = core_.answer_time(core_.config.root_search_timeout);
   progress.ask_at = core_.start_timer(now + timeout);
   const wire::Peers silent = std::exchange(progress.silent, progress.awaited);
@@ -35,18 +39,22 @@ void CatchUp::tick() {
 }
 
 void CatchUp::on_reply(PeerRef from, const wire::RootStateReply& reply) {
-  if (!progress_ || std::erase(progress_->silent, from) == 0) return;
+  if (!progress_) return;
+  const bool was_asked = std::erase(progress_->silent, from) != 0;
+  if (!was_asked) return;
   if (reply.owes_copies) {
     progress_->copies_seen_at = core_.now();
   } else {
     std::erase(progress_->awaited, from);
-    progress_->has_source |= !reply.catching_up;
+    if (!reply.catching_up) progress_->has_source = true;
   }
   advance();
 }
 
 void CatchUp::peer_failed(PeerRef peer) {
-  if (!progress_ || std::erase(progress_->awaited, peer) == 0) return;
+  if (!progress_) return;
+  const bool was_awaited = std::erase(progress_->awaited, peer) != 0;
+  if (!was_awaited) return;
   std::erase(progress_->silent, peer);
   advance();
 }
@@ -57,8 +65,10 @@ void CatchUp::advance() {
   const MonoTime now = core_.now();
   const Duration source_time = source_timeouts_max * core_.config.root_search_timeout;
   if (progress.awaited.empty() &&
-      (progress.has_source || now >= progress.copies_seen_at + core_.answer_time(source_time)))
-    return progress_.reset();
+      (progress.has_source || now >= progress.copies_seen_at + core_.answer_time(source_time))) {
+    progress_.reset();
+    return;
+  }
   const Duration pause = catch_up_pause_min + (now - progress.started) / 2;
   progress.ask_at = core_.start_timer(std::min(progress.ask_at, now + pause));
 }

@@ -20,16 +20,17 @@ class CatchUp {
   // The answer to a RootStateRequest with the nonce 0.
   void on_reply(PeerRef from, const wire::RootStateReply& reply);
   void peer_failed(PeerRef peer);
+  // Call it only when next_deadline() is due.
   void tick();
   MonoTime next_deadline() const { return progress_ ? progress_->ask_at : never; }
 
  private:
   struct Progress {
-    wire::Peers awaited;
-    wire::Peers silent;       // have not answered the latest question
-    bool has_source = false;  // a peer that has caught up has sent everything
+    wire::Peers awaited;      // These leaves have not said yet that they owe no copies.
+    wire::Peers silent;       // These have not answered the latest question.
+    bool has_source = false;  // A peer that has caught up itself has sent everything.
     MonoTime started{};
-    MonoTime copies_seen_at{};
+    MonoTime copies_seen_at{};  // When a leaf last said that it owes copies, or the start.
     MonoTime ask_at{};
   };
 
@@ -37,7 +38,7 @@ class CatchUp {
   void advance();
 
   Environment& core_;
-  std::unique_ptr<Progress> progress_;
+  std::unique_ptr<Progress> progress_;  // It exists only while this node is catching up.
 };
 
 }  // namespace canopy::scribe

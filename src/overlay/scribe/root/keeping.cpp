@@ -8,20 +8,28 @@ namespace canopy::scribe {
 
 namespace {
 
-// Of the time that a request has: a replica that has died is noticed within it.
+// How long a change may wait for its copies. It is less than the time that the request has, so that
+// the answer still reaches the asker. The death of a holder is noticed within it.
 Duration keeping_time(const Environment& core, std::uint32_t within_ms) {
   const Duration most = core.operation_time(core.config.request_timeout);
   const Duration within = within_ms == 0 ? most : std::chrono::milliseconds(within_ms);
   return std::min(within, most) * 4 / 5;
 }
+
 constexpr std::size_t waits_max = 4096;
 
 }  // namespace
 
 void Keeping::when_kept(const Id& id, PeerRef asker, std::uint32_t within_ms, Completion done) {
-  if (waits_.size() >= waits_max) return done(errc::unconfirmed);
+  if (waits_.size() >= waits_max) {
+    done(errc::unconfirmed);
+    return;
+  }
   const MonoTime deadline = core_.start_timer(core_.now() + keeping_time(core_, within_ms));
-  if (deadline == never) return done({});
+  if (deadline == never) {  // Without maintenance, no timer could end the wait.
+    done({});
+    return;
+  }
   states_.transfers().prefer(id);
   waits_.push_back({id, asker, std::move(done), deadline});
   look_after_kept();
@@ -57,18 +65,21 @@ void Keeping::note_change(const Id& id) {
 
 void Keeping::write_changes() {
   if (!disk_ || disk_->changed.empty()) return;
-  for (const Id& id : std::exchange(disk().changed, {})) {
+  const std::set<Id> changed = std::exchange(disk().changed, {});
+  for (const Id& id : changed) {
     const RootRecord* record = states_.registry().find(id);
     if (record && is_persistent(record->state)) {
       disk().written.try_emplace(id);
       wire::GroupState state = RootRegistry::told(*record, core_.now());
+      // The disk keeps the definition, but not what describes the present root's work.
       state.awaits_claims = false;
       state.listing_root = 0;
       state.publishers.clear();
       state.requests.clear();
       core_.upcalls.call(
           [&events = core_.events, state = std::move(state)] { events.keep_state(state); });
-    } else if (disk().written.erase(id) > 0) {
+    } else if (disk().written.contains(id)) {
+      disk().written.erase(id);
       core_.upcalls.call([&events = core_.events, id] { events.forget_state(id); });
     }
   }

@@ -6,7 +6,7 @@ namespace canopy::scribe {
 
 void Majority::activated() {
   starts_until_ = core_.now() + core_.config.outage_max();
-  has_started_in_minority();
+  has_started_in_minority();  // This ends the period at once if the node is in no minority.
 }
 
 bool Majority::has_started_in_minority() {
@@ -21,6 +21,8 @@ bool Majority::has_ended(PeerRef peer) const {
   return core_.pastry.has_left(peer) || core_.pastry.link_status(peer).refused;
 }
 
+// The first failure that may be a cut fixes the set of neighbours to count. peer_failed() follows,
+// and marks the peer as missing.
 void Majority::leaf_failed(PeerRef peer) {
   const PeerDescriptor& failed = core_.env.peers()[peer];
   if (!core_.config.maintenance || is_judging() || is_transient(failed) || has_ended(peer)) return;
@@ -45,7 +47,7 @@ void Majority::peer_failed(PeerRef peer) {
 }
 
 std::optional<MonoTime> Majority::review() {
-  has_started_in_minority();
+  has_started_in_minority();  // This ends the period if enough neighbours have returned.
   if (!is_judging()) return std::nullopt;
   const bool was_minority = misses_most();
   for (Neighbor& neighbor : neighbors_)
@@ -64,7 +66,9 @@ bool Majority::is_lost() {
   // A node that hears nobody knows it seconds before it has evicted its neighbours.
   const std::size_t others =
       is_judging() ? neighbors_.size() : core_.pastry.lasting_leaves().size();
-  return (others > 1 && core_.pastry.is_isolated()) || misses_most() || has_started_in_minority();
+  const bool is_alone_against_several = others > 1 && core_.pastry.is_isolated();
+  if (is_alone_against_several || misses_most()) return true;
+  return has_started_in_minority();
 }
 
 bool Majority::is_confirmed() {
@@ -74,7 +78,7 @@ bool Majority::is_confirmed() {
   wire::Peers silent;
   for (const Neighbor& neighbor : neighbors_) {
     if (neighbor.is_missing) continue;
-    // One that closer peers have displaced from the leaf set has not failed.
+    // A neighbour that closer peers have displaced from the leaf set has not failed.
     const PeerRef peer = core_.pastry.lasting_leaves().find(neighbor.id);
     const auto silence = peer ? core_.pastry.proximity().silence(peer, core_.now()) : std::nullopt;
     if (silence && *silence > core_.now() - latest_failure_at_) {

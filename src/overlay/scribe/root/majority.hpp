@@ -23,7 +23,8 @@ class Majority {
   // Call it when the leaf set has changed. Returns the time at which a cut was noticed, if this
   // node was in the minority and its neighbours are now back.
   std::optional<MonoTime> review();
-  // Whether no neighbour is missing. The host may take one for replaced if the ring has just grown.
+  // Whether no neighbour is missing. The host's view is not enough, because it may take a failed
+  // peer for replaced if the ring has just grown.
   bool is_ring_whole() const { return !is_judging() && core_.events.ring_standing().is_whole(); }
 
   // Whether this node is known to be in a minority, so that a root must not continue its order.
@@ -38,16 +39,20 @@ class Majority {
     bool is_missing = false;
   };
 
+  // Whether a recent failure may have been a cut, so that `neighbors_` is valid.
   bool is_judging() const { return core_.now() < judges_until_; }
+  // Whether the peer's process is known to have ended, so that it runs no other side.
   bool has_ended(PeerRef peer) const;
-  bool is_outnumbered(std::size_t with_this_node) const {
-    return neighbors_.size() - with_this_node > with_this_node + 1;
+  // Whether the other neighbours are more than these and this node together.
+  bool is_outnumbered(std::size_t on_this_side) const {
+    return neighbors_.size() - on_this_side > on_this_side + 1;
   }
   bool misses_most() const;
+  // Once the answer is no, it stays no.
   bool has_started_in_minority();
 
   Environment& core_;
-  std::vector<Neighbor> neighbors_;  // valid while is_judging()
+  std::vector<Neighbor> neighbors_;  // The lasting neighbours at the first failure.
   MonoTime first_failure_at_{};
   MonoTime latest_failure_at_{};
   MonoTime judges_until_ = MonoTime::min();

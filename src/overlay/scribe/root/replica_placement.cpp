@@ -11,6 +11,7 @@ wire::Peers keepers_of(const Environment& core, const Id& group, std::span<const
     return pastry.closest(group, core.config.root_replicas);
   wire::Peers keepers;
   keepers.reserve(pastry.leaf_set().capacity() + 1);
+  // The second pass runs only if the first has found no lasting peer.
   for (const bool transient : {false, true}) {
     const auto add = [&](const auto& entries) {
       for (const auto& entry : entries) {

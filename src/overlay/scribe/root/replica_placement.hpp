@@ -20,12 +20,12 @@ inline bool has_peer(std::span<const PeerRef> peers, PeerRef peer) {
   return std::ranges::find(peers, peer) != peers.end();
 }
 
-// Leaves out the `leaving` peers, and this node if it departs. Transient peers are chosen only if
-// no other is left.
+// Returns the keepers, the closest first. It leaves out the `leaving` peers, and this node if it
+// departs. Transient peers are chosen only if no other is left.
 wire::Peers keepers_of(const Environment& core, const Id& group,
                        std::span<const PeerRef> leaving = {});
 
-// The k closest peers and the keepers.
+// Returns the holders: the k closest peers, followed by the keepers that are not among them.
 wire::Peers holders_of(const Environment& core, const Id& group,
                        std::span<const PeerRef> leaving = {});
 

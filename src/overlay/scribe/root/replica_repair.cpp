@@ -6,7 +6,8 @@ namespace canopy::scribe {
 
 namespace {
 
-constexpr int repair_heartbeats_max = 10;  // after these, missing copies are overdue
+// A copy that has been missing for so many heartbeat intervals counts as overdue.
+constexpr int repair_heartbeats_max = 10;
 
 // Beyond its leaves, a node does not know which peers are closest.
 bool is_in_view(const pastry::LeafSet& leaves, const Id& id) {
@@ -55,6 +56,8 @@ void ReplicaRepair::pass_all_on() {
     if (is_persistent(record.state)) pass_on(id, record);
 }
 
+// Sends the state to each keeper that is not known to have it. If there is none, the state counts
+// as placed until the ring changes.
 void ReplicaRepair::pass_on(const Id& id, RootRecord& record) {
   if (!core_.config.maintenance || planted_bug == PlantedBug::copies_not_passed_on) return;
   const wire::Peers holders = states_.holders(record);
@@ -63,7 +66,8 @@ void ReplicaRepair::pass_on(const Id& id, RootRecord& record) {
       has_peer(holders, core_.self) && is_in_view(core_.pastry.lasting_leaves(), id);
   if (is_holder || record.is_own()) record.is_surplus = false;
   bool is_placed = true;
-  for (const PeerRef keeper : record.is_surplus ? wire::Peers() : states_.keepers(id)) {
+  const wire::Peers keepers = record.is_surplus ? wire::Peers() : states_.keepers(id);
+  for (const PeerRef keeper : keepers) {
     // With more replicas than leaves on one side, copies would otherwise go around the ring.
     if (keeper == core_.self && !is_holder) break;
     if (keeper == core_.self || RootRegistry::holds(record, keeper) ||
@@ -77,7 +81,8 @@ void ReplicaRepair::pass_on(const Id& id, RootRecord& record) {
   record.is_surplus = !is_holder;
 }
 
-// The assumption ends when the root fails, which only its leaves are sure to notice.
+// This node assumes that the other keepers get the state from the root. That assumption must end
+// when the root fails, so only the root's leaves make it, because they are sure to notice.
 void ReplicaRepair::rely_on_root(RootRecord& record) {
   if (record.is_own() || !is_persistent(record.state)) return;
   RootRegistry::confirm(record, record.root, record.state.epoch, record.state.version);

@@ -34,7 +34,7 @@ class ReplicaRepair {
 
  private:
   struct Review {
-    wire::Peers leaves;  // the lasting ones when it began; only compared
+    wire::Peers leaves;  // The lasting leaves when the review began.
     std::uint32_t under_replicated = 0;
     std::uint32_t overdue = 0;
   };
@@ -44,9 +44,9 @@ class ReplicaRepair {
 
   Environment& core_;
   RootStates& states_;
-  std::uint32_t ring_version_ = 1;
-  Review review_;                // under way
-  wire::Peers reviewed_leaves_;  // of the last complete one
+  std::uint32_t ring_version_ = 1;  // It starts above 0, which RootRecord::placed_in uses for none.
+  Review review_;                   // The review that is under way.
+  wire::Peers reviewed_leaves_;     // The leaves of the last complete review.
 };
 
 }  // namespace canopy::scribe

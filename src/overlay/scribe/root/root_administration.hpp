@@ -14,17 +14,19 @@ class RootAdministration {
 
   struct Created {
     boost::system::error_code error;
-    bool existed = false;
+    bool existed = false;  // An earlier request had created the group.
     wire::GroupMode mode = wire::GroupMode::best_effort;
   };
   // Founds a group that a search has found unknown, or confirms it as created.
   Created create(const wire::GroupCreate& create);
-  // Of a group that was created: no_such_group, denied, conflict.
+  // These two fail with the error of refusal(). set_access() also fails if the new list is too
+  // long, or if the present one is not the expected one.
   boost::system::error_code set_access(const wire::GroupChange& change);
   boost::system::error_code remove(const wire::GroupChange& change);
-  // The group as it is, if it was created or is in use.
+  // Returns the group's state, unless this node has none or the group is deleted.
   std::optional<wire::GroupState> known(const Id& id) const;
-  // Why the change would fail, if at all.
+  // Returns no_such_group, name_conflict or denied if the requester cannot change the group. Only a
+  // created group can be changed.
   boost::system::error_code refusal(const wire::GroupChange& change) const;
 
  private:
@@ -37,7 +39,8 @@ class RootAdministration {
   Roots& roots_;
   RootStates& states_;
   Keeping& keeping_;
-  std::uint64_t last_mark_ = 0;  // of access lists made here
+  std::uint64_t last_mark_ =
+      0;  // It counts the access lists made here, so that their marks differ.
 };
 
 }  // namespace canopy::scribe

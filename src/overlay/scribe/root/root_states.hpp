@@ -32,15 +32,18 @@ class RootStates {
   const RootRegistry& registry() const { return registry_; }
   StateTransfers& transfers() { return transfers_; }
 
+  // --- Replicas and copies ---
   // The peers that should have the state; see replica_placement.hpp.
   wire::Peers holders(const RootRecord& record) const;
   wire::Peers keepers(const Id& id) const { return keepers_of(core_, id, leaving_); }
+  // Whether every other holder that stays has confirmed the current version.
   bool is_replicated(const Id& id, const RootRecord& record) const;
   // A review sends nothing that is on its way already. Otherwise, with a round trip longer than the
   // reviews' interval, no confirmation would ever be for the latest copy.
   enum class Occasion : std::uint8_t { change, review };
+  // If this node is the root, queues the state for the holders that lack its current version.
   void replicate(const Id& id, RootRecord& record, Occasion occasion = Occasion::change);
-  // Also for a deleted group, which no root serves.
+  // Queues the state for all holders. It also works for a deleted group, which no root serves.
   void send_to_closest(const Id& id);
   // Sends a state whose root this node is not to the holders that have not confirmed it.
   void spread(const Id& id, const RootRecord& record);
@@ -48,24 +51,34 @@ class RootStates {
   void send_copy(PeerRef peer, const Id& id);
   // The record is about to be erased. Peers before 0.3.0 keep their replicas until they expire.
   void withdraw_replicas(const RootRecord& record);
+  // Sends the batches that are due, including those of handovers.
   void send_transfers();
-  // Sends a state whose handover still waits in the queue, once.
-  void send_ahead(PeerRef successor, const Id& id);
-  ReignEnd reign_end(const Id& id) const;
+
+  // --- Digests, by which a root confirms all its replicas at a holder with one message ---
   void send_digests();
   void on_digest(PeerRef from, const wire::ReplicaDigest& digest);
   void on_digest_answer(PeerRef from, bool differs);
 
+  // --- Offers, which route a state to whichever peer is the root, unless that is this node ---
   void offer(const RootRecord& record);
   void offer(const wire::GroupState& state);
+  // Offers a rootless replica, and keeps offering it until a root answers.
   void offer_again(RootRecord& record);
-  // What this node knows of a group from its place in the tree.
+  // Offers what this node knows of a group from its place in the tree.
   void offer_list(const Group& group, const Id& id);
-  // Offers each state to its root, unless that root has confirmed it.
+  // Repeats the pending offers, and offers the replicas that have long been without a root.
   void offer_kept();
 
-  // Who takes over what this node is the root of, when it departs.
+  // --- Handovers ---
+  // Sends a state whose handover still waits in the queue, once.
+  void send_ahead(PeerRef successor, const Id& id);
+  // Where this root's messages end, as its successor is to be told.
+  ReignEnd reign_end(const Id& id) const;
+  // The peer that would be the root without this node. It is empty if no other peer stays.
   PeerRef successor(const Id& id) const;
+
+  // --- Peers ---
+  // Whether this node is one of the `count` peers closest to the id.
   bool among_closest(const Id& id, std::size_t count) const;
   bool is_leaving(PeerRef peer) const;
   void mark_leaving(PeerRef peer) {
@@ -83,8 +96,10 @@ class RootStates {
   const Ordering& ordering_;
   RootRegistry registry_;
   StateTransfers transfers_;
-  wire::Peers leaving_;  // of those that were sent states: leave the ring, are not gone yet
-  boost::container::flat_set<PeerRef> undecided_;  // holders that have not answered their digest
+  // These peers have answered that they are departing, and are still in the ring.
+  wire::Peers leaving_;
+  // These holders have not answered their latest digest.
+  boost::container::flat_set<PeerRef> undecided_;
 };
 
 }  // namespace canopy::scribe

@@ -27,23 +27,23 @@ class GroupTable {
         env_(env) {}
 
   OrderStream::Room order_room;
-  std::size_t inbox_bytes = 0;  // that members hold back
+  std::size_t inbox_bytes = 0;  // The bytes that all members' inboxes hold back.
   IdMap<Group> groups;
-  std::size_t internal_groups = 0;  // among them
+  std::size_t internal_groups = 0;  // How many of `groups` are internal.
   Neighbors neighbors;
   LastStore last;
   KeptBodies kept;
   PlanHooks* plans = nullptr;
-  bool overload_stays = false;  // this node has tried to get rid of children, in vain
-  // Groups in which this node has got a child, a parent or a role, or lost it,
-  // since PathCollapse looked last.
+  bool overload_stays = false;  // This node has too many children, and has failed to shed any.
+  // The groups in which this node has gained or lost a child, a parent or a role. PathCollapse
+  // empties the list.
   std::vector<Id> changed_places;
 
   struct MemberNews {
     Id group;
     PeerRef left;
   };
-  Fifo<MemberNews> member_news;  // since MemberCounts looked last
+  Fifo<MemberNews> member_news;  // MemberCounts empties this queue.
 
   const PeerTable& peers() const { return env_.env.peers(); }
 
@@ -63,16 +63,18 @@ class GroupTable {
     return groups_where([](const Group&) { return true; });
   }
 
-  // The members in this node's subtree may be others now. `left`: a child that has.
+  // The members in this node's subtree may have changed. If a child that was a member itself has
+  // left or failed, `left` names it.
   void members_changed(const Id& id, PeerRef left = {}) {
     if (!env_.config.counts_members) return;
     member_news.push({id, left});
   }
 
-  // What has changed in a tree is known all the way up after so long: word of it takes
-  // a moment for each level, and a lost one is told again after two heartbeats.
+  // The time in which a change of a tree becomes known at its root. Each level delays the report
+  // briefly, and a lost report is repeated after two heartbeats.
   Duration settling_time() const { return 4 * env_.answer_time(env_.config.heartbeat_interval); }
-  // For so long members of the subtree may be counted elsewhere, too, or nowhere.
+  // Marks the subtree's count as unreliable for `span`: its members may be counted twice, or not at
+  // all.
   void unsettle(Group& group, const Id& id, Duration span) {
     group.unsettled_until = std::max(group.unsettled_until, env_.now() + span);
     members_changed(id);
@@ -84,14 +86,15 @@ class GroupTable {
     for (auto& [id, group] : groups) unsettle(group, id);
   }
 
-  // A message of the group has come through the tree, or begins here.
+  // Keeps a message as its group's last one. It has come through the tree, or begins here.
   void passed(const wire::Multicast& message) { passed(message, find(message.group)); }
   void passed(const wire::Multicast& message, const Group* group) {
     const bool checked = group != nullptr && group->access && group->access->list;
     last.passed(message, env_.config, env_.now(), env_.counters, checked);
     env_.start_timer(last.settle_at());
   }
-  // The borrower of a loan reports its latest message, which may be from before the access list.
+  // The borrower of a loan reports its latest message. Shortly after the group has got an access
+  // list, that message may predate the list, so it is kept only if the list allows its publisher.
   void passed_on_loan(const wire::Multicast& message) {
     const Group* group = find(message.group);
     const GroupAccess* access = group != nullptr ? group->access.get() : nullptr;

@@ -5,14 +5,19 @@ namespace {
 
 constexpr Duration kept_sweep_interval = std::chrono::seconds(5);
 
-std::size_t kept_bytes(const wire::Batch& batch) { return batch.body.size() + 256; }
+// Each entry is charged this much beyond its body, so that small batches are bounded too.
+constexpr std::size_t kept_entry_bytes = 256;
+
+std::size_t kept_bytes(const wire::Batch& batch) { return batch.body.size() + kept_entry_bytes; }
 
 }  // namespace
 
 bool KeptBodies::keep(const Id& group, const wire::MessageId& last, wire::Batch batch,
                       MonoTime now) {
-  release(group, last);  // of an earlier attempt
-  full_ = bytes_ + kept_bytes(batch) > bytes_max_ || (full_ && bytes_ > bytes_max_ / 2);
+  release(group, last);  // An earlier attempt may have left the same batch.
+  const bool fits = bytes_ + kept_bytes(batch) <= bytes_max_;
+  const bool stays_full = full_ && bytes_ > bytes_max_ / 2;
+  full_ = !fits || stays_full;
   if (full_) return false;
   bytes_ += kept_bytes(batch);
   kept_.emplace(key_of(group, last), Kept{std::move(batch), now + lifetime});
@@ -20,7 +25,8 @@ bool KeptBodies::keep(const Id& group, const wire::MessageId& last, wire::Batch 
   return true;
 }
 
-// A publisher may send a batch in parts.
+// Returns the `count` messages up to `last`. A publisher may send a batch in parts, so they may lie
+// anywhere in the first kept batch that ends at or after `last`.
 std::optional<Buffer> KeptBodies::find(const Id& group, const wire::MessageId& last,
                                        std::uint32_t count) const {
   const Key key = key_of(group, last);

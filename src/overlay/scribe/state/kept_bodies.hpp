@@ -3,7 +3,7 @@
 // The gateway is then their *log gateway*, and no body crosses a link to it again. The publisher
 // sends it a Publish without a body, which it completes and passes to the root. The root sends it
 // the multicast without a body too. All decisions stay with the publisher and the root, and a retry
-// carries its body. No I/O and no clock.
+// carries its body. No I/O and no clock. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -19,14 +19,16 @@
 
 namespace canopy::scribe {
 
+// Whether the peer is the log gateway that a message names by its boot mark. 0 names none.
 inline bool is_holder(const PeerDescriptor& peer, std::uint64_t log_gateway) {
   return log_gateway != 0 && boot_mark(peer.id, peer.incarnation) == log_gateway;
 }
 
-// A Publish or Multicast as it is sent to its log gateway.
+// Returns a Publish or Multicast as it is sent to its log gateway.
 template <class Batched>
 Batched without_body(Batched message) {
-  message.omitted = std::exchange(message.count, 1);
+  message.omitted = message.count;
+  message.count = 1;
   message.body = {};
   return message;
 }
@@ -48,7 +50,8 @@ class KeptBodies {
     std::optional<Buffer> body = find(message.group, message.id, message.omitted);
     if (!body) return false;
     message.body = std::move(*body);
-    message.count = std::exchange(message.omitted, 0);
+    message.count = message.omitted;
+    message.omitted = 0;
     return true;
   }
   // Forgets the batch that ends with this message.
@@ -59,7 +62,7 @@ class KeptBodies {
 
  private:
   using Stream = std::tuple<Id, Id, std::uint64_t>;  // group, publisher, incarnation
-  using Key = std::pair<Stream, std::uint64_t>;
+  using Key = std::pair<Stream, std::uint64_t>;  // The number is the sequence of the last message.
   struct Kept {
     wire::Batch batch;
     MonoTime expires;

@@ -1,4 +1,6 @@
-// What the parts that send multicasts need from relay plans (scribe/plan/README.md).
+// What the parts that send multicasts need from relay plans (scribe/plan/README.md). The
+// plans are built on top of those parts, which therefore reach them only through this interface, as
+// GroupTable::plans. Not thread-safe.
 #pragma once
 
 #include "overlay/wire/scribe_messages.hpp"
@@ -10,7 +12,8 @@ class Group;
 class PlanHooks {
  public:
   // --- At the root ---
-  // Starts a plan if the publish makes the group busy. False while a plan is being prepared.
+  // Starts a plan if the publish makes the group busy. Returns false while a plan is being
+  // prepared, so that the publish has to wait.
   virtual bool admits(const Group& group, const wire::Publish& publish) = 0;
   // If the group has a plan, sends the message through it and sets Multicast::chunks.
   virtual void send_chunks(const Group& group, wire::Multicast& message,
