@@ -7,17 +7,23 @@
 namespace canopy::scribe {
 namespace {
 
-constexpr std::size_t acked_runs_min = 4;  // every group may have these
+constexpr std::size_t acked_runs_min = 4;  // Every group may have this many.
 constexpr std::size_t acked_runs_max = 16'384;
 constexpr std::size_t all_acked_runs_max = 262'144;
+constexpr std::size_t notes_between_reviews_min = 1024;
 
 }  // namespace
 
 void AckedPositions::note(const wire::Publish& publish, const wire::Position& last) {
-  if (until_review_-- == 0) drop_expired();
+  if (until_review_ == 0) {
+    drop_expired();
+  } else {
+    --until_review_;
+  }
   Log& log = logs_[publish.group];
   auto& runs = log.runs;
-  if (std::exchange(log.stream, publish.chain.stream) != publish.chain.stream) {
+  if (log.stream != publish.chain.stream) {
+    log.stream = publish.chain.stream;
     log.name = publish.name;
     runs.clear();
   }
@@ -25,12 +31,14 @@ void AckedPositions::note(const wire::Publish& publish, const wire::Position& la
   if (!runs.empty()) {
     const Run& previous = runs.back();
     if (run.indexes.after < previous.indexes.last) return;
-    if (run.indexes.after == previous.indexes.last &&
-        previous.last == wire::Position{last.epoch, last.sequence - publish.count}) {
+    const wire::Position before{last.epoch, last.sequence - publish.count};
+    const bool continues = run.indexes.after == previous.indexes.last && previous.last == before;
+    if (continues) {
       run.indexes.after = previous.indexes.after;
       runs.pop_back();
     }
   }
+  // The buffer grows on demand up to the group's share. Once it is full, it drops its oldest run.
   const std::size_t share =
       std::clamp(all_acked_runs_max / logs_.size(), acked_runs_min, acked_runs_max);
   if (runs.capacity() > share || (runs.full() && runs.capacity() < share))
@@ -40,6 +48,7 @@ void AckedPositions::note(const wire::Publish& publish, const wire::Position& la
   log.last_id = publish.id.sequence;
 }
 
+// A log's indexes mean nothing once the history has dropped the stream that they refer to.
 bool AckedPositions::is_current(const Id& group, const Log& log) const {
   const auto* stream = find_mapped(history_.streams(), group);
   return stream != nullptr && stream->number == log.stream;
@@ -47,7 +56,7 @@ bool AckedPositions::is_current(const Id& group, const Log& log) const {
 
 void AckedPositions::drop_expired() {
   erase_if(logs_, [this](const auto& entry) { return !is_current(entry.first, entry.second); });
-  until_review_ = logs_.size() + 1024;
+  until_review_ = logs_.size() + notes_between_reviews_min;
 }
 
 const AckedPositions::Log* AckedPositions::find(const Id& group) const {
@@ -86,7 +95,8 @@ void AckedPositions::forget_after(const Id& group, std::uint64_t index) {
   while (!log.runs.empty() && log.runs.back().indexes.after >= index) log.runs.pop_back();
   if (log.runs.empty() || log.runs.back().indexes.last <= index) return;
   Run& run = log.runs.back();
-  run.last.sequence -= std::exchange(run.indexes.last, index) - index;
+  run.last.sequence -= run.indexes.last - index;
+  run.indexes.last = index;
 }
 
 }  // namespace canopy::scribe

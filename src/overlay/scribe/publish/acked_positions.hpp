@@ -17,30 +17,36 @@ class AckedPositions {
  public:
   using Range = recovery::SendHistory::Range;
 
+  // A run consists of consecutive messages that have consecutive positions.
   struct Run {
-    Range indexes;  // in the group's stream
-    wire::Position last;
+    Range indexes;        // The messages' indexes in the group's stream.
+    wire::Position last;  // The position of the last message.
   };
   struct Log {
     wire::GroupName name;
     std::uint64_t stream = 0;
-    std::uint64_t last_id = 0;  // of the latest run; 0 if that is not known
-    boost::circular_buffer<Run> runs;
-    wire::Position merge;  // the start of a merged order, until a message has a position in it
+    std::uint64_t last_id = 0;  // The sequence number of the latest message, or 0 if unknown.
+    boost::circular_buffer<Run> runs;  // The oldest comes first.
+    wire::Position merge;  // The start of a merged order, until a message has a position in it.
   };
 
   explicit AckedPositions(const recovery::SendHistory& history) : history_(history) {}
 
+  const recovery::SendHistory& history() const noexcept { return history_; }
+
+  // `last` is the position of the batch's last message. A batch that does not follow all noted
+  // ones in its stream is ignored.
   void note(const wire::Publish& publish, const wire::Position& last);
   void note_merge(const Id& group, const wire::Position& start) {
     if (Log* log = find_mapped(logs_, group)) log->merge = start;
   }
-  // Null if no position of the group's current stream is known.
+  // Returns null if no position of the group's current stream is known.
   const Log* find(const Id& group) const;
-  // That of the last of these messages; none unless all of them have consecutive positions.
+  // Returns the position of the last of these messages, or none unless one run has all of them.
   wire::Position position_of(const Id& group, const Range& indexes) const;
-  // The latest messages, as far as they are beyond `end` (sequencer.hpp), oldest first.
+  // Returns the latest messages for which is_beyond() holds (sequencer.hpp), oldest first.
   std::vector<Range> beyond(const Id& group, const wire::Position& end) const;
+  // Forgets the positions of the messages after this index. The group must have a log.
   void forget_after(const Id& group, std::uint64_t index);
 
  private:
@@ -49,7 +55,7 @@ class AckedPositions {
 
   const recovery::SendHistory& history_;
   IdHashMap<Log> logs_;
-  std::size_t until_review_ = 0;  // calls of note()
+  std::size_t until_review_ = 0;  // The calls of note() that remain until drop_expired() runs.
 };
 
 }  // namespace canopy::scribe

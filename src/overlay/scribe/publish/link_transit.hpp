@@ -15,11 +15,14 @@ class LinkTransit {
  public:
   // Returns the transmission's number.
   std::uint64_t send() noexcept { return ++sent_; }
+  // The transmission has arrived, and so have all earlier ones.
   void acknowledged(std::uint64_t number) noexcept { arrived_ = std::max(arrived_, number); }
   bool has_arrived(std::uint64_t number) const noexcept { return number <= arrived_; }
 
-  // `queued`: some of the group's data has not been written to the socket yet.
+  // Infers arrivals from the link's byte counts. `queued` means that some of the group's data has
+  // not been written to the socket yet.
   void observe(const wire::LinkProgress& link, bool queued) noexcept {
+    // The counts of a new connection start again, and it carries nothing of the old one.
     const bool reconnected = link.committed < written_bytes_;
     if (link.delivered < written_bytes_ && !reconnected) return;
     acknowledged(written_);

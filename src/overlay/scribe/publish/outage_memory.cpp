@@ -6,6 +6,7 @@ namespace canopy::scribe {
 namespace {
 
 constexpr std::size_t missing_peers_max = 256;
+// After a peer has returned, the two rings get this many heartbeat intervals to merge.
 constexpr int ring_merge_heartbeats = 8;
 
 }  // namespace
@@ -36,18 +37,23 @@ OutageMemory::MissingPeer& OutageMemory::entry_of(PeerRef peer) {
   const auto found = std::ranges::find(missing_, id, &MissingPeer::id);
   if (found != missing_.end()) return *found;
   if (missing_.size() < missing_peers_max) return missing_.emplace_back(MissingPeer{id});
-  return *std::ranges::min_element(missing_, {}, &MissingPeer::until) = {id};
+  MissingPeer& oldest = *std::ranges::min_element(missing_, {}, &MissingPeer::until);
+  oldest = {id};
+  return oldest;
 }
 
 void OutageMemory::note_silent(PeerRef peer) {
   entry_of(peer).until = core_.now() + core_.config.retention;
 }
 
-// Pastry reports a dead peer again whenever it has probed it in vain.
+// Pastry reports a dead peer again whenever it has probed it in vain. Only the first report for
+// an incarnation counts, or the peer would stay missing for ever.
 void OutageMemory::note_evicted(PeerRef peer) {
   const std::uint64_t incarnation = core_.env.peers()[peer].incarnation;
-  if (std::exchange(entry_of(peer).evicted_incarnation, incarnation) != incarnation)
-    note_silent(peer);
+  MissingPeer& missing = entry_of(peer);
+  if (missing.evicted_incarnation == incarnation) return;
+  missing.evicted_incarnation = incarnation;
+  note_silent(peer);
 }
 
 void OutageMemory::note_returned(PeerRef peer) {
@@ -74,7 +80,7 @@ bool OutageMemory::is_peer_missing() {
   for (MissingPeer& missing : missing_) {
     if (core_.now() >= missing.until) continue;
     any = true;
-    if (core_.pastry.leaf_set().find(missing.id)) note_returned(missing);  // it has restarted
+    if (core_.pastry.leaf_set().find(missing.id)) note_returned(missing);  // It has restarted.
   }
   return any;
 }

@@ -15,7 +15,8 @@ class OutageMemory {
  public:
   explicit OutageMemory(const Environment& core) : core_(core) {}
 
-  // `unlisted`: it had members while nothing required it to be in the interest table.
+  // `unlisted` means that the group had members, although nothing required it to be in the
+  // interest table.
   void note_used(const Id& group, bool unlisted = false);
   void forget(const Id& group);
   bool was_used(const Id& group) const;
@@ -25,6 +26,7 @@ class OutageMemory {
   void note_silent(PeerRef peer);
   void note_evicted(PeerRef peer);
   void note_returned(PeerRef peer);
+  // This also notices missing peers that are back in the leaf set.
   bool is_peer_missing();
   // Whether every copy of such a group may be on missing peers, so that `root` cannot know it.
   bool may_hide(const Id& group, PeerRef root) const;
@@ -32,7 +34,7 @@ class OutageMemory {
  private:
   struct MissingPeer {
     Id id;
-    MonoTime until = {};
+    MonoTime until = {};  // The peer counts as missing before this time.
     std::uint64_t evicted_incarnation = 0;
   };
 
@@ -40,7 +42,8 @@ class OutageMemory {
   void note_returned(MissingPeer& missing) const;
 
   const Environment& core_;
-  // Recent and earlier groups by their hashes, and whether each was unlisted.
+  // These map the hashes of used groups to whether each was unlisted. When the first map is full,
+  // it replaces the second, whose groups are forgotten.
   std::array<boost::unordered_flat_map<std::size_t, bool>, 2> used_;
   std::vector<MissingPeer> missing_;
 };

@@ -7,10 +7,8 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <queue>
 #include <utility>
 #include <vector>
@@ -21,78 +19,9 @@
 #include "base/quota.hpp"
 #include "base/time.hpp"
 #include "overlay/scribe/common/id_map.hpp"
-#include "overlay/scribe/common/operations.hpp"
-#include "overlay/scribe/recovery/records.hpp"
-#include "overlay/wire/split.hpp"
+#include "overlay/scribe/publish/pending_publish.hpp"
 
 namespace canopy::scribe {
-
-struct PendingPublish {
-  wire::Publish message;     // as it is sent again
-  PublishCompletion done;    // empty: nobody waits
-  PeerRef sent_to;           // directly; empty if it was routed
-  MonoTime line_until{};     // longest wait for its turn (publish_lines.hpp)
-  MonoTime deadline{};       // for the root's word; begins anew with its turn
-  Duration time{};           // from its turn to the deadline
-  MonoTime replies_until{};  // of a request
-  std::uint64_t chain = 0;
-  bool root_failed = false;  // since it was sent first
-  bool overtaken = false;    // a later one that comes after it has its place
-  bool last_try = false;     // one before it has failed: the root's next word counts
-  // ack members: the root has said that it has it, and will say more.
-  std::optional<wire::PublishAck> placed = {};
-  bool rerouted = false;     // since then, as that root could not be reached
-  std::uint32_t offset = 0;  // of its first message in the batch that was submitted
-  bool in_window = false;    // it counts against its group's window
-  bool routed = false;
-  std::uint32_t retries = 0;
-  std::uint32_t reviews_on_link = 0;
-  std::uint64_t transmission = 0;   // the latest one, as numbered by its lane's LinkTransit
-  std::uint64_t link_seen_at = 0;   // LinkStatus::bytes_sent at its last review
-  std::function<bool()> may_leave;  // as in PublishTerms
-  std::function<void()> on_wait = nullptr;
-  wire::LabelsRef labels = nullptr;  // of the batch that was submitted
-  bool duplicate = false;
-  bool outlasts_outage = false;
-  bool out_of_reach = false;  // the latest answer said that its group has to wait
-  bool parked = false;        // its group was not found during an outage
-  Duration spare_time{};      // by which an outage may still extend the deadline
-  MonoTime stored_at{};
-  PeerRef via = {};  // the holder through which it is on its way to `sent_to`
-  // Of a queued resend: the next batches, which take their places in the queue one at a time.
-  std::shared_ptr<std::deque<recovery::KeptBatch>> followers = nullptr;
-};
-
-inline std::size_t memory_of(const PendingPublish& publish) {
-  return publish.message.body.size() + 512;
-}
-
-inline bool is_request(const PendingPublish& publish) {
-  return publish.replies_until != MonoTime{};
-}
-inline bool is_captured(const PendingPublish& copy) {
-  return copy.labels && !copy.labels->names.empty();
-}
-
-inline bool is_storable(const PendingPublish& publish) {
-  return !publish.message.stored && !is_request(publish);
-}
-
-// Splits off the first `count` messages, which must not be all.
-inline PendingPublish take_front(PendingPublish& publish, std::uint32_t count) {
-  PendingPublish front = publish;
-  front.followers = nullptr;
-  front.message = wire::slice(publish.message, 0, count);
-  front.message.ack = publish.message.ack;
-  publish.message = wire::slice(publish.message, count, publish.message.count - count);
-  publish.offset += count;
-  return front;
-}
-
-// Waiting for a root that makes progress is not a timeout. A request keeps its own deadline.
-inline void restart_timeout(PendingPublish& publish, MonoTime from) {
-  if (!is_request(publish)) publish.deadline = std::max(publish.deadline, from + publish.time);
-}
 
 class PublishTable {
  public:
@@ -134,7 +63,7 @@ class PublishTable {
   using Timer = std::pair<MonoTime, std::uint64_t>;
 
   bool is_placed(std::uint64_t sequence) const {
-    return pending_.at(sequence).publish->placed.has_value();
+    return scribe::is_placed(*pending_.at(sequence).publish);
   }
   void drop_stale_timers();
 

@@ -20,7 +20,10 @@
 //
 // While this node holds a loan, publishes leave their queue for the members (../loan/README.md).
 //
-// A part of a Scribe node. Not thread-safe.
+// The state lives in the parts at the end of the class, none of which sends anything. The
+// Publisher moves publishes between them, through the stages in pending_publish.hpp. If this node
+// is the root, an acknowledgement can arrive within the call that sends a publish. Completions
+// always run later, as upcalls. A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -30,16 +33,14 @@
 
 #include <canopy/error.hpp>
 
-#include "base/fifo.hpp"
-#include "overlay/scribe/common/id_map.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/loan/loans.hpp"
-#include "overlay/scribe/publish/acked_positions.hpp"
-#include "overlay/scribe/publish/link_transit.hpp"
 #include "overlay/scribe/publish/outage_memory.hpp"
 #include "overlay/scribe/publish/publish_chains.hpp"
+#include "overlay/scribe/publish/publish_lanes.hpp"
 #include "overlay/scribe/publish/publish_lines.hpp"
 #include "overlay/scribe/publish/publish_table.hpp"
+#include "overlay/scribe/publish/resends.hpp"
 #include "overlay/scribe/publish/root_cache.hpp"
 #include "overlay/scribe/state/group_table.hpp"
 
@@ -55,87 +56,96 @@ class Publisher final : public loan::TreePublishes {
   Publisher(Environment& core, const GroupTable& table, LazyRecovery& recovery, Loans::Owner& loans,
             LocalRoot local_root);
 
-  // Returns the id of the last message; zero if it cannot be sent, which `done` is told.
+  // Returns the id of the last message. If the publish is refused, the id is zero, and `done` gets
+  // the reason.
   wire::MessageId publish(const wire::GroupName& name, wire::AckMode ack, Buffer body,
                           PublishCompletion done, const PublishTerms& terms);
   // See Scribe::prefetch_publishes().
   void prefetch(std::span<const std::string_view, 4> names);
   void break_chain(std::uint64_t chain) { chains_.break_at(chain); }
   bool is_broken(std::uint64_t chain) const { return chains_.is_broken(chain); }
+  // OutageMemory describes these two.
   bool is_peer_missing() { return outages_ && outages_->is_peer_missing(); }
   bool was_used_unlisted(const Id& group) const {
     return outages_ && outages_->was_used_unlisted(group);
   }
-  // Why this cannot be published now; errc{} if it can.
+  // Returns the reason why the body cannot be published now, or errc{} if it can.
   errc refusal(const wire::GroupName& name, const Buffer& body) const;
 
   // Sends the queued publishes that acknowledgements have made room for.
   void send_queued();
-  // These end a wait for Events::ready_to_publish: of one group, or of all before a departure.
+  // Ends the group's wait for Events::ready_to_publish(), or for its loan.
   void resume(const Id& group) override;
+  // Called before a departure. From then on, publishes leave without asking the host.
   void stop_waiting_for_host();
   std::uint64_t last_in_flight(const Id& group) const override;
   std::size_t backlog(const Id& group) const override;
+  // Returns the oldest sent publish that lacks the root's first answer, or null.
   const wire::Publish* oldest_pending(const Id& group);
+  // Returns the position of the batch's last message in an order or a log, if it is known.
   wire::Position position_of(const Id& group, const recovery::KeptBatch& batch) const;
 
-  // Acknowledged messages to an ordered group with positions beyond `end` (publisher_resend.cpp).
+  // These two count and resend the kept messages to an ordered group that were acknowledged with
+  // positions beyond `end`. `done` is called for each resent batch.
   std::uint64_t kept_beyond(const Id& group, const wire::Position& end) const;
-  // `done` is called for each batch.
   void resend_beyond(const Id& group, const wire::Position& end,
                      const PublishCompletion& done = nullptr);
-  bool is_resending() const { return resends_ && resends_->unfinished.use_count() > 1; }
+  bool is_resending() const { return resends_ && resends_->is_resending(); }
   // Whether publishes are being stored, or wait for their turn.
-  bool has_queued() const noexcept { return queued_bytes_ != 0; }
+  bool has_queued() const noexcept { return lanes_.queued_bytes() != 0; }
 
   void on_publish_ack(PeerRef from, const wire::PublishAck& ack);
   void on_held(const wire::PublishHeld& held);
   void on_root_address(const wire::RootAddress& address);
   void peer_failed(PeerRef peer);
   void peer_returned(PeerRef peer);
-  // Routes what would go, or went, straight to this peer.
+  // Forgets the peer as a root, and routes the publishes that went straight to it again.
   void avoid(PeerRef peer);
   void shut_down();
 
   void tick();
-  MonoTime next_deadline() const { return std::min(pending_.next_deadline(), expire_at_); }
+  MonoTime next_deadline() const { return std::min(pending_.next_deadline(), review_queues_at_); }
 
  private:
-  // One group's queue and window. It exists while either holds something.
-  struct Lane {
-    std::list<PendingPublish> queued;
-    std::size_t bytes_in_flight = 0;
-    std::size_t batches_in_flight = 0;
-    // At this time the root was working on the publishes from `progress_from` on.
-    MonoTime progress_at{};
-    std::uint64_t progress_from = 0;
-    LinkTransit transit;
-    bool may_be_storable = false;  // it has taken a publish that is in no log
-    bool waits_for_host = false;
-    bool waits_for_loan = false;
-    std::uint8_t loan_reviews = 0;
-    bool waits_for_room = false;  // it is in lanes_without_room_
-    bool group_is_missing = false;
-    std::uint32_t parked = 0;  // of the batches in flight
-  };
+  using Lane = PublishLanes::Lane;
 
-  void send_queued(const Id& group);
-  void share_room();
-  std::size_t batch_window(const Id& group);
-  bool has_room(const Id& group, Lane& lane, std::size_t window);
-  bool host_is_ready(const Id& group, Lane& lane);
-  PendingPublish dequeue(Lane& lane, bool whole);
-  void launch(Lane& lane, PendingPublish&& publish);
-  void withdraw(wire::Publish& failed);
-  void leave_window(PendingPublish& pending);
-  void fail_queued(const Id& group, const wire::PublishAck& ack,
-                   const std::function<bool(const PendingPublish&)>& selects);
-  void expire_queued();
+  // In publisher.cpp: accepting publishes, answers, retries and outcomes.
+  const Id& id_of(const wire::GroupName& name);
+  bool is_local_root(const Id& group) const;
+  void send(const wire::Publish& publish, PeerRef root);
+  std::uint32_t time_left(const PendingPublish& pending) const;
+  void note_root(const PendingPublish& pending, const wire::PublishAck& ack);
+  void note_progress(const PendingPublish& pending, const wire::PublishAck& ack);
+  void mark_overtaken(std::uint64_t sequence);
+  void await_members(PendingPublish& pending, const wire::PublishAck& ack);
+  void review(std::uint64_t sequence);
+  bool is_expired(const PendingPublish& pending, std::uint64_t sequence) const;
+  bool postpone_retry(PendingPublish& pending);
+  Duration retry_interval_of(const PendingPublish& pending) const;
   PeerRef first_hop(const PendingPublish& pending) const;
   void note_transmission(Lane& lane, PendingPublish& pending);
   bool is_on_working_link(Lane& lane, PendingPublish& pending);
   void note_slow_link(const Lane& lane, PendingPublish& pending);
-  bool postpone_retry(PendingPublish& pending);
+  void send_again(std::uint64_t sequence);
+  void give_up(const PendingPublish& pending, std::uint64_t sequence);
+  void finish(std::uint64_t sequence, const wire::PublishAck& ack);
+  std::unique_ptr<PendingPublish> conclude(std::uint64_t sequence, const wire::PublishAck& ack);
+  void withdraw(wire::Publish& failed);
+  void fail_behind(const PendingPublish& failed, std::uint64_t sequence, errc error);
+  void fail_queued(const Id& group, const wire::PublishAck& ack,
+                   const std::function<bool(const PendingPublish&)>& selects);
+  void complete(PendingPublish& pending, const PublishOutcome& outcome);
+
+  // In publisher_queue.cpp: when a publish leaves its queue.
+  void send_queued(const Id& group);
+  void expire_front(Lane& lane);
+  void review_queues();
+  bool host_is_ready(const Id& group, Lane& lane);
+  std::size_t batch_window(const Id& group);
+  bool has_room(const Id& group, Lane& lane, std::size_t window);
+  bool could_overtake(const PendingPublish& next, PeerRef root);
+  bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
+  void launch(Lane& lane, PendingPublish&& publish);
 
   // In publisher_loans.cpp:
   void ask_for_loan(const PendingPublish& publish, const CachedRoot* cached);
@@ -156,64 +166,39 @@ class Publisher final : public loan::TreePublishes {
   OutageMemory& outages();
   void allow_for_outage(PendingPublish& publish, const PublishTerms& terms);
   void extend_timeout(PendingPublish& publish) const;
+  bool outage_may_explain(const Id& group, const wire::PublishAck& ack);
   bool park_if_group_is_missing(PendingPublish& pending, const wire::PublishAck& ack);
   bool wait_out_outage(PendingPublish& pending);
 
   // In publisher_resend.cpp:
-  struct Resends {
-    AckedPositions positions;
-    AckedPositions stored_positions;                              // which are never resent
-    std::shared_ptr<void> unfinished = std::make_shared<char>();  // each resend holds a reference
-  };
   Resends& ensure_resends();
   void keep(wire::Publish& message);
   void note_position(const PendingPublish& pending, const wire::PublishAck& ack);
   void on_other_order(const PendingPublish& refused, const wire::Position& end);
   void name_position(wire::Publish& message) const;
-  std::list<PendingPublish> recall_pending(const Id& group, const wire::Position& end);
-  void queue_follower(Lane& lane, PendingPublish& resent);
+  std::list<PendingPublish> recall_pending(const Id& group, const wire::Chain& recovered);
 
   // In publisher_limits.cpp:
   bool back_off(PendingPublish& pending, const wire::PublishAck& ack);
   void leave_line(const Id& group, std::uint64_t sequence);
   void refuse_behind(const Id& group, std::uint64_t sequence, const wire::PublishAck& ack);
 
-  bool is_local_root(const Id& group) const;
-  bool needs_ack(const wire::Publish& message, const CachedRoot* cached) const;
-  void send(const wire::Publish& publish, PeerRef root);
-  void send_again(std::uint64_t sequence);
-  void mark_overtaken(std::uint64_t sequence);
-  void wait_on(PendingPublish& pending, const wire::PublishAck& ack);
-  void fail_behind(const PendingPublish& failed, std::uint64_t sequence, errc error);
-  bool is_over(const PendingPublish& pending, std::uint64_t sequence) const;
-  void review(std::uint64_t sequence);
-  void give_up(const PendingPublish& pending, std::uint64_t sequence);
-  void finish(std::uint64_t sequence, const wire::PublishAck& ack);
-  std::unique_ptr<PendingPublish> conclude(std::uint64_t sequence, const wire::PublishAck& ack);
-  void tell(PendingPublish& pending, const wire::PublishAck& ack,
-            boost::system::error_code error = {});
-  std::uint32_t time_left(const PendingPublish& pending) const;
-
   Environment& core_;
   const GroupTable& table_;
   LazyRecovery& recovery_;
   Loans::Owner& loans_;
   LocalRoot local_root_;
-  // Hashing a group's name would be a large part of a lone publish's latency.
-  std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;
-  std::unique_ptr<OutageMemory> outages_;
-  IdMap<Lane> lanes_;
-  std::vector<Id> lanes_to_review_;
-  Fifo<Id> lanes_without_room_;  // in the table of pending publishes
-  std::size_t queued_bytes_ = 0;
-  std::size_t bytes_in_flight_ = 0;  // of all lanes
-  MonoTime expire_at_ = never;
+  std::unique_ptr<std::pair<wire::GroupName, Id>> latest_group_;  // The cache of id_of().
+  MonoTime review_queues_at_ = never;
   bool asks_host_ = true;
-  PublishTable pending_;  // sent
-  PublishLines lines_;
+
+  std::unique_ptr<OutageMemory> outages_;  // It is created on first use.
+  PublishLanes lanes_;                     // It has the publishes that have not been sent.
+  PublishTable pending_;                   // It has those that have been sent.
+  PublishLines lines_;                     // It orders those of them that a rate limit delays.
   PublishChains chains_;
   RootCache roots_known_;
-  std::unique_ptr<Resends> resends_;  // from the first kept message with a position on
+  std::unique_ptr<Resends> resends_;  // It is created when a kept message first gets a position.
 };
 
 }  // namespace canopy::scribe

@@ -12,9 +12,10 @@ constexpr int regular_heartbeats = 3;
 // With so many loans, sharing frames pays even where this node is the root.
 constexpr std::size_t many_loans = 32;
 
+// Whether the publish must go through the root, even while this node holds a loan.
 bool needs_root(const PendingPublish& publish) {
   return publish.message.ack == wire::AckMode::members || publish.message.stored ||
-         publish.replies_until != MonoTime{};
+         is_request(publish);
 }
 
 }  // namespace
@@ -30,6 +31,7 @@ std::size_t Publisher::backlog(const Id& group) const {
          (lane->queued.empty() ? 0 : lane->queued.front().message.body.size());
 }
 
+// Asks the root for a loan if this publish suggests that one would pay.
 void Publisher::ask_for_loan(const PendingPublish& publish, const CachedRoot* cached) {
   const wire::Publish& message = publish.message;
   if (!core_.config.borrows || !core_.events.allows_loans() || needs_root(publish) ||
@@ -41,15 +43,19 @@ void Publisher::ask_for_loan(const PendingPublish& publish, const CachedRoot* ca
     const Group& group = *table_.find(message.group);
     const bool has_many =
         is_eager || (loans_.loans && loans_.loans->borrower().size() >= many_loans);
+    // The root sends to its own children directly anyway, so a loan saves a hop only for the
+    // members below them.
     const auto gains = [&](const Child& child) {
       return has_many || child.below.members > child.below.itself;
     };
     if (!loan::is_lendable(group) || std::ranges::none_of(group.children, gains)) return;
-  } else if (cached && !cached->ordered && cached->has_members && cached->window != 0 &&
-             (is_eager || core_.now() < cached->confirmed +
-                                            regular_heartbeats * core_.config.heartbeat_interval)) {
+  } else if (cached) {
+    if (cached->ordered || !cached->has_members || cached->window == 0) return;
+    const MonoTime regular_until =
+        cached->confirmed + regular_heartbeats * core_.config.heartbeat_interval;
+    if (!is_eager && core_.now() >= regular_until) return;
     root = cached->root;
-  } else if (!cached && is_eager) {
+  } else if (is_eager) {
     root = {};
   } else {
     return;
@@ -57,7 +63,8 @@ void Publisher::ask_for_loan(const PendingPublish& publish, const CachedRoot* ca
   loans_.make_loans().borrower().ask(message.group, message.name, root);
 }
 
-// The loan that takes this publish at once, without a lane.
+// Returns the loan that takes this publish at once, or null if the publish has to enter a lane.
+// It must not overtake the publishes of an existing lane.
 loan::Borrower::Loan* Publisher::ready_loan(const wire::GroupName& name, wire::AckMode ack,
                                             std::size_t bytes, const PublishTerms& terms) {
   if (!loans_.loans || ack == wire::AckMode::members || terms.replies_until != MonoTime{} ||
@@ -72,6 +79,8 @@ loan::Borrower::Loan* Publisher::ready_loan(const wire::GroupName& name, wire::A
   return is_ready ? loan : nullptr;
 }
 
+// A name passes through four calls on its way to `names[0]`. Each step follows the pointers that an
+// earlier step has prefetched.
 void Publisher::prefetch(std::span<const std::string_view, 4> names) {
   if (!loans_.loans) return;
   const loan::Borrower& borrower = loans_.loans->borrower();
@@ -97,7 +106,7 @@ void Publisher::send_to_members(loan::Borrower::Loan& loan, loan::Outgoing&& mes
   loans_.loans->borrower().send(loan, std::move(message));
 }
 
-// Sends the lane's first publish if the way is direct.
+// Returns the way of the lane's oldest publish. If that is `direct`, the publish has been sent.
 loan::Borrower::Way Publisher::send_on_loan(const Id& group, Lane& lane) {
   using LoanWay = loan::Borrower::Way;
   lane.waits_for_loan = false;
@@ -111,7 +120,7 @@ loan::Borrower::Way Publisher::send_on_loan(const Id& group, Lane& lane) {
   lane.waits_for_loan = way == LoanWay::wait;
   if (way != LoanWay::direct) return way;
   if (!host_is_ready(group, lane)) return LoanWay::wait;
-  PendingPublish publish = dequeue(lane, true);
+  PendingPublish publish = lanes_.take_batch(lane);
   wire::Publish& message = publish.message;
   send_to_members(*loan, {std::move(message.body), message.id.sequence, message.count,
                           publish.offset, loan::flags_of(message, message.ack),

@@ -24,7 +24,10 @@ class HolderTest : public testing::Test, public Events {
     for (Box* box : net.live()) {
       ASSERT_FALSE(net.join(box->ref, prices));
       box->log = this;
-      if (box->ref != root) publisher = std::exchange(gateway, box->ref);
+      if (box->ref == root) continue;
+      // The last two peers other than the root become the publisher and the gateway.
+      publisher = gateway;
+      gateway = box->ref;
     }
     net.run_for(2s);
     net.lost = [this](PeerRef from, PeerRef to, const wire::Message& message) {
@@ -56,8 +59,9 @@ class HolderTest : public testing::Test, public Events {
     const PeerDescriptor& holder = net.table()[gateway];
     for (const auto& [publish, done] : std::exchange(appends, {})) {
       if (keeps) net[gateway].scribe().keep_body(group, publish.id, publish.body, publish.count);
+      position += publish.count;
       const StoredRun run{publish.count,
-                          {1, position += publish.count},
+                          {1, position},
                           false,
                           announces ? boot_mark(holder.id, holder.incarnation) : 0};
       done({}, {&run, 1});
@@ -76,7 +80,10 @@ class HolderTest : public testing::Test, public Events {
   }
 
   void stream(wire::AckMode ack = wire::AckMode::root) {
-    for (int i = 0; i < 40; ++i, net.run_for(50ms)) publish(ack);
+    for (int i = 0; i < 40; ++i) {
+      publish(ack);
+      net.run_for(50ms);
+    }
   }
 
   // Counts bytes only after the plan has settled.
@@ -106,13 +113,13 @@ class HolderTest : public testing::Test, public Events {
   MiniNet net{1};
   const Id group = group_id(prices, Id::bits);
   PeerRef root, gateway, publisher;
-  bool keeps = true;
-  bool announces = true;
+  bool keeps = true;      // The gateway keeps the bodies.
+  bool announces = true;  // It tells the publisher that it has kept them.
   std::vector<std::pair<wire::Publish, Stored>> appends;
   std::uint64_t position = 0;
   std::uint32_t published = 0;
   std::size_t bytes = 0;
-  std::size_t second_copies = 0;  // bytes in the publisher's publishes
+  std::size_t second_copies = 0;  // The bytes in the publisher's Publish messages.
   std::map<PeerRef, std::size_t> sent, received;
   PublishOutcome last;
 };
