@@ -40,12 +40,15 @@ bool Admission::hold(const wire::Publish& publish, MonoTime now) {
   if (now >= refused_at_ + config_.request_timeout) refused_.reset();
   const Source* known = find(publish.group, publish.origin);
   const bool repeated = known && known->held.contains(publish.id.sequence);
+  // A single publish is held even if it exceeds the limit.
   const bool full = !empty() && bytes_ + credit_cost(publish) > config_.held_bytes_max;
   if (!repeated && (full || would_overtake(publish))) {
     if (known) groups_.at(publish.group).sources.at(publish.origin).overflow = true;
     if (full) refused_at_ = now;
-    if (publish.waits_for_credit && get_or_make(refused_).size() < refusals_max)
-      refused_->insert(publish.id);
+    if (publish.waits_for_credit) {
+      std::set<wire::MessageId>& refused = get_or_make(refused_);
+      if (refused.size() < refusals_max) refused.insert(publish.id);
+    }
     return false;
   }
   if (refused_) refused_->erase(publish.id);
@@ -54,21 +57,22 @@ bool Admission::hold(const wire::Publish& publish, MonoTime now) {
   Source& source = turns.sources[publish.origin];
   if (!known) {
     ++sources_;
-    source.served = turns.clock + credit_cost(publish);
+    source.due = turns.clock + credit_cost(publish);
   }
   const auto [entry, added] = source.held.try_emplace(publish.id.sequence, Held{publish, now});
   if (added) {
     bytes_ += credit_cost(publish);
   } else if (publish.count == entry->second.publish.count) {
-    entry->second.publish.after = publish.after;  // the one before it may have failed since
+    // The retry is more recent. For example, its predecessor may have failed in the meantime.
+    entry->second.publish.after = publish.after;
     entry->second.publish.acked = publish.acked;
   }
   return true;
 }
 
 const wire::Publish& Admission::peek(const Id& group) const {
-  const auto next = std::ranges::min_element(
-      groups_.at(group).sources, {}, [](const auto& source) { return source.second.served; });
+  const auto next = std::ranges::min_element(groups_.at(group).sources, {},
+                                             [](const auto& source) { return source.second.due; });
   return next->second.held.begin()->second.publish;
 }
 
@@ -81,14 +85,17 @@ wire::Publish Admission::take(const Id& group, PeerRef publisher, MonoTime now) 
   Source& source = turns.sources.at(publisher);
   Held held = std::move(source.held.extract(source.held.begin()).mapped());
   wire::Publish& publish = held.publish;
+  // After a long wait, the log gateway may drop the body before it is needed.
   if (now - held.since > KeptBodies::wait_max) publish.holder = 0;
   publish.reply_within_ms = left_after(publish.reply_within_ms, now - held.since);
+  // The latest notice has restarted the publisher's timeout. The result must not be 0, which would
+  // mean that there is none.
   if (publish.within_ms != 0) {
     publish.within_ms =
         std::max(1U, left_after(publish.within_ms, now - std::max(held.since, source.notified)));
   }
   bytes_ -= credit_cost(publish);
-  turns.clock = source.served;
+  turns.clock = source.due;
   waiting_.splice(waiting_.end(), waiting_, turns.place);
   if (source.held.empty()) {
     --sources_;
@@ -98,7 +105,7 @@ wire::Publish Admission::take(const Id& group, PeerRef publisher, MonoTime now) 
       groups_.erase(publish.group);
     }
   } else {
-    source.served += credit_cost(source.held.begin()->second.publish);
+    source.due += credit_cost(source.held.begin()->second.publish);
   }
   return std::move(publish);
 }
@@ -110,18 +117,18 @@ std::vector<wire::Publish> Admission::take_all(const Id& group, PeerRef publishe
 }
 
 std::vector<wire::Publish> Admission::take_impatient(MonoTime held_by, MonoTime now) {
-  std::vector<std::pair<Id, PeerRef>> due;
+  std::vector<std::pair<Id, PeerRef>> overdue;
   for (const auto& [group, turns] : groups_) {
     for (const auto& [publisher, source] : turns.sources) {
       for (const auto& [sequence, held] : source.held) {
         if (held.publish.waits_for_credit || held.since > held_by) break;
-        due.emplace_back(group, publisher);
+        overdue.emplace_back(group, publisher);
       }
     }
   }
   std::vector<wire::Publish> all;
-  all.reserve(due.size());
-  for (const auto& [group, publisher] : due) all.push_back(take(group, publisher, now));
+  all.reserve(overdue.size());
+  for (const auto& [group, publisher] : overdue) all.push_back(take(group, publisher, now));
   return all;
 }
 
@@ -141,7 +148,8 @@ std::vector<Admission::Notice> Admission::notices(MonoTime now) {
 void Admission::clear() {
   groups_.clear();
   waiting_.clear();
-  sources_ = bytes_ = 0;
+  sources_ = 0;
+  bytes_ = 0;
 }
 
 }  // namespace canopy::scribe

@@ -26,7 +26,7 @@ class Admission {
 
   bool empty() const noexcept { return groups_.empty(); }
   bool holds(const Id& group) const { return groups_.contains(group); }
-  // Those that have waited longest for a turn come first, because groups share links.
+  // The groups that have waited longest for a turn come first, because groups share links.
   std::vector<Id> groups() const;
 
   // The unacknowledged bytes that each publisher may have, so that all of them fit.
@@ -42,12 +42,14 @@ class Admission {
   // The publish whose turn it is. The group must hold one.
   const wire::Publish& peek(const Id& group) const;
   wire::Publish take(const Id& group, MonoTime now);
-  // Everything that one publisher has waiting.
+  // Takes everything that one publisher has waiting, in its order.
   std::vector<wire::Publish> take_all(const Id& group, PeerRef publisher, MonoTime now);
 
-  // Publishes held since `held_by` whose publishers, of an earlier version, would time out.
+  // Takes the publishes that have been held since `held_by` or longer, and whose publishers do not
+  // understand notices, so that they would time out.
   std::vector<wire::Publish> take_impatient(MonoTime held_by, MonoTime now);
-  // One for each waiting publisher. A notice restarts the publisher's timeouts.
+  // Returns a notice for each publisher that waits in a group. It restarts the publisher's
+  // timeouts.
   std::vector<Notice> notices(MonoTime now);
 
   void clear();
@@ -58,17 +60,19 @@ class Admission {
     MonoTime since{};
   };
 
+  // The publishes of one publisher to one group.
   struct Source {
-    std::map<std::uint64_t, Held> held;  // by sequence number; never empty
-    std::uint64_t served = 0;  // the value of Turns::clock at which its next publish is due
+    std::map<std::uint64_t, Held> held;  // The key is the sequence number. It is never empty.
+    std::uint64_t due = 0;               // Its next publish is due at this value of Turns::clock.
     MonoTime notified{};
-    bool overflow = false;
+    bool overflow = false;  // One of its publishes has been refused.
   };
 
+  // The publishers of one group. The one with the smallest `due` has the next turn.
   struct Turns {
-    std::map<PeerRef, Source> sources;  // never empty
-    std::uint64_t clock = 0;
-    std::list<Id>::iterator place;  // in waiting_
+    std::map<PeerRef, Source> sources;  // It is never empty.
+    std::uint64_t clock = 0;            // This virtual time counts bytes.
+    std::list<Id>::iterator place;      // The group's entry in `waiting_`.
   };
 
   bool would_overtake(const wire::Publish& publish) const;
@@ -78,7 +82,9 @@ class Admission {
   const Config& config_;
   std::map<Id, Turns> groups_;
   std::list<Id> waiting_;
-  std::unique_ptr<std::set<wire::MessageId>> refused_;  // and not yet sent again
+  // The publishes that hold() has refused, and that have not been held since. They are forgotten
+  // one request timeout after `refused_at_`, the latest time at which room was lacking.
+  std::unique_ptr<std::set<wire::MessageId>> refused_;
   MonoTime refused_at_{};
   std::size_t sources_ = 0;
   std::size_t bytes_ = 0;

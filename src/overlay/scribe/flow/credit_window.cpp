@@ -13,7 +13,8 @@ constexpr Duration window_time = std::chrono::milliseconds(250);
 constexpr Duration remote_window_time = std::chrono::milliseconds(800);
 constexpr Duration remote_window_time_max = std::chrono::seconds(4);
 constexpr int round_trips_per_window = 8;
-constexpr std::size_t first_bytes_per_microsecond = 50;  // of the round trip
+// The first window sustains this rate (400 Mbit/s) over one round trip.
+constexpr std::size_t first_bytes_per_microsecond = 50;
 // Before its children have answered, a root assumes the largest window of releases before 0.3.0.
 constexpr std::size_t first_window_max = std::size_t{8} << 20;
 
@@ -33,11 +34,10 @@ void CreditWindow::update(const Config& config, const Sample& sample, Duration d
     return sample.delivered * static_cast<std::uint64_t>(time.count()) /
            static_cast<std::uint64_t>(elapsed.count());
   };
-  std::size_t wanted = std::max(
-      {config.window_min,
-       std::min(delivered_in(distance == Duration::zero() ? window_time : remote_window_time),
-                config.window_usual),
-       delivered_in(2 * shortest_)});
+  const Duration usual_time = distance == Duration::zero() ? window_time : remote_window_time;
+  const std::size_t usual = std::min(delivered_in(usual_time), config.window_usual);
+  const std::size_t twice_the_path = delivered_in(2 * shortest_);
+  std::size_t wanted = std::max({config.window_min, usual, twice_the_path});
   if (distance >= wire::distant_round_trip) {
     const Duration horizon =
         std::min(remote_window_time + round_trips_per_window * distance, remote_window_time_max);

@@ -17,12 +17,12 @@ class CreditWindow {
  public:
   // What a returned mark has shown.
   struct Sample {
-    Duration elapsed{};           // since it was sent
-    std::uint64_t delivered = 0;  // bytes that were returned in that time
-    std::size_t returned = 0;     // those of them that were returned with it
+    Duration elapsed{};           // The time since the mark was sent.
+    std::uint64_t delivered = 0;  // The bytes that were returned in that time.
+    std::size_t returned = 0;     // The part of them that was returned with this mark.
   };
 
-  // 0 before start().
+  // The window is 0 before start().
   std::size_t bytes() const noexcept { return bytes_; }
 
   // `distance` is the longest round trip to a child. The window never exceeds `limit`.
@@ -33,7 +33,7 @@ class CreditWindow {
 
  private:
   std::size_t bytes_ = 0;
-  Duration shortest_ = Duration::max();  // that a mark has taken
+  Duration shortest_ = Duration::max();  // The shortest time that a mark has taken.
 };
 
 }  // namespace canopy::scribe

@@ -12,22 +12,27 @@
 namespace canopy::scribe {
 namespace {
 
-constexpr std::size_t marks_max = 4096;  // unreturned, per group; far more than a window holds
-// On a crowded link, a group is busy from this many bytes on.
+// This limits the unreturned marks of one group. It is far more than a window holds.
+constexpr std::size_t marks_max = 4096;
+// On a backlogged link, a group is busy from this many bytes on.
 constexpr std::size_t quiet_bytes_max = std::size_t{8} << 10;
+// A carrier's load of at most this size counts as empty.
 constexpr std::size_t empty_load_bytes = 24;
-// Asks for the smallest window. The next ordinary credit replaces it.
+// This value asks for the smallest window. The next ordinary credit replaces it.
 constexpr std::uint32_t offered_window = 1;
 
-std::size_t crowded_backlog(const Config& config) { return config.window_budget / 32; }
+// A link is backlogged when other groups have queued the first amount, and is full at the second.
+std::size_t shared_backlog_min(const Config& config) { return config.window_budget / 32; }
 std::size_t full_backlog(const Config& config) { return config.window_budget / 8; }
 
+// Whether the child of an ordered group is being sent older messages from this node's history.
 bool is_catching_up(const Group& group, PeerRef child) {
   return group.order && group.order->refills.catching_up(child);
 }
 
 }  // namespace
 
+// Returns the group's state, which is created if necessary, and keeps it for another period.
 FlowControl::Stream& FlowControl::activate(const Group& group, const Id& id) {
   Stream& stream = streams_[id];
   if (stream.window.bytes() == 0) {
@@ -61,16 +66,18 @@ bool FlowControl::has_credit(const Group& group, const wire::Publish& publish) {
   if (stream && stream->distance >= wire::distant_round_trip && stream->in_flight != 0) {
     std::size_t waiting = 0;
     for (const auto& [peer, child] : stream->children) {
-      const std::size_t own = child.lagging ? 0 : core_.pastry.group_backlog(peer, id);
+      const std::size_t own = child.is_lagging() ? 0 : core_.pastry.group_backlog(peer, id);
+      // A relay plan gives each child another part of the data. Otherwise each has a copy of it.
       waiting = group.has_plans ? waiting + own : std::max(waiting, own);
     }
     if (waiting >= link_queue_max(core_.config, stream->in_flight)) return false;
   }
   if (!waits_for_link(group, publish)) return true;
   // Only a mark can show that the child has stopped, which ends the wait.
-  if (!stream ||
-      (stream->marks.empty() && core_.now() >= stream->active_at + core_.config.flow.period / 2))
-    add_mark(group, id, activate(group, id), {});
+  const bool needs_mark =
+      !stream ||
+      (stream->marks.empty() && core_.now() >= stream->active_at + core_.config.flow.period / 2);
+  if (needs_mark) add_mark(group, id, activate(group, id), {});
   return false;
 }
 
@@ -92,15 +99,17 @@ void FlowControl::charge(Group& group, const wire::Multicast& message) {
   const auto known = streams_.find(message.group);
   const std::size_t usual = core_.config.window_min;
   const std::size_t window = known == streams_.end() ? usual : known->second.window.bytes();
-  const bool crowded =
-      group.unmarked_bytes >= quiet_bytes_max &&
-      std::ranges::any_of(crowded_, [&](PeerRef child) { return group.children.contains(child); });
-  if (group.unmarked_bytes < std::min(window, usual) / 2 && !crowded) return;
+  const bool shares_link = group.unmarked_bytes >= quiet_bytes_max &&
+                           std::ranges::any_of(backlogged_, [&](PeerRef child) {
+                             return group.children.contains(child);
+                           });
+  if (group.unmarked_bytes < std::min(window, usual) / 2 && !shares_link) return;
   mark(group, message.group);
 }
 
 std::uint64_t FlowControl::mark(Group& group, const Id& id) {
-  add_mark(group, id, activate(group, id), {.bytes = std::exchange(group.unmarked_bytes, 0)});
+  const std::size_t bytes = std::exchange(group.unmarked_bytes, 0);
+  add_mark(group, id, activate(group, id), {.bytes = bytes});
   return last_mark_;
 }
 
@@ -110,7 +119,7 @@ bool FlowControl::has_returned(const Id& id, std::uint64_t mark) const {
 }
 
 void FlowControl::drain(Group& group, const Id& id) {
-  if (is_carrier(*group.name())) return;  // no other root could take its loads
+  if (is_carrier(*group.name())) return;  // No other root could take its loads.
   group.orders.draining = true;
   if (group.unmarked_bytes != 0 || streams_.contains(id)) mark(group, id);
 }
@@ -126,6 +135,7 @@ std::vector<Id> FlowControl::busy_groups() const {
   return busy;
 }
 
+// The largest window that this node's budget and the subtrees of its awaited children allow.
 std::size_t FlowControl::window_limit(const Stream& stream) const {
   std::size_t limit =
       std::min(core_.config.window_max, core_.config.window_budget / streams_.size());
@@ -133,7 +143,7 @@ std::size_t FlowControl::window_limit(const Stream& stream) const {
   const std::size_t history = std::max(core_.config.history_bytes_max, Config().history_bytes_max);
   if (stream.ordered) limit = std::min(limit, history - history / 4);
   for (const auto& [peer, child] : stream.children) {
-    if (child.window != 0 && !child.lagging) limit = std::min(limit, child.window);
+    if (child.window != 0 && !child.is_lagging()) limit = std::min(limit, child.window);
   }
   return std::max(limit, core_.config.window_min / 16);
 }
@@ -143,12 +153,13 @@ std::size_t FlowControl::window_limit(const Stream& stream) const {
 void FlowControl::watch_link(const Group& group, const Id& id, PeerRef child) {
   const Config& config = core_.config;
   const std::size_t backlog = core_.pastry.backlog(child);
-  if (backlog < crowded_backlog(config) || !config.uses_windows) return;
+  if (backlog < shared_backlog_min(config) || !config.uses_windows) return;
   const std::size_t own = core_.pastry.group_backlog(child, id);
   if (own < quiet_bytes_max && backlog < config.window_budget) return;
-  if (backlog - own < crowded_backlog(config) || !core_.pastry.link_status(child).flow_control)
+  if (backlog - own < shared_backlog_min(config) || !core_.pastry.link_status(child).flow_control)
     return;
-  if (std::ranges::count(crowded_, child) == 0) crowded_.push_back(child);
+  if (std::ranges::count(backlogged_, child) == 0) backlogged_.push_back(child);
+  // The link is far beyond full, and this group has only a small part of its backlog.
   const bool overrun = backlog >= config.window_budget / 2 && own < backlog / 16;
   if (overrun || !streams_.contains(id)) offer_window(group, id, activate(group, id));
 }
@@ -169,15 +180,17 @@ void FlowControl::offer_window(const Group& group, const Id& id, Stream& stream)
   send_credit(group.parent(), id, 0, offered_window);
 }
 
+// Whether a full link to a child that is waited for has no room for this publish.
 bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publish) const {
-  return std::ranges::any_of(crowded_, [&](PeerRef peer) {
+  return std::ranges::any_of(backlogged_, [&](PeerRef peer) {
     const Child* child = group.children.find(peer);
     if (!child || !group.may_get(*child)) return false;
     const std::size_t backlog = core_.pastry.backlog(peer);
     if (backlog < full_backlog(core_.config) || is_lagging(publish.group, peer)) return false;
     if (backlog >= core_.config.window_budget) return true;
     const std::size_t own = core_.pastry.group_backlog(peer, publish.group);
-    // So few groups cannot fill the link with a batch each. A lagging one has, and will keep it so.
+    // So few groups cannot fill the link with one batch each. A group whose child lags has filled
+    // it, and will keep it full, so waiting would not help.
     if (own == 0 && streams_.size() * wire::batch_bytes_max < full_backlog(core_.config) / 2)
       return false;
     return own + publish.body.size() > quiet_bytes_max;
@@ -186,6 +199,7 @@ bool FlowControl::waits_for_link(const Group& group, const wire::Publish& publis
 
 // --- Marks ---
 
+// Numbers the mark, and sends it to the children that support flow control.
 void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mark mark) {
   if (stream.marks.size() == marks_max) return_marks(id, stream, 1);
   const MonoTime now = core_.now();
@@ -199,12 +213,15 @@ void FlowControl::add_mark(const Group& group, const Id& id, Stream& stream, Mar
         !core_.pastry.link_status(entry.peer).flow_control)
       continue;
     ChildCredit& child = stream.children[entry.peer];
-    const bool outstanding = child.returned < child.sent;
-    if (child.lagging && outstanding && now > child.waiting_since + core_.config.flow.period)
-      continue;
-    if (!outstanding) {
+    // A lagging child that has stopped answering gets only repeats of its latest mark.
+    const bool is_silent =
+        child.owes_mark() && now > child.waiting_since + core_.config.flow.period;
+    if (child.is_lagging() && is_silent) continue;
+    if (!child.owes_mark()) {
       child.returned = mark.number - 1;
-      child.waiting_since = child.asked_at = child.advanced_at = now;
+      child.waiting_since = now;
+      child.asked_at = now;
+      child.advanced_at = now;
     }
     child.sent = mark.number;
     child.probe.sent(mark.number, now);
@@ -220,7 +237,9 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
   Group* group = table_.find(id);
   if (!group || group->standing() == Standing::root ||
       group->judge(from, core_.now()) == SenderVerdict::stray) {
-    return core_.send(from, wire::Credit{id, request.mark, 0});
+    // This node is not the sender's child, so the sender must not wait for it.
+    core_.send(from, wire::Credit{id, request.mark, 0});
+    return;
   }
   group->orders.ignore_subscribers = request.ignore_subscribers;
   group->orders.draining = request.draining;
@@ -230,6 +249,7 @@ void FlowControl::on_request(PeerRef from, const wire::CreditRequest& request) {
   });
   if (!repeated) add_mark(*group, id, stream, {.parent = from, .parent_number = request.mark});
 
+  // If the mark cannot be returned yet, an answer with an earlier one shows that this node lives.
   const auto oldest = std::ranges::find(stream.marks, from, &Mark::parent);
   if (oldest == stream.marks.end()) return;
   if (!repeated && core_.now() < stream.answered_at + review_interval()) return;
@@ -250,6 +270,7 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   Group* group = table_.find(credit.group);
   if (const auto link = links_.find(from); link != links_.end() && !credit.slow)
     link->second.at = core_.now();
+  // A credit without a group comes from on_data() at the other end.
   if (credit.group == Id{}) crowding_of(core_).note_shared_downlink(from);
   if (!group) return;
   if (credit.window == offered_window && group->children.contains(from)) {
@@ -257,7 +278,8 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
     stream.children[from].window = credit.window;
     stream.children[from].waiting_since = core_.now();
     stream.window.restrict_to(window_limit(stream));
-    return offer_window(*group, credit.group, stream);
+    offer_window(*group, credit.group, stream);
+    return;
   }
   if (!find(credit.group, from)) return;
   Stream& stream = streams_.at(credit.group);
@@ -270,7 +292,8 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
   if (const std::uint64_t mark = std::min(credit.mark, child.sent); mark > child.returned) {
     child.returned = mark;
     child.probe.confirmed(mark, now);
-    child.slow &= now >= std::exchange(child.advanced_at, now) + core_.config.flow.period / 2;
+    if (now < child.advanced_at + core_.config.flow.period / 2) child.slow = false;
+    child.advanced_at = now;
   }
   if (Child* entry = group->children.find(from); entry && credit.window != 0) {
     MemberTally below = entry->below;
@@ -278,7 +301,9 @@ void FlowControl::on_credit(PeerRef from, const wire::Credit& credit) {
     take_tally(table_, *group, credit.group, *entry, below);
   }
   if (credit.mark != 0 || credit.window != 0) child.window = credit.window;
-  child.waiting_since = child.asked_at = links_[from].at = now;
+  child.waiting_since = now;
+  child.asked_at = now;
+  links_[from].at = now;
   release(*group, credit.group, stream);
 }
 
@@ -289,24 +314,27 @@ void FlowControl::room_changed(const Id& id) {
     release(*group, id, stream->second);
 }
 
+// Returns the marks that all awaited children have returned, unless this node's member is full.
 void FlowControl::release(const Group& group, const Id& id, Stream& stream) {
   if (group.is_member() && group.wants_pause() && !group.orders.draining) return;
   std::uint64_t returned = last_mark_;
   for (const auto& [peer, child] : stream.children) {
-    if (child.lagging) continue;
+    if (child.is_lagging()) continue;
     if (is_catching_up(group, peer)) return;
-    if (child.returned < child.sent) returned = std::min(returned, child.returned);
+    if (child.owes_mark()) returned = std::min(returned, child.returned);
   }
   const auto end = std::ranges::upper_bound(stream.marks, returned, {}, &Mark::number);
   return_marks(id, stream, static_cast<std::size_t>(end - stream.marks.begin()));
 }
 
+// Returns the oldest `count` marks to their parents. At the root, they adjust the window instead.
 void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) {
   const std::uint64_t returned_before = stream.returned_bytes;
   for (std::size_t i = 0; i < count; ++i) {
     const Mark& mark = stream.marks[i];
     stream.in_flight -= mark.bytes;
     stream.returned_bytes += mark.bytes;
+    // Marks are cumulative, so only the last of a run from one parent is answered.
     if (i + 1 < count && stream.marks[i + 1].parent == mark.parent) continue;
     if (mark.parent) {
       stream.answered_at = core_.now();
@@ -327,14 +355,14 @@ void FlowControl::return_marks(const Id& id, Stream& stream, std::size_t count) 
 
 bool FlowControl::is_paced(const Id& id, PeerRef child) const {
   const ChildCredit* credit = find(id, child);
-  // On a crowded link, a group gets its first mark soon.
-  return (credit ? !credit->lagging : std::ranges::count(crowded_, child) != 0) &&
+  // On a backlogged link, a group gets its first mark soon.
+  return (credit ? !credit->is_lagging() : std::ranges::count(backlogged_, child) != 0) &&
          !is_congested(child, true);
 }
 
 bool FlowControl::is_lagging(const Id& id, PeerRef child) const {
   const ChildCredit* credit = find(id, child);
-  return credit && credit->lagging;
+  return credit && credit->is_lagging();
 }
 
 bool FlowControl::is_dropping(const Id& id, PeerRef child) const {
@@ -342,7 +370,7 @@ bool FlowControl::is_dropping(const Id& id, PeerRef child) const {
   return credit && credit->dropped;
 }
 
-// Even a paced child has a limit, because a root of an earlier version asks for no credit.
+// Even a paced child has a limit, because a root without flow control asks for no credit.
 bool FlowControl::is_congested(PeerRef child, bool paced) const {
   const Config& config = core_.config;
   return core_.pastry.backlog(child) >
@@ -352,13 +380,14 @@ bool FlowControl::is_congested(PeerRef child, bool paced) const {
 
 void FlowControl::forward(const Group& group, PeerRef child, const wire::Multicast& message) {
   const ChildCredit* credit = find(message.group, child);
-  const bool lagging = credit && credit->lagging;
+  const bool lagging = credit && credit->is_lagging();
   // A carrier's users resend what the child has missed. The empty loads show them that.
   if (lagging && message.body.size() > empty_load_bytes && is_carrier(*group.name())) return;
+  // The first test is implied by the second, but spares most messages the look at the link.
   if (is_congested(child, false) &&
       is_congested(child, !lagging && core_.pastry.link_status(child).flow_control)) {
     ChildCredit& behind = activate(group, message.group).children[child];
-    set_lagging(group, child, behind, true);
+    set_pace(group, child, behind, Pace::lagging);
     if (behind.dropped) core_.counters.congestion_drops += behind.dropped->count;
     behind.dropped = message;
     behind.dropped->after_congestion = true;
@@ -366,22 +395,27 @@ void FlowControl::forward(const Group& group, PeerRef child, const wire::Multica
     return;
   }
   if (credit && credit->dropped) {
-    table_.send_in_order(group, child,
-                         *std::exchange(streams_.at(message.group).children.at(child).dropped, {}));
+    ChildCredit& behind = streams_.at(message.group).children.at(child);
+    std::optional<wire::Multicast> dropped = std::exchange(behind.dropped, {});
+    table_.send_in_order(group, child, std::move(*dropped));
   }
   table_.send_in_order(group, child, message);
   watch_link(group, message.group, child);
 }
 
-void FlowControl::set_lagging(const Group& group, PeerRef peer, ChildCredit& child, bool lagging) {
-  if (lagging) child.behind_at = core_.now();
-  if (!lagging) child.passed_over = false;
-  if (std::exchange(child.lagging, lagging) == lagging) return;
-  if (lagging) ++core_.counters.children_lagging;
-  core_.events.child_lagging(*group.name(), peer, lagging);
+// A child that has been passed over stays so if it also falls silent or becomes congested.
+void FlowControl::set_pace(const Group& group, PeerRef peer, ChildCredit& child, Pace pace) {
+  const bool lags = pace != Pace::awaited;
+  const bool lagged = child.is_lagging();
+  if (lags) child.behind_at = core_.now();
+  if (pace != Pace::lagging || !lagged) child.pace = pace;
+  if (lags == lagged) return;
+  if (lags) ++core_.counters.children_lagging;
+  core_.events.child_lagging(*group.name(), peer, lags);
 }
 
-// A mark may wait behind much data. The link then counts as healthy while it drains fast enough.
+// Returns when the child's link was last known to be healthy. A mark may wait behind much data, so
+// the link also counts as healthy whenever it has sent another FlowOptions::min_bytes.
 MonoTime FlowControl::progress_of(PeerRef child) {
   LinkProgress& link = links_[child];
   const std::uint64_t sent = core_.pastry.link_status(child).bytes_sent;
@@ -407,10 +441,9 @@ void FlowControl::pass_over_late_children(const Group& group, Stream& stream) {
     const Duration round_trip = core_.pastry.link_status(entry.peer).round_trip;
     if (entry.below.drops == 0) {
       // A subscriber has come that wants publishers to wait.
-      if (child->passed_over) set_lagging(group, entry.peer, *child, false);
+      if (child->pace == Pace::passed_over) set_pace(group, entry.peer, *child, Pace::awaited);
     } else if (pace.is_late(child->probe, uses_network(entry.peer), round_trip)) {
-      set_lagging(group, entry.peer, *child, true);
-      child->passed_over = true;
+      set_pace(group, entry.peer, *child, Pace::passed_over);
     }
   }
 }
@@ -418,13 +451,15 @@ void FlowControl::pass_over_late_children(const Group& group, Stream& stream) {
 // Notes whether a child that is below the minimum rate still receives anything.
 void FlowControl::watch_slow_child(PeerRef peer, ChildCredit& child) {
   const MonoTime now = core_.now();
-  const Duration silence = now - std::max(child.waiting_since, progress_of(peer));
+  const MonoTime healthy_at = progress_of(peer);
+  const Duration silence = now - std::max(child.waiting_since, healthy_at);
   if (child.returned == child.sent || silence < core_.config.flow.period / 4) return;
   const wire::LinkProgress link = core_.pastry.link_progress(peer);
-  const bool moved = std::exchange(child.delivered, link.delivered) < link.delivered;
-  // The repeated requests alone move an idle link.
+  const bool moved = child.delivered < link.delivered;
+  child.delivered = link.delivered;
+  // The repeated requests alone move an idle link, so movement counts only while more is waiting.
   if (moved && link.delivered < link.committed) child.moved_at = now;
-  child.slow |= silence >= core_.config.flow.period / 2 && is_moving(child);
+  if (silence >= core_.config.flow.period / 2 && is_moving(child)) child.slow = true;
 }
 
 bool FlowControl::is_moving(const ChildCredit& child) const {
@@ -437,30 +472,38 @@ bool FlowControl::is_moving(const ChildCredit& child) const {
 bool FlowControl::is_bottleneck(const Group& group, const Id& id, const Stream& stream) const {
   const auto slow = static_cast<std::size_t>(
       std::ranges::count_if(stream.children, [](const auto& child) { return child.second.slow; }));
-  return (2 * slow > stream.children.size() && (slow > 1 || group.serves_as_root())) ||
-         (group.has_plans && table_.plans->receives_slowly(id));
+  const bool most_are_slow = 2 * slow > stream.children.size();
+  if (most_are_slow && (slow > 1 || group.serves_as_root())) return true;
+  return group.has_plans && table_.plans->receives_slowly(id);
 }
 
+// Repeats an unanswered request, and decides whether the child starts or stops lagging.
 void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, ChildCredit& child,
                                bool bottleneck) {
   const MonoTime now = core_.now();
   const FlowOptions& flow = core_.config.flow;
-  if (core_.clock.is_stale(now)) child.waiting_since = now;  // this process was the silent one
-  if (child.dropped && !is_congested(peer, false))
-    table_.send_in_order(group, peer, *std::exchange(child.dropped, {}));
+  // After a stall of this process, the silence is not the child's fault.
+  if (core_.clock.is_stale(now)) child.waiting_since = now;
+  if (child.dropped && !is_congested(peer, false)) {
+    std::optional<wire::Multicast> dropped = std::exchange(child.dropped, {});
+    table_.send_in_order(group, peer, std::move(*dropped));
+  }
   const bool behind = child.dropped || is_catching_up(group, peer);
   if (behind) child.behind_at = now;
-  if (child.returned < child.sent || behind) {
-    if (is_moving(child) && (bottleneck || crowding_of(core_).excuses(peer)))
-      child.excused_at = now;
+  if (child.owes_mark() || behind) {
+    if (is_moving(child)) {
+      const bool is_excused = bottleneck || crowding_of(core_).excuses(peer);
+      if (is_excused) child.excused_at = now;
+    }
     // TCP needs several round trips to reach any rate.
     const Duration patience =
         flow.period + 4 * if_distant(core_.pastry.link_status(peer).round_trip);
-    if (now >= std::max({child.waiting_since, progress_of(peer), child.excused_at}) + patience)
-      set_lagging(group, peer, child, true);
-    // On a crowded link, the latest request may not have left yet.
+    const MonoTime healthy_at = progress_of(peer);
+    if (now >= std::max({child.waiting_since, healthy_at, child.excused_at}) + patience)
+      set_pace(group, peer, child, Pace::lagging);
+    // On a backlogged link, the latest request may not have left yet.
     if (child.sent != 0 && now >= child.asked_at + flow.period / 5 &&
-        (std::ranges::count(crowded_, peer) == 0 || core_.pastry.group_backlog(peer, id) == 0)) {
+        (std::ranges::count(backlogged_, peer) == 0 || core_.pastry.group_backlog(peer, id) == 0)) {
       child.asked_at = now;
       table_.send_in_order(group, peer,
                            wire::CreditRequest{id, child.sent, group.orders.ignore_subscribers,
@@ -469,18 +512,21 @@ void FlowControl::review_child(const Group& group, const Id& id, PeerRef peer, C
   } else {
     child.waiting_since = now;
   }
-  if (!child.lagging) return;
-  bool has_recovered = now >= child.behind_at + flow.recovery_time;
-  // Outside a carrier's plan, the child costs a crowded link a second copy. So it returns as soon
-  // as it answers, unless it has lagged again.
-  if (is_carrier(*group.name()) && !child.passed_over) {
-    has_recovered =
-        child.returned == child.sent && (now > child.recovered_at + 2 * flow.recovery_time ||
-                                         (has_recovered && core_.pastry.backlog(peer) == 0));
-  }
-  if (!has_recovered) return;
+  if (!child.is_lagging() || !has_recovered(group, peer, child)) return;
   child.recovered_at = now;
-  set_lagging(group, peer, child, false);
+  set_pace(group, peer, child, Pace::awaited);
+}
+
+bool FlowControl::has_recovered(const Group& group, PeerRef peer, const ChildCredit& child) const {
+  const MonoTime now = core_.now();
+  const Duration recovery_time = core_.config.flow.recovery_time;
+  const bool has_kept_up = now >= child.behind_at + recovery_time;
+  if (!is_carrier(*group.name()) || child.pace == Pace::passed_over) return has_kept_up;
+  // Outside a carrier's plan, the child costs this crowded peer a second copy. So it returns as
+  // soon as it answers, unless it has lagged again shortly after its last return.
+  if (child.returned != child.sent) return false;
+  const bool has_relapsed = now <= child.recovered_at + 2 * recovery_time;
+  return !has_relapsed || (has_kept_up && core_.pastry.backlog(peer) == 0);
 }
 
 // Returns whether the stream is still needed.
@@ -499,7 +545,7 @@ bool FlowControl::review(const Id& id, Stream& stream) {
   const bool bottleneck = is_bottleneck(*group, id, stream);
   for (auto& [peer, child] : stream.children) {
     review_child(*group, id, peer, child, bottleneck);
-    any_lagging |= child.lagging;
+    if (child.is_lagging()) any_lagging = true;
   }
   release(*group, id, stream);
   return any_lagging || !stream.marks.empty() ||
@@ -510,13 +556,14 @@ void FlowControl::tick() {
   const MonoTime now = core_.now();
   if (now < review_at_) return;
   for (auto stream = streams_.begin(); stream != streams_.end();) {
-    stream = review(stream->first, stream->second) ? std::next(stream) : streams_.erase(stream);
+    const bool is_needed = review(stream->first, stream->second);
+    stream = is_needed ? std::next(stream) : streams_.erase(stream);
   }
   std::erase_if(links_, [&](const auto& link) {
     return streams_.empty() || !table_.neighbors.contains(link.first);
   });
-  std::erase_if(crowded_, [&](PeerRef child) {
-    return streams_.empty() || core_.pastry.backlog(child) < crowded_backlog(core_.config);
+  std::erase_if(backlogged_, [&](PeerRef child) {
+    return streams_.empty() || core_.pastry.backlog(child) < shared_backlog_min(core_.config);
   });
   review_at_ = streams_.empty() ? never : now + review_interval();
 }
@@ -524,7 +571,7 @@ void FlowControl::tick() {
 bool FlowControl::has_lagging_child(const Id& id) const {
   const Stream* stream = find_mapped(streams_, id);
   return stream && std::ranges::any_of(stream->children, [](const auto& child) {
-           return child.second.lagging || child.second.slow;
+           return child.second.is_lagging() || child.second.slow;
          });
 }
 
@@ -535,12 +582,11 @@ std::vector<SlowConsumer> FlowControl::slow_consumers(const Id& id) const {
   if (const auto stream = streams_.find(id); stream != streams_.end()) {
     for (const auto& [peer, child] : stream->second.children) {
       // In a plan, the links to a few children carry the whole group's data.
-      const bool limiting =
-          !planned && child.returned < child.sent && core_.pastry.backlog(peer) != 0;
-      if (!child.lagging && !limiting) continue;
+      const bool limiting = !planned && child.owes_mark() && core_.pastry.backlog(peer) != 0;
+      if (!child.is_lagging() && !limiting) continue;
       std::string name = "link to " + core_.env.peers()[peer].name;
       if (name.size() > wire::limit::name) name = core_.env.peers()[peer].name;
-      slow.push_back({std::move(name), child.lagging});
+      slow.push_back({std::move(name), child.is_lagging()});
     }
   }
   slow.resize(std::min(slow.size(), wire::limit::slow_consumers));

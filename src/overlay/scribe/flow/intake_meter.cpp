@@ -17,6 +17,7 @@ constexpr std::size_t least_part_of_share = 4;
 
 }  // namespace
 
+// Halves the counts for each half period that has passed, and forgets idle groups and senders.
 void IntakeMeter::age(MonoTime now) {
   const auto halvings = std::min<Duration::rep>((now - aged_at_) / (flow_.period / 2), 31);
   const Duration turn = turn_time(now);
@@ -25,6 +26,7 @@ void IntakeMeter::age(MonoTime now) {
   aged_at_ = now;
   bytes_ >>= halvings;
   for (auto& [peer, bytes] : senders_) bytes >>= halvings;
+  // While groups take turns, a silent sender may only be waiting for its turn, so it is kept.
   if (turn != Duration::zero() && senders_.size() < silent_senders_max) return;
   std::erase_if(senders_, [](const auto& sender) { return sender.second == 0; });
 }
@@ -42,7 +44,9 @@ std::vector<PeerRef> IntakeMeter::add(PeerRef sender, const Id& group, std::size
   const std::size_t least =
       turn_time(now) != Duration::zero() ? 0 : bytes_ / (least_part_of_share * senders_.size());
   for (const auto& [peer, own] : senders_) {
-    if (own >= least && own < std::min(2 * flow_.min_bytes, bytes_ / 2)) sharing.push_back(peer);
+    const bool may_seem_slow = own < 2 * flow_.min_bytes;
+    const bool others_send_more = own < bytes_ / 2;
+    if (own >= least && may_seem_slow && others_send_more) sharing.push_back(peer);
   }
   return sharing;
 }
@@ -51,6 +55,7 @@ Duration IntakeMeter::turn_time(MonoTime now) const {
   if (groups_.size() <= groups_without_turns || 2 * bytes_ < flow_.min_bytes ||
       now >= aged_at_ + 2 * flow_.period)
     return Duration::zero();
+  // This is twice the time in which every group can receive one full batch.
   const std::size_t periods = 2 * groups_.size() * wire::batch_bytes_max / bytes_;
   return std::min(flow_.period * static_cast<Duration::rep>(periods), turn_time_max);
 }

@@ -19,7 +19,8 @@ class IntakeMeter {
 
   // Returns the senders to tell now that their links are slow only because they are shared.
   std::vector<PeerRef> add(PeerRef sender, const Id& group, std::size_t bytes, MonoTime now);
-  // How long a group may have to wait while the others take their turns.
+  // Returns how long a group may have to wait while the others take their turns. That is zero
+  // unless many groups are receiving large messages.
   Duration turn_time(MonoTime now) const;
 
  private:
@@ -28,8 +29,8 @@ class IntakeMeter {
   const FlowOptions& flow_;
   // Bytes are halved twice per period, which leaves about one period's worth.
   std::map<PeerRef, std::size_t> senders_;
-  std::size_t bytes_ = 0;       // of all senders
-  IdHashMap<MonoTime> groups_;  // when each last brought a large message
+  std::size_t bytes_ = 0;       // The sum over all senders.
+  IdHashMap<MonoTime> groups_;  // When each group last brought a large message.
   MonoTime aged_at_{};
   MonoTime told_at_{};
 };

@@ -15,9 +15,13 @@ LossMeter& meter_of(Group& group) {
 }  // namespace
 
 void LossReports::begin_reign(Group& group, const Id& id, std::uint64_t previous) {
-  if (group.order) return set_loan(group, id, {});
+  if (group.order) {  // An ordered group has positions instead of these numbers.
+    set_loan(group, id, {});
+    return;
+  }
   const PeerDescriptor& self = core_.env.peers()[core_.self];
-  group.last_number = loss_number(self.id, self.incarnation, ++reigns_, 0);
+  ++reigns_;
+  group.last_number = loss_number(self.id, self.incarnation, reigns_, 0);
   follow(group, id, {group.last_number, previous}, {});
 }
 
@@ -45,17 +49,23 @@ void LossReports::follow(Group& group, const Id& id, const wire::StreamState& st
   if (was_lent && group.serves_as_root())
     recovery_->ledgers().note_witness(group, id, before.holder);
   // A new root has found the loan of the one that failed, before it numbered anything itself.
-  if (loan && group.losses && group.losses->drop_unused_reign(stream.latest) &&
-      !group.losses->knows_reign_of(stream.latest))
-    tell(group, id, 0, LossCause::root_change);
-  // A parent may have the borrower's messages long before its child.
-  if (!loan || loan != before || !same_reign(stream.latest, state(group).latest))
-    expect(group, id, stream);
+  if (loan && group.losses) {
+    const bool dropped = group.losses->drop_unused_reign(stream.latest);
+    if (dropped && !group.losses->knows_reign_of(stream.latest))
+      tell(group, id, 0, LossCause::root_change);
+  }
+  // A parent may have the borrower's messages long before its child, so its progress within the
+  // same loan and reign is no sign of a loss.
+  const bool continues_loan =
+      loan && loan == before && same_reign(stream.latest, state(group).latest);
+  if (!continues_loan) expect(group, id, stream);
   if (loan != before) {
-    // A borrower notices a lost announcement by the reports that it lacks.
     const bool has_other_news = announcements_.contains(id);
     announcements_.cancel(id);
-    if (announce(id) && (!loan || has_other_news || repeats_.contains(id)))
+    const bool announced = announce(id);
+    // The start of a loan alone needs no repeat, because the borrower notices a lost announcement
+    // by the reports that it lacks.
+    if (announced && (!loan || has_other_news || repeats_.contains(id)))
       core_.start_timer(repeats_, id, core_.now() + core_.config.heartbeat_interval);
   }
   if (loan || before) listener_.loan_announced(group, id, before, stream.latest);
@@ -74,7 +84,8 @@ void LossReports::number(Group& group, wire::Multicast& message) {
   // A late message from another root also shows that members may have missed something.
   if (group.is_lent() || group.last_number == 0 || state(group).latest != group.last_number)
     begin_reign(group, message.group);
-  message.sequence = group.last_number += message.count;
+  group.last_number += message.count;
+  message.sequence = group.last_number;
   received(group, message);
 }
 
@@ -120,7 +131,11 @@ void LossReports::on_update(PeerRef from, const wire::StreamUpdate& update) {
   Group* group = table_.find(update.group);
   if (!group || group->standing() == Standing::root) return;
   if (from != group->parent() && group->parent()) return;
-  if (group->root_role()) return expect(*group, update.group, update.stream);
+  if (group->root_role()) {
+    expect(*group, update.group, update.stream);
+    return;
+  }
+  // A loan has ended, so this node's stored last message may be out of date.
   if (group->loan() && !update.loan && !group->order)
     table_.last.heard_of(update.group, update.last);
   follow(*group, update.group, update.stream, update.loan);
@@ -145,7 +160,8 @@ void LossReports::schedule_report(Group& group, const Id& id) {
 }
 
 void LossReports::tell(Group& group, const Id& id, std::uint64_t count, LossCause cause) {
-  if (!recovery_->receiver().doubt(group, id, count, cause)) tell_now(group, id, count, cause);
+  const bool may_recover = recovery_->receiver().doubt(group, id, count, cause);
+  if (!may_recover) tell_now(group, id, count, cause);
 }
 
 void LossReports::tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause) {
@@ -158,6 +174,7 @@ void LossReports::tell_now(const Group& group, const Id& id, std::uint64_t count
   core_.upcalls.call([&events = core_.events, id, count, cause] { events.lost(id, count, cause); });
 }
 
+// Reports what has been missing since `due` or longer.
 void LossReports::report_due(Group& group, const Id& id, MonoTime due) {
   for (const LossCause cause : {LossCause::peer_failure, LossCause::congestion}) {
     if (const std::uint64_t count = group.losses->take_lost(due, cause))
@@ -177,7 +194,8 @@ void LossReports::close(Group& group, const wire::JoinRefused& end) {
 }
 
 void LossReports::report(Group& group, const Id& id) {
-  // A parent's word can overtake the chunks, which are fetched if the plan fails to deliver them.
+  // A parent's announcement can overtake the chunks of a relay plan. They are fetched if the plan
+  // fails to deliver them, so the report waits.
   if (group.has_plans &&
       (table_.plans->is_draining(id) ||
        (table_.plans->awaits_chunks(id) && group.losses->awaits(state(group).latest)))) {
@@ -192,6 +210,7 @@ void LossReports::schedule_announcement(const Id& id) {
   core_.start_timer(announcements_, id, core_.now());
 }
 
+// Sends this node's position to its children. Returns whether it has a position and children.
 bool LossReports::announce(const Id& id) {
   const Group* group = table_.find(id);
   if (!group || state(*group).latest == 0) return false;

@@ -3,7 +3,10 @@
 // The root numbers its multicasts, and every tree node follows the numbers in a LossMeter. A node
 // learns where to start from its JoinAck, so it also notices the loss of the first message after
 // joining. After a repair or a change of root, parents announce their position, so it notices the
-// loss of the last one too. Not thread-safe.
+// loss of the last one too.
+//
+// A *reign* is one unbroken series of numbers (state/loss_meter.hpp). The announcements of
+// positions also tell the tree of loans (../loan/README.md). Not thread-safe.
 #pragma once
 
 #include "overlay/scribe/common/deadline_set.hpp"
@@ -33,11 +36,11 @@ class LossReports {
   // This node, the root, starts numbering. `previous` is the last number of a root that handed
   // over; with 0, members are told that they may have missed messages. It ends any loan.
   void begin_reign(Group& group, const Id& id, std::uint64_t previous = 0);
-  // Instead of that, this root goes on with a reign whose numbers are lent.
+  // This node, the new root, continues a reign whose numbers are lent, instead of beginning one.
   void inherit_loan(Group& group, const Id& id, std::uint64_t number, const wire::LoanRef& loan);
-  // At the root: tells the tree of a loan, or of its end.
+  // The root tells the tree of a loan, or of its end.
   void set_loan(Group& group, const Id& id, const wire::LoanRef& loan);
-  // At the root: resuming from any position so far gives a loss of unknown size.
+  // The root retires all positions so far. Resuming from one then gives a loss of unknown size.
   void expire_positions(Group& group, const Id& id);
   // Tells the children at once if the latest reign began with a handover.
   void announce_reign(const Id& id);
@@ -45,25 +48,29 @@ class LossReports {
   void number(Group& group, wire::Multicast& message);
 
   LazyRecovery& recovery() const noexcept { return recovery_; }
+  // Returns how far this node has got in the numbers. It is empty for an ordered group.
   static wire::StreamState state(const Group& group);
   // Forgets the losses from before this node became a member.
   void begin_membership(Group& group);
   void received(Group& group, const wire::Multicast& message);
-  // With a count of 0, the messages up to `last` have been sent.
+  // The `count` messages up to `last` have arrived. A count of 0 only says that they were sent.
   void received(Group& group, const Id& id, std::uint64_t last, std::uint32_t count,
                 LossCause cause = LossCause::peer_failure);
-  // As expect(), with what the parent knows of a loan.
+  // Does what expect() does, and also adopts the loan, which may be empty.
   void follow(Group& group, const Id& id, const wire::StreamState& stream,
               const wire::LoanRef& loan);
+  // The messages up to `stream.latest` have been sent, so any that do not arrive are lost.
   void expect(Group& group, const Id& id, const wire::StreamState& stream);
   void on_update(PeerRef from, const wire::StreamUpdate& update);
   // The group was deleted: reports everything that is still missing.
   void close(Group& group, const wire::JoinRefused& end);
   // Messages to this peer may have been lost with its connection.
   void link_broken(PeerRef peer);
-  // Reports the loss unless the messages can be recovered.
+  // Reports the loss unless the messages may be recovered. A count of 0 means an unknown number.
   void tell(Group& group, const Id& id, std::uint64_t count, LossCause cause);
+  // Reports the loss to this node's member, if there is one, without trying to recover it.
   void tell_now(const Group& group, const Id& id, std::uint64_t count, LossCause cause);
+  // The children will be told this node's position in the next tick.
   void schedule_announcement(const Id& id);
 
   void tick();
@@ -84,10 +91,10 @@ class LossReports {
   LazyRecovery& recovery_;
   const FlowControl& flow_;
   Listener& listener_;
-  std::uint64_t reigns_ = 0;
-  DeadlineSet<Id> reports_;
-  DeadlineSet<Id> announcements_;
-  DeadlineSet<Id> repeats_;
+  std::uint64_t reigns_ = 0;       // This node has begun so many reigns, in all groups together.
+  DeadlineSet<Id> reports_;        // The group's oldest missing message then counts as lost.
+  DeadlineSet<Id> announcements_;  // The group's children are then told its position.
+  DeadlineSet<Id> repeats_;        // The announcement is then repeated once, in case it was lost.
 };
 
 }  // namespace canopy::scribe

@@ -5,6 +5,7 @@
 namespace canopy::scribe {
 namespace {
 
+// Publisher 0 stands for one that does not understand PublishHeld.
 wire::Publish held_publish(std::uint32_t publisher, std::uint64_t sequence, std::size_t bytes) {
   return {.id = {{}, 1, sequence},
           .origin = PeerRef(publisher),
@@ -23,7 +24,8 @@ TEST(Admission, PublishersShareByBytesAndKeepTheirOrder) {
   std::map<std::uint32_t, std::uint64_t> taken;
   for (int i = 0; i < 110; ++i) {
     const wire::Publish next = admission.take({}, {});
-    EXPECT_EQ(next.id.sequence, ++taken[next.origin.index()]);
+    ++taken[next.origin.index()];
+    EXPECT_EQ(next.id.sequence, taken[next.origin.index()]);
   }
   EXPECT_EQ(taken[1], 10U);
 }

@@ -104,7 +104,9 @@ TEST(LossCounters, LeaveOutTheNoticesOfGateways) {
 TEST_P(FlowTest, LostCreditIsRequestedAgain) {
   int seen = 0;
   net.lost = [&](PeerRef from, PeerRef, const wire::Message& message) {
-    return from == leaf && holds_alternative<wire::Credit>(message) && ++seen % 3 != 0;
+    if (from != leaf || !holds_alternative<wire::Credit>(message)) return false;
+    ++seen;
+    return seen % 3 != 0;
   };
   publish(healthy, 60);
   net.run_for(30s);
