@@ -32,15 +32,19 @@ void Activation::become_active() {
 void Activation::advance_join() {
   check_join();
   measurer_.advance();
-  if (newcomer_ && newcomer_->advance()) {
-    newcomer_.reset();
-    state_.trim_proximity();
-    announce_rows();
+  if (newcomer_) {
+    const bool is_done = newcomer_->advance();
+    if (is_done) {
+      newcomer_.reset();
+      state_.trim_proximity();
+      announce_rows();
+    }
   }
   if (!joiner_) return;
   if (const auto reason = joiner_->take_stall()) application_.join_stalled(*reason);
 }
 
+// A joining node becomes active when all of its probes of possible leaves have ended (MSPastry).
 void Activation::check_join() {
   if (!joiner_ || joiner_->step() != Joiner::Step::probing) return;
   if (prober_.outstanding(goal::leaves) != 0) return;
@@ -51,7 +55,7 @@ void Activation::check_join() {
   }
 }
 
-// Every neighbour whose distance is known learns it, and with it of this node.
+// Reports the measured distance to each peer in this node's sets, which thereby learns of the node.
 void Activation::announce() {
   const std::vector<PeerRef> known(state_.proximity.peers().begin(),
                                    state_.proximity.peers().end());
@@ -62,7 +66,7 @@ void Activation::announce() {
   }
 }
 
-// Constrained gossip: each member of a row is told that row.
+// Sends each row of the routing table to the peers in that row (MSPastry's constrained gossiping).
 void Activation::announce_rows() {
   for (unsigned index = 0; index < state_.table.rows(); ++index) {
     const auto row = state_.table.row(index);

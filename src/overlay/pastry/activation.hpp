@@ -22,6 +22,7 @@ class Activation {
 
   // Whether this node has a leaf set: it is active, or in the last step of joining.
   bool member() const noexcept;
+  // Starts to route and deliver. A node that founds a ring calls this without having joined.
   void become_active();
   // Takes the steps that answers have made possible. Called at the end of each input.
   void advance_join();
@@ -34,7 +35,7 @@ class Activation {
     joiner_.reset();
     newcomer_.reset();
   }
-  // Each is null outside its phase.
+  // The joiner exists until this node is active. The newcomer exists from then until it is done.
   Joiner* joiner() const noexcept { return joiner_.get(); }
   Newcomer* newcomer() const noexcept { return newcomer_.get(); }
 

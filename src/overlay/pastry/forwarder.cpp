@@ -17,7 +17,7 @@ bool contains(const wire::Peers& peers, PeerRef peer) {
   return std::find(peers.begin(), peers.end(), peer) != peers.end();
 }
 
-constexpr std::int64_t waited_max_ms = 1'000'000'000;  // more than anybody waits
+constexpr std::int64_t waited_max_ms = 1'000'000'000;  // This is longer than any timeout.
 
 bool is_join(const wire::Routed& message) {
   return holds_alternative<wire::JoinRequest>(*message.body);
@@ -42,7 +42,7 @@ void Forwarder::pass_on(PeerRef from, wire::Routed message, PeerRef first_hop) {
     ++state_.counters.rare_case;
   }
   if (!may_go_on(from, message, hop.peer)) return;
-  if (!hop.peer || hop.peer == state_.self) {
+  if (!hop.peer || hop.peer == state_.self) {  // The application has changed the hop.
     arrive(from, std::move(message));
     return;
   }
@@ -50,8 +50,8 @@ void Forwarder::pass_on(PeerRef from, wire::Routed message, PeerRef first_hop) {
   send_hop(hop.peer, from, std::move(message));
 }
 
-// The message says whom it has passed like this, so that it is not sent back:
-// several neighbours that leave at once would toss it about among them.
+// The message lists the leaving peers that it has passed. Without that list, neighbours that leave
+// at the same time would pass it back and forth.
 void Forwarder::hand_over(PeerRef from, wire::Routed message) {
   wire::Peers& leaving = message.leaving;
   if (!contains(leaving, state_.self)) leaving.push_back(state_.self);
@@ -61,9 +61,10 @@ void Forwarder::hand_over(PeerRef from, wire::Routed message) {
   if (next == nearest.end() || leaving.size() > wire::limit::leaving) {
     rare<"routing: all who are near a key leave at once">();
     ++state_.counters.undelivered_drops;
-  } else if (PeerRef onward = *next; may_go_on(from, message, onward)) {
-    send_hop(onward, from, std::move(message));
+    return;
   }
+  PeerRef onward = *next;
+  if (may_go_on(from, message, onward)) send_hop(onward, from, std::move(message));
 }
 
 void Forwarder::hold(PeerRef from, wire::Routed message) {
@@ -80,7 +81,7 @@ void Forwarder::hold(PeerRef from, wire::Routed message) {
 void Forwarder::release_held() {
   if (held_.empty()) return;
   std::vector<Held> released = std::exchange(held_, {});
-  // Who asks to be told of what comes is asked in before what has come is told on.
+  // Joins of groups go first, so that their members get the publishes that were held with them.
   std::stable_partition(released.begin(), released.end(), [](const Held& held) {
     return holds_alternative<wire::GroupJoin>(*held.message.body);
   });
@@ -92,9 +93,9 @@ void Forwarder::release_held() {
 }
 
 bool Forwarder::accept_hop(PeerRef from, const wire::Routed& message) {
-  if (message.hop_id == 0) return true;
+  if (message.hop_id == 0) return true;  // The sender wants no acknowledgement.
   if (must_wait(message) && !held_room_.has_room_for(wire::size_estimate(*message.body))) {
-    ++state_.counters.held_drops;  // without an acknowledgement, the sender tries another route
+    ++state_.counters.held_drops;  // Without an acknowledgement, the sender tries another route.
     return false;
   }
   state_.send(from, wire::HopAck{message.hop_id});
@@ -149,15 +150,18 @@ Router::Hop Forwarder::next_hop(const wire::Routed& message) const {
   return router_.next_hop(message.key, {is_join(message), message.leaving});
 }
 
-// Whether the application, too, lets it go on.
+// Makes the `forward` upcall, which may change the message and its next hop, or stop it. Pastry's
+// own messages are not shown to the application.
 bool Forwarder::may_go_on(PeerRef from, wire::Routed& message, PeerRef& next_hop) {
   const bool own = is_join(message) || holds_alternative<wire::RouteTrace>(*message.body);
   return own || application_.forward(from, message, next_hop) == ForwardAction::proceed;
 }
 
+// The route ends at this node, which delivers the message unless it must wait or is leaving.
 void Forwarder::arrive(PeerRef from, wire::Routed message) {
   if (state_.has_left || contains(message.leaving, state_.self)) {
-    return hand_over(from, std::move(message));
+    hand_over(from, std::move(message));
+    return;
   }
   if (!state_.active) {
     hold(from, std::move(message));
@@ -193,8 +197,8 @@ void Forwarder::send_hop(PeerRef to, PeerRef from, wire::Routed message) {
 }
 
 void Forwarder::send_again(HopAcks::Pending pending) {
-  // As long as nobody knows better, the silent peer may answer yet: what becomes of
-  // it is up to the probes, and that takes its time.
+  // The silent peer may still answer, and only its probes decide whether it has failed. The retries
+  // must outlast those probes. A node that has left does not probe, and gives up sooner.
   const Duration patience =
       state_.has_left ? state_.config.hop_ack_timeout_max / 2 + state_.round_trips.for_answer()
                       : state_.config.hop_patience + state_.round_trips.for_operation();
@@ -205,7 +209,8 @@ void Forwarder::send_again(HopAcks::Pending pending) {
   }
   pending.message.waited_ms += waited_since(pending.sent, state_.now());
   PeerRef next = next_hop(pending.message).peer;
-  // Handing it over anew would give it another hop id, which a slow receipt would never match.
+  // A message that was handed over goes to the same peer again. Another hand_over() would give it
+  // a new hop id, which a slow acknowledgement would never match.
   if (!next && contains(pending.message.leaving, state_.self) && state_.leaves.contains(pending.to))
     next = pending.to;
   if (!next) {
@@ -222,6 +227,7 @@ void Forwarder::send_again(HopAcks::Pending pending) {
   }
 }
 
+// Whether an evicted peer may still act for the key, because its lease has not expired.
 bool Forwarder::must_wait_for_others(const Id& key) const {
   Id next = state_.self_id;
   for (const Leaf& leaf : state_.leaves.all()) {
@@ -230,7 +236,7 @@ bool Forwarder::must_wait_for_others(const Id& key) const {
   return takeovers_.wait_for(key, state_.self_id, next, state_.now());
 }
 
-// Whether it would be held here.
+// Whether this node would hold the message instead of forwarding or delivering it.
 bool Forwarder::must_wait(const wire::Routed& message) {
   if (!state_.active) return true;
   if (is_join(message) || (takeovers_.empty() && leases_.held())) return false;

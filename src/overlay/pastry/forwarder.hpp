@@ -27,15 +27,20 @@ class Forwarder {
         helper_(helper),
         inspections_(inspections) {}
 
-  // Sends the message to its next hop, or delivers it if this node is the root.
+  // Sends the message to its next hop, or delivers it if this node is the root. `from` is the
+  // previous hop, and is empty if the message starts here.
   void pass_on(PeerRef from, wire::Routed message, PeerRef first_hop = {});
+  // Sends the message to the closest peer that is not leaving too, because this node leaves.
   void hand_over(PeerRef from, wire::Routed message);
   // Keeps a message until release_held(), if there is room.
   void hold(PeerRef from, wire::Routed message);
+  // Routes all held messages again. Those that still cannot be delivered are held again.
   void release_held();
   // Acknowledges a received hop. Returns false for a duplicate, or if there is no room for it.
   bool accept_hop(PeerRef from, const wire::Routed& message);
+  // Probes the peers whose acknowledgements are overdue, and sends those messages again.
   void retry_overdue();
+  // Sends the messages again that this peer has not acknowledged.
   void reroute(PeerRef lost);
   // Ends the help for this joiner, and routes the joins that waited for it.
   void finish_help(PeerRef joiner);

@@ -16,8 +16,11 @@ class Inspections {
   }
   // A trace has reached this node, the root of its key.
   void on_trace(const wire::RouteTrace& trace) {
-    if (trace.origin == state_.self) return traces_.ended_here(trace.nonce, trace.hops);
-    state_.send(trace.origin, wire::RouteTraceReply{trace.nonce, trace.hops});
+    if (trace.origin == state_.self) {
+      traces_.ended_here(trace.nonce, trace.hops);
+    } else {
+      state_.send(trace.origin, wire::RouteTraceReply{trace.nonce, trace.hops});
+    }
   }
   void on_trace_reply(const wire::RouteTraceReply& reply) { traces_.on_reply(reply); }
 

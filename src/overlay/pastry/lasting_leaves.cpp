@@ -8,11 +8,15 @@ namespace canopy::pastry {
 void LastingLeaves::admit(PeerRef peer) {
   const Id& id = state_.id(peer);
   if (is_transient(state_.env.peers()[peer])) {
+    // Until the first transient peer enters it, the leaf set itself is the lasting one.
     if (!state_.lasting && state_.leaves.would_take(id))
       state_.lasting = std::make_unique<LeafSet>(state_.leaves);
-  } else if (state_.lasting && state_.lasting->insert(peer, id)) {
-    gained_ = state_.leaf_set_changed = true;
+    return;
   }
+  if (!state_.lasting) return;
+  if (!state_.lasting->insert(peer, id)) return;
+  gained_ = true;
+  state_.leaf_set_changed = true;
 }
 
 bool LastingLeaves::is_candidate(PeerRef peer) const {
@@ -34,6 +38,7 @@ void LastingLeaves::consider(const wire::Peers& candidates) {
   std::ranges::copy_if(candidates, std::back_inserter(fresh),
                        [this](PeerRef peer) { return is_candidate(peer); });
   if (fresh.empty()) return;
+  // Only those candidates are probed that would be in the set if all of them were alive.
   LeafSet wanted = *state_.lasting;
   for (const PeerRef peer : fresh) wanted.insert(peer, state_.id(peer));
   for (const PeerRef peer : fresh)
@@ -41,7 +46,10 @@ void LastingLeaves::consider(const wire::Peers& candidates) {
 }
 
 void LastingLeaves::remove(PeerRef peer) {
-  if (state_.lasting && state_.lasting->remove(peer)) lost_ = state_.leaf_set_changed = true;
+  if (!state_.lasting) return;
+  if (!state_.lasting->remove(peer)) return;
+  lost_ = true;
+  state_.leaf_set_changed = true;
 }
 
 void LastingLeaves::announce_changes() {
@@ -51,7 +59,7 @@ void LastingLeaves::announce_changes() {
   for (const Leaf& leaf : state_.leaves.all())
     if (!state_.lasting->contains(leaf.peer)) prober_.probe_with_news(leaf.peer);
   if (!lost) return;
-  // Their answers name a replacement.
+  // The answers of the lasting peers beyond the leaf set name a replacement.
   for (const PeerRef peer : state_.distant_lasting_peers()) prober_.probe_with_news(peer);
 }
 

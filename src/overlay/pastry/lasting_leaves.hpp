@@ -20,6 +20,7 @@ class LastingLeaves {
   // Probes the candidates that belong in the set.
   void consider(const wire::Peers& candidates);
   void remove(PeerRef peer);
+  // If the set has changed since the last call, sends it to the peers that need to know.
   void announce_changes();
 
  private:
@@ -27,6 +28,7 @@ class LastingLeaves {
 
   NodeState& state_;
   Prober& prober_;
+  // The set has gained or lost a peer since the last call of announce_changes().
   bool gained_ = false;
   bool lost_ = false;
 };

@@ -16,14 +16,16 @@ class LocalHealth {
  public:
   static constexpr unsigned strain_max = 8;
 
-  // A single pause, however long, adds only one step. Returns whether the node is late again.
+  // Records how late a timer has run, and returns whether it was late and leaves the node strained.
+  // Each late timer adds one step, however late it is, and the first step causes no strain.
   bool woke(Duration lateness, const Config& config, MonoTime now) noexcept {
     if (lateness < config.probe_timeout / 10) return false;
-    recovered_at_ = std::min(std::max(recovered_at_, now) + step, now + (strain_max + 1) * step);
+    const MonoTime latest = now + (strain_max + 1) * step;
+    recovered_at_ = std::min(std::max(recovered_at_, now) + step, latest);
     return strain(now) > 0;
   }
 
-  // From 0, for a healthy node, to strain_max.
+  // The strain ranges from 0, for a healthy node, to strain_max. It falls by one in each step.
   unsigned strain(MonoTime now) const noexcept {
     return recovered_at_ <= now ? 0
                                 : static_cast<unsigned>((recovered_at_ - now - Duration(1)) / step);

@@ -13,6 +13,7 @@ namespace canopy::pastry {
 
 class OverloadSense {
  public:
+  // Late answers from several different peers within a short window count as an overload.
   void note_late_answer(PeerRef from, MonoTime now) {
     late_.remove_if(
         [=](const auto& one) { return one.first == from || one.second + window < now; });
@@ -29,7 +30,8 @@ class OverloadSense {
   static constexpr Duration window = std::chrono::seconds(2);
   static constexpr Duration duration = std::chrono::seconds(8);
 
-  std::forward_list<std::pair<PeerRef, MonoTime>> late_;  // the peers are only compared
+  // The latest late answer of each peer. The handles are only compared, and never looked up.
+  std::forward_list<std::pair<PeerRef, MonoTime>> late_;
   MonoTime until_ = MonoTime::min();
 };
 

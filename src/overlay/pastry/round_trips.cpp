@@ -13,6 +13,7 @@ Duration RoundTrips::excess(Duration round_trip) const {
   return std::max<Duration>(std::min(round_trip, config_.round_trip_max) - covered, 0s);
 }
 
+// A peer that has not been measured may be as far away as the farthest leaf.
 Duration RoundTrips::excess_of(PeerRef peer) const {
   const Duration round_trip = known(peer);
   return proximity_.round_trip(peer) ? excess(round_trip)
@@ -43,9 +44,9 @@ PeerRef RoundTrips::update(const LeafSet& leaves) {
   ring_excess_ = 0s;
   PeerRef farthest;
   for (const Leaf& leaf : leaves.all()) {
-    const Duration its = excess(known(leaf.peer));
-    if (its <= ring_excess_) continue;
-    ring_excess_ = its;
+    const Duration leaf_excess = excess(known(leaf.peer));
+    if (leaf_excess <= ring_excess_) continue;
+    ring_excess_ = leaf_excess;
     farthest = leaf.peer;
   }
   return farthest;

@@ -20,17 +20,17 @@ class RoundTrips {
   RoundTrips(const Config& config, const Proximity& proximity, wire::Env& env)
       : config_(config), proximity_(proximity), env_(env) {}
 
-  // The additional time for an answer from this peer, or from any peer.
+  // These return the additional time for an answer from this peer, or from any peer.
   Duration for_answer(PeerRef peer) const { return answer_trips * excess_of(peer); }
   Duration for_answer() const { return answer_trips * ring_excess_; }
-  // The additional time for an operation that crosses the ring and may meet a failed peer.
+  // These return that for an operation, which crosses the ring and may meet a failed peer.
   Duration for_operation(PeerRef contact) const { return operation_trips * excess_of(contact); }
   Duration for_operation() const { return operation_trips * ring_excess_; }
 
   // How long to wait for the answer to a probe or heartbeat.
   Duration probe_timeout(PeerRef peer) const;
 
-  // Whether this is much longer than the peer's known round trip, and long enough to matter.
+  // Whether the sample is over twice the peer's known round trip, and long enough to matter.
   bool is_jump(PeerRef peer, Duration round_trip) const;
 
   // Some peer is this far away. That counts for the ring until the next review.
@@ -39,7 +39,7 @@ class RoundTrips {
   // lengthens the timeouts, if any. The caller measures it again, so that one slow answer does not
   // count for ever.
   PeerRef review(const LeafSet& leaves);
-  // The same at once.
+  // As review(), but without waiting for the interval.
   PeerRef update(const LeafSet& leaves);
 
  private:
@@ -49,7 +49,7 @@ class RoundTrips {
   // Four waits detect a failure. The rest is for routing and for the new root's search.
   static constexpr int operation_trips = 4 * answer_trips + 12;
 
-  Duration known(PeerRef peer) const;  // zero if unknown
+  Duration known(PeerRef peer) const;  // It returns zero if the round trip is unknown.
   Duration excess(Duration round_trip) const;
   Duration excess_of(PeerRef peer) const;
 

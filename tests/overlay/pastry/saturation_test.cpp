@@ -26,9 +26,12 @@ class SaturationTest : public ::testing::Test, protected Part {
     for (const char* id : {"10", "20", "30"})
       state.measured(entry(id, distance_of(distance)), took);
   }
-  // Its machine acknowledges every byte.
+  // The hung peer's machine still acknowledges every byte.
   Duration time_to_evict_hung_peer() {
-    return time_to_fail([&](Duration) { env.progress.delivered = ++env.progress.committed; });
+    return time_to_fail([&](Duration) {
+      ++env.progress.committed;
+      env.progress.delivered = env.progress.committed;
+    });
   }
 
   Prober prober{state};

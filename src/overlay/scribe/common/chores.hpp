@@ -19,15 +19,16 @@ inline constexpr std::size_t slice_items_max = 256;
 
 class Chores {
  public:
-  // Lets the peers that get a slice's messages keep up.
+  // The pause between slices lets the peers that get a slice's messages keep up.
   static constexpr Duration pause = std::chrono::milliseconds(2);
 
+  // Calls `step` for each item: for the first slice now, and for the others from tick().
   template <class Item, class Step>
   void start(std::vector<Item> items, Step step, MonoTime now) {
     auto slice = [items = std::move(items), step = std::move(step),
                   next = std::size_t{0}]() mutable {
       const std::size_t end = std::min(next + slice_items_max, items.size());
-      while (next < end) step(items[next++]);
+      for (; next < end; ++next) step(items[next]);
       return next < items.size();
     };
     if (!slice()) return;
@@ -47,7 +48,7 @@ class Chores {
   MonoTime next_deadline() const noexcept { return due_; }
 
  private:
-  using Slice = std::function<bool()>;  // returns whether items remain
+  using Slice = std::function<bool()>;  // It returns whether items remain.
 
   std::vector<Slice> unfinished_;
   MonoTime due_ = never;

@@ -10,7 +10,7 @@ constexpr Duration queueing_time_max = std::chrono::milliseconds(50);
 constexpr Duration link_rate_time = std::chrono::milliseconds(250);
 constexpr int slow_start_round_trips = 10;
 constexpr int crowded_heartbeats = 10;
-constexpr std::size_t queued_bytes_min = 1024;
+constexpr std::size_t queued_bytes_min = 1024;  // A smaller backlog does not count as a queue.
 
 }  // namespace
 
@@ -19,9 +19,8 @@ void Crowding::count(std::span<const PeerRef> receivers, std::size_t bytes) {
   for (const PeerRef peer : receivers) links_[peer].copies.add(bytes, now);
   copies_.add(bytes * receivers.size(), now);
   unsampled_bytes_ += bytes * receivers.size();
-  if (now >= sampled_at_ + link_sample_interval ||
-      (unsampled_bytes_ > config_.plan_burst_bytes / 4 && !is_crowded()))
-    sample();
+  const bool may_be_burst = unsampled_bytes_ > config_.plan_burst_bytes / 4 && !is_crowded();
+  if (now >= sampled_at_ + link_sample_interval || may_be_burst) sample();
 }
 
 void Crowding::stay_crowded() {
@@ -32,7 +31,7 @@ void Crowding::stay_crowded() {
   crowded_until_ = env_.now() + crowded_heartbeats * config_.heartbeat_interval;
 }
 
-// The link may be too fast for the burst to show its rate.
+// The link may be too fast for the burst to show its rate, so a minimum rate is assumed.
 void Crowding::expect_burst() {
   stay_crowded();
   link_rate_ = std::max(link_rate_, 2 * config_.plan_burst_bytes);
@@ -54,62 +53,91 @@ bool Crowding::excuses(PeerRef peer) {
          (link != links_.end() && now < link->second.shared_until);
 }
 
-void Crowding::sample() {
-  const MonoTime now = sampled_at_ = env_.now();
-  const PeerTable& peers = env_.peers();
-  std::uint64_t sent = 0;
-  std::uint64_t copies = 0;
-  std::uint64_t queued_copies = 0;
-  std::size_t backlog = 0;
-  std::size_t longest = 0;
+// What the links to other machines show at one moment. Rates are those of counted copies.
+struct Crowding::Sample {
+  std::uint64_t sent = 0;          // The bytes that have left since the previous sample.
+  std::uint64_t copies = 0;        // The sum of all links' rates.
+  std::uint64_t fastest_free = 0;  // The highest rate on a link without a queue.
+  // The rest describes the links that have queues.
   std::size_t queued_links = 0;
-  Duration distance{};
-  std::uint64_t fastest_free = 0;  // the highest rate of copies on a link without a queue
+  std::uint64_t queued_copies = 0;
   std::uint64_t fastest_queued = 0;
-  bool only_dropping_queue = true;
+  std::size_t backlog = 0;
+  std::size_t longest_backlog = 0;
+  Duration distance{};              // The longest round trip, if any is distant.
+  bool only_dropping_queue = true;  // note_dropping() has named all of them.
+};
+
+void Crowding::sample() {
+  const MonoTime now = env_.now();
+  sampled_at_ = now;
+  const Sample links = read_links(now);
+  sent_.add(links.sent, now);
+  measuring_.sent += links.sent;
+  queueing_.sent += links.sent;
+  queueing_.copies += unsampled_bytes_;
+  unsampled_bytes_ = 0;
+  judge_queues(links, now);
+  measure_link_rate(now);
+}
+
+// This also forgets the links that have become idle.
+Crowding::Sample Crowding::read_links(MonoTime now) {
+  const PeerTable& peers = env_.peers();
+  Sample all;
   for (auto next = links_.begin(); next != links_.end();) {
     auto& [peer, link] = *next;
     const std::uint64_t rate = link.copies.rate(now);
     const wire::LinkStatus status = pastry_.link_status(peer);
     if (is_remote(config_, status, peers[pastry_.self()], peers[peer])) {
-      sent += status.bytes_sent - std::min(status.bytes_sent, link.bytes_sent);
+      all.sent += status.bytes_sent - std::min(status.bytes_sent, link.bytes_sent);
       link.bytes_sent = status.bytes_sent;
-      copies += rate;
+      all.copies += rate;
       if (const std::size_t own = pastry_.backlog(peer); own >= queued_bytes_min) {
-        queued_copies += rate;
-        ++queued_links;
-        backlog += own;
-        longest = std::max(longest, own);
+        all.queued_copies += rate;
+        ++all.queued_links;
+        all.backlog += own;
+        all.longest_backlog = std::max(all.longest_backlog, own);
         if (status.round_trip >= wire::distant_round_trip)
-          distance = std::max(distance, status.round_trip);
-        only_dropping_queue &= now < link.drops_until;
-        fastest_queued = std::max(fastest_queued, rate);
+          all.distance = std::max(all.distance, status.round_trip);
+        if (now >= link.drops_until) all.only_dropping_queue = false;
+        all.fastest_queued = std::max(all.fastest_queued, rate);
       } else {
-        fastest_free = std::max(fastest_free, rate);
+        all.fastest_free = std::max(all.fastest_free, rate);
       }
     }
-    next = rate == 0 && now >= link.shared_until && pastry_.backlog(peer) == 0 ? links_.erase(next)
-                                                                               : next + 1;
+    const bool is_idle = rate == 0 && now >= link.shared_until && pastry_.backlog(peer) == 0;
+    next = is_idle ? links_.erase(next) : next + 1;
   }
-  sent_.add(sent, now);
-  measuring_.sent += sent;
-  queueing_.sent += sent;
-  queueing_.copies += std::exchange(unsampled_bytes_, 0);
+  return all;
+}
 
+// Makes the peer crowded if the queues show that its own link is the limit.
+void Crowding::judge_queues(const Sample& links, MonoTime now) {
   // A queue on one link, or on a few, may be the fault of their receivers.
-  if (only_dropping_queue && 2 * fastest_free > fastest_queued) queued_links = 0;
-  if (queued_links > 1 && 2 * queued_links > links_.size()) queued_at_ = now;
-  if (queued_links < 2 || 2 * queued_copies <= copies) {
+  const bool blames_receivers =
+      links.only_dropping_queue && 2 * links.fastest_free > links.fastest_queued;
+  const bool several_queue = !blames_receivers && links.queued_links > 1;
+  if (several_queue && 2 * links.queued_links > links_.size()) queued_at_ = now;
+  if (!several_queue || 2 * links.queued_copies <= links.copies) {
     queueing_ = {};
-  } else if (queueing_.since == never) {
-    queueing_ = {now};
-  } else if (4 * queueing_.copies >= queueing_.sent) {  // otherwise other traffic fills the link
-    if (backlog - longest > config_.plan_burst_bytes) expect_burst();
-    if (queueing_.sent != 0 &&
-        now >= queueing_.since + queueing_time_max + slow_start_round_trips * distance)
-      stay_crowded();
+    return;
   }
+  if (queueing_.since == never) {
+    queueing_ = {now};
+    return;
+  }
+  const bool other_traffic_fills_link = 4 * queueing_.copies < queueing_.sent;
+  if (other_traffic_fills_link) return;
+  if (links.backlog - links.longest_backlog > config_.plan_burst_bytes) expect_burst();
+  // A distant connection also queues during TCP's slow start.
+  const Duration patience = queueing_time_max + slow_start_round_trips * links.distance;
+  if (queueing_.sent != 0 && now >= queueing_.since + patience) stay_crowded();
+}
 
+// Keeps a crowded peer crowded while its traffic would need more than half of the link, unless
+// the counted copies are only a small part of that traffic.
+void Crowding::measure_link_rate(MonoTime now) {
   if (!is_crowded() || now < measuring_.since + link_rate_time) return;
   const auto microseconds = static_cast<std::uint64_t>((now - measuring_.since).count());
   link_rate_ = std::max(link_rate_, measuring_.sent * 1'000'000 / microseconds);

@@ -19,9 +19,11 @@ class Crowding {
   Crowding(const Config& config, pastry::Pastry& pastry, wire::Env& env)
       : config_(config), pastry_(pastry), env_(env) {}
 
-  // Call it before the message is sent, if it has several receivers on other machines.
+  // Counts the copies of a message. Call it before the message is sent, if that has several
+  // receivers on other machines.
   void count(std::span<const PeerRef> receivers, std::size_t bytes);
-  // Copies that have been queued cannot be recalled, so a burst must not wait for a backlog.
+  // Makes the peer crowded at once. Copies that have been queued cannot be recalled, so a burst
+  // must not wait for a backlog.
   void expect_burst();
 
   bool is_crowded() const { return env_.now() < crowded_until_; }
@@ -34,7 +36,8 @@ class Crowding {
   // Whether a low rate towards the peer comes from sharing a full link, at either end.
   bool excuses(PeerRef peer);
 
-  // All in bytes per second. The link's rate is the highest that it has reached while crowded.
+  // These are in bytes per second. The link's rate is the highest that it has reached while
+  // crowded. The copy rate is what count() is told, and the send rate is what really leaves.
   std::uint64_t link_rate() const noexcept { return link_rate_; }
   std::uint64_t copy_rate() const { return copies_.rate(env_.now()); }
   std::uint64_t send_rate() const { return sent_.current_rate(env_.now()); }
@@ -42,17 +45,23 @@ class Crowding {
  private:
   struct Link {
     RecentBytes copies;
-    std::uint64_t bytes_sent = UINT64_MAX;
+    std::uint64_t bytes_sent = UINT64_MAX;  // The latest reading. The first one adds no bytes.
     MonoTime shared_until = MonoTime::min();
     MonoTime drops_until = MonoTime::min();
   };
+  // The bytes that were sent, and that were counted as copies, since some time.
   struct Period {
     MonoTime since = never;
     std::uint64_t sent = 0;
     std::uint64_t copies = 0;
   };
 
+  struct Sample;
+
   void sample();
+  Sample read_links(MonoTime now);
+  void judge_queues(const Sample& links, MonoTime now);
+  void measure_link_rate(MonoTime now);
   void stay_crowded();
 
   const Config& config_;
@@ -63,9 +72,9 @@ class Crowding {
   RecentBytes sent_;
   MonoTime sampled_at_ = MonoTime::min();
   std::uint64_t unsampled_bytes_ = 0;
-  Period queueing_;
-  MonoTime queued_at_ = MonoTime::min();
-  Period measuring_;
+  Period queueing_;                       // It lasts while most copies go to links with queues.
+  MonoTime queued_at_ = MonoTime::min();  // Most links last had queues at this time.
+  Period measuring_;                      // The current measurement of `link_rate_`.
   std::uint64_t link_rate_ = 0;
   MonoTime crowded_until_ = MonoTime::min();
 };

@@ -27,7 +27,7 @@ struct Environment {
   pastry::Pastry& pastry;
   wire::Env& env;
   Events& events;
-  std::function<void()> on_stall;
+  std::function<void()> on_stall;  // stalled() calls it.
   const PeerRef self = pastry.self();
 
   Counters counters{};
@@ -35,17 +35,18 @@ struct Environment {
   Chores chores{};
   AccessControl access{config, env, self};
   StallClock clock{pastry.config().probe_timeout};
-  std::unique_ptr<Crowding> crowding{};  // from its first use on
+  std::unique_ptr<Crowding> crowding{};  // crowding_of() creates it.
   RingChanges ring_changes{};
   bool departing = false;
+  // An application's subscriber with the policy `drop` has been here. This is never reset.
   bool has_had_dropping_subscribers = false;
-  std::uint64_t last_sequence = 0;  // of the message ids that this node has assigned
+  std::uint64_t last_sequence = 0;  // The latest one that this node has put in a message id.
 
   MonoTime now() const { return env.now(); }
   std::uint64_t boot_mark_of(PeerRef peer) const {
     return boot_mark(env.peers()[peer].id, env.peers()[peer].incarnation);
   }
-  // This node or the neighbour that has the boot mark, if any.
+  // Returns this node or the leaf that has the boot mark, or no peer.
   PeerRef live_peer(std::uint64_t mark) const {
     for (const pastry::Leaf& leaf : pastry.leaf_set().all())
       if (boot_mark_of(leaf.peer) == mark) return leaf.peer;
@@ -54,7 +55,8 @@ struct Environment {
   // Reserves `count` consecutive ids and returns the last.
   wire::MessageId next_message_id(std::uint32_t count = 1) {
     const PeerDescriptor& descriptor = env.peers()[self];
-    return {descriptor.id, descriptor.incarnation, last_sequence += count};
+    last_sequence += count;
+    return {descriptor.id, descriptor.incarnation, last_sequence};
   }
 
   template <class Message>
@@ -69,7 +71,7 @@ struct Environment {
     return known;
   }
 
-  // Configured times, lengthened in a ring with long round trips (pastry/round_trips.hpp).
+  // These lengthen a configured time in a ring with long round trips (pastry/round_trips.hpp).
   Duration answer_time(Duration least) const { return least + pastry.round_trips().for_answer(); }
   Duration operation_time(Duration least) const {
     return least + pastry.round_trips().for_operation();
@@ -87,11 +89,12 @@ struct Environment {
     clock.clear_wake();
     stalled();
   }
-  // What remains of a message's timeout, given that it may have waited out a stall in a socket.
+  // Returns what remains of a message's timeout, given that the message may have waited in a
+  // socket during a stall. A timeout of 0 means that there is none.
   std::uint32_t left_of(std::uint32_t within_ms) { return left_of(within_ms, now()); }
-  std::uint32_t left_of(std::uint32_t within_ms, MonoTime came) {
+  std::uint32_t left_of(std::uint32_t within_ms, MonoTime arrival) {
     look_at_clock();
-    if (within_ms == 0 || !clock.is_stale(came)) return within_ms;
+    if (within_ms == 0 || !clock.is_stale(arrival)) return within_ms;
     return left_after(within_ms, clock.stale_by());
   }
 
@@ -117,7 +120,7 @@ struct Environment {
   MonoTime due_after(Duration delay, double jitter) const {
     return config.maintenance ? now() + env.random().jittered(delay, jitter) : never;
   }
-  // Returns the timer's deadline.
+  // Requests a tick, and returns the deadline that the caller is to store.
   MonoTime start_timer(MonoTime deadline) {
     wake_at(due_at(deadline));
     return due_at(deadline);

@@ -11,7 +11,7 @@ inline bool is_housekeeping(const wire::GroupName& name) noexcept {
   return name.creator.starts_with("$canopy-") && !is_filter_group(name);
 }
 
-// The groups in which publishers announce names to pattern subscribers.
+// In the groups with this prefix, publishers announce names to pattern subscribers.
 inline constexpr std::string_view announcements_prefix = "subscribers:";
 
 // Whether publishers keep the group's messages, because applications would be told of their loss.

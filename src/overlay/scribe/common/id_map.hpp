@@ -21,7 +21,7 @@ struct SameId {
   [[gnu::always_inline]] bool operator()(const Id& a, const Id& b) const noexcept { return a == b; }
 };
 
-// For entries that are only looked up. Insertions invalidate references.
+// Use this only if the order of iteration does not matter. Insertions invalidate references.
 template <class T>
 using IdHashMap = boost::unordered_flat_map<Id, T, std::hash<Id>, SameId>;
 
@@ -49,7 +49,7 @@ class IdMap {
     const iterator* found = index_->find(id);
     return found ? const_iterator(*found) : entries_.end();
   }
-  // As in IdIndex.
+  // IdIndex describes these two.
   void prefetch_slot(const Id& id) const noexcept {
     if (index_) index_->prefetch_slot(id);
   }
@@ -101,7 +101,7 @@ class IdMap {
   static constexpr std::size_t indexed_from = 32;
 
   std::map<Id, T> entries_;
-  std::unique_ptr<Index> index_;
+  std::unique_ptr<Index> index_;  // Once created, it stays until the map is empty.
 };
 
 }  // namespace canopy::scribe

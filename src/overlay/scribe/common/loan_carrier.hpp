@@ -1,4 +1,6 @@
-// What loans need from their peer's carrier (overlay/channel/carrier.hpp).
+// What loans need from their peer's carrier (overlay/channel/carrier.hpp), which multicasts the
+// messages of many groups in numbered *loads*. The interface exists because Scribe must not include
+// that layer. Not thread-safe.
 #pragma once
 
 #include <span>
@@ -10,9 +12,11 @@ namespace canopy::scribe {
 
 class LoanCarrier {
  public:
+  // Whether the carrier is forming or running.
   virtual bool is_active() const = 0;
+  // Whether more than a minimal window of loads has not been admitted yet.
   virtual bool is_backlogged() const = 0;
-  // Counts a message for these peers on other machines. Returns whether it is to be added.
+  // Counts a message for these peers on other machines. Returns whether to call add_record().
   virtual bool takes(std::span<const PeerRef> peers, std::size_t bytes) = 0;
   // Adds a record of a wire::LoanData, and returns the number of its load.
   virtual std::uint64_t add_record(std::string_view record, std::string_view body) = 0;

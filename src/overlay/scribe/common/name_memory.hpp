@@ -12,36 +12,37 @@ namespace canopy::scribe {
 // Whether a new root may serve a group by the state that it has found.
 enum class Validity : std::uint8_t {
   valid,
-  obsolete,    // the group has been deleted since, or created again after this tombstone
-  incomplete,  // the name has a stricter mode or a later access list, which is out of reach
-  undefined,   // the operator requires a definition for the name, and nobody has created it
-  closed,      // the operator keeps the name closed while this peer's rights may be stale
+  obsolete,    // The group has been deleted since, or was created again after this tombstone.
+  incomplete,  // The name has a stricter mode or a later access list, which is out of reach.
+  undefined,   // The operator requires a definition for the name, and nobody has created it.
+  closed,      // The operator keeps the name closed while this peer's rights may be stale.
 };
 
-// What is remembered of one name.
+// What is remembered of one name. Each creation of the name has a higher generation than the last.
 struct NameHistory {
-  std::uint32_t generation = 0;          // of its latest creation, or 0
-  std::uint32_t deleted_generation = 0;  // the latest that was deleted, or 0
-  std::uint32_t next_generation = 0;     // for a creation now; 0 if the host remembers no names
+  std::uint32_t generation = 0;          // That of the latest creation, or 0.
+  std::uint32_t deleted_generation = 0;  // The latest one that was deleted, or 0.
+  // A creation now would get this generation. It is 0 if the host remembers no names.
+  std::uint32_t next_generation = 0;
   wire::GroupMode mode = wire::GroupMode::best_effort;
-  std::uint32_t list_mark = 0;  // short_mark() of its latest access list
+  std::uint32_t list_mark = 0;  // The short_mark() of the latest access list.
   bool restricted = false;
-  bool has_room = true;
+  bool has_room = true;  // The host has room for a record of this name.
 
   bool exists() const noexcept { return generation > deleted_generation; }
 };
 
 class NameMemory {
  public:
-  // False until a peer that has just started has compared its records with the ring's.
+  // Returns false until a peer that has just started has compared its records with the ring's.
   virtual bool knows_created_names() { return true; }
   virtual NameHistory history_of(const wire::GroupState& /*state*/) { return {}; }
   virtual Validity validity_of(const wire::GroupState& /*state*/) { return Validity::valid; }
   virtual bool is_recorded(const wire::GroupState& /*state*/) { return true; }
   // Tells all peers of a state that is not recorded. `done` may be empty, and is called later.
   virtual void record(const wire::GroupState& /*state*/, const std::function<void()>& /*done*/) {}
-  // When this peer learned that the group was deleted, or that its restricted access list changed.
-  // MonoTime::min() if that was longer ago than any message is kept.
+  // Returns when this peer learned that the group was deleted, or that its restricted access list
+  // changed. Returns MonoTime::min() if that was longer ago than any message is kept.
   virtual MonoTime sealed_at(const Id& /*group*/) { return MonoTime::min(); }
   virtual RingStanding ring_standing() { return {}; }
 

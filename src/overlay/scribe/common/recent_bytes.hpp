@@ -15,13 +15,13 @@ class RecentBytes {
     fade(now);
     sum_ += bytes;
   }
-  // Bytes per second.
+  // Returns bytes per second. The sum loses an eighth in each step, so it holds eight steps' worth.
   std::uint64_t rate(MonoTime now) const noexcept {
     RecentBytes later = *this;
     later.fade(now);
     return later.sum_ / 2;
   }
-  // The same, but without counting the silence before the bytes began.
+  // As rate(), but the silence before the first bytes does not count.
   std::uint64_t current_rate(MonoTime now) const noexcept {
     RecentBytes later = *this;
     later.fade(now);
@@ -43,7 +43,7 @@ class RecentBytes {
   }
 
   std::uint64_t sum_ = 0;
-  Duration span_ = {};  // the time until `faded_at_`, which fades like the sum
+  Duration span_ = {};  // The time that the sum covers up to `faded_at_`. It fades like the sum.
   MonoTime faded_at_ = {};
 };
 

@@ -1,4 +1,5 @@
-// When this node joined the ring, and last saw a peer end or restart. Plain values.
+// Remembers when this node joined the ring, and when it last saw a peer end or return. A time is
+// MonoTime::min() until its event has happened. A plain value without a clock.
 #pragma once
 
 #include <algorithm>

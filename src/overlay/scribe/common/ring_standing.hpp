@@ -1,4 +1,5 @@
 // What a peer's host knows about the rest of its cluster, also from before a restart.
+// A neighbour is *lasting* if it is not a transient peer. A plain value.
 #pragma once
 
 #include <cstddef>

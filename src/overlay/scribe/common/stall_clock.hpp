@@ -20,6 +20,8 @@ class StallClock {
   }
 
   void record_activity(MonoTime now) { active_at_ = now; }
+  // A stall is assumed to have begun at the latest activity. Stalls in close succession count with
+  // the longest duration among them.
   void record_stall(MonoTime now) {
     stale_by_ = is_stale(now) ? std::max(stale_by_, now - active_at_) : now - active_at_;
     stale_until_ = now + tolerance_;
