@@ -19,7 +19,8 @@ class JoinWindow {
   static constexpr std::size_t joins_max = 512;
   static constexpr Duration stay_max = std::chrono::milliseconds(100);
 
-  // Whether the group's JOIN may be sent now. Otherwise take_ready() returns the group later.
+  // Returns true if the group's JOIN has got a place in the window, and may be sent now. Otherwise
+  // take_ready() returns the group later.
   bool enter(const Id& group, MonoTime now) {
     in_flight_.take_due(now);
     if (in_flight_.size() >= joins_max) {
@@ -36,7 +37,8 @@ class JoinWindow {
     waiting_.cancel(group);
   }
 
-  // The groups that there is room for now, longest waiting first.
+  // Returns the groups that there is room for now, longest waiting first. They still have to
+  // enter().
   std::vector<Id> take_ready(MonoTime now) {
     in_flight_.take_due(now);
     return waiting_.take_due(now, std::min(joins_max - in_flight_.size(), slice_items_max));
@@ -49,8 +51,8 @@ class JoinWindow {
   }
 
  private:
-  DeadlineSet<Id> in_flight_;
-  DeadlineSet<Id> waiting_;  // by the time at which they began to wait
+  DeadlineSet<Id> in_flight_;  // Each deadline is the time at which the JOIN leaves the window.
+  DeadlineSet<Id> waiting_;    // Each deadline is the time at which the group began to wait.
 };
 
 }  // namespace canopy::scribe

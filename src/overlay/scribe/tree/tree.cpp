@@ -20,19 +20,9 @@ namespace canopy::scribe {
 
 namespace {
 
-constexpr std::uint8_t attempts_before_detour = 2;
-constexpr unsigned backoff_doublings_max = 16;
-constexpr double retry_jitter = 0.2;
-// For each group that this node looks for a parent in: whoever is asked by
-// thousands of JOINs at once answers them one after the other.
-constexpr Duration patience_per_join = std::chrono::microseconds(500);
 constexpr Duration detour_delay = std::chrono::milliseconds(50);
 constexpr std::uint8_t room_refusals_max = 5;
 constexpr std::uint8_t unknown_refusals_max = 30;
-constexpr Duration stray_interval = std::chrono::milliseconds(100);
-// A former parent that has sent nothing for this share of a heartbeat interval
-// has nothing under way any more.
-constexpr int farewell_share = 4;
 // How far down a tree nodes that have to relieve themselves may push others.
 constexpr std::size_t direct_join_depth_max = 32;
 
@@ -92,15 +82,12 @@ void Tree::join(const wire::GroupName& name, const TokenKey& key, Completion don
     group->local.drops = core_.has_had_dropping_subscribers && is_carrier(*group->name());
   }
   table_.members_changed(id);
-  waiting_joins_[id].push_back(std::move(done));
+  waiters_.add(id, std::move(done));
   if (group->in_tree()) {
     access_.send_claim(*group, id);
     return complete_joins(id);
   }
-  if (!user_joins_.contains(id)) {
-    core_.start_timer(user_joins_, id,
-                      core_.now() + core_.operation_time(core_.config.join_timeout));
-  }
+  waiters_.start_timeout(core_, id);
   if (fresh) look_for_parent(id, Duration::zero());
 }
 
@@ -109,7 +96,8 @@ void Tree::give_up_join(const Id& id) {
   CANOPY_ASSERT(group && group->is_member());
   group->local.end();
   table_.members_changed(id);
-  complete(id, group->refused_for_want_of_room > 0 ? no_room_for_group() : errc::timed_out);
+  waiters_.complete(core_, id,
+                    group->refused_for_want_of_room > 0 ? no_room_for_group() : errc::timed_out);
   prune(id);
 }
 
@@ -119,25 +107,15 @@ void Tree::leave(const Id& id) {
   group->local.end();
   table_.place_changed(id);
   table_.members_changed(id);
-  complete(id, errc::cancelled);
+  waiters_.complete(core_, id, errc::cancelled);
   access_.send_claim(*group, id);
   prune(id, true);
 }
 
 void Tree::complete_joins(const Id& id) {
   const Group& group = *table_.find(id);
-  if (group.in_tree() && waiting_joins_.contains(id) && listener_.admits_join(group, id))
-    complete(id, {});
-}
-
-void Tree::complete(const Id& id, boost::system::error_code error) {
-  const auto waiting = waiting_joins_.find(id);
-  if (waiting == waiting_joins_.end()) return;
-  for (Completion& done : waiting->second) {
-    core_.upcalls.call([done = std::move(done), error] { done(error); });
-  }
-  waiting_joins_.erase(waiting);
-  user_joins_.cancel(id);
+  if (group.in_tree() && waiters_.contains(id) && listener_.admits_join(group, id))
+    waiters_.complete(core_, id, {});
 }
 
 Group* Tree::enter(const Id& id, const wire::GroupName& name) {
@@ -303,9 +281,8 @@ void Tree::adopt_old_root(const Id& id, PeerRef peer) {
 void Tree::look_for_parent(const Id& id, Duration delay, Way way) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group);
-  group->begin_join(next_nonce(), way);
-  if (delay == Duration::zero() || !core_.start_timer(join_timers_, id, core_.now() + delay))
-    send_join(id);
+  group->begin_join(joins_.next_nonce(), way);
+  if (delay == Duration::zero() || !joins_.schedule(core_, id, core_.now() + delay)) send_join(id);
 }
 
 // Not by others who would have to join first: where all ways to the root are by one that
@@ -318,43 +295,16 @@ void Tree::send_join(const Id& id) {
   Group* group = table_.find(id);
   CANOPY_ASSERT(group && group->standing() == Standing::joining);
   if (core_.departing) return;
-  if (user_joins_.contains(id) && listener_.awaits_majority()) {
-    const MonoTime retried =
-        core_.now() + core_.config.join_retry_max + core_.config.request_timeout;
-    core_.start_timer(user_joins_, id, std::max(user_joins_.deadline_of(id), retried));
-  }
+  if (waiters_.has_timeout(id) && listener_.awaits_majority()) waiters_.extend_timeout(core_, id);
   const bool root = core_.pastry.active() && core_.pastry.is_root(id);
   if (root && core_.pastry.may_act(id)) {
-    stop_joining(id);
+    joins_.stop(id);
     listener_.reached_root(id);
     return;
   }
-  if (core_.config.maintenance && !root && core_.pastry.active() &&
-      !join_window_.enter(id, core_.now())) {
-    join_timers_.cancel(id);
-    return core_.wake_at(join_window_.next_deadline());
-  }
-  const unsigned doublings = std::clamp<unsigned>(
-      group->join_attempts(), core_.pastry.is_overloaded() ? 2 : 0, backoff_doublings_max);
-  const Duration wait =
-      std::min(core_.config.join_retry_interval * (1 << doublings), core_.config.join_retry_max);
-  const Duration patience = patience_per_join * join_timers_.size();
-  core_.start_timer(join_timers_, id,
-                    core_.due_after(core_.answer_time(wait) + patience, retry_jitter));
-  // activated() goes on from here, or the next try: the root before may still act.
-  if (!core_.pastry.active() || root) return;
-  const bool detour =
-      group->way() == Way::detour || group->join_attempts() >= attempts_before_detour;
-  group->join_sent();
-  ++core_.counters.joins_sent;
-  wire::GroupJoin join = access_.make_join(*group, id, group->join_nonce());
-  join.straight = group->way() == Way::straight;
-  const PeerRef first_hop = detour ? random_first_hop() : PeerRef{};
-  if (first_hop) {
-    core_.pastry.route_via(first_hop, id, join);
-  } else {
-    core_.pastry.route(id, join);
-  }
+  // If this node is the closest but may not act yet, the former root may still be acting. The next
+  // attempt checks again. If this node is not active yet, activated() makes that attempt.
+  joins_.send(core_, access_, *group, id, root);
 }
 
 void Tree::retry_join(const Id& id) {
@@ -363,23 +313,9 @@ void Tree::retry_join(const Id& id) {
 }
 
 void Tree::send_waiting_joins() {
-  if (!join_window_.has_waiting()) return;
-  for (const Id& id : join_window_.take_ready(core_.now())) retry_join(id);
-  core_.wake_at(join_window_.next_deadline());
-}
-
-void Tree::stop_joining(const Id& id) {
-  join_timers_.cancel(id);
-  join_window_.leave(id);
-}
-
-// The next hop to a random key: any entry of the routing table may come out.
-PeerRef Tree::random_first_hop() {
-  Id key;
-  for (unsigned digit = 0; digit < Id::byte_count; ++digit) {
-    key = key.with_digit(digit, 8, static_cast<unsigned>(core_.env.random().below(256)));
-  }
-  return core_.pastry.next_hop(key.truncated(core_.pastry.config().id_bits));
+  if (!joins_.window().has_waiting()) return;
+  for (const Id& id : joins_.take_ready(core_.now())) retry_join(id);
+  core_.wake_at(joins_.window().next_deadline());
 }
 
 void Tree::ask_candidate(const Id& id, PeerRef candidate, std::uint32_t entries) {
@@ -391,9 +327,9 @@ void Tree::ask_candidate(const Id& id, PeerRef candidate, std::uint32_t entries)
     farewells_.cancel(id);
     group->take_untold_parent();
   }
-  group->ask(candidate, next_nonce());
+  group->ask(candidate, joins_.next_nonce());
   ++core_.counters.joins_sent;
-  core_.send(candidate, access_.make_join(*group, id, last_nonce_, entries));
+  core_.send(candidate, access_.make_join(*group, id, joins_.last_nonce(), entries));
 }
 
 // For a candidate that has taken this node; the parent may be lost already.
@@ -422,7 +358,7 @@ void Tree::on_join_ack(PeerRef from, const wire::JoinAck& ack) {
   if (had_parent) set_told(table_, *group, id, to_tally(ack.counted));
   switch (group->on_join_ack(from, ack.nonce, path, core_.self)) {
     case AckVerdict::attached: {
-      stop_joining(id);
+      joins_.stop(id);
       group->told = to_tally(ack.counted);
       table_.add_edge(from, Side::child_of, edge_above(*group, id));
       group->answered_from = ack.position ? ack.position : ack.tracked;
@@ -538,8 +474,7 @@ void Tree::on_join_refused(PeerRef from, const wire::JoinRefused& refusal) {
 void Tree::look_for_room(Group& group, const Id& id) {
   if (group.refused_for_want_of_room < room_refusals_max) ++group.refused_for_want_of_room;
   if (group.refused_for_want_of_room < room_refusals_max) {
-    if (core_.start_timer(join_timers_, id, core_.due_after(detour_delay, 0.5)))
-      group.take_detour();
+    if (joins_.schedule(core_, id, core_.due_after(detour_delay, 0.5))) group.take_detour();
     return;
   }
   for (const PeerRef peer : group.children.peers()) {
@@ -548,7 +483,11 @@ void Tree::look_for_room(Group& group, const Id& id) {
     core_.send(peer, wire::JoinRefused{id, child.nonce, wire::JoinRefusal::limit});
     remove_child(group, id, peer);
   }
-  user_joins_.contains(id) ? give_up_join(id) : prune(id);
+  if (waiters_.has_timeout(id)) {
+    give_up_join(id);
+  } else {
+    prune(id);
+  }
 }
 
 void Tree::fail(const Id& id, wire::JoinRefusal reason) {
@@ -577,8 +516,7 @@ void Tree::dissolve(wire::JoinRefused refusal) {
     }
     remove_child(*group, id, peer);
   }
-  if (reason == wire::JoinRefusal::no_such_group && group->is_member() &&
-      !waiting_joins_.contains(id))
+  if (reason == wire::JoinRefusal::no_such_group && group->is_member() && !waiters_.contains(id))
     listener_.stream_ends(*group, refusal);
   tell_end(id, error_of(reason, core_.config));
   if (group->root_role()) group->step_down();
@@ -588,8 +526,8 @@ void Tree::dissolve(wire::JoinRefused refusal) {
 // The membership is over: whoever has it, or waits for it, learns why.
 void Tree::tell_end(const Id& id, boost::system::error_code error) {
   Group* group = table_.find(id);
-  const bool told_by_join = waiting_joins_.contains(id);
-  complete(id, error);
+  const bool told_by_join = waiters_.contains(id);
+  waiters_.complete(core_, id, error);
   if (group->is_member() && !told_by_join) {
     core_.upcalls.call([&events = core_.events, id, error] { events.detached(id, error); });
   }
@@ -626,51 +564,19 @@ void Tree::send_leave(PeerRef to, const Id& id, std::uint32_t nonce) {
   send_leave(to, id, nonce, reason);
 }
 
-// Between two parents: what the old one's ancestors had sent before the new one
-// knew of this node is still on its way here through the old one. So that keeps
-// its child until both streams are seen to overlap, or the old one's dries up.
 void Tree::plan_farewell(Group& group, const Id& id) {
-  group.welcome_former_until(core_.now() + core_.answer_time(core_.config.heartbeat_interval));
-  if (!group.untold_parent()) return;
-  const MonoTime quiet =
-      core_.now() + core_.answer_time(core_.config.heartbeat_interval / farewell_share);
-  if (!core_.start_timer(farewells_, id, quiet)) say_farewell(group, id);
-}
-
-// Over full links, the former parent may be far behind the new one. Only it can send what lies
-// between them, so it is kept until that has arrived or has been reported as lost.
-void Tree::review_farewell(Group& group, const Id& id) {
-  const std::uint64_t number = group.serves_as_root() ? group.last_number : group.attached_number;
-  if (!group.losses || group.order || !group.losses->awaits_up_to(number))
-    return say_farewell(group, id);
-  group.welcome_former_until(core_.now() + core_.answer_time(core_.config.heartbeat_interval));
-  core_.start_timer(
-      farewells_, id,
-      core_.now() + core_.answer_time(core_.config.heartbeat_interval / farewell_share));
+  const bool can_wait = farewells_.plan(core_, group, id);
+  if (!can_wait) say_farewell(group, id);
 }
 
 void Tree::say_farewell(Group& group, const Id& id) {
   farewells_.cancel(id);
   const PeerRef former = group.untold_parent();
   if (!former) return;
-  send_leave(former, id, last_nonce_);
+  send_leave(former, id, joins_.last_nonce());
   table_.unsettle(group, id);
   // Else it is told once more, by whom this node is answered for.
   if (group.in_tree() || !group.needed()) group.take_untold_parent();
-}
-
-void Tree::on_multicast(const Group& group, const Id& id, PeerRef from, bool fresh) {
-  const PeerRef former = group.untold_parent();
-  if (!former || !farewells_.contains(id)) return;
-  if (!fresh) {
-    // Links keep order: all that came before it has come, all after it will.
-    farewells_.schedule(id, core_.now());
-  } else if (from == former) {
-    const MonoTime quiet =
-        core_.now() + core_.answer_time(core_.config.heartbeat_interval / farewell_share);
-    farewells_.schedule(id, std::min(quiet, group.former_welcome_until()));
-  }
-  core_.wake_at(farewells_.next());
 }
 
 void Tree::prune(const Id& id, bool after_leave) {
@@ -678,7 +584,7 @@ void Tree::prune(const Id& id, bool after_leave) {
   if (group && group->serves_as_root() && !group->is_member() && group->children.empty())
     listener_.root_is_empty(id, after_leave);
   if (!group || group->needed()) return;
-  stop_joining(id);
+  joins_.stop(id);
   access_.forget(id);
   if (group->parent()) {
     listener_.leaves_parent(id);
@@ -718,10 +624,8 @@ void Tree::on_leave(PeerRef from, const wire::Leave& leave) {
 
 void Tree::answer_stray(PeerRef from, const Id& id) {
   const MonoTime now = core_.now();
-  if (from == stray_peer_ && id == stray_group_ && now < stray_answered_ + stray_interval) return;
-  stray_peer_ = from;
-  stray_group_ = id;
-  stray_answered_ = now;
+  if (strays_.was_just_answered(from, id, now)) return;
+  strays_.note_answer(from, id, now);
   disclaim(from, id);
 }
 
@@ -729,24 +633,29 @@ void Tree::disclaim(PeerRef from, const Id& id) {
   // While this node looks for a parent, one more that serves it does no harm.
   // To one that it has just parted with, it says goodbye in its own time.
   const Group* group = table_.find(id);
-  const bool farewell_planned = group && group->untold_parent() == from && farewells_.contains(id);
+  const bool farewell_planned =
+      group && group->untold_parent() == from && farewells_.is_planned(id);
   if (farewell_planned || (group && group->standing() == Standing::joining)) return;
   // The successor takes this node for its child before its confirmation arrives.
   if (group && group->standing() == Standing::handing_over) return;
   // Two roots: this one's tree is not below the other's yet.
   if (group && group->serves_as_root()) {
-    return send_leave(from, id, last_nonce_, wire::LeaveReason::orphaned);
+    return send_leave(from, id, joins_.last_nonce(), wire::LeaveReason::orphaned);
   }
-  send_leave(from, id, last_nonce_);
+  send_leave(from, id, joins_.last_nonce());
 }
 
 void Tree::tick() {
-  for (const Id& id : user_joins_.take_due(core_.now())) give_up_join(id);
-  for (const Id& id : farewells_.take_due(core_.now())) review_farewell(*table_.find(id), id);
+  for (const Id& id : waiters_.take_timed_out(core_.now())) give_up_join(id);
+  for (const Id& id : farewells_.take_due(core_.now())) {
+    Group& group = *table_.find(id);
+    const bool postponed = farewells_.postpone_if_behind(core_, group, id);
+    if (!postponed) say_farewell(group, id);
+  }
   for (const Id& id : access_.take_due()) {
     if (access_.deny_silent_children(id)) prune(id);
   }
-  for (const Id& id : join_timers_.take_due(core_.now())) retry_join(id);
+  for (const Id& id : joins_.take_due(core_.now())) retry_join(id);
 }
 
 }  // namespace canopy::scribe

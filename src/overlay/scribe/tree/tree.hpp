@@ -1,21 +1,30 @@
-// Growing and keeping the trees: JOINs and LEAVEs, parents and children, the
-// path from the root; and who may be in them (TreeAccess).
+// Builds and keeps this node's part of the trees: JOINs and Leaves, parents and children, and the
+// path from the root. What it knows of each group is in the GroupTable (state/group.hpp).
+//
+// Tree handles the messages and changes the groups. Its own state is in these parts:
+//
+//   JoinWaiters   the callers of join() that wait for their result
+//   JoinSender    the JOINs that this node sends, and their retries
+//   Farewells     the delayed Leaves to former parents
+//   StrayLimiter  the rate of answers to peers that wrongly take this node for their child
+//   TreeAccess    the right to join
 //
 // A part of a Scribe node. Not thread-safe.
 #pragma once
 
 #include <algorithm>
-#include <map>
 #include <vector>
 
 #include <boost/system/error_code.hpp>
 
 #include <canopy/error.hpp>
 
-#include "overlay/scribe/common/deadline_set.hpp"
 #include "overlay/scribe/common/operations.hpp"
 #include "overlay/scribe/state/group_table.hpp"
-#include "overlay/scribe/tree/join_window.hpp"
+#include "overlay/scribe/tree/farewells.hpp"
+#include "overlay/scribe/tree/join_sender.hpp"
+#include "overlay/scribe/tree/join_waiters.hpp"
+#include "overlay/scribe/tree/stray_limiter.hpp"
 #include "overlay/scribe/tree/tree_access.hpp"
 
 namespace canopy::scribe {
@@ -91,7 +100,9 @@ class Tree {
   void answer_stray(PeerRef from, const Id& id);
   void disclaim(PeerRef from, const Id& id);
   // A multicast has come; for the first time, if it is fresh.
-  void on_multicast(const Group& group, const Id& id, PeerRef from, bool fresh);
+  void on_multicast(const Group& group, const Id& id, PeerRef from, bool fresh) {
+    farewells_.on_multicast(core_, group, id, from, fresh);
+  }
 
   // --- Lost neighbours ---
   enum class Loss {
@@ -144,21 +155,15 @@ class Tree {
   void leave_all();  // whoever is still served
   void tick();
   MonoTime next_deadline() const {
-    return std::min({join_timers_.next(), join_window_.next_deadline(), farewells_.next(),
-                     user_joins_.next(), access_.next_deadline()});
+    return std::min({joins_.next_deadline(), farewells_.next_deadline(), waiters_.next_deadline(),
+                     access_.next_deadline()});
   }
 
  private:
-  std::uint32_t next_nonce() noexcept {
-    if (++last_nonce_ == 0) ++last_nonce_;
-    return last_nonce_;
-  }
-  PeerRef random_first_hop();         // empty if there is nobody else
   void look_elsewhere(const Id& id);  // after a loop
   void look_for_room(Group& group, const Id& id);
   void send_join(const Id& id);
   void retry_join(const Id& id);
-  void stop_joining(const Id& id);
   bool has_room_for(const wire::GroupJoin& join, const Group& group) const;
   void part_with_parent(Group& group, const Id& id, std::uint32_t nonce);
   void acknowledge(Group& group, const Id& id, Child& child);
@@ -178,7 +183,6 @@ class Tree {
   void send_leave(PeerRef to, const Id& id, std::uint32_t nonce);
   void send_leave(PeerRef to, const Id& id, std::uint32_t nonce, wire::LeaveReason reason);
   void plan_farewell(Group& group, const Id& id);
-  void review_farewell(Group& group, const Id& id);
   void say_farewell(Group& group, const Id& id);
   wire::Peers nearest(const wire::Peers& path) const;
   wire::Peers path_below(const Group& group) const;
@@ -192,7 +196,6 @@ class Tree {
   void lose_parent(Group& group, const Id& id, Loss loss, Duration spread);
   void send_off(Group& group, const Id& id, PeerRef peer);
   void refuse_pending_ancestors(Group& group, const Id& id);
-  void complete(const Id& id, boost::system::error_code error);
   void tell_end(const Id& id, boost::system::error_code error);
   void give_up_join(const Id& id);
 
@@ -201,16 +204,10 @@ class Tree {
   Listener& listener_;
   Tracking& tracking_;
   TreeAccess access_;
-  std::uint32_t last_nonce_ = 0;  // of JOINs; 0 is never drawn
-  DeadlineSet<Id> join_timers_;
-  JoinWindow join_window_;
-  DeadlineSet<Id> farewells_;   // LEAVEs that former parents are owed
-  DeadlineSet<Id> user_joins_;  // of waiting_joins_, the first's
-  std::map<Id, std::vector<Completion>> waiting_joins_;
-  // Against floods: the latest stray that was answered.
-  PeerRef stray_peer_;
-  Id stray_group_;
-  MonoTime stray_answered_{};
+  JoinWaiters waiters_;
+  JoinSender joins_;
+  Farewells farewells_;
+  StrayLimiter strays_;
 };
 
 }  // namespace canopy::scribe

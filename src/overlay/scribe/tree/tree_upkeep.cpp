@@ -275,7 +275,7 @@ void Tree::on_orphaned(PeerRef from, const wire::Orphaned& orphaned) {
 // --- Changing roles ---
 
 void Tree::release_parent(Group& group, const Id& id) {
-  stop_joining(id);
+  joins_.stop(id);
   if (group.parent()) {
     say_farewell(group, id);
     forget_parent(group, id);
@@ -300,10 +300,10 @@ void Tree::depart() {
   core_.in_slices(table_.group_ids(), [this](const Id& id) {
     if (!table_.find(id)) return;
     Group& group = *table_.find(id);
-    stop_joining(id);
+    joins_.stop(id);
     group.local.end();
     table_.members_changed(id);
-    complete(id, errc::shutting_down);
+    waiters_.complete(core_, id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) send_off(group, id, peer);
     prune(id);
   });
@@ -326,7 +326,7 @@ void Tree::leave_all() {
   for (const Id& id : table_.group_ids()) {
     Group& group = *table_.find(id);
     group.local.end();  // if depart() has not come to it yet
-    complete(id, errc::shutting_down);
+    waiters_.complete(core_, id, errc::shutting_down);
     for (const PeerRef peer : group.children.peers()) lose_child(group, id, peer);
     if (group.root_role()) group.step_down();
     prune(id);
