@@ -1,14 +1,13 @@
 #include "overlay/scribe/request/known_members.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/find.hpp"
 
 namespace canopy::scribe {
 namespace {
 
-constexpr std::size_t known_members_max = 256;  // beyond those with offers in flight
+constexpr std::size_t known_members_max = 256;  // Members that are in use may exceed this.
 constexpr std::uint64_t rounds_remembered = 3;
 constexpr std::uint32_t member_window_max = 16'384;
 
@@ -38,7 +37,7 @@ KnownMembers::Member& KnownMembers::operator[](PeerRef peer) {
   return members_.back();
 }
 
-// Of the members that keep up, the one that has been given least.
+// Returns the member that has been given least, among those that take turns and keep up.
 const KnownMembers::Member* KnownMembers::hindmost() const {
   const Member* found = nullptr;
   for (const Member& member : members_) {
@@ -49,7 +48,7 @@ const KnownMembers::Member* KnownMembers::hindmost() const {
   return found;
 }
 
-// It does not make up for the turns that it has missed.
+// The member starts level with the others, and does not make up for the turns that it has missed.
 void KnownMembers::open(Member& member) {
   if (member.state == State::open) return;
   if (const Member* last = hindmost()) member.given = last->given;
@@ -59,10 +58,19 @@ void KnownMembers::open(Member& member) {
 wire::Peers KnownMembers::take_callers() {
   wire::Peers callers;
   for (Member& member : members_) {
-    if (std::exchange(member.has_called, false) && member.state == State::full)
-      callers.push_back(member.peer);
+    if (member.called_since_search && member.state == State::full) callers.push_back(member.peer);
+    member.called_since_search = false;
   }
   return callers;
+}
+
+bool KnownMembers::forget_calls() {
+  bool has_any_called = false;
+  for (Member& member : members_) {
+    if (member.called) has_any_called = true;
+    member.called = false;
+  }
+  return has_any_called;
 }
 
 KnownMembers::Member& KnownMembers::invited(PeerRef peer,
@@ -72,12 +80,14 @@ KnownMembers::Member& KnownMembers::invited(PeerRef peer,
   open(member);
   member.found_in = round_;
   member.room = std::max({invitation.room, is_call ? 1 : member.room, 1U});
+  // The cap keeps the sum below from overflowing.
   const std::uint32_t backlog = std::min(invitation.backlog, UINT32_MAX / 2);
-  member.allowed =
+  member.backlog_allowed =
       backlog < anycast_backlog_from ? 0 : backlog + backlog / 8 + anycast_backlog_from;
   if (is_call || member.in_flight == 0) member.series = ++series_;
   if (is_call) {
-    member.called = member.has_called = true;
+    member.called = true;
+    member.called_since_search = true;
     member.draining = member.in_flight != 0;
   } else {
     member.alone = invitation.alone;
@@ -99,9 +109,10 @@ void KnownMembers::answered(Member& member, const wire::AnycastReceipt& receipt,
     member.found_in = round_;
   if (const Member* last = member.late ? hindmost() : nullptr) member.given = last->given;
   member.late = false;
-  // The counter starts again if the member has left the tree in between.
-  if (const std::uint32_t done = receipt.processed - processed_before.value_or(receipt.processed);
-      done < UINT32_MAX / 2)
+  // The counter starts again if the member has left the tree in between. The difference is then
+  // negative, and wraps around.
+  const std::uint32_t done = receipt.processed - processed_before.value_or(receipt.processed);
+  if (done < UINT32_MAX / 2)
     member.window = std::max(member.window, std::min(2 * done, member_window_max));
   if (receipt.taken != 0) {
     for (Member& other : members_) {
@@ -112,7 +123,7 @@ void KnownMembers::answered(Member& member, const wire::AnycastReceipt& receipt,
     if (member.state == State::probing) open(member);
   } else if (receipt.refusal == Refusal::backlog) {
     if (member.state != State::absent) member.state = State::resting;
-    member.allowed = 0;
+    member.backlog_allowed = 0;
   } else if (receipt.refusal != Refusal::waits) {
     member.state = State::absent;
   } else if (series == member.series) {
@@ -125,7 +136,9 @@ void KnownMembers::answered(Member& member, const wire::AnycastReceipt& receipt,
 
 void KnownMembers::landed(Member& member, std::uint32_t count) {
   member.in_flight -= count;
-  if (member.in_flight == 0) member.draining = member.late = false;
+  if (member.in_flight != 0) return;
+  member.draining = false;
+  member.late = false;
 }
 
 bool KnownMembers::is_recent(std::uint64_t round) const {
@@ -136,7 +149,7 @@ void KnownMembers::begin_round() {
   ++round_;
   for (Member& member : members_) {
     member.window = std::max(anycast_backlog_from, member.window - member.window / 4);
-    member.allowed = 0;
+    member.backlog_allowed = 0;
     if (member.state != State::full && !member.called && !is_recent(member.found_in))
       member.state = State::absent;
   }
@@ -147,7 +160,7 @@ void KnownMembers::begin_round() {
 }
 
 std::uint32_t KnownMembers::backlog_max(const Member& member) const {
-  return wants_reply_ || member.alone ? 0 : std::max(member.window, member.allowed);
+  return wants_reply_ || member.alone ? 0 : std::max(member.window, member.backlog_allowed);
 }
 
 std::uint32_t KnownMembers::credit(const Member& member) const {
@@ -158,7 +171,8 @@ std::uint32_t KnownMembers::credit(const Member& member) const {
 }
 
 KnownMembers::Member* KnownMembers::next_in_rotation(bool in_turn) {
-  // Otherwise the member with the shortest round trip would get nearly everything.
+  // No member may get more than a window ahead of the hindmost. Otherwise the one with the
+  // shortest round trip would get nearly everything.
   const Member* last = in_turn ? hindmost() : nullptr;
   const std::uint64_t given_max = last ? last->given + last->window : UINT64_MAX;
   for (std::size_t step = 1; step <= members_.size(); ++step) {
@@ -188,6 +202,7 @@ KnownMembers::Member* KnownMembers::next(bool overdue) {
   }
   if (wants_reply_ || !chosen) return chosen;
   if (Member* member = next_in_rotation(true)) return member;
+  // The other members are used only if none of those that take turns is about to have room.
   const bool near_one_answers = std::ranges::any_of(members_, [&](const Member& member) {
     return is_recent(member.turn_in) && is_answering(member) &&
            !(overdue && member.in_flight >= member.room);

@@ -24,33 +24,37 @@ inline constexpr std::uint32_t anycast_backlog_from = 4;
 class KnownMembers {
  public:
   enum class State : std::uint8_t {
-    absent,   // not to be used until it invites again
-    open,     // it is offered what its room and window allow
-    resting,  // it had a backlog, and is skipped until another member has taken something
-    probing,  // after resting, it is offered one message
-    full,     // it will call
+    absent,   // The member gets no offers until it invites the line again.
+    open,     // It is offered what its room and window allow.
+    resting,  // It had a backlog, and is skipped until another member has taken something.
+    probing,  // It has rested, and is offered one message at a time until it takes one.
+    full,     // It has no room, and will call the line when it has some.
   };
 
   struct Member {
     PeerRef peer;
     State state = State::absent;
-    bool draining = false;  // its unanswered offers will be refused, and must return first
-    bool called = false;    // it keeps room for this line until it gets an offer or a withdrawal
-    bool alone = false;
-    bool late = false;            // with a receipt, so the line does not wait for it
-    bool has_called = false;      // since the last search
-    std::uint64_t given = 0;      // its place in taking turns, in messages
-    std::uint32_t in_flight = 0;  // messages
-    std::uint32_t room = 1;       // the most that it has reported
-    std::uint32_t places = 1;     // the same without the requests that its peer would hold
-    std::uint32_t window = anycast_backlog_from;  // the backlog that its speed justifies
-    std::uint32_t allowed = 0;  // a larger one, because a search found nobody with much less
-    std::optional<std::uint32_t> processed = {};
-    std::uint64_t answered_serial = 0;  // the latest offer that has a receipt
+    // The member will refuse its open offers. It gets no more until those have returned.
+    bool draining = false;
+    bool called = false;  // It keeps room for this line until it gets an offer or a withdrawal.
+    bool alone = false;   // The latest search found it to be the group's only member.
+    bool late = false;    // A receipt is overdue, so the line does not wait for this member.
+    bool called_since_search = false;  // It has called since the last take_callers().
+    std::uint64_t given = 0;      // The messages given to it, adjusted for turns that it missed.
+    std::uint32_t in_flight = 0;  // The messages in its open offers.
+    std::uint32_t room = 1;       // The most room that it has reported since its latest call.
+    // The most room that it has reported to a search. This leaves out the requests that its peer
+    // would hold (held_requests.hpp).
+    std::uint32_t places = 1;
+    std::uint32_t window = anycast_backlog_from;  // The backlog that its speed justifies.
+    // If a search has chosen it despite its backlog, that backlog may grow to this size.
+    std::uint32_t backlog_allowed = 0;
+    std::optional<std::uint32_t> processed = {};  // The counter from its latest receipt.
+    std::uint64_t answered_serial = 0;  // The serial number of the latest offer with a receipt.
     MonoTime answered_at = MonoTime::min();
-    std::uint64_t series = 0;
-    std::uint64_t found_in = 0;  // rounds; 0: never
-    std::uint64_t turn_in = 0;
+    std::uint64_t series = 0;    // See wire::AnycastOffer.
+    std::uint64_t found_in = 0;  // The latest round in which it was found, or 0.
+    std::uint64_t turn_in = 0;   // The latest round in which a search met it first, or 0.
   };
 
   explicit KnownMembers(bool wants_reply) : wants_reply_(wants_reply) {}
@@ -65,24 +69,27 @@ class KnownMembers {
   // `series` and `processed_before` are the member's values when the offer left.
   void answered(Member& member, const wire::AnycastReceipt& receipt, std::uint64_t series,
                 std::optional<std::uint32_t> processed_before);
-  // `count` messages are no longer in flight.
+  // An offer of `count` messages has ended.
   static void landed(Member& member, std::uint32_t count);
+  // Shrinks all windows, and drops the members that recent rounds have not found.
   void begin_round();
-  // The members that a search for new ones need not ask, because they keep calling.
+  // Returns the members that a search for new ones need not ask, because they keep calling.
   wire::Peers take_callers();
+  // Clears Member::called, and returns whether any member had called.
+  bool forget_calls();
 
-  // Whose turn it is; null if nobody can be offered anything now.
+  // Returns the member whose turn it is, or null if nobody can be offered anything now.
   // A message that is `overdue` does not wait for the receipt of a nearer member.
   Member* next(bool overdue = false);
-  // The members whose whole room is in flight. They take one roomful in each round trip.
+  // Returns the members whose whole room is in flight, so that the round trip limits their rate.
   wire::Peers saturated() const;
   // Whether a receipt is due that may let next() succeed.
   bool expects_receipt() const;
-  // One member's part of so many messages.
+  // Divides the messages among the open members, and rounds up.
   std::uint32_t share_of(std::uint32_t messages) const;
-  // How many more messages it may be offered.
+  // How many more messages the member may be offered.
   std::uint32_t credit(const Member& member) const;
-  // As in wire::AnycastOffer.
+  // The value for wire::AnycastOffer::backlog_max.
   std::uint32_t backlog_max(const Member& member) const;
 
  private:
@@ -93,7 +100,7 @@ class KnownMembers {
 
   const bool wants_reply_;
   std::vector<Member> members_;
-  std::size_t cursor_ = 0;
+  std::size_t cursor_ = 0;  // The index of the member that the rotation chose last.
   std::uint64_t round_ = 1;
   std::uint64_t series_ = 0;
 };
