@@ -15,7 +15,7 @@ class AnswerPace {
   static constexpr std::uint32_t window_max = 256;
   static constexpr std::size_t window_bytes_max = std::size_t{256} << 10;
 
-  // The size of a request or a reply.
+  // Takes note of the size of a request or a reply.
   void note_size(std::size_t bytes) noexcept { bytes_ = std::max(bytes, bytes_ - bytes_ / 16); }
   void note_answer(Duration time) noexcept {
     samples_ = std::min(samples_ + 1, samples_max);
@@ -24,7 +24,8 @@ class AnswerPace {
   // The responder counts as slow until it has answered quickly again.
   void reset() noexcept { samples_ = 0; }
 
-  // The requests that keep it busy for a round trip, or 0 if it is not much faster than that.
+  // Returns how many requests keep the responder busy for a round trip, or 0 if it does not answer
+  // much faster than that.
   std::uint32_t window(Duration round_trip) const noexcept {
     if (samples_ < samples_min || mean_ > round_trip / 4 + thread_handover) return 0;
     const auto by_time = static_cast<std::size_t>((round_trip + scheduling_delay) /
@@ -46,7 +47,7 @@ class AnswerPace {
 
   std::chrono::nanoseconds mean_{};
   int samples_ = 0;
-  std::size_t bytes_ = 0;  // a decaying maximum
+  std::size_t bytes_ = 0;  // The largest recent size. It shrinks by a sixteenth with each new one.
 };
 
 }  // namespace canopy::scribe

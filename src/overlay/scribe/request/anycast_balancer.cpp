@@ -17,9 +17,13 @@ std::uint32_t AnycastBalancer::next_turn(const Id& group) {
   // Publishers start at different members.
   const PeerDescriptor& self = core_.env.peers()[core_.self];
   const auto offset = static_cast<std::uint16_t>(boot_mark(self.id, self.incarnation));
-  return offset + turns_[boot_mark(group, 0) % turns_.size()]++;
+  std::uint32_t& counter = turns_[boot_mark(group, 0) % turns_.size()];
+  const std::uint32_t turn = offset + counter;
+  ++counter;
+  return turn;
 }
 
+// A peer counts as near until its round trip has been measured.
 bool AnycastBalancer::is_near(PeerRef peer) const {
   const auto round_trip = core_.pastry.proximity().steady_round_trip(peer);
   if (!round_trip && core_.config.maintenance) core_.pastry.measure(peer);
@@ -47,7 +51,8 @@ PeerRef AnycastBalancer::steer(const Group& group, wire::Anycast& message) {
 PeerRef AnycastBalancer::choose_hop(const Group& group, wire::AnycastBalance& balance) const {
   using Phase = wire::AnycastPhase;
   const Phase phase = std::exchange(balance.phase, Phase::compare);
-  if (++balance.hops > steered_hops_max) return {};
+  ++balance.hops;
+  if (balance.hops > steered_hops_max) return {};
   if (phase == Phase::ascend && group.parent() && is_near(group.parent())) {
     balance.phase = Phase::ascend;
     return group.parent();
@@ -73,11 +78,13 @@ PeerRef AnycastBalancer::choose_hop(const Group& group, wire::AnycastBalance& ba
   if (phase == Phase::ascend) balance.sharers = static_cast<std::uint32_t>(near);
   if (near == 0 || balance.phase == Phase::search) return {};
 
+  // Each child gets one turn for each member below it, and this node's member gets the last.
   std::uint64_t turn = balance.turn % near;
   for (const Child* child : candidates) {
     const std::uint32_t weight = members_below(*child);
     if (turn < weight) {
       balance.phase = Phase::descend;
+      // The turn is renumbered, so that the child sees consecutive turns too.
       balance.turn = static_cast<std::uint32_t>(balance.turn / near * weight + turn);
       return child->peer;
     }
@@ -117,6 +124,7 @@ AnycastBalancer::Decisions& AnycastBalancer::decisions_for(const wire::Anycast& 
 }
 
 PeerRef AnycastBalancer::conclude(wire::Anycast& message, bool exhausted) {
+  // A standby member is the last resort, so the search must first have seen all others.
   const bool is_over = message.balance.fallback_backlog == standby_backlog
                            ? exhausted && !message.met_busy
                            : exhausted || message.visited.size() >= compared_nodes_max;

@@ -20,15 +20,16 @@ class AnycastBalancer {
  public:
   explicit AnycastBalancer(Environment& core) : core_(core) {}
 
-  // At the origin: the turn of its next search.
+  // Returns the turn for a search that starts at this node.
   std::uint32_t next_turn(const Id& group);
 
-  // The next hop while ascending or descending. Empty if the search goes on at this node.
+  // Returns the next hop of an ascending or descending search, or none if the search goes on here.
   PeerRef steer(const Group& group, wire::Anycast& message);
 
-  // Whether to offer the message to this node's member now.
+  // Whether to offer the message to this node's member now. If not, the member may be recorded in
+  // the message as the fallback, which takes it if nobody better is found.
   bool should_offer(wire::Anycast& message);
-  // The member had no room.
+  // This node's member had no room for the message.
   void declined(const wire::Anycast& message);
 
   // If the comparison is over, restarts the search and returns the member to start it at.
@@ -36,17 +37,20 @@ class AnycastBalancer {
 
  private:
   using Attempt = std::pair<wire::MessageId, std::uint32_t>;
+  // This backlog stands for a member without room.
   static constexpr std::uint32_t unwilling = UINT32_MAX;
 
   struct Hop {
-    PeerRef next;  // only compared with current neighbours, so it may be stale
-    wire::AnycastBalance balance;
+    PeerRef next;  // It may be stale, so it is used only if it is still a neighbour.
+    wire::AnycastBalance balance;  // The value with which the search left this node.
   };
 
+  // What this node has decided for one attempt of a search.
   struct Decisions {
     std::optional<Hop> ascending;
     std::optional<Hop> descending;
-    std::optional<std::uint32_t> backlog;
+    std::optional<std::uint32_t>
+        backlog;  // The member's backlog when the search first compared it.
   };
 
   PeerRef choose_hop(const Group& group, wire::AnycastBalance& balance) const;
@@ -54,7 +58,7 @@ class AnycastBalancer {
   Decisions& decisions_for(const wire::Anycast& message);
 
   Environment& core_;
-  std::array<std::uint32_t, 64> turns_{};  // by a hash of the group
+  std::array<std::uint32_t, 64> turns_{};  // The index is a hash of the group.
   std::map<Attempt, Decisions> decisions_;
   Fifo<Attempt> oldest_first_;
 };

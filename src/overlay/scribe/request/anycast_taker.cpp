@@ -13,15 +13,17 @@
 namespace canopy::scribe {
 namespace {
 
-constexpr int call_wait_share = 4;  // of a retry interval, beyond two round trips
+// A waiter that is called has two round trips to answer, plus a retry interval divided by this.
+constexpr int call_wait_share = 4;
 constexpr Duration place_kept_max = 1min;
+// An origin reports the age of its message. This cap keeps a wrong one from overflowing a time.
 constexpr std::uint64_t waited_us_max = std::uint64_t{24} * 3600 * 1'000'000;
 
 wire::MessageId id_at(const wire::AnycastOffer& offer, std::uint32_t index) {
   return {offer.id.publisher, offer.id.incarnation, offer.id.sequence - (offer.count - 1) + index};
 }
 
-// Without an id and a body.
+// Returns what the messages of an offer have in common. The caller adds the id and the body.
 wire::Anycast message_of(Environment& core, PeerRef from, const wire::AnycastOffer& offer) {
   wire::Anycast message;
   message.group = offer.group;
@@ -54,8 +56,11 @@ AnycastRoom AnycastTaker::room_of(const Service& service, bool notify) {
 }
 
 void AnycastTaker::tell(PeerRef origin, wire::Message message) {
-  if (origin == core_.self) return local_(std::move(message));
-  core_.send(origin, std::move(message));
+  if (origin == core_.self) {
+    local_(std::move(message));
+  } else {
+    core_.send(origin, std::move(message));
+  }
 }
 
 // --- Searches ---
@@ -107,13 +112,15 @@ void AnycastTaker::note_waiting(const wire::Anycast& search) {
     }
     waiter.refused_series = known->refused_series;
   }
-  enlist(service, waiter);
+  add_waiter(service, waiter);
   call_waiters(service);
 }
 
 bool AnycastTaker::take(const wire::Anycast& message) {
   Group* group = served_group(message.group);
-  if (!group || !hand_to_subscriber(message)) return false;
+  if (!group) return false;
+  const bool is_taken = hand_to_subscriber(message);
+  if (!is_taken) return false;
   if (!message.wants_reply) ++group->anycasts_taken;
   note_taken(message.id, 1);
   return true;
@@ -126,7 +133,8 @@ void AnycastTaker::note_taken(const wire::MessageId& last, std::uint32_t count) 
 
 bool AnycastTaker::hand_to_subscriber(const wire::Anycast& message) {
   if (message.wants_reply && replier_.room() == 0) return false;
-  if (!core_.events.anycast(message)) return false;
+  const bool is_taken = core_.events.anycast(message);
+  if (!is_taken) return false;
   if (!message.wants_reply) return true;
   const MonoTime now = core_.now();
   replier_.open(message.id, message.origin, now + std::chrono::milliseconds(message.within_ms),
@@ -142,15 +150,17 @@ void AnycastTaker::on(PeerRef from, const wire::AnycastOffer& offer) {
     ++core_.counters.malformed;
     return;
   }
-  // It arrived while this process was stopped, and its origin has given up.
+  // The offer arrived while this process was stopped, and its origin has given up.
   if (from != core_.self && core_.left_of(offer.within_ms) == 0) {
     ++core_.counters.anycasts_late;
     return;
   }
-  if (is_overtaken(offer)) return;
+  const bool is_latest = note_copy(offer);
+  if (!is_latest) return;
   release_if_held(offer.id);
   wire::AnycastReceipt receipt{offer.line, id_at(offer, 0), offer.serial};
-  if (judge(from, offer, receipt)) {
+  const bool is_held = judge(from, offer, receipt);
+  if (is_held) {
     state_->held.add(from, offer, receipt);
   } else {
     tell(from, receipt);
@@ -158,14 +168,15 @@ void AnycastTaker::on(PeerRef from, const wire::AnycastOffer& offer) {
   call_waiters({offer.group, offer.wants_reply});
 }
 
-// A copy can arrive after a later one if the link was replaced in between. The origin may by then
-// have given the refused messages to another member.
-bool AnycastTaker::is_overtaken(const wire::AnycastOffer& offer) {
+// Returns false if this copy of the offer has been overtaken by a later one, which can happen if
+// the link was replaced in between. The origin may by then have given the refused messages to
+// another member, so the copy must be ignored.
+bool AnycastTaker::note_copy(const wire::AnycastOffer& offer) {
   State& state = ensure();
   const wire::MessageId first = id_at(offer, 0);
   const std::pair copy{offer.line, offer.serial};
   if (const auto known = state.repeated.find(first); known != state.repeated.end()) {
-    if (copy < known->second) return true;
+    if (copy < known->second) return false;
     known->second = copy;
   } else if (offer.repeated) {
     state.repeated.emplace(first, copy);
@@ -173,7 +184,7 @@ bool AnycastTaker::is_overtaken(const wire::AnycastOffer& offer) {
     if (state.repeated.size() > core_.config.anycast_window)
       state.repeated.erase(state.repeated_order.pop());
   }
-  return false;
+  return true;
 }
 
 // Returns true if the offer begins with messages that were taken before. Otherwise lowers `count`
@@ -189,7 +200,8 @@ bool AnycastTaker::answer_repeated(const wire::AnycastOffer& offer, std::uint32_
   return false;
 }
 
-// Returns true if the offer is a request that is now held.
+// Takes as much of the offer as there is room for, and fills in the receipt. Returns true if the
+// offer is a request that is now held, in which case the receipt must not be sent yet.
 bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
                          wire::AnycastReceipt& receipt) {
   using Refusal = wire::AnycastRefusal;
@@ -198,12 +210,13 @@ bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
   const AnycastRoom room = room_of(service, false);
   if (group) receipt.processed = group->anycasts_taken - room.unprocessed;
   std::uint32_t count = offer.count;
-  if (answer_repeated(offer, count, receipt)) return false;
+  const bool is_answered = answer_repeated(offer, count, receipt);
+  if (is_answered) return false;
   if (!group ||
       !core_.access.allows(group->list(), wire::Right::publish, offer.group, from, offer.proof)) {
     if (group) ++core_.counters.publishes_denied;
     receipt.refusal = group ? Refusal::denied : Refusal::absent;
-    strike_line(service, from, offer.line);
+    remove_waiter(service, from, offer.line);
     return false;
   }
   const Waiter* known = find(service, from, offer.line);
@@ -213,15 +226,18 @@ bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
   }
   Waiter waiter =
       waiter_for(service, from, offer.line, receipt.id.sequence, offer.waited_us, offer.within_ms);
-  strike_line(service, from, offer.line);
-  if (offer.wants_reply && offer.patient)
-    state_->held.note_offer(offer, room.messages <= (offer.next_sequence != 0 ? 1 : 0));
+  remove_waiter(service, from, offer.line);
+  if (offer.wants_reply && offer.patient) {
+    const std::uint32_t requests_known = offer.next_sequence != 0 ? 2 : 1;
+    state_->held.note_offer(offer, room.messages < requests_known);
+  }
   const auto room_with = [&](std::uint32_t windows) {
     if (!offer.patient) return room.messages;
     return room_for(service, waiter, room.messages + room_to_hold(service, room, waiter, windows));
   };
   receipt.room = room_with(1);
-  // The origin goes by an earlier window, which may have been somewhat larger.
+  // The origin goes by an earlier window, which may have been somewhat larger. Two windows are
+  // therefore held, unless other origins are waiting.
   const std::uint32_t free = state_->waiting.contains(service) ? receipt.room : room_with(2);
   const std::uint32_t below_backlog =
       offer.backlog_max == 0 ? UINT32_MAX
@@ -241,9 +257,12 @@ bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
   if (!offer.wants_reply) group->anycasts_taken += receipt.taken;
 
   const bool all_taken = receipt.taken == offer.count;
-  if (receipt.taken < count && room_of(service, false).messages != 0) {
+  const bool subscribers_refused = receipt.taken < count;
+  if (subscribers_refused && room_of(service, false).messages != 0) {
     receipt.refusal = Refusal::declined;
-  } else if (receipt.taken < count || receipt.taken == free) {
+  } else if (subscribers_refused || receipt.taken == free) {
+    // There is no room left. The origin waits with the first message that was not taken, which may
+    // be the one behind this offer.
     if (all_taken && (!offer.patient || offer.next_sequence == 0)) return is_held;
     if (all_taken) {
       waiter = waiter_for(service, from, offer.line, offer.next_sequence, offer.next_waited_us,
@@ -252,13 +271,16 @@ bool AnycastTaker::judge(PeerRef from, const wire::AnycastOffer& offer,
       waiter.sequence += receipt.taken;
     }
     waiter.refused_series = offer.series;
-    receipt.refusal = offer.patient && enlist(service, waiter) ? Refusal::waits : Refusal::full;
+    bool waits = false;
+    if (offer.patient) waits = add_waiter(service, waiter);
+    receipt.refusal = waits ? Refusal::waits : Refusal::full;
   } else if (!all_taken && receipt.taken == below_backlog) {
     receipt.refusal = Refusal::backlog;
   }
   return is_held;
 }
 
+// Gives up to `count` messages from the front of the offer to subscribers, and returns how many.
 std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
                                  std::uint32_t count) {
   std::optional<std::uint32_t> taken;
@@ -274,7 +296,8 @@ std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
               ? offer.body
               : offer.body.slice(static_cast<std::size_t>(content.data() - offer.body.data()),
                                  content.size());
-      if (!hand_to_subscriber(message)) break;
+      const bool is_taken = hand_to_subscriber(message);
+      if (!is_taken) break;
     }
   }
   if (*taken != 0) note_taken(id_at(offer, *taken - 1), *taken);
@@ -283,14 +306,16 @@ std::uint32_t AnycastTaker::take(PeerRef from, const wire::AnycastOffer& offer,
 
 // --- Held requests ---
 
-// The nearest origin that has waited longer decides, or it would never find the responder free.
+// Returns how many more requests may be held for this waiter. The window is the smallest among it
+// and the origins that have waited longer. Otherwise a near origin, whose window is small, would
+// never find the responder free.
 std::uint32_t AnycastTaker::room_to_hold(const Service& service, const AnycastRoom& room,
                                          const Waiter& waiter, std::uint32_t windows) const {
   if (!room.holds_requests) return 0;
   const HeldRequests& held = state_->held;
   std::uint32_t window = held.window(service.first, waiter.origin);
-  if (const auto* line = find_mapped(state_->waiting, service)) {
-    for (const Waiter& other : *line) {
+  if (const auto* waiters = find_mapped(state_->waiting, service)) {
+    for (const Waiter& other : *waiters) {
       if (window == 0 || other.since >= waiter.since) break;
       window = std::min(window, held.window(service.first, other.origin));
     }
@@ -310,11 +335,12 @@ void AnycastTaker::answering(const wire::MessageId& request,
   if (group) call_waiters({*group, true});
 }
 
-// A message that comes again is either taken or unknown afterwards.
+// A held request that arrives again is released, so that it counts either as taken or as unknown.
 void AnycastTaker::release_if_held(const wire::MessageId& id) {
   if (const auto group = state_ ? state_->held.group_of(id) : std::nullopt) release(*group);
 }
 
+// Refuses the held requests that the responder has not begun. Their origins become waiters.
 void AnycastTaker::release(const Id& group) {
   using Refusal = wire::AnycastRefusal;
   const Service service{group, true};
@@ -326,8 +352,10 @@ void AnycastTaker::release(const Id& group) {
     waiter.since -= core_.now() - held.since;
     const Waiter* known = find(service, held.origin, offer.line);
     waiter.refused_series = std::max(offer.series, known ? known->refused_series : 0);
-    held.receipt.taken = held.receipt.room = 0;
-    held.receipt.refusal = enlist(service, waiter) ? Refusal::waits : Refusal::full;
+    const bool waits = add_waiter(service, waiter);
+    held.receipt.taken = 0;
+    held.receipt.room = 0;
+    held.receipt.refusal = waits ? Refusal::waits : Refusal::full;
   }
   // An origin passes each one on at once, so the oldest goes first.
   returned.reverse();
@@ -340,7 +368,7 @@ void AnycastTaker::shut_down() {
   for (const Id& group : state_->held.groups()) release(group);
 }
 
-// --- The line of waiting origins ---
+// --- Waiters ---
 
 // A message keeps the age that was first noted for it, because each estimate is off by the time in
 // transit. Otherwise two origins could keep displacing each other.
@@ -374,7 +402,7 @@ AnycastTaker::Waiter* AnycastTaker::find(const Service& service, PeerRef origin,
   return nullptr;
 }
 
-// What is left of `room` after one place for each line that has waited longer.
+// Returns what is left of `room` after one place for each waiter that has waited longer.
 std::uint32_t AnycastTaker::room_for(const Service& service, const Waiter& waiter,
                                      std::uint32_t room) const {
   if (!state_) return room;
@@ -387,46 +415,49 @@ std::uint32_t AnycastTaker::room_for(const Service& service, const Waiter& waite
   return room;
 }
 
-// Returns false if too many wait. The origin then depends on its own searches.
-bool AnycastTaker::enlist(const Service& service, const Waiter& waiter) {
+// Replaces any earlier waiter of the same line. Returns false if too many wait, or timers are off.
+// The origin then depends on its own searches.
+bool AnycastTaker::add_waiter(const Service& service, const Waiter& waiter) {
   State& state = ensure();
-  strike_line(service, waiter.origin, waiter.line);
+  remove_waiter(service, waiter.origin, waiter.line);
   if (state.waiters >= core_.config.anycast_waiters_max || !core_.config.maintenance) return false;
-  std::vector<Waiter>& line = state.waiting[service];
-  line.insert(std::ranges::upper_bound(line, waiter.since, {}, &Waiter::since), waiter);
+  std::vector<Waiter>& waiters = state.waiting[service];
+  waiters.insert(std::ranges::upper_bound(waiters, waiter.since, {}, &Waiter::since), waiter);
   ++state.waiters;
   expire_at(service, waiter.expires);
   return true;
 }
 
 template <class Predicate>
-void AnycastTaker::strike(const Service& service, Predicate is_gone) {
+void AnycastTaker::remove_waiters(const Service& service, Predicate is_gone) {
   const auto found = state_->waiting.find(service);
   if (found == state_->waiting.end()) return;
   state_->waiters -= std::erase_if(found->second, is_gone);
   if (found->second.empty()) state_->waiting.erase(found);
 }
 
-void AnycastTaker::strike_line(const Service& service, PeerRef origin, std::uint64_t line) {
-  strike(service,
-         [&](const Waiter& waiter) { return waiter.origin == origin && waiter.line == line; });
+void AnycastTaker::remove_waiter(const Service& service, PeerRef origin, std::uint64_t line) {
+  remove_waiters(service, [&](const Waiter& waiter) {
+    return waiter.origin == origin && waiter.line == line;
+  });
 }
 
 void AnycastTaker::expire_at(const Service& service, MonoTime time) {
   if (time < state_->timers.deadline_of(service)) core_.start_timer(state_->timers, service, time);
 }
 
+// Invites as many of the oldest waiters as there is room for, and divides the room among them.
 void AnycastTaker::call_waiters(const Service& service) {
   const auto found = state_->waiting.find(service);
   if (found == state_->waiting.end()) return;
-  std::vector<Waiter>& line = found->second;
+  std::vector<Waiter>& waiters = found->second;
   const AnycastRoom room = room_of(service, true);
-  for (std::uint32_t place = 0; place < line.size(); ++place) {
-    Waiter& waiter = line[place];
+  for (std::uint32_t place = 0; place < waiters.size(); ++place) {
+    Waiter& waiter = waiters[place];
     if (waiter.called) continue;
     const std::uint32_t free = room.messages + room_to_hold(service, room, waiter);
     if (place >= free) return;
-    const auto served = static_cast<std::uint32_t>(std::min<std::size_t>(free, line.size()));
+    const auto served = static_cast<std::uint32_t>(std::min<std::size_t>(free, waiters.size()));
     waiter.called = true;
     // An origin that hangs must not keep the member idle.
     waiter.expires = core_.now() + core_.config.request_retry_interval / call_wait_share +
@@ -450,9 +481,9 @@ void AnycastTaker::call_waiters(const Service& service) {
 void AnycastTaker::on(PeerRef from, const wire::AnycastWithdrawal& withdrawal) {
   const Service service{withdrawal.group, withdrawal.wants_reply};
   const Waiter* known = find(service, from, withdrawal.line);
-  // It may be late, and the origin in line again for a newer message.
+  // The withdrawal may be late, and the origin may be waiting again with a newer message.
   if (!known || !known->called) return;
-  strike_line(service, from, withdrawal.line);
+  remove_waiter(service, from, withdrawal.line);
   call_waiters(service);
 }
 
@@ -464,11 +495,12 @@ void AnycastTaker::resume(const Id& group) {
 void AnycastTaker::peer_failed(PeerRef peer) {
   if (!state_) return;
   std::vector<Service> affected;
-  for (const auto& [service, line] : state_->waiting) {
-    if (std::ranges::find(line, peer, &Waiter::origin) != line.end()) affected.push_back(service);
+  for (const auto& [service, waiters] : state_->waiting) {
+    if (std::ranges::find(waiters, peer, &Waiter::origin) != waiters.end())
+      affected.push_back(service);
   }
   for (const Service& service : affected) {
-    strike(service, [peer](const Waiter& waiter) { return waiter.origin == peer; });
+    remove_waiters(service, [peer](const Waiter& waiter) { return waiter.origin == peer; });
     call_waiters(service);
   }
 }
@@ -478,7 +510,7 @@ void AnycastTaker::tick() {
   const MonoTime now = core_.now();
   for (const Id& group : state_->held.take_overdue()) release(group);
   for (const Service& service : state_->timers.take_due(now)) {
-    strike(service, [now](const Waiter& waiter) { return waiter.expires <= now; });
+    remove_waiters(service, [now](const Waiter& waiter) { return waiter.expires <= now; });
     const auto found = state_->waiting.find(service);
     if (found == state_->waiting.end()) continue;
     expire_at(service, std::ranges::min(found->second, {}, &Waiter::expires).expires);

@@ -11,7 +11,8 @@ namespace canopy::scribe {
 
 namespace {
 
-constexpr std::size_t told_every = 8;  // nodes that a search has seen
+// A search reports its progress to the origin each time that it has seen this many more nodes.
+constexpr std::size_t told_every = 8;
 
 }  // namespace
 
@@ -29,28 +30,36 @@ void AnycastVisits::visit(wire::Anycast message) {
   }
   ++core_.counters.anycasts_handled;
   const Group* group = table_.find(message.group);
-  if (group && !may_enter(message)) return;
+  if (group) {
+    const bool is_admitted = enforce_rate_limit(message);
+    if (!is_admitted) return;
+  }
   if (group && !core_.access.allows(group->list(), wire::Right::publish, message.group,
                                     message.origin, message.proof)) {
     ++core_.counters.publishes_denied;
-    return reply(message, errc::denied, {});
+    reply(message, errc::denied, {});
+    return;
   }
   if (message.origin != core_.self && core_.access.limits_rates()) message.sender.metered = true;
   const bool passed_over = is_among(message.passed_over, core_.self);
-  if (!passed_over && taker_.has_taken(message.id)) return reply(message, {}, core_.self);
-  if (const PeerRef next = group ? balancer().steer(*group, message) : PeerRef{})
-    return core_.send(next, std::move(message));
-  if (group && group->is_member() && group->been_in_tree() && !passed_over &&
-      !is_among(message.visited, core_.self)) {
-    const AnycastRoom room = core_.events.anycast_room(message.group, message.wants_reply, false);
-    const bool is_standby = room.backlog == standby_backlog;
-    if (!(is_standby && message.met_busy) && balancer().should_offer(message)) {
-      if (message.sender.line != 0 ? taker_.invite(message) : deliver(message)) return;
-      balancer().declined(message);
+  if (!passed_over) {
+    const bool was_taken = taker_.has_taken(message.id);
+    if (was_taken) {
+      reply(message, {}, core_.self);
+      return;
     }
-    if (!is_standby) taker_.note_waiting(message);
-    // A member without a worker or responder is not worth waiting for.
-    if (room.has_responders && !is_standby) message.met_busy = true;
+  }
+  if (group) {
+    const PeerRef next = balancer().steer(*group, message);
+    if (next) {
+      core_.send(next, std::move(message));
+      return;
+    }
+  }
+  const bool has_member = group && group->is_member() && group->been_in_tree();
+  if (has_member && !passed_over && !is_among(message.visited, core_.self)) {
+    const bool is_accepted = ask_own_member(message);
+    if (is_accepted) return;
   }
   // The message was steered here, but this node has left the tree: the search starts again.
   if (!group && message.balance.hops > 0 && message.visited.empty()) {
@@ -59,30 +68,61 @@ void AnycastVisits::visit(wire::Anycast message) {
     core_.pastry.route(message.group, message);
     return;
   }
+  pass_on(group, message);
+}
+
+// Returns true if this node's member has invited the origin or taken the message.
+bool AnycastVisits::ask_own_member(wire::Anycast& message) {
+  const AnycastRoom room = core_.events.anycast_room(message.group, message.wants_reply, false);
+  const bool is_standby = room.backlog == standby_backlog;
+  if (is_standby && message.met_busy) return false;
+  const bool is_chosen = balancer().should_offer(message);
+  if (is_chosen) {
+    const bool wants_invitation = message.sender.line != 0;
+    const bool is_accepted = wants_invitation ? taker_.invite(message) : deliver(message);
+    if (is_accepted) return true;
+    balancer().declined(message);
+  }
+  if (is_standby) return false;
+  taker_.note_waiting(message);
+  // A member without a worker or responder is not worth waiting for.
+  if (room.has_responders) message.met_busy = true;
+  return false;
+}
+
+// Sends the search to its next node, or tells the origin that it has found nobody.
+void AnycastVisits::pass_on(const Group* group, wire::Anycast& message) {
   const bool is_first_visit = !is_among(message.visited, core_.self);
   const SearchStep step =
       next_step(message, core_.self, group ? group->parent() : PeerRef{},
                 group ? nearest_first(*group) : wire::Peers{}, core_.config.anycast_visits_max);
   // A peer of an earlier version would forget the fallback member.
   const bool exhausted = !step.next || !core_.pastry.link_status(step.next).flow_control;
-  if (const PeerRef fallback = AnycastBalancer::conclude(message, exhausted)) {
-    return fallback == core_.self ? visit(std::move(message))
-                                  : core_.send(fallback, std::move(message));
+  const PeerRef fallback = AnycastBalancer::conclude(message, exhausted);
+  if (fallback) {
+    if (fallback == core_.self) {
+      visit(std::move(message));
+    } else {
+      core_.send(fallback, std::move(message));
+    }
+    return;
   }
   if (step.cut_short) ++core_.counters.anycasts_cut_short;
   if (is_under_repair(group) && message.within_ms != 0) {
     if (!step.next) {
       wire::AnycastReply retry{message.id, static_cast<std::uint16_t>(errc::busy)};
-      retry.retry_after_ms = 1;  // the origin backs off by itself
-      return taker_.tell(message.origin, retry);
+      retry.retry_after_ms = 1;  // Any value will do, because the origin chooses its own pause.
+      taker_.tell(message.origin, retry);
+      return;
     }
     // Only this node knows of the damage, so a fruitless search must end here.
     if (is_first_visit) message.to_visit.insert(message.to_visit.begin(), core_.self);
   }
   if (!step.next) {
-    // An earlier version does not expect the other error.
+    // An origin of an earlier version gives no timeout, and does not expect `busy`.
     const bool busy = message.met_busy && message.within_ms != 0;
-    return reply(message, busy ? errc::busy : errc::no_member, {});
+    reply(message, busy ? errc::busy : errc::no_member, {});
+    return;
   }
   tell_progress(message);
   core_.send(step.next, std::move(message));
@@ -101,9 +141,9 @@ bool AnycastVisits::is_under_repair(const Group* group) const {
   return now < lost_at + table_.settling_time();
 }
 
-// Of a search that has seen nobody yet but its origin. Else that is told when to try
-// again.
-bool AnycastVisits::may_enter(const wire::Anycast& message) {
+// Counts the message against its origin's rate, if this is the first node after the origin. Returns
+// false if the message is over the limit, in which case the origin is told when to try again.
+bool AnycastVisits::enforce_rate_limit(const wire::Anycast& message) {
   const bool enters = std::ranges::all_of(
       message.visited, [&](PeerRef visited) { return visited == message.origin; });
   if (!enters || message.balance.hops > 1 || message.origin == core_.self) return true;
@@ -119,9 +159,9 @@ bool AnycastVisits::may_enter(const wire::Anycast& message) {
 }
 
 bool AnycastVisits::deliver(const wire::Anycast& message) {
-  if (!taker_.take(message)) return false;
-  reply(message, {}, core_.self);
-  return true;
+  const bool is_taken = taker_.take(message);
+  if (is_taken) reply(message, {}, core_.self);
+  return is_taken;
 }
 
 void AnycastVisits::tell_progress(const wire::Anycast& message) {
@@ -130,7 +170,7 @@ void AnycastVisits::tell_progress(const wire::Anycast& message) {
   core_.send(message.origin, wire::AnycastReply{.id = message.id, .searching = true});
 }
 
-// Children of unknown distance last; ties in the order of adoption.
+// Children of unknown distance come last. Equally near ones keep the order of their adoption.
 wire::Peers AnycastVisits::nearest_first(const Group& group) const {
   std::vector<std::pair<Duration, PeerRef>> children;
   for (const Child& child : group.children) {

@@ -5,7 +5,7 @@
 // that want no reply (anycast_balancer.hpp). Long searches tell their origin that they go on.
 //
 // A search that finds nobody in a tree under repair ends as `busy` with a retry time, and its
-// origin searches again. Releases up to ae117b8c ignore that time, and so only repeat requests that
+// origin searches again. Releases up to 0.2.0 ignore that time, and so only repeat requests that
 // wait.
 //
 // The first node that a search comes to enforces the origin's rate limit, because most searches
@@ -26,18 +26,20 @@ class AnycastVisits {
   AnycastVisits(Environment& core, const GroupTable& table, AnycastTaker& taker)
       : core_(core), table_(table), taker_(taker) {}
 
-  // The search has come to this node: the first of the tree on the way, the root,
-  // or one that another node sent it to.
+  // Handles a search that has come to this node, because it is the first tree node on the way, or
+  // the root, or because another node has sent it here.
   void visit(wire::Anycast message);
-  // The root knows of no such group.
+  // Ends a search at a root that knows of no such group.
   void refuse_unknown(const wire::Anycast& message);
   AnycastBalancer& balancer();
 
  private:
-  // It came while this process was stopped, and is given up by now.
+  // Whether the search arrived while this process was stopped, and its origin has given up by now.
   bool is_late(const wire::Anycast& message) const;
   bool is_under_repair(const Group* group) const;
-  bool may_enter(const wire::Anycast& message);
+  bool enforce_rate_limit(const wire::Anycast& message);
+  bool ask_own_member(wire::Anycast& message);
+  void pass_on(const Group* group, wire::Anycast& message);
   bool deliver(const wire::Anycast& message);
   void tell_progress(const wire::Anycast& message);
   void reply(const wire::Anycast& message, boost::system::error_code error, PeerRef member);

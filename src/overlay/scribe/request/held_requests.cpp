@@ -5,13 +5,14 @@
 namespace canopy::scribe {
 namespace {
 
+// The pace of a responder that has not replied for this long is forgotten.
 constexpr Duration pace_kept = std::chrono::seconds(10);
 // Replies to held requests must not be refused for lack of room.
 constexpr std::size_t reply_bytes_reserved = 16 * AnswerPace::window_bytes_max;
 
 }  // namespace
 
-// It is capped so that a receipt comes before the origin repeats its offer.
+// The round trip is capped, so that a receipt comes before the origin repeats its offer.
 Duration HeldRequests::round_trip(PeerRef origin) const {
   if (origin == core_.self) return Duration::zero();
   return std::min(core_.pastry.round_trip(origin).value_or(Duration::zero()),
@@ -20,8 +21,11 @@ Duration HeldRequests::round_trip(PeerRef origin) const {
 
 void HeldRequests::note_offer(const wire::AnycastOffer& offer, bool waits) {
   Responder* responder = find_mapped(responders_, offer.group);
-  if (!responder && waits && core_.start_timer(timers_, offer.group, core_.now() + pace_kept))
-    responder = &responders_[offer.group];
+  if (!responder && waits) {
+    // Without a timer, nothing would release the requests.
+    const bool has_timer = core_.start_timer(timers_, offer.group, core_.now() + pace_kept);
+    if (has_timer) responder = &responders_[offer.group];
+  }
   if (responder) responder->pace.note_size(offer.body.size());
 }
 
@@ -54,8 +58,8 @@ void HeldRequests::add(PeerRef origin, const wire::AnycastOffer& offer,
   const MonoTime due = now + std::min<Duration>(AnswerPace::hold_time(round_trip(origin)),
                                                 std::chrono::milliseconds(offer.within_ms));
   std::list<Held>& held = responders_.at(offer.group).held;
-  by_id_.emplace_hint(by_id_.end(), offer.id,
-                      held.insert(held.end(), Held{origin, offer, receipt, now, due}));
+  const auto added = held.insert(held.end(), Held{origin, offer, receipt, now, due});
+  by_id_.emplace_hint(by_id_.end(), offer.id, added);
   if (due < timers_.deadline_of(offer.group)) core_.start_timer(timers_, offer.group, due);
 }
 
@@ -80,17 +84,22 @@ void HeldRequests::note_reply(const wire::MessageId& id, std::size_t bytes) {
   responder->replied_at = now;
   responder->pace.note_answer(now - work->since);
   responder->pace.note_size(bytes);
-  if (bytes > AnswerPace::window_bytes_max / 4 && !responder->held.empty())
-    core_.start_timer(timers_, work->group, responder->held.front().due = now);
+  // The window did not allow for replies this large, so the held requests are released at once.
+  if (bytes > AnswerPace::window_bytes_max / 4 && !responder->held.empty()) {
+    responder->held.front().due = now;
+    core_.start_timer(timers_, work->group, now);
+  }
 }
 
-// The responder may be taking requests from the front meanwhile, and must not skip any.
+// Requests are taken back from the newest on. The responder may be taking them from the front
+// meanwhile, and must not skip any.
 std::list<HeldRequests::Held> HeldRequests::release(const Id& group) {
   Responder& responder = responders_.at(group);
   std::list<Held> returned;
   while (!responder.held.empty()) {
     const auto newest = std::prev(responder.held.end());
-    if (core_.events.take_back_request(newest->offer.id)) {
+    const bool is_taken_back = core_.events.take_back_request(newest->offer.id);
+    if (is_taken_back) {
       by_id_.erase(newest->offer.id);
       returned.splice(returned.end(), responder.held, newest);
     } else {

@@ -22,16 +22,16 @@ class HeldRequests {
   struct Held {
     PeerRef origin;
     wire::AnycastOffer offer;
-    wire::AnycastReceipt receipt;  // if it is taken
-    MonoTime since{};
-    MonoTime due{};
+    wire::AnycastReceipt receipt;  // The origin gets this receipt if the request is confirmed.
+    MonoTime since{};              // When the offer arrived.
+    MonoTime due{};  // When the group's requests are released, if this one is still held.
   };
   using Confirm = std::function<void(const Held&)>;
 
   HeldRequests(Environment& core, Replier& replier, Confirm confirm)
       : core_(core), replier_(replier), confirm_(std::move(confirm)) {}
 
-  // A responder is timed from when a request `waits` for it, until it is idle.
+  // Timing a responder begins when a request `waits` for it, and ends when it has been idle.
   void note_offer(const wire::AnycastOffer& offer, bool waits);
   // How many requests the group may hold in all, as far as this origin is concerned.
   std::uint32_t window(const Id& group, PeerRef origin) const;
@@ -40,23 +40,23 @@ class HeldRequests {
   std::optional<Id> group_of(const wire::MessageId& id) const;
   std::vector<Id> groups() const;
 
-  // For a request that Events::hold_request() has accepted.
+  // Adds a request that Events::hold_request() has accepted.
   void add(PeerRef origin, const wire::AnycastOffer& offer, const wire::AnycastReceipt& receipt);
   // Confirms the request if it is held, and then returns its group.
   std::optional<Id> confirm(const wire::MessageId& id);
-  // For a request that is open in the Replier.
+  // Times the answer to a request, which must still be open in the Replier.
   void note_reply(const wire::MessageId& id, std::size_t bytes);
   // Returns the requests that the responder has not begun, newest first.
   std::list<Held> release(const Id& group);
 
-  // The groups that are to be released now.
+  // Returns the groups that are to be released now.
   std::vector<Id> take_overdue();
   MonoTime next_deadline() const { return timers_.next(); }
 
  private:
   struct Responder {
     AnswerPace pace;
-    std::list<Held> held;  // oldest first
+    std::list<Held> held;  // The oldest is first.
     MonoTime replied_at{};
   };
 

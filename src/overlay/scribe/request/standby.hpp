@@ -5,7 +5,7 @@
 
 namespace canopy::scribe {
 
-// The AnycastRoom::backlog of such a member. Peers up to 0.4.0 take it for a very busy one.
+// Such a member reports this AnycastRoom::backlog. Peers up to 0.4.0 treat it as very busy.
 inline constexpr std::uint32_t standby_backlog = 1U << 30;
 
 }  // namespace canopy::scribe
