@@ -8,7 +8,7 @@ namespace canopy::calls {
 namespace {
 
 constexpr Duration census_answer_timeout = std::chrono::seconds(4);
-// Most calls need a new link, and waiting for a dial would use up their time.
+// Most calls need a new link. With more at once, waiting for a dial would use up their time.
 constexpr std::size_t unanswered_calls_max = 128;
 
 std::optional<PeerDescriptor> descriptor_of(const durable::Listing::Leaf& leaf) {
@@ -22,6 +22,7 @@ std::optional<PeerDescriptor> descriptor_of(const durable::Listing::Leaf& leaf) 
   return peer;
 }
 
+// One call of take_census(). The unanswered calls keep it alive.
 struct CensusRun : std::enable_shared_from_this<CensusRun> {
   CensusRun(Transport& carrier, Call question, std::function<void(Census&&)> then)
       : transport(carrier), call(std::move(question)), done(std::move(then)) {}
@@ -38,10 +39,12 @@ struct CensusRun : std::enable_shared_from_this<CensusRun> {
   }
 
   void ask_next() {
-    for (; !unasked.empty() && unanswered < unanswered_calls_max; ++unanswered) {
-      const PeerDescriptor& peer = census.entries.at(unasked.pop()).peer;
+    while (!unasked.empty() && unanswered < unanswered_calls_max) {
+      const Id id = unasked.pop();
+      const PeerDescriptor& peer = census.entries.at(id).peer;
       transport.call(peer, call, census_answer_timeout,
                      std::bind_front(&CensusRun::answered, shared_from_this(), peer.id));
+      ++unanswered;
     }
   }
 

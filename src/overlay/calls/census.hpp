@@ -13,17 +13,17 @@ inline constexpr std::size_t census_peers_max = 8192;
 struct Census {
   struct Entry {
     PeerDescriptor peer;
-    Answer answer;  // errc::timed_out if there was none
+    Answer answer;  // Its error is errc::timed_out if the peer did not answer.
   };
   std::map<Id, Entry> entries;
-  std::vector<std::string> lost;  // peers that have failed, and so were not asked
-  bool truncated = false;         // the ring has more than census_peers_max peers
+  std::vector<std::string> lost;  // These peers have failed, and so were not asked.
+  bool truncated = false;         // The ring has more than census_peers_max peers.
 };
 
-// Makes an answer lead to this peer.
+// Adds a leaf to a peer's answer, so that the census asks that leaf too.
 void add_leaf(durable::Listing& listing, const PeerDescriptor& leaf);
 
-// Begins with `first`, which must not be empty. Never completes within the call.
+// Begins with `first`, which must not be empty. It never completes within the call.
 void take_census(Transport& transport, const std::vector<PeerDescriptor>& first, Call call,
                  std::function<void(Census&&)> done);
 

@@ -1,4 +1,7 @@
 // Carries calls to peers, including this one, and matches the answers to them.
+//
+// Each call is sent once, and the caller decides whether to repeat it. Incoming calls go to the
+// `Serve` function, which may answer at once or later. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -17,7 +20,7 @@ inline bool is_same_process(const PeerDescriptor& a, const PeerDescriptor& b) {
 class Transport {
  public:
   using Serve = std::function<void(const PeerDescriptor& from, Call&& call, const OnAnswer& done)>;
-  // The link's lane for a call and its answer.
+  // Chooses the link's lane for a call and its answer.
   using LaneOf = Id (*)(const Call& call);
 
   Transport(wire::TaskEnv& env, PeerRef self, std::function<bool()> is_stopping, LaneOf lane_of,
@@ -41,14 +44,14 @@ class Transport {
     MonoTime started;
     MonoTime deadline;
     OnAnswer done;
-    std::uint64_t delivered = 0;  // by the link, when the deadline was last extended
+    std::uint64_t delivered = 0;  // LinkProgress::delivered when the deadline last passed.
     bool given_up = false;
   };
 
   void send(const PeerDescriptor& to, const Id& lane, Frame&& frame);
   void handle(const PeerDescriptor& from, Frame&& frame);
   bool is_due(const Pending& pending, MonoTime now) const;
-  bool is_transferring(Pending& pending);
+  bool check_link_progress(Pending& pending);
   void watch_deadlines();
 
   wire::TaskEnv& env_;
@@ -58,7 +61,7 @@ class Transport {
   const Serve serve_;
   std::map<std::uint64_t, Pending> pending_;
   std::uint64_t last_id_ = env_.random().next();
-  bool watching_ = false;
+  bool watching_ = false;  // The timer of watch_deadlines() is running.
 };
 
 }  // namespace canopy::calls

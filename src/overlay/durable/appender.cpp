@@ -11,7 +11,8 @@
 namespace canopy::durable {
 
 namespace {
-constexpr std::size_t append_bytes_max = std::size_t{1} << 20;  // unless it has one message
+// Only an append with a single publish can be larger.
+constexpr std::size_t append_bytes_max = std::size_t{1} << 20;
 constexpr std::size_t append_chunks_max = 1024;
 // Less than this waits for the append in flight, and then shares a commit with later publishes.
 // With a distant gateway, it waits for at most a quarter of a round trip.
@@ -27,18 +28,23 @@ constexpr Duration lane_idle_max = std::chrono::minutes(1);
 void Appender::append(const wire::Publish& publish, wire::LogLabels labels,
                       scribe::Events::Stored done) {
   LogLane& lane = lanes_[publish.group];
-  lane.used = caller_.now();
-  lane.has_ids |= !labels.ids.empty() && labels.first_number == 0;
+  lane.used_at = caller_.now();
+  if (!labels.ids.empty() && labels.first_number == 0) lane.has_ids = true;
   lane.waiting.push_back({publish, std::move(labels), std::move(done)});
   lane.waiting_bytes += lane.waiting.back().bytes();
-  if (!lane.send_due && (lane.appends.empty() || may_overlap(publish.group, lane)))
-    send_after({}, publish.group, lane);
+  if (!lane.send_due) {
+    bool may_send = true;
+    if (!lane.appends.empty()) may_send = try_overlap(publish.group, lane);
+    if (may_send) send_after({}, publish.group, lane);
+  }
   expire_later();
 }
 
+// A lane has at most one task without a delay, and one with a delay.
 void Appender::send_after(Duration delay, const Id& group, LogLane& lane) {
   const auto scheduled = delay == Duration::zero() ? &LogLane::send_due : &LogLane::pause_runs;
-  if (std::exchange(lane.*scheduled, true)) return;
+  if (lane.*scheduled) return;
+  lane.*scheduled = true;
   caller_.after(delay, [this, group, scheduled] {
     const auto found = lanes_.find(group);
     if (found == lanes_.end()) return;
@@ -47,6 +53,8 @@ void Appender::send_after(Duration delay, const Id& group, LogLane& lane) {
   });
 }
 
+// Sends what the window allows. The oldest append counts towards neither the window nor the budget,
+// so every lane makes progress.
 void Appender::send(const Id& group, LogLane& lane) {
   std::size_t in_flight = 0;
   for (std::size_t i = 0; i < lane.appends_max && in_flight < lane.window.bytes(); ++i) {
@@ -54,7 +62,11 @@ void Appender::send(const Id& group, LogLane& lane) {
                    !caller_.budget().has_room_for(append_bytes(lane))))
       return;
     if (i == lane.appends.size()) {
-      if (lane.waiting.empty() || (i != 0 && !may_overlap(group, lane))) return;
+      if (lane.waiting.empty()) return;
+      if (i != 0) {
+        const bool may_overlap = try_overlap(group, lane);
+        if (!may_overlap) return;
+      }
       lane.appends.push_back(take_waiting(lane));
     }
     if (lane.appends[i].state == Append::State::unsent) transmit(group, lane, i);
@@ -62,8 +74,9 @@ void Appender::send(const Id& group, LogLane& lane) {
   }
 }
 
-// Whether what waits may follow the appends in flight now. Sets a timer if it may do so later.
-bool Appender::may_overlap(const Id& group, LogLane& lane) {
+// Returns whether the waiting publishes may follow the appends in flight now. Sets a timer if they
+// may do so later.
+bool Appender::try_overlap(const Id& group, LogLane& lane) {
   if (!lane.waiting.front().may_accompany(lane.appends.back().publishes.front())) return false;
   if (lane.waiting_bytes >= std::min(overlap_bytes_min, append_bytes(lane))) return true;
   if (lane.pause_runs) return false;
@@ -93,14 +106,13 @@ Appender::Append Appender::take_waiting(LogLane& lane) {
   return append;
 }
 
-bool Appender::is_busy(LogLane& lane, std::size_t bytes_sent) {
+void Appender::note_sent(LogLane& lane, std::size_t bytes) {
   if (lane.sent_at >= lane.counted_from + busy_period) {
     lane.counted_from = lane.sent_at;
     lane.counted_bytes = 0;
   }
-  lane.counted_bytes += bytes_sent;
+  lane.counted_bytes += bytes;
   if (lane.counted_bytes >= busy_bytes_min) lane.busy_until = lane.sent_at + busy_memory;
-  return lane.sent_at < lane.busy_until;
 }
 
 void Appender::transmit(const Id& group, LogLane& lane, std::size_t index) {
@@ -115,10 +127,12 @@ void Appender::transmit(const Id& group, LogLane& lane, std::size_t index) {
     parse(condition, *call.mutable_condition());
   }
   append.state = Append::State::sent;
-  append.attempt = ++attempts_;
+  ++attempts_;
+  append.attempt = attempts_;
   lane.sent_at = caller_.now();
   append.start = lane.window.start(lane.sent_at);
-  if (is_busy(lane, append.bytes)) call.set_keep(caller_.keep_for(group));
+  note_sent(lane, append.bytes);
+  if (lane.sent_at < lane.busy_until) call.set_keep(caller_.keep_for(group));
   const bool overlapped = index != 0;
   if (overlapped) caller_.budget().take(append.bytes);
   OnAnswer done = [this, group, attempt = append.attempt, overlapped,
@@ -126,7 +140,10 @@ void Appender::transmit(const Id& group, LogLane& lane, std::size_t index) {
     if (overlapped) caller_.budget().give_back(bytes);
     answered(group, attempt, overlapped, answer);
   };
-  if (!overlapped) return caller_.call(std::move(call), std::move(done));
+  if (!overlapped) {
+    caller_.call(std::move(call), std::move(done));
+    return;
+  }
   append.overlapped = true;
   call.set_after(wire::first_id(lane.appends[index - 1].publishes.front().publish).sequence);
   call.set_unanswered(static_cast<std::uint32_t>(index));
@@ -142,21 +159,29 @@ void Appender::answered(const Id& group, std::uint64_t attempt, bool overlapped,
   if (append == lane.appends.end()) return;
   const errc error = error_of(answer);
   const Waiting& first = append->publishes.front();
-  if (!first.labels.condition.empty() &&
-      (error == errc::conflict || error == errc::version || error == errc::limit))
-    return refuse_condition(group, lane, answer);
+  const bool may_be_about_condition =
+      error == errc::conflict || error == errc::version || error == errc::limit;
+  if (!first.labels.condition.empty() && may_be_about_condition) {
+    refuse_condition(group, lane, answer);
+    return;
+  }
   lane.appends_max = 1;
   if (error == errc{}) {
     lane.appends_max =
         answer.windows() && !lane.has_ids ? appends_remembered_max : appends_in_flight_max;
     lane.window.completed(append->start, append->bytes, caller_.round_trip(group), caller_.now());
   }
-  if (error != errc{} && !overlapped) return fail(group, lane, error_code_of(answer));
+  if (error != errc{} && !overlapped) {
+    fail(group, lane, error_code_of(answer));
+    return;
+  }
   append->state = error == errc{} ? Append::State::stored : Append::State::failed;
   if (error == errc{}) note_positions(*append, answer);
   finish_stored(group, lane);
 }
 
+// The answer lists the messages that the log already had, with their earlier positions. The others
+// have consecutive positions from Answer::position on.
 void Appender::note_positions(Append& append, const Answer& answer) {
   append.runs.clear();
   auto repeat = answer.repeats().begin();
@@ -171,9 +196,14 @@ void Appender::note_positions(Append& append, const Answer& answer) {
       std::uint32_t run_end = end;
       if (has_repeat) run_end = std::min(end, repeat->index() + (repeated ? repeat->count() : 0));
       std::uint32_t count = run_end - index;
-      const std::uint64_t first = repeated ? repeat->position() + (index - repeat->index())
-                                           : std::exchange(next_position, next_position + count);
+      std::uint64_t first = next_position;
+      if (repeated) {
+        first = repeat->position() + (index - repeat->index());
+      } else {
+        next_position += count;
+      }
       const std::uint64_t epoch = position_in(answer.head(), first).epoch;
+      // A run has one epoch, but repeated messages may have been stored in several.
       while (repeated && position_in(answer.head(), first + count - 1).epoch != epoch) count /= 2;
       append.runs.push_back({count, {epoch, first + count - 1}, repeated, answer.holder()});
       index += count;
@@ -206,10 +236,11 @@ void Appender::finish_stored(const Id& group, LogLane& lane) {
 }
 
 void Appender::fail(const Id& group, LogLane& lane, boost::system::error_code error) {
-  // The log cannot have stored a later append without the oldest one.
+  // `no_storage` promises that nothing was stored, which an overlapped attempt puts in doubt. Only
+  // the oldest append matters, because the log cannot have stored a later one without it.
   if (error == errc::no_storage && lane.appends.front().overlapped)
     error = explained(errc::timed_out, error_cause(error));
-  // A gateway of 8ee1399 or ae117b8c that has taken the log over may have dropped its receipt.
+  // A gateway of 0.1.1 or 0.2.0 that has taken the log over may have dropped the append's receipt.
   if (error == errc::conflict && lane.appends.size() > appends_in_flight_max)
     error = errc::timed_out;
   const auto credentials = lane.appends.front().publishes.front().credentials();
@@ -217,7 +248,8 @@ void Appender::fail(const Id& group, LogLane& lane, boost::system::error_code er
   for (Append& append : std::exchange(lane.appends, {}))
     std::ranges::move(append.publishes, std::back_inserter(failed));
   for (Waiting& one : std::exchange(lane.waiting, {})) {
-    if (error == errc::denied && one.credentials() != credentials) {  // it gets its own answer
+    // A publish with other credentials may be allowed, so it gets its own attempt.
+    if (error == errc::denied && one.credentials() != credentials) {
       lane.waiting.push_back(std::move(one));
     } else {
       lane.waiting_bytes -= one.bytes();
@@ -233,17 +265,19 @@ void Appender::refuse_condition(const Id& group, LogLane& lane, const Answer& an
   const Waiting refused = std::move(lane.appends.front().publishes.front());
   lane.appends.pop_front();
   send(group, lane);
+  // The caller learns the position that the log has instead of the expected one.
   const scribe::StoredRun actual{1, {0, answer.position()}};
   refused.done(error_code_of(answer), {&actual, 1});
 }
 
 void Appender::expire_later() {
-  if (lanes_.empty() || std::exchange(expiring_, true)) return;
+  if (lanes_.empty() || expiring_) return;
+  expiring_ = true;
   caller_.after(lane_idle_max, [this] {
     expiring_ = false;
     std::erase_if(lanes_, [now = caller_.now()](const auto& entry) {
       const LogLane& lane = entry.second;
-      return lane.waiting.empty() && lane.appends.empty() && now - lane.used >= lane_idle_max;
+      return lane.waiting.empty() && lane.appends.empty() && now - lane.used_at >= lane_idle_max;
     });
     expire_later();
   });

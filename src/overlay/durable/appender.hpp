@@ -4,7 +4,7 @@
 // LogWindow, so that neither the disk nor the link idles. Each of those names its predecessor,
 // and the log refuses it out of turn. Only the oldest append is retried; if an overlapped one
 // fails, it is sent again once it is the oldest, and so are all behind it (go-back-N).
-// A publish with a condition travels alone, and its refusal affects no other.
+// A publish with a condition travels alone, and its refusal affects no other. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -22,7 +22,7 @@ class Appender {
 
   // Whether the group has been appended to recently.
   bool knows(const Id& group) const { return lanes_.contains(group); }
-  // If a publish fails, so do all that wait behind it. Does not call Scribe.
+  // If a publish fails, so do all that wait behind it. This function does not call Scribe.
   void append(const wire::Publish& publish, wire::LogLabels labels, scribe::Events::Stored done);
 
  private:
@@ -31,7 +31,7 @@ class Appender {
     wire::LogLabels labels;
     scribe::Events::Stored done;
 
-    // What the right to publish depends on.
+    // The right to publish depends on the proof, and on whether the log captures the messages.
     std::pair<wire::ProofRef, bool> credentials() const {
       return {publish.proof, labels.names.empty()};
     }
@@ -44,37 +44,48 @@ class Appender {
     }
   };
   struct Append {
-    enum class State : std::uint8_t { unsent, sent, stored, failed };
+    enum class State : std::uint8_t {
+      unsent,  // It has no current attempt, and is sent when the window allows.
+      sent,    // The current attempt has no answer yet.
+      stored,  // The log has it. It completes when all earlier appends have.
+      failed,  // An overlapped attempt has failed. Nothing behind it is sent until it is the
+               // oldest.
+    };
 
-    std::vector<Waiting> publishes;  // the same in every attempt, and with the same credentials
+    // They are the same in every attempt, and all have the same credentials.
+    std::vector<Waiting> publishes;
     std::size_t bytes = 0;
     State state = State::unsent;
-    std::uint64_t attempt = 0;                 // answers to earlier ones are ignored
-    bool overlapped = false;                   // in any attempt, which may therefore have stored it
-    std::vector<scribe::StoredRun> runs = {};  // of all publishes; none spans two
+    std::uint64_t attempt = 0;  // Answers to earlier attempts are ignored.
+    bool overlapped = false;    // Some attempt was overlapped, and may have stored it unnoticed.
+    // The positions of the stored messages, in order. No run spans two publishes.
+    std::vector<scribe::StoredRun> runs = {};
     LogWindow::Start start = {};
   };
+  // The appends to one log.
   struct LogLane {
-    std::deque<Append> appends;
-    std::deque<Waiting> waiting;
+    std::deque<Append> appends;   // The oldest is first.
+    std::deque<Waiting> waiting;  // These publishes are not part of an append yet.
     std::size_t waiting_bytes = 0;
     LogWindow window{std::size_t{4} << 20};
-    std::size_t appends_max = 1;  // in flight; more only after a success
-    bool has_ids = false;         // of single messages, which can make the log's receipts large
-    bool send_due = false;
-    bool pause_runs = false;
-    MonoTime sent_at;
+    std::size_t appends_max = 1;  // More than one may be in flight only after a success.
+    // Single messages have had publish ids, which can make the log's receipts large.
+    bool has_ids = false;
+    bool send_due = false;    // A task is about to call send().
+    bool pause_runs = false;  // A timer will call send() at the end of a pause.
+    MonoTime sent_at;         // When the latest attempt left.
+    // These three decide whether the lane is busy (note_sent()).
     MonoTime counted_from;
     std::size_t counted_bytes = 0;
     MonoTime busy_until;
-    MonoTime used;
+    MonoTime used_at;  // When the latest publish was added.
   };
 
   void send(const Id& group, LogLane& lane);
   void send_after(Duration delay, const Id& group, LogLane& lane);
-  bool may_overlap(const Id& group, LogLane& lane);
+  bool try_overlap(const Id& group, LogLane& lane);
   static std::size_t append_bytes(const LogLane& lane);
-  static bool is_busy(LogLane& lane, std::size_t bytes_sent);
+  static void note_sent(LogLane& lane, std::size_t bytes);
   static Append take_waiting(LogLane& lane);
   void transmit(const Id& group, LogLane& lane, std::size_t index);
   void answered(const Id& group, std::uint64_t attempt, bool overlapped, const Answer& answer);
@@ -87,7 +98,7 @@ class Appender {
   LogCaller& caller_;
   std::map<Id, LogLane> lanes_;
   std::uint64_t attempts_ = 0;
-  bool expiring_ = false;
+  bool expiring_ = false;  // The timer that removes idle lanes is running.
 };
 
 }  // namespace canopy::durable

@@ -10,9 +10,13 @@ constexpr Duration bridge_answer_timeout = std::chrono::seconds(1);
 constexpr Duration bridge_question_pause = std::chrono::milliseconds(50);
 constexpr Duration bridge_stall_max = std::chrono::seconds(5);
 
+// One call of await_bridges(). Each step passes a copy of this state on to the next.
 struct BridgeWait {
   void ask() const {
-    if (!describe) return on_log({});
+    if (!describe) {
+      on_log({});
+      return;
+    }
     logs->call(*describe, std::bind_front(&BridgeWait::on_log, *this));
   }
 
@@ -31,27 +35,38 @@ struct BridgeWait {
 
   void on_answers(BridgeProgress slowest, const scribe::RequestOutcome& outcome) {
     for (const auto& reply : outcome.replies) {
-      if (Answer answer; parse(reply.body.view(), answer) && answer.has_head())
+      Answer answer;
+      const bool is_parsed = parse(reply.body.view(), answer);
+      if (is_parsed && answer.has_head())
         slowest.add({answer.position(), answer.head().last(), answer.more()});
     }
     if (end == 0) end = slowest.last;
-    if (slowest.next > end && outcome.error != errc::timed_out) return done({});
-    if (slowest.next <= end && std::exchange(next, slowest.next) != slowest.next)
+    const bool have_read_all = slowest.next > end;
+    if (have_read_all && outcome.error != errc::timed_out) {
+      done({});
+      return;
+    }
+    if (!have_read_all && slowest.next != next) {
+      next = slowest.next;
       progress_at = host->env.now();
-    if (host->env.now() < progress_at + bridge_stall_max)
-      return host->env.after(bridge_question_pause, [*this] { ask(); });
-    if (slowest.next > end || !slowest.is_blocked) return done({});
-    done(explained(errc::unavailable, ErrorCause::bridge_backlog));
+    }
+    if (host->env.now() < progress_at + bridge_stall_max) {
+      host->env.after(bridge_question_pause, [*this] { ask(); });
+    } else if (have_read_all || !slowest.is_blocked) {
+      done({});
+    } else {
+      done(explained(errc::unavailable, ErrorCause::bridge_backlog));
+    }
   }
 
   Host* host;
   Client* logs;
-  std::optional<Call> describe;  // nothing if no gateway serves the log
+  std::optional<Call> describe;  // It is empty if no gateway serves the log.
   Buffer question;
   scribe::Completion done;
-  MonoTime progress_at;
-  std::uint64_t next = 0;
-  std::uint64_t end = 0;
+  MonoTime progress_at;    // When `next` last changed.
+  std::uint64_t next = 0;  // The first unread position of the slowest bridge.
+  std::uint64_t end = 0;   // The log's end in the first answers. Later messages are not awaited.
 };
 
 }  // namespace
@@ -63,8 +78,10 @@ void BridgeProgress::add(const BridgeProgress& other) {
 }
 
 Buffer answer_bridge_question(const Buffer& question, const FindBridgeProgress& find) {
+  if (question.empty()) return {};  // A Finder only wants to know that this gateway exists.
   Call call;
-  if (question.empty() || !parse(question.view(), call)) return {};
+  const bool is_parsed = parse(question.view(), call);
+  if (!is_parsed) return {};
   const BridgeProgress progress = find(group_of(call));
   Answer answer;
   answer.set_position(progress.next);

@@ -10,9 +10,9 @@ namespace canopy::durable {
 inline constexpr std::string_view bridge_consumer_prefix = "bridge:";
 
 struct BridgeProgress {
-  std::uint64_t next = UINT64_MAX;  // the first position that some bridge has not read
-  std::uint64_t last = 0;           // the end of the log, as far as they know
-  bool is_blocked = false;          // that bridge waits for its queue, and not for the log
+  std::uint64_t next = UINT64_MAX;  // The first position that some bridge has not read.
+  std::uint64_t last = 0;           // The end of the log, as far as the bridges know.
+  bool is_blocked = false;          // The slowest bridge waits for its queue, and not for the log.
 
   void add(const BridgeProgress& other);
 };

@@ -23,10 +23,12 @@ inline bool is_behind_caller(const wire::GroupState& state, const Call& call) {
 inline bool allows_call(scribe::AccessControl& access, const wire::GroupState& state,
                         const Call& call, PeerRef caller) {
   if (state.name != name_of(call)) return false;
-  if (call.kind() == Call::GET_RETENTION) return true;  // as public as the definition
+  if (call.kind() == Call::GET_RETENTION)
+    return true;  // The limits are as public as the definition.
   auto right = is_append(call) ? wire::Right::publish : wire::Right::join;
   if (is_management(call)) right = wire::Right::manage;
-  // The publisher's peer has not checked its client against this list, so its name does not count.
+  // The log captures such messages from other names. The publisher's peer has not checked its
+  // client against this group's list, so only a token counts, and not the peer's identity.
   const bool is_captured = !call.chunks().empty() && !call.chunks(0).names().empty();
   if (is_captured && state.access && !state.access->publish.everybody) {
     const wire::Grant tokens{.everybody = false, .keys = state.access->publish.keys};

@@ -68,9 +68,11 @@ Chunk to_chunk(const wire::Publish& publish, const wire::LogLabels& labels) {
 bool is_valid(const Chunk& chunk) {
   constexpr std::size_t id_size = sizeof(wire::IdHash);
   const std::size_t ids = chunk.ids().size();
-  if (chunk.first_number() == 0 ? ids % id_size != 0 || ids / id_size > chunk.count()
-                                : ids != id_size || chunk.first_number() > UINT64_MAX / 2)
-    return false;
+  // The chunk has either at most one id for each message, or the id of a numbered series.
+  const bool has_valid_ids = chunk.first_number() == 0
+                                 ? ids % id_size == 0 && ids / id_size <= chunk.count()
+                                 : ids == id_size && chunk.first_number() <= UINT64_MAX / 2;
+  if (!has_valid_ids) return false;
   if (!chunk.names().empty() && !wire::has_names(chunk.names(), chunk.count())) return false;
   return chunk.publisher().size() == Id::byte_count && chunk.sequence() != 0 &&
          wire::is_batch(chunk.batch(), chunk.count()) &&

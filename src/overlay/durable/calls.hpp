@@ -1,4 +1,4 @@
-// Builds and checks calls. Pure functions.
+// Builds and checks the calls to a log and their answers (proto/durable.proto). Pure functions.
 #pragma once
 
 #include "overlay/wire/durable_messages.hpp"
@@ -37,11 +37,14 @@ wire::MessageId first_id(const Chunk& chunk);
 
 // A log remembers this many appends of each publisher, in order to recognise retries.
 constexpr std::size_t appends_in_flight_max = 8;
-// On request it remembers up to this many, unless its gateway is of 8ee1399 or ae117b8c.
+// On request it remembers up to this many, unless its gateway is of 0.1.1 or 0.2.0.
 constexpr std::size_t appends_remembered_max = 32;
 
 // A log's epochs derive from the time (see epochs.hpp). Those of ordered groups are larger.
 constexpr std::uint64_t epoch_min = std::uint64_t{1} << 30;
-constexpr bool is_log_epoch(std::uint64_t epoch) { return epoch >= epoch_min && epoch >> 40 == 0; }
+constexpr std::uint64_t log_epoch_max = (std::uint64_t{1} << 40) - 1;
+constexpr bool is_log_epoch(std::uint64_t epoch) {
+  return epoch >= epoch_min && epoch <= log_epoch_max;
+}
 
 }  // namespace canopy::durable

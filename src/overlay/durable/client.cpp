@@ -10,9 +10,9 @@ using boost::system::error_code;
 
 namespace {
 constexpr Duration call_time_max = std::chrono::seconds(20);
-// It outlasts an outage of 20 s and the recovery, but not a command's default timeout.
+// An append outlasts an outage of 20 s and the recovery, but not a command's default timeout.
 constexpr Duration append_time_max = std::chrono::seconds(25);
-constexpr Duration attempt_timeout = std::chrono::seconds(2);  // grows with each timeout
+constexpr Duration attempt_timeout = std::chrono::seconds(2);  // Each timeout adds this much again.
 constexpr Duration retry_pause = std::chrono::milliseconds(200);
 // A gateway that has just started needs a moment to become known.
 constexpr Duration gateway_grace = std::chrono::seconds(2);
@@ -22,7 +22,7 @@ constexpr Duration lost_store_grace = std::chrono::seconds(1);
 constexpr Duration definition_time_max = std::chrono::seconds(5);
 constexpr std::size_t homes_max = 100'000;
 
-// Why the search has found no home for a group that the root knows as durable.
+// Explains why the search has found no home for a group that the root knows as durable.
 Answer absence_of(const wire::GroupState& group, const Location& location) {
   const auto store = location.stores.find(group.first_store);
   const bool has_store = store != location.stores.end();
@@ -32,7 +32,7 @@ Answer absence_of(const wire::GroupState& group, const Location& location) {
                  has_store ? store->second.name : group.first_gateway);
 }
 
-// Done here, because gateways of earlier versions give no causes.
+// The caller's side adds these causes, because gateways of earlier versions give none.
 Answer with_cause(Answer answer, const Call& call) {
   if (error_of(answer) == errc::limit && !call.consumer().empty())
     return failure(errc::limit, ErrorCause::too_many_consumers);
@@ -60,13 +60,17 @@ void Client::call(Call call, OnAnswer done) {
 
 void Client::call_once(Call call, OnAnswer done) {
   const auto home = homes_.find(group_of(call));
-  if (home == homes_.end())
-    return after({}, [done = std::move(done)] { done(failure(errc::no_storage)); });
-  add_record(call);
+  if (home == homes_.end()) {
+    after({}, [done = std::move(done)] { done(failure(errc::no_storage)); });
+    return;
+  }
+  add_known_list(call);
   transport_.call(home->second, std::move(call), attempt_timeout, std::move(done));
 }
 
-void Client::add_record(Call& call) const {
+// Tells the gateway which access list this peer knows, so that it can notice if it has missed a
+// change (is_behind_caller()).
+void Client::add_known_list(Call& call) const {
   const scribe::NameHistory record = host_.scribe.history_of(name_of(call));
   const bool is_restricted = record.exists() && record.restricted;
   call.set_generation(is_restricted ? record.generation : 0);
@@ -118,7 +122,7 @@ void Client::attempt(const ExchangePtr& exchange) {
 
 void Client::send(const ExchangePtr& exchange, const PeerDescriptor& gateway) {
   const Duration timeout = attempt_timeout * (exchange->timeouts + 1);
-  add_record(exchange->call);
+  add_known_list(exchange->call);
   transport_.call(gateway, exchange->call, timeout, [this, exchange, gateway](Answer&& answer) {
     // A restarted gateway answers in place of its former process, which holds no bodies.
     if (answer.holder() != 0 && answer.holder() != boot_mark(gateway.id, gateway.incarnation)) {
@@ -131,39 +135,48 @@ void Client::send(const ExchangePtr& exchange, const PeerDescriptor& gateway) {
       exchange->obstacle = std::move(answer);
       return give_up(*exchange);
     }
-    switch (error_of(answer)) {
-      case errc::timed_out: ++exchange->timeouts; [[fallthrough]];
-      case errc::unavailable: exchange->in_doubt = true; [[fallthrough]];
-      case errc::no_storage:
-      case errc::no_such_group: homes_.erase(group_of(exchange->call)); return retry(exchange);
-      default: return exchange->done(with_cause(std::move(answer), exchange->call));
+    const errc error = error_of(answer);
+    const bool is_in_doubt = error == errc::timed_out || error == errc::unavailable;
+    const bool is_not_home = error == errc::no_storage || error == errc::no_such_group;
+    if (error == errc::timed_out) ++exchange->timeouts;
+    if (is_in_doubt) exchange->in_doubt = true;
+    if (is_in_doubt || is_not_home) {
+      homes_.erase(group_of(exchange->call));
+      retry(exchange);
+    } else {
+      exchange->done(with_cause(std::move(answer), exchange->call));
     }
   });
 }
 
+// No gateway has confirmed the log, so the group's root is asked whether there should be one.
 // Unless the root knows who created the group, a gateway that is away may still have it.
 void Client::explain_absence(const ExchangePtr& exchange, const Location& location) {
-  host_.scribe.look(
-      name_of(exchange->call), [=, this](error_code error, const wire::GroupState& state) {
-        if (state.mode == wire::GroupMode::durable) return await_log(exchange, state, location);
-        const bool deleted = error_cause(error) == ErrorCause::deleted;
-        const bool settled = state.created || (deleted && !exchange->in_doubt) ||
-                             !(location.uncertain || exchange->in_doubt);
-        if (!settled) return retry(exchange);
-        if (error && error != errc::no_such_group) return retry(exchange);
-        // Callers who know the group as durable wait for its definition to be restored.
-        const bool was_durable = is_append(exchange->call) || exchange->call.epoch() != 0;
-        // An append also waits if the root has never heard of the group: this peer may be cut off.
-        if (error ? !deleted && is_append(exchange->call) : !state.created && was_durable) {
-          exchange->obstacle = failure(errc::no_storage, ErrorCause::gateway_away);
-          return retry(exchange);
-        }
-        if (error)
-          return exchange->done(
-              failure(errc::no_such_group, deleted ? ErrorCause::deleted : ErrorCause::none));
-        exchange->done(failure(errc::unsupported, ErrorCause::not_durable,
-                               state.mode == wire::GroupMode::ordered ? "ordered" : "best-effort"));
-      });
+  host_.scribe.look(name_of(exchange->call), [=, this](error_code error,
+                                                       const wire::GroupState& state) {
+    if (state.mode == wire::GroupMode::durable) return await_log(exchange, state, location);
+    const bool deleted = error_cause(error) == ErrorCause::deleted;
+    const bool settled = state.created || (deleted && !exchange->in_doubt) ||
+                         !(location.uncertain || exchange->in_doubt);
+    if (!settled) return retry(exchange);
+    if (error && error != errc::no_such_group) return retry(exchange);
+    // Callers who know the group as durable wait for its definition to be restored.
+    const bool was_durable = is_append(exchange->call) || exchange->call.epoch() != 0;
+    // An append also waits if the root has never heard of the group: this peer may be cut off.
+    const bool awaits_definition =
+        error ? !deleted && is_append(exchange->call) : !state.created && was_durable;
+    if (awaits_definition) {
+      exchange->obstacle = failure(errc::no_storage, ErrorCause::gateway_away);
+      return retry(exchange);
+    }
+    if (error) {
+      exchange->done(
+          failure(errc::no_such_group, deleted ? ErrorCause::deleted : ErrorCause::none));
+    } else {
+      exchange->done(failure(errc::unsupported, ErrorCause::not_durable,
+                             state.mode == wire::GroupMode::ordered ? "ordered" : "best-effort"));
+    }
+  });
 }
 
 // A gateway that is away may come back. Waiting for one that lacks the log is of no use.
@@ -173,8 +186,16 @@ void Client::await_log(const ExchangePtr& exchange, const wire::GroupState& grou
   exchange->obstacle = absence_of(group, location);
   const Call::Kind kind = exchange->call.kind();
   const bool needs_right = kind != Call::PROBE && kind != Call::CREATE;
-  if (needs_right && !allows_call(host_.scribe.access_control(), group, exchange->call, host_.self))
-    return exchange->in_doubt ? give_up(*exchange) : exchange->done(failure(errc::denied));
+  if (needs_right &&
+      !allows_call(host_.scribe.access_control(), group, exchange->call, host_.self)) {
+    // `denied` would claim that no earlier attempt has had an effect.
+    if (exchange->in_doubt) {
+      give_up(*exchange);
+    } else {
+      exchange->done(failure(errc::denied));
+    }
+    return;
+  }
   const bool missing = cause_of(exchange->obstacle) == ErrorCause::log_missing;
   exchange->missing_since = missing ? std::min(exchange->missing_since, now) : never;
   const Duration grace =
@@ -199,15 +220,16 @@ void Client::create(Call call, Define define, scribe::CreateCompletion done) {
   place({std::move(call), std::move(define), std::move(done), host_.env.now()});
 }
 
+// Looks for the log, or else for a store that can create it, until one appears or the time is up.
 void Client::place(const Creation& creation) {
   finder_.find(name_of(creation.call), [this, creation](const Location& location) {
     if (location.home) return creation.define({}, creation.done);
-    // The gateway that has not answered may be a daemon's.
-    if (!location.stores.empty() && !(location.is_last_resort && location.uncertain))
-      return define(creation, location);
+    // Another application's store is not used while a gateway that may be a daemon's is silent.
+    const bool may_find_better = location.is_last_resort && location.uncertain;
+    if (!location.stores.empty() && !may_find_better) return define(creation, location);
     if (host_.is_stopping()) return creation.done(errc::shutting_down, {});
-    if (host_.env.now() - creation.started >= (location.uncertain ? call_time_max : gateway_grace))
-      return refuse(creation, location);
+    const Duration time_max = location.uncertain ? call_time_max : gateway_grace;
+    if (host_.env.now() - creation.started >= time_max) return refuse(creation, location);
     host_.env.after(retry_pause, [this, creation] { place(creation); });
   });
 }
@@ -264,7 +286,8 @@ void Client::check(const wire::GroupState& group, const std::function<void(error
 void Client::on_unreachable(const PeerDescriptor& peer) {
   transport_.give_up(peer);
   finder_.forget(peer);
-  if (gateways_used_.erase(peer.id) == 0) return;
+  const bool was_used = gateways_used_.erase(peer.id) != 0;
+  if (!was_used) return;
   std::erase_if(homes_, [&](const auto& home) { return home.second.id == peer.id; });
 }
 

@@ -1,4 +1,8 @@
 // Makes calls to a group's log from any peer, and repeats them while its gateway fails over.
+//
+// The gateway that serves a log is called its home. Homes are found by a Finder, and cached until a
+// call to one fails. If a log has no home, the group's root decides whether the call waits or
+// fails. Not thread-safe.
 #pragma once
 
 #include "overlay/durable/finder.hpp"
@@ -46,15 +50,16 @@ class Client final : public LogCaller {
   void on_unreachable(const PeerDescriptor& peer);
 
  private:
+  // One call, with all of its attempts.
   struct Exchange {
     Call call;
     OnAnswer done;
     MonoTime started;
-    std::optional<PeerDescriptor> gateway = {};  // if set, no other may be used
+    std::optional<PeerDescriptor> gateway = {};  // If it is set, no other gateway may be used.
     unsigned timeouts = 0;
-    bool in_doubt = false;
-    Answer obstacle = {};            // the cause of the latest failure, if one is known
-    MonoTime missing_since = never;  // the gateway has answered without having the log
+    bool in_doubt = false;           // An attempt may have had an effect.
+    Answer obstacle = {};            // The cause of the latest failure, if one is known.
+    MonoTime missing_since = never;  // Since then, the gateway has answered but lacked the log.
   };
   struct Creation {
     Call call;
@@ -64,7 +69,7 @@ class Client final : public LogCaller {
   };
   using ExchangePtr = std::shared_ptr<Exchange>;
 
-  void add_record(Call& call) const;
+  void add_known_list(Call& call) const;
   void attempt(const ExchangePtr& exchange);
   void send(const ExchangePtr& exchange, const PeerDescriptor& gateway);
   void explain_absence(const ExchangePtr& exchange, const Location& location);
@@ -82,7 +87,7 @@ class Client final : public LogCaller {
   Finder finder_;
   Quota budget_{SIZE_MAX, host_.scribe.config().window_budget};
   std::map<Id, PeerDescriptor> homes_;
-  std::set<Id> gateways_used_;  // the peers that `homes_` may name
+  std::set<Id> gateways_used_;  // It contains every peer that `homes_` names.
 };
 
 }  // namespace canopy::durable

@@ -18,6 +18,7 @@ const wire::GroupState* Definitions::recent(const Id& group) {
   if (found == entries_.end()) return nullptr;
   const Duration left = found->second.expires - host_.env.now();
   if (left <= Duration::zero()) return nullptr;
+  // An entry in use is renewed early, so that a busy log's calls do not wait for a fetch.
   if (left < definition_lifetime / 2 && found->second.this_fetch.empty())
     refresh(group, [](errc, const wire::GroupState&) {});
   return &found->second.state;
@@ -50,9 +51,9 @@ void Definitions::ask_root(const wire::GroupState& stored) {
   host_.scribe.look_before_offer(stored.name, [this, stored](error_code error,
                                                              const wire::GroupState& known) {
     if (error && error != errc::no_such_group) return finish(stored.group, errc::unavailable);
-    if (known.mode == stored.mode && known.life >= stored.life &&
-        known.first_store == stored.first_store)
-      return reconcile(stored, known);
+    const bool root_knows_log = known.mode == stored.mode && known.life >= stored.life &&
+                                known.first_store == stored.first_store;
+    if (root_knows_log) return reconcile(stored, known);
     // The answer to an offer distinguishes a deleted group from a forgotten one.
     host_.scribe.offer(stored, [this, stored](error_code failed, const wire::GroupState& merged) {
       if (failed) return finish(stored.group, errc::unavailable);
@@ -66,7 +67,11 @@ void Definitions::reconcile(const wire::GroupState& stored, const wire::GroupSta
     return finish(stored.group, errc::unavailable);
   if (!is_rival(stored, current)) return update(stored, current);
   entries_.at(stored.group).expires = {};
-  current.life == stored.life ? find_older_log(stored, current) : set_aside(stored);
+  if (current.life == stored.life) {
+    find_older_log(stored, current);
+  } else {
+    set_aside(stored);
+  }
 }
 
 void Definitions::find_older_log(const wire::GroupState& stored, const wire::GroupState& current) {
@@ -76,9 +81,9 @@ void Definitions::find_older_log(const wire::GroupState& stored, const wire::Gro
   probe.set_rival(set_aside_definition(stored).group.high64());
   find_(probe, [this, stored, current](const Location& location) {
     if (location.home) return set_aside(stored);
-    if (location.uncertain || !(location.stores.contains(current.first_store) ||
-                                location.lacking.contains(current.first_gateway)))
-      return finish(stored.group, errc::no_such_group);
+    const bool other_has_answered = location.stores.contains(current.first_store) ||
+                                    location.lacking.contains(current.first_gateway);
+    if (location.uncertain || !other_has_answered) return finish(stored.group, errc::no_such_group);
     // The other creation was interrupted, so this log is the only one. It stays marked as a rival,
     // in case the other one appears after all.
     wire::GroupState kept = stored;
@@ -98,21 +103,24 @@ void Definitions::set_aside(const wire::GroupState& stored) {
   storage_(stored.group, call, [this, from = stored.group, to = renamed.group](Answer&& answer) {
     if (answer.error() == 0) {
       ++host_.incidents.logs_set_aside;
-      refresh(to, [](errc, const wire::GroupState&) {});  // tells the ring of the new group
+      // The fetch offers the new group's definition to its root.
+      refresh(to, [](errc, const wire::GroupState&) {});
     }
     finish(from, errc::no_such_group);
   });
 }
 
 void Definitions::report_set_aside(const wire::GroupState& state) {
-  if (host_.incidents.set_aside.emplace(state.group, state).second)
-    host_.env.warn(set_aside_text(state) + ". " + set_aside_remedy(state));
+  const bool is_new = host_.incidents.set_aside.emplace(state.group, state).second;
+  if (is_new) host_.env.warn(set_aside_text(state) + ". " + set_aside_remedy(state));
 }
 
+// Brings the log's copy up to date. A later life deletes the log.
 void Definitions::update(const wire::GroupState& stored, const wire::GroupState& current) {
   if (current.life == stored.life &&
       scribe::mark_of(current.access) == scribe::mark_of(stored.access))
     return finish(stored.group, {}, current);
+  // This store has already deleted the log once, so a restore must have brought it back.
   if (current.log_removed.life > stored.life && current.log_removed.store == store_)
     return reinstate(stored, current);
   Call call = make_call(Call::SET_DEFINITION, stored.name);
@@ -137,7 +145,8 @@ void Definitions::record_removal(wire::GroupState current) {
 // has been created again is never replaced, because its messages may be in another store.
 void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupState& current) {
   if (!current.deleted()) {
-    if (set_aside_.insert(stored.group).second)
+    const bool is_new = warned_of_restore_.insert(stored.group).second;
+    if (is_new)
       host_.env.warn(
           "a restore has brought back the durable group '" + stored.name.name +
           "', but another group has that name now: "
@@ -145,7 +154,7 @@ void Definitions::reinstate(const wire::GroupState& stored, const wire::GroupSta
           "overwrite it");
     return finish(stored.group, errc::no_such_group);
   }
-  set_aside_.erase(stored.group);
+  warned_of_restore_.erase(stored.group);
   wire::GroupState next = stored;
   next.life = current.life + 1;
   next.epoch = std::max(stored.epoch, current.epoch) + 1;

@@ -15,14 +15,14 @@
 
 namespace canopy::durable {
 
-// Executes a call in the partition that owns the log. Never completes within the call.
+// Executes a call in the partition that owns the log. It never completes within the call.
 using Storage = std::function<void(const Id& group, const Call& call, const OnAnswer& done)>;
-// As Finder::find.
+// Looks for a log at all gateways, like Finder::find().
 using FindLog = std::function<void(const Call& probe, const Finder::Found& found)>;
 
 class Definitions {
  public:
-  // Errors: no_such_group, unavailable.
+  // The error is no_such_group or unavailable.
   using Known = std::function<void(errc, const wire::GroupState&)>;
 
   // `store` identifies the storage, and must outlive this object.
@@ -33,17 +33,19 @@ class Definitions {
   const wire::GroupState* recent(const Id& group);
   // Completes with a definition that was fetched after this call.
   void refresh(const Id& group, Known known);
-  // The same, but a fetch that is under way will do. Its callers complete in their order.
+  // Like refresh(), but shares a fetch that is under way. Callers complete in their order.
   void await(const Id& group, Known known);
 
  private:
   struct Entry {
     wire::GroupState state;
     MonoTime expires{};
-    std::vector<Known> this_fetch;
-    std::vector<Known> next_fetch;
+    std::vector<Known> this_fetch;  // It is empty exactly while no fetch is under way.
+    std::vector<Known> next_fetch;  // These callers came after the current fetch began.
   };
 
+  // These are the steps of a fetch. `stored` is the log's copy of the definition, and `current` is
+  // the root's. Every path ends in finish().
   void fetch(const Id& group);
   void ask_root(const wire::GroupState& stored);
   void reconcile(const wire::GroupState& stored, const wire::GroupState& current);
@@ -60,7 +62,8 @@ class Definitions {
   const FindLog find_;
   const std::uint64_t& store_;
   std::map<Id, Entry> entries_;
-  std::set<Id> set_aside_;  // restored logs that have been warned of
+  // The restored logs whose names are taken, and that the operator has been warned of.
+  std::set<Id> warned_of_restore_;
 };
 
 }  // namespace canopy::durable

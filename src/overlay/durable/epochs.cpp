@@ -28,6 +28,7 @@ void begin_epoch(Head& head, std::uint64_t writer, std::uint64_t now) {
   begun.set_epoch(by_clock > latest ? by_clock : latest + 1 + writer % epochs_per_second);
   begun.set_first(head.last() + 1);
   head.set_writer(writer);
+  // The oldest epoch is dropped if the list is full, or if retention has removed all its messages.
   while (epochs.size() > epochs_max || (epochs.size() > 1 && epochs[1].first() < head.first()))
     epochs.erase(epochs.begin());
 }

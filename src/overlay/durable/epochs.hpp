@@ -1,4 +1,4 @@
-// Which history a position of a log belongs to. Pure functions.
+// Tells which history a position of a log belongs to. Pure functions.
 //
 // A log cannot tell a restart from a restore of a plain copy. Therefore every opening of its store
 // starts a new epoch with its first append, like a timeline in PostgreSQL. The head lists the
@@ -31,7 +31,8 @@ bool is_of_log(const Head& head, std::uint64_t epoch);
 // means that the log has gone back.
 std::uint64_t shared_length(const Head& head, const StreamPosition& end);
 
-// The same for a position from a client, which may have got it from a peer of an earlier version.
+// Like shared_length(), but for a position from a client. That may come from a peer of an earlier
+// version, so the original epoch is accepted for every message.
 std::uint64_t resumable_length(const Head& head, const StreamPosition& end);
 
 // Whether a position from a client is part of the log's history.

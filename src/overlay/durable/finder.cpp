@@ -37,7 +37,7 @@ void Finder::list_gateways(const SearchPtr& search) {
     if (!outcome.replies.empty()) gateways_.clear();
     for (const auto& reply : outcome.replies) gateways_.push_back(host_.env.peers()[reply.from]);
     for (const SearchPtr& waiting : std::exchange(awaiting_list_, {})) {
-      waiting->location.uncertain |= outcome.error == errc::timed_out;
+      if (outcome.error == errc::timed_out) waiting->location.uncertain = true;
       for (const PeerDescriptor& gateway : gateways_) ask(waiting, gateway);
       answered(*waiting);
     }
@@ -47,8 +47,9 @@ void Finder::list_gateways(const SearchPtr& search) {
 }
 
 void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
-  if (search->location.home || !search->asked.emplace(gateway.id, gateway.incarnation).second)
-    return;
+  if (search->location.home) return;
+  const bool is_new = search->asked.emplace(gateway.id, gateway.incarnation).second;
+  if (!is_new) return;
   ++search->unanswered;
   transport_.call(gateway, search->probe, probe_timeout, [this, search, gateway](Answer&& answer) {
     Location& location = search->location;
@@ -56,7 +57,7 @@ void Finder::ask(const SearchPtr& search, const PeerDescriptor& gateway) {
     if (error == errc{}) {
       location.home = gateway;
     } else if (error != errc::no_such_group) {
-      location.uncertain |= error != errc::no_storage;
+      if (error != errc::no_storage) location.uncertain = true;
     } else {
       const bool is_own = gateway.id == host_.env.peers().id(host_.self);
       if (location.stores.empty() || is_own ||

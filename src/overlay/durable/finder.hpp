@@ -1,4 +1,7 @@
 // Finds a gateway that serves a group's log, by asking all of them. The first to confirm wins.
+//
+// A search probes this node and the gateways of the last listing at once. Meanwhile it lists the
+// members of gateways_group() again, and probes those that are new. Not thread-safe.
 #pragma once
 
 #include <optional>
@@ -10,14 +13,15 @@
 namespace canopy::durable {
 
 struct Location {
-  std::optional<PeerDescriptor> home;
-  // Without a home: a working gateway for each store, and the store to use for a new log, which is
-  // preferably this node's, and otherwise a daemon's.
-  std::map<std::uint64_t, PeerDescriptor> stores;
+  std::optional<PeerDescriptor> home;  // The gateway that serves the log.
+
+  // The other fields are complete only if there is no home.
+  std::map<std::uint64_t, PeerDescriptor> stores;  // It has a working gateway for each store.
+  // The store for a new log. This node's is preferred, and then a daemon's.
   std::uint64_t preferred_store = 0;
-  bool is_last_resort = false;    // that store is another application's
-  std::set<std::string> lacking;  // the names of the gateways that do not have the log
-  bool uncertain = false;         // a gateway did not answer, or its storage is unavailable
+  bool is_last_resort = false;    // The preferred store belongs to another application.
+  std::set<std::string> lacking;  // The names of the gateways that do not have the log.
+  bool uncertain = false;         // A gateway did not answer, or its storage is unavailable.
 };
 
 class Finder {
@@ -35,9 +39,9 @@ class Finder {
  private:
   struct Search {
     Call probe;
-    std::vector<Found> waiting;
-    std::set<std::pair<Id, std::uint64_t>> asked;  // with their incarnations
-    std::size_t unanswered = 0;
+    std::vector<Found> waiting;                    // It is empty once the search has completed.
+    std::set<std::pair<Id, std::uint64_t>> asked;  // The gateways' ids and incarnations.
+    std::size_t unanswered = 0;                    // It counts the probes and the listing.
     Location location;
   };
   using SearchPtr = std::shared_ptr<Search>;
@@ -49,8 +53,8 @@ class Finder {
   Host& host_;
   calls::Transport& transport_;
   std::map<Id, SearchPtr> searches_;
-  std::vector<PeerDescriptor> gateways_;
-  std::vector<SearchPtr> awaiting_list_;
+  std::vector<PeerDescriptor> gateways_;  // The result of the last listing that had replies.
+  std::vector<SearchPtr> awaiting_list_;  // These searches share the listing that is under way.
 };
 
 }  // namespace canopy::durable

@@ -9,12 +9,12 @@
 
 namespace canopy::durable {
 
-// What a gateway has to report.
+// The events that a gateway reports to its operator.
 struct Incidents {
   std::uint64_t logs_set_aside = 0;
   std::uint64_t ids_forgotten_early = 0;
   std::uint64_t conditions_over_limit = 0;
-  std::map<Id, wire::GroupState> set_aside;  // the logs that still exist (rivals.hpp)
+  std::map<Id, wire::GroupState> set_aside;  // Set-aside logs that still exist (rivals.hpp).
 };
 
 struct Host {

@@ -11,11 +11,13 @@ namespace {
 
 constexpr std::size_t concurrent_scans_max = 16;
 constexpr std::size_t listed_log_bytes_max = std::size_t{512} << 10;
-// Then the answer ends early. A prefix that few logs match would otherwise outlast the call.
+// After this time the answer ends early. A scan for a prefix that few logs match would otherwise
+// outlast the call.
 constexpr Duration scan_time_max = std::chrono::seconds(2);
 
 }  // namespace
 
+// One call of list(). It covers the group ids above `after`, up to and including `end`.
 struct Inventory::Scan {
   struct Reader {
     std::shared_ptr<const LogShelf> shelf;
@@ -31,7 +33,8 @@ struct Inventory::Scan {
     for (const auto& [id, log] : logs) {
       if (covered && id > *covered) return;
       bytes += log.ByteSizeLong();
-      if (++count > listed_groups_max || bytes > listed_log_bytes_max) return end_at(id);
+      ++count;
+      if (count > listed_groups_max || bytes > listed_log_bytes_max) return end_at(id);
     }
   }
 
@@ -39,12 +42,12 @@ struct Inventory::Scan {
   std::optional<Id> after;
   OnAnswer done;
   MonoTime deadline;
-  std::optional<Id> peer = {};        // the caller, if entries that name it count
-  std::optional<PublicKey> key = {};  // of the token that it has proven
+  std::optional<Id> peer = {};        // The caller, if it asks with the rights of its peer.
+  std::optional<PublicKey> key = {};  // The key of the token that the caller has proven.
   bool is_operator = false;
-  std::vector<Reader> readers = {};  // that have not reached their end
+  std::vector<Reader> readers = {};  // A reader is removed at the end of its partition.
   std::multimap<Id, Listing::Log> logs = {};
-  std::optional<Id> end = {};
+  std::optional<Id> end = {};  // It is empty while the answer covers all remaining ids.
   Answer answer = {};
 };
 
@@ -138,9 +141,10 @@ void Inventory::add_log(Scan& scan, const std::string& pool, const StoredLog& st
   head.set_bytes_max(stored.head.bytes_max());
   const wire::Grant& readers = scribe::grant_of(group.access, wire::Right::join);
   if (!readers.everybody) log.set_join_mark(group.access->mark);
-  log.set_restricted(!readers.everybody && !scan.is_operator &&
-                     !(scan.peer && scribe::grants(readers, *scan.peer)) &&
-                     !(scan.key && scribe::grants(readers, *scan.key)));
+  const bool may_read = readers.everybody || scan.is_operator ||
+                        (scan.peer && scribe::grants(readers, *scan.peer)) ||
+                        (scan.key && scribe::grants(readers, *scan.key));
+  log.set_restricted(!may_read);
   if (log.restricted()) return;
   head.set_first(stored.head.first());
   head.set_last(stored.head.last());

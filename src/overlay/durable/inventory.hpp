@@ -23,14 +23,14 @@ struct StoredLog {
 
 struct LogPage {
   std::vector<StoredLog> logs;
-  std::optional<Id> next;  // the last id that it covers; unset at the end of the partition
-  bool failed = false;     // some logs could not be read
+  std::optional<Id> next;  // The last id that the page covers, unless the partition ends here.
+  bool failed = false;     // Some logs could not be read.
 };
 
 // The logs of one partition.
 struct LogShelf {
   std::string pool;
-  // Reads a few logs with ids above `after`. Never completes within the call.
+  // Reads a few logs with ids above `after`. It never completes within the call.
   std::function<void(const std::optional<Id>& after, std::function<void(LogPage&&)>)> read;
 };
 
@@ -56,7 +56,7 @@ class Inventory {
 
   Host& host_;
   std::vector<std::weak_ptr<const LogShelf>> shelves_;
-  std::size_t scans_ = 0;
+  std::size_t scans_ = 0;  // The calls of list() that have not been answered yet.
 };
 
 }  // namespace canopy::durable

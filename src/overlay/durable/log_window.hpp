@@ -1,4 +1,4 @@
-// How many bytes a transfer to or from a log keeps in flight. No I/O and no clock.
+// Decides how many bytes a transfer to or from a log keeps in flight. No I/O and no clock.
 //
 // The window holds two round trips and 200 ms of data at the measured rate. While it limits the
 // rate, it therefore at least doubles with each round trip. A slow link, disk or reader shrinks it.
@@ -30,7 +30,7 @@ class LogWindow {
   std::size_t call_bytes() const { return call_bytes_; }
 
   Start start(MonoTime now) const { return {now, completed_}; }
-  // The quickest answer stands for the round trip, which so includes the disk and any forwarding.
+  // The quickest answer stands for the round trip, which thus includes the disk and any forwarding.
   void answered(const Start& start, MonoTime now) {
     quickest_ = std::min(quickest_, now - start.time);
   }
@@ -39,8 +39,10 @@ class LogWindow {
     answered(start, now);
     completed_ += bytes;
     const Duration round_trip = std::max(quickest_, link_round_trip);
+    // The rate is that of all calls which have completed while this one was in flight.
+    const std::uint64_t completed_meanwhile = completed_ - start.completed;
     const std::size_t wanted = std::max<std::size_t>(
-        bytes_min, (completed_ - start.completed) * microseconds(2 * round_trip + allowance) /
+        bytes_min, completed_meanwhile * microseconds(2 * round_trip + allowance) /
                        microseconds(now - start.time));
     bytes_ = std::min(wanted, nearby_bytes_max_ + microseconds(round_trip) * bytes_per_microsecond);
     call_bytes_ = std::max(call_bytes_min, wanted / calls_per_window);
@@ -59,7 +61,7 @@ class LogWindow {
   std::size_t nearby_bytes_max_;
   std::size_t bytes_ = bytes_min;
   std::size_t call_bytes_ = call_bytes_min;
-  std::uint64_t completed_ = 0;
+  std::uint64_t completed_ = 0;  // The bytes of all completed calls.
   Duration quickest_ = Duration::max();
 };
 

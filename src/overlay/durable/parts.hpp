@@ -1,4 +1,5 @@
-// The parts of the protocol that every node has.
+// The parts of the protocol of durable groups that every node has, and the connections between
+// them. The transport also carries the calls of a census and of catalogs. Not thread-safe.
 #pragma once
 
 #include "overlay/durable/appender.hpp"
@@ -15,9 +16,14 @@ struct Parts {
   Parts& operator=(const Parts&) = delete;
 
   void serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done) {
-    if (call.kind() == Call::SYNC_CATALOG) return serve_catalog(from, std::move(call), done);
     const bool is_census = call.kind() >= Call::LIST_GROUPS && call.kind() <= Call::REPORT_TRAFFIC;
-    (is_census ? answer_census : serve_log)(from, std::move(call), done);
+    if (call.kind() == Call::SYNC_CATALOG) {
+      serve_catalog(from, std::move(call), done);
+    } else if (is_census) {
+      answer_census(from, std::move(call), done);
+    } else {
+      serve_log(from, std::move(call), done);
+    }
   }
 
   Host host;
@@ -26,12 +32,12 @@ struct Parts {
                 }};
   Inventory inventory{host};
   const calls::Transport::Serve serve_log = std::bind_front(&Server::serve, &server);
-  calls::Transport::Serve answer_census = serve_log;  // the node replaces it
-  calls::Transport::Serve serve_catalog = serve_log;  // the peer replaces it
+  calls::Transport::Serve answer_census = serve_log;  // The node replaces this default.
+  calls::Transport::Serve serve_catalog = serve_log;  // The peer replaces this default.
   calls::Transport transport{host.env, host.self, host.is_stopping, link_lane_of,
                              std::bind_front(&Parts::serve, this)};
   Client client{host, transport};
-  Finder rival_finder{host, transport};  // its searches must not merge with the client's
+  Finder rival_finder{host, transport};  // Its searches must not merge with the client's.
   Appender appender{client};
 };
 

@@ -6,7 +6,8 @@
 namespace canopy::durable {
 
 namespace {
-constexpr std::size_t range_bytes_max = std::size_t{512} << 10;  // a page may have twice as much
+// Ranges are sized for this many bytes. The page that answers one may have twice as many.
+constexpr std::size_t range_bytes_max = std::size_t{512} << 10;
 constexpr std::size_t ranges_max = 128;
 constexpr int stopped_ticks_max = 5;
 constexpr double earlier_pages_weight = 0.75;
@@ -23,6 +24,7 @@ void ReadAhead::resume(const Answer& answer) {
   head_ = answer.head();
   from_ = 0;
   if (!ranges_.empty() || head_.first() > head_.last()) return;
+  // The first estimate of a message's size is the mean over the whole log.
   recent_bytes_ = static_cast<double>(head_.bytes());
   recent_bytes_ /= static_cast<double>(head_.last() - head_.first() + 1);
   recent_messages_ = 1;
@@ -42,9 +44,10 @@ bool ReadAhead::fetch(std::uint64_t next, std::uint64_t last, std::uint64_t time
     if (range == ranges_.end() || range->first > position) {
       const bool has_room =
           ranges_.size() < ranges_max && caller_.budget().has_room_for(page_bytes());
+      // The first range needs no room, so that every reader makes progress.
       if (!has_room && position != from_) break;
-      range =
-          request(position, std::min(last + 1, range == ranges_.end() ? UINT64_MAX : range->first));
+      const std::uint64_t next_range = range == ranges_.end() ? UINT64_MAX : range->first;
+      range = request(position, std::min(last + 1, next_range));
     }
     position = range->second.end;
     ahead += range->second.bytes;
@@ -63,8 +66,9 @@ ReadAhead::Ranges::iterator ReadAhead::request(std::uint64_t first, std::uint64_
   call.set_position(first);
   call.set_end(first + count);
   call.set_page_bytes(static_cast<std::uint32_t>(2 * page_bytes()));
+  ++calls_;
   caller_.call_once(std::move(call),
-                    [weak = weak_from_this(), first, number = ++calls_](Answer&& answer) {
+                    [weak = weak_from_this(), first, number = calls_](Answer&& answer) {
                       if (const auto self = weak.lock())
                         self->answered(first, number, std::move(answer));
                     });
@@ -78,7 +82,8 @@ void ReadAhead::answered(std::uint64_t first, std::uint64_t call, Answer&& answe
   if (answer.error() != 0 || !answer.windows()) {
     enabled_ = false;
     erase(found);
-    return on_answer_();
+    on_answer_();
+    return;
   }
   Range& range = found->second;
   window_.answered(range.start, caller_.now());

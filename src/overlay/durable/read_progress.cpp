@@ -14,8 +14,11 @@ bool ReadProgress::continues(const StreamPosition& first) const {
 
 void ReadProgress::on_multicast(const StreamPosition& last, bool used) {
   live_ = used;
-  heard_ |= used;
-  if (last != position_in(head_, last.sequence)) return poll();
+  if (used) heard_ = true;
+  if (last != position_in(head_, last.sequence)) {
+    poll();
+    return;
+  }
   if (!used) dropped_ = std::max(dropped_, last.sequence);
   // A publisher of an earlier version gives the original epoch also to the messages of later ones.
   if (last.sequence > known_.sequence && last.epoch != head_.epoch()) known_ = last;
@@ -28,9 +31,12 @@ void ReadProgress::on_hole_before(const StreamPosition& first) {
 }
 
 void ReadProgress::tick() {
-  if (std::exchange(heard_, false)) return;
+  if (heard_) {
+    heard_ = false;
+    return;
+  }
   live_ = false;
-  check_due_ = true;
+  request_fetch(FetchRequest::idle_check);
 }
 
 std::uint64_t ReadProgress::last_wanted() const {
@@ -39,26 +45,28 @@ std::uint64_t ReadProgress::last_wanted() const {
 }
 
 bool ReadProgress::begin_fetch() {
-  const bool needed =
-      std::exchange(poll_, false) || next_ <= std::max({dropped_, dropped_earlier_, last_wanted()});
-  if (!std::exchange(check_due_, false) && !needed) return false;
+  const FetchRequest request = std::exchange(request_, FetchRequest::none);
+  const bool lacks_messages = next_ <= std::max({dropped_, dropped_earlier_, last_wanted()});
+  const bool needed = request == FetchRequest::ordinary || lacks_messages;
+  if (!needed && request == FetchRequest::none) return false;
   checking_ = !needed && next_ > head_.last();
-  dropped_earlier_ = std::max(dropped_earlier_, std::exchange(dropped_, 0));
+  dropped_earlier_ = std::max(dropped_earlier_, dropped_);
+  dropped_ = 0;
   length_at_fetch_ = known_length();
   return true;
 }
 
 std::uint64_t ReadProgress::on_fetched(const Head& head, bool has_messages) {
-  // Multicasts can overtake the answer, so only what was known before the fetch must be in it.
   const bool same_log = head.epoch() == head_.epoch() && head.identity() == head_.identity();
   const std::uint64_t shared = same_log ? shared_length(head, known_) : 0;
   const bool forked = !same_log || shared < std::min(known_.sequence, head.last());
+  // Multicasts can overtake the answer, so only what was known before the fetch must be in it.
   const bool went_back = forked || head.last() < length_at_fetch_;
   const std::uint64_t kept = forked ? shared : head.last();
   const std::uint64_t lost = went_back ? known_length() - kept : 0;
   head_ = head;
   if (went_back || head.last() >= known_.sequence) known_ = position_in(head, head.last());
-  live_ |= checking_ && dropped_ == 0;
+  if (checking_ && dropped_ == 0) live_ = true;
   if (went_back) {
     next_ = std::min(next_, kept + 1);
     live_ = false;

@@ -1,9 +1,12 @@
-// How far one subscriber has read a log, when it must fetch from the gateway, and whether the log
-// has gone back. No I/O; the owner calls tick() once a second, and has one fetch at a time.
+// Tracks how far one subscriber has read a log, when it must fetch from the gateway, and whether
+// the log has gone back. No I/O. The owner calls tick() once a second, and has one fetch at a time.
 //
 // While multicasts arrive without a hole, the log is ahead only by those that are still on their
 // way. Fetching them would send each message twice, so the subscriber neither polls nor fetches.
 #pragma once
+
+#include <algorithm>
+#include <cstdint>
 
 #include "overlay/durable/epochs.hpp"
 
@@ -26,7 +29,7 @@ class ReadProgress {
   void on_hole_before(const StreamPosition& first);
   void tick();
   // Asks for one fetch, whatever the multicasts show.
-  void poll() { poll_ = true; }
+  void poll() { request_fetch(FetchRequest::ordinary); }
 
   // The last position that is known to be in the log and is not expected as a multicast.
   std::uint64_t last_wanted() const;
@@ -40,20 +43,29 @@ class ReadProgress {
   std::uint64_t on_fetched(const Head& head, bool has_messages);
 
  private:
+  // A reason to fetch although no message is known to be missing. A later value overrides an
+  // earlier one, and begin_fetch() clears it.
+  enum class FetchRequest : std::uint8_t {
+    none,
+    idle_check,  // A tick has passed without a usable multicast. The fetch may be small.
+    ordinary,    // poll() has asked for an ordinary fetch.
+  };
+
+  void request_fetch(FetchRequest request) { request_ = std::max(request_, request); }
   std::uint64_t known_length() const { return std::max(known_.sequence, next_ - 1); }
 
   Head head_;
   std::uint64_t next_;
-  StreamPosition known_;               // the latest message that is known to have been stored
-  std::uint64_t length_at_fetch_ = 0;  // known_length() when the fetch began
-  std::uint64_t dropped_ = 0;          // the last position of the multicasts dropped since then
-  std::uint64_t dropped_earlier_ = 0;  // and before then
-  bool live_ = false;                  // multicasts bring the rest of the log
-  bool heard_ = false;                 // a multicast has been used since the last tick
-  bool stalled_ = false;               // the last fetch brought nothing although the log is ahead
-  bool poll_ = false;
-  bool check_due_ = false;
-  bool checking_ = false;
+  StreamPosition known_;               // The latest message that is known to have been stored.
+  std::uint64_t length_at_fetch_ = 0;  // The known_length() when the latest fetch began.
+  // The last positions of the multicasts that were dropped since that fetch began, and before it.
+  std::uint64_t dropped_ = 0;
+  std::uint64_t dropped_earlier_ = 0;
+  FetchRequest request_ = FetchRequest::none;
+  bool live_ = false;      // Multicasts are expected to bring the rest of the log.
+  bool heard_ = false;     // A multicast has been used since the last tick.
+  bool stalled_ = false;   // The last fetch brought nothing, so repeating it would not help.
+  bool checking_ = false;  // See is_checking().
 };
 
 }  // namespace canopy::durable

@@ -1,4 +1,4 @@
-// Two logs with one name, which arise if a group is created on both sides of a split ring.
+// Resolves rivals: two logs with one name, created on the two sides of a split ring.
 //
 // Each log's copy of the definition names the store that created it. When the definitions merge,
 // the older one's store stays, so the other log's gateway sees a difference. Once a gateway has
@@ -17,9 +17,9 @@ bool is_rival(const wire::GroupState& stored, const wire::GroupState& current);
 // The rival's new definition, which is the same in every attempt. It captures no subjects.
 wire::GroupState set_aside_definition(const wire::GroupState& stored);
 
-// Empty unless the log was set aside.
+// Returns the log's name before it was set aside, or an empty string if it never was.
 std::string former_name(const wire::GroupState& state);
-// For the operator, about such a log.
+// These two tell the operator what has happened to such a log, and what to do about it.
 std::string set_aside_text(const wire::GroupState& state);
 std::string set_aside_remedy(const wire::GroupState& state);
 

@@ -47,12 +47,17 @@ void Server::set_storage(Storage storage, std::uint64_t store, bool in_applicati
   in_application_ = in_application;
   store_ = store;
   storage_ = std::move(storage);
-  if (storage_) return join();
-  if (!host_.is_stopping()) host_.scribe.leave(gateways_);
+  if (storage_) {
+    join();
+  } else if (!host_.is_stopping()) {
+    host_.scribe.leave(gateways_);
+  }
 }
 
 void Server::announce_bridge() {
-  if (!storage_ && !std::exchange(has_bridged_, true)) join();
+  if (storage_ || has_bridged_) return;
+  has_bridged_ = true;
+  join();
 }
 
 void Server::join() {
@@ -109,7 +114,8 @@ void Server::serve(const PeerDescriptor& from, Call&& call, const OnAnswer& done
   const bool frequent = is_append(request->call) || kind == Call::READ || kind == Call::COMMIT;
   const wire::GroupState* cached = frequent ? definitions_.recent(group) : nullptr;
   if (cached && is_allowed(*request, *cached)) return execute(*request, *cached);
-  if (cached || kind != Call::APPEND || request->call.after() == 0) return check_afresh(request);
+  const bool is_overlapped_append = kind == Call::APPEND && request->call.after() != 0;
+  if (cached || !is_overlapped_append) return check_afresh(request);
   // If this append waited for a further fetch, later ones would find the cache and overtake it.
   definitions_.await(group, [this, request](errc error, const wire::GroupState& state) {
     if (error != errc{} || !is_allowed(*request, state)) return check_afresh(request);
@@ -123,7 +129,7 @@ void Server::answer_rival(const Request& request) {
   call.set_kind(Call::GET_DEFINITION);
   store(group_of(call), call, [done = request.done, wanted = call.first_store()](Answer&& answer) {
     if (answer.error() != 0) return done(failure(error_of(answer)));
-    // A partition's owner of ae117b8c or earlier has not compared the stores.
+    // A partition's owner of 0.2.0 or earlier has not compared the stores.
     const auto stored = wire::decode_state(answer.definition());
     done(failure(stored && stored->first_store == wanted ? errc{} : errc::no_such_group));
   });
@@ -173,8 +179,10 @@ bool Server::is_allowed(const Request& request, const wire::GroupState& state) {
 void Server::execute(Request& request, const wire::GroupState& state) {
   request.call.set_life(state.life);
   if (should_keep(request, state.group)) return append_and_keep(request, state.group);
-  if (state.subjects.empty() ||
-      (request.call.kind() != Call::DESCRIBE && request.call.kind() != Call::OPEN))
+  // The subjects are part of the definition, and are added to the answer here.
+  const bool wants_subjects =
+      request.call.kind() == Call::DESCRIBE || request.call.kind() == Call::OPEN;
+  if (state.subjects.empty() || !wants_subjects)
     return store(state.group, request.call, request.done);
   store(state.group, request.call,
         [done = request.done, subjects = state.subjects](Answer&& answer) {
@@ -199,22 +207,27 @@ bool Server::should_keep(const Request& request, const Id& group) const {
          (call.keep() == Call::YES || host_.scribe.view(group));
 }
 
-// Repeated messages are not multicast, so nothing would release them.
 void Server::append_and_keep(Request& request, const Id& group) {
   const auto call = std::make_shared<const Call>(std::move(request.call));
   store(group, *call, [this, group, call, done = request.done](Answer&& answer) {
-    const auto keep = [&](const Chunk& chunk) {
-      wire::MessageId last = first_id(chunk);
-      last.sequence += chunk.count() - 1;
-      return host_.scribe.keep_body(group, last, Buffer::copy_of(chunk.batch()), chunk.count());
-    };
-    if (answer.error() == 0 && answer.repeats().empty() && !host_.is_stopping() &&
-        std::ranges::all_of(call->chunks(), keep)) {
-      const PeerDescriptor& self = host_.env.peers()[host_.self];
-      answer.set_holder(boot_mark(self.id, self.incarnation));
-    }
+    // Repeated messages are not multicast, so nothing would release their bodies.
+    if (answer.error() == 0 && answer.repeats().empty() && !host_.is_stopping())
+      keep_bodies(group, *call, answer);
     done(std::move(answer));
   });
+}
+
+// The answer names this process as the holder only if there was room for all bodies.
+void Server::keep_bodies(const Id& group, const Call& call, Answer& answer) {
+  for (const Chunk& chunk : call.chunks()) {
+    wire::MessageId last = first_id(chunk);
+    last.sequence += chunk.count() - 1;
+    const bool is_kept =
+        host_.scribe.keep_body(group, last, Buffer::copy_of(chunk.batch()), chunk.count());
+    if (!is_kept) return;
+  }
+  const PeerDescriptor& self = host_.env.peers()[host_.self];
+  answer.set_holder(boot_mark(self.id, self.incarnation));
 }
 
 void Server::maintain(const Id& group) {
@@ -228,7 +241,9 @@ void Server::maintain_next() {
     // The logs take turns, or those that keep failing would starve the ones with higher ids.
     auto next = maintenance_due_.upper_bound(last_maintained_);
     if (next == maintenance_due_.end()) next = maintenance_due_.begin();
-    const Id group = last_maintained_ = maintenance_due_.extract(next).value();
+    const Id group = *next;
+    maintenance_due_.erase(next);
+    last_maintained_ = group;
     maintaining_.insert(group);
     definitions_.refresh(group, [this, group](errc error, const wire::GroupState&) {
       const bool again = error == errc::unavailable;

@@ -13,7 +13,7 @@ class Server {
  public:
   Server(Host& host, FindLog find);
 
-  // Null withdraws the gateway. Gateways that share their storage have the same `store`.
+  // An empty `storage` withdraws the gateway. Gateways that share one have the same `store`.
   void set_storage(Storage storage, std::uint64_t store = 0, bool in_application = false);
   // Lists this peer among the gateways from now on, even without storage.
   void announce_bridge();
@@ -42,16 +42,17 @@ class Server {
   void execute(Request& request, const wire::GroupState& state);
   bool should_keep(const Request& request, const Id& group) const;
   void append_and_keep(Request& request, const Id& group);
+  void keep_bodies(const Id& group, const Call& call, Answer& answer);
   void maintain_next();
 
   Host& host_;
   const Id gateways_ = scribe::group_id(gateways_group(), Id::bits);
   Storage storage_;
-  std::uint64_t store_ = 0;
-  bool in_application_ = false;
-  bool has_bridged_ = false;
+  std::uint64_t store_ = 0;      // It is 0 while the gateway waits for its database.
+  bool in_application_ = false;  // The gateway runs in an application, and not in a daemon.
+  bool has_bridged_ = false;     // announce_bridge() was called while there was no storage.
   Definitions definitions_;
-  std::size_t request_bytes_ = 0;
+  std::size_t request_bytes_ = 0;  // The size of the calls that have not been answered yet.
   std::set<Id> maintenance_due_;
   std::set<Id> maintaining_;
   Id last_maintained_;

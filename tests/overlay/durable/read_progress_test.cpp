@@ -76,6 +76,14 @@ TEST_F(ReadProgressTest, AStreamThatAnIdleCheckFindsIsLeftToTheMulticastsForOneT
   EXPECT_FALSE(progress.is_checking());
 }
 
+TEST_F(ReadProgressTest, AnIdleTickDoesNotTurnAPollIntoACheck) {
+  progress.poll();
+  progress.tick();
+  ASSERT_TRUE(progress.begin_fetch());
+  EXPECT_FALSE(progress.is_checking());
+  EXPECT_FALSE(progress.begin_fetch());
+}
+
 TEST_F(ReadProgressTest, AMulticastOfAnUnknownEpochIsNotUsed) {
   const StreamPosition foreign{position_in(progress.head(), 1).epoch + 1, 1};
   EXPECT_FALSE(progress.continues(foreign));
