@@ -1,4 +1,4 @@
-// The public handle of a subscription.
+// The public handle of a subscription, and the ways from that handle to its queue.
 #include "base/process.hpp"
 #include "overlay/peer/subscriptions/subscription_state.hpp"
 
@@ -18,7 +18,12 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 Subscription::~Subscription() { leave(); }
 
 void Subscription::leave() noexcept {
-  if (state_) state_->home.is_parent() ? void(immortal(state_)) : state_->leave();
+  if (!state_) return;
+  if (state_->home.is_parent()) {
+    immortal(state_);  // The child of a fork() must neither use nor destroy an inherited queue.
+  } else {
+    state_->leave();
+  }
 }
 
 void Subscription::drain() {
@@ -37,4 +42,19 @@ StreamPosition Subscription::position() const {
   return state_ && !state_->home.is_parent() ? state_->position() : StreamPosition{};
 }
 
+namespace detail {
+
+SubscriptionReader& SubscriptionReader::of(const Subscription& subscription) {
+  return SubscriptionState::of(subscription);
+}
+
+std::shared_ptr<SubscriptionReader> SubscriptionReader::share(const Subscription& subscription) {
+  return SubscriptionState::of(subscription).shared_from_this();
+}
+
+void SubscriptionReader::track(QueueRoom& room, std::shared_ptr<ClientProgress> client) {
+  SubscriptionState::attach(room, std::move(client));
+}
+
+}  // namespace detail
 }  // namespace canopy

@@ -10,16 +10,17 @@
 //
 // "Work" means the messages that no other subscriber has: those of a queue member, and anycasts
 // that want no reply. It goes back to the other members when the subscription ends
-// (work_returns.hpp). It has no mutex or executor: node/shared_queue.hpp adds them, and makes it
-// thread-safe.
+// (work_returns.hpp). It has no mutex or executor: node/client/shared_queue.hpp adds them, and
+// makes it thread-safe.
+//
+// The state lies in parts that have no locks and call nobody back. This class does all locking,
+// keeps the parts consistent with each other, and wakes the subscriber and the sources.
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <list>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -29,12 +30,19 @@
 #include <canopy/message.hpp>
 #include <canopy/subscription.hpp>
 
-#include "base/fifo.hpp"
 #include "base/process.hpp"
 #include "base/promise.hpp"
 #include "overlay/peer/subscriptions/arrival_order.hpp"
+#include "overlay/peer/subscriptions/backpressure.hpp"
 #include "overlay/peer/subscriptions/client_progress.hpp"
+#include "overlay/peer/subscriptions/dropped_events.hpp"
+#include "overlay/peer/subscriptions/event_lanes.hpp"
+#include "overlay/peer/subscriptions/job_count.hpp"
 #include "overlay/peer/subscriptions/lag_detector.hpp"
+#include "overlay/peer/subscriptions/pending_presence.hpp"
+#include "overlay/peer/subscriptions/queue_space.hpp"
+#include "overlay/peer/subscriptions/read_position.hpp"
+#include "overlay/peer/subscriptions/request_slots.hpp"
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::detail {
@@ -71,7 +79,9 @@ class SubscriptionState : public SubscriptionReader,
   bool wants_presence() const noexcept { return options_.presence; }
   bool replies() const noexcept { return options_.requests != 0; }
   // Whether it may have another request to one member.
-  bool takes_request() const noexcept { return !sealed_ && requests_ < options_.requests; }
+  bool takes_request() const noexcept {
+    return !sealed_ && requests_.open_count() < options_.requests;
+  }
   std::uint64_t lost() const noexcept { return lost_.load(std::memory_order_relaxed); }
 
   // Set once, before the subscriber has it.
@@ -134,8 +144,8 @@ class SubscriptionState : public SubscriptionReader,
   void set_position(const StreamPosition& position);
   // Queues an event that only moves position(). receive() leaves it out, and take_runs() does not.
   void skip_to(const StreamPosition& position, const wire::CursorMark& mark = {}) {
-    push_notice(queue_, Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed}, {},
-                mark);
+    push_notice(lanes_.droppable(),
+                Gap{position.epoch, 0, position.sequence, LossCause::not_subscribed}, {}, mark);
   }
   void set_paced(bool paced);
   // Lets a paced queue take this much beyond its bounds, if that is more than the default.
@@ -182,26 +192,26 @@ class SubscriptionState : public SubscriptionReader,
   // Makes room.
   void push(Message message, std::uint32_t count = 1, std::uint64_t loss_number = 0,
             const wire::CursorMark& mark = {});
-  void push(const Gap& gap) { push_notice(queue_, gap); }
+  void push(const Gap& gap) { push_notice(lanes_.droppable(), gap); }
   // Once the event has been taken, position() is `rewound_to`, if that is given.
   void push(const Lost& lost, const StreamPosition& rewound_to = {},
             const wire::CursorMark& mark = {}) {
-    push_notice(queue_, lost, rewound_to, mark);
+    push_notice(lanes_.droppable(), lost, rewound_to, mark);
   }
-  void push(const NoLast& none) { push_notice(kept_, none); }
+  void push(const NoLast& none) { push_notice(lanes_.kept(), none); }
   // Becomes one with that which was not taken yet.
   void push(Presence presence);
-  void push(const RequestEnded& ended) { push_notice(kept_, ended); }
+  void push(const RequestEnded& ended) { push_notice(lanes_.kept(), ended); }
   // The last event; false if the subscription is over anyway. Once it has been taken, position() is
   // `reached`, if that is given.
   bool detach(boost::system::error_code reason, const StreamPosition& reached = {});
 
   // Requests that it has and has not replied to.
-  void request_begins() noexcept { requests_.fetch_add(1, std::memory_order_relaxed); }
+  void request_begins() noexcept { requests_.open(); }
   void request_ends() noexcept;
   // Keeps a request outside the queue while the subscriber has as many as it has asked for.
   void hold_request(Message request);
-  bool holds_requests() const noexcept { return holds_requests_; }
+  bool holds_requests() const noexcept { return requests_.holds_any(); }
   // Call after request_ends(), which may run under the lock. Queues the held requests that now fit.
   void admit_requests();
   // Revokes the newest held request if it has this id.
@@ -219,27 +229,28 @@ class SubscriptionState : public SubscriptionReader,
 
  private:
   using Lock = std::unique_lock<SubscriptionState>;
-  struct Queued {
-    Event event;
-    std::size_t bytes = 0;
-    std::uint64_t number = 0;  // in the order of coming
-    std::uint32_t count = 1;
-    // The loss number of a best-effort run's last message, or where a Lost event rewinds to.
-    StreamPosition position = {};
-    Keys keys = {};
-    wire::CursorMark mark = {};  // of its last message
-    bool extra = false;          // it counts in extra_bytes_, and not towards the bounds
-  };
-  static bool is_idle(const Event& event);
-  std::size_t size() const noexcept { return events_; }
-  bool empty() const noexcept { return queue_.empty() && kept_.empty(); }
-  bool fits(std::size_t bytes, std::size_t count = 1) const noexcept;
-  bool accepts(std::size_t bytes, std::size_t count) const noexcept;
-  bool full() const noexcept;
-  bool half_empty() const noexcept;
-  bool fits_shared_room(std::size_t bytes) const noexcept;
-  void occupy(std::size_t bytes);
-  void release(std::size_t bytes);
+  using Lane = EventLanes::Lane;
+
+  QueueBounds bounds() const noexcept {
+    QueueRoom* const room = options_.shared_room.get();
+    return {options_.queue_messages_max, options_.queue_bytes_max, room ? &room->bytes_ : nullptr,
+            room ? room->bytes_max_ : 0, mode_ == GroupMode::durable};
+  }
+  bool fits(std::size_t bytes, std::size_t count = 1) const noexcept {
+    return space_.fits(bounds(), bytes, count);
+  }
+  bool accepts(std::size_t bytes, std::size_t count) const noexcept {
+    return space_.accepts(bounds(), bytes, count);
+  }
+  // An empty queue is never full, so that even a run beyond the bounds gets through.
+  bool full() const noexcept { return !lanes_.empty() && !fits(0); }
+  bool half_empty() const noexcept { return space_.is_half_empty(bounds()); }
+  // Whether a report of drops or a Presence is due. Those come before all queued events.
+  bool has_report() const noexcept { return !dropped_.empty() || !presence_.empty(); }
+  void note_refusal() noexcept {
+    pressure_.await_half_empty();
+    pressure_.note_overflow();
+  }
   bool is_job(const Message& message) const noexcept {
     return message.anycast ? !message.request : is_queue_member_;
   }
@@ -249,42 +260,38 @@ class SubscriptionState : public SubscriptionReader,
 
   void copy_if_it_waits(Message& message) const;
   std::uint64_t next_number();
-  void enqueue(Fifo<Queued>& queue, Event event, std::size_t bytes, std::uint32_t count = 1,
+  void enqueue(Lane& lane, Event event, std::size_t bytes, std::uint32_t count = 1,
                const StreamPosition& position = {}, Keys keys = {},
                const wire::CursorMark& mark = {});
-  void push_notice(Fifo<Queued>& queue, Event event, const StreamPosition& rewound_to = {},
+  void push_notice(Lane& lane, Event event, const StreamPosition& rewound_to = {},
                    const wire::CursorMark& mark = {});
   void enqueue_extra(Delivery run);
   bool enqueue_held_requests();
   void restore(std::vector<Delivery> runs);
-  void vacate(const Queued& queued, std::size_t bytes, std::uint32_t count);
-  Queued dequeue(Fifo<Queued>& queue);
-  void take_part(Fifo<Queued>& queue, std::uint32_t count, std::vector<Event>* events);
-  void advance_position(const Queued& queued, std::uint32_t count) noexcept;
+  void vacate(const QueuedEvent& queued, std::size_t bytes, std::uint32_t count);
+  QueuedEvent dequeue(Lane& lane);
+  void take_part(Lane& lane, std::uint32_t count, std::vector<Event>* events);
+  void advance_position(const QueuedEvent& queued, std::uint32_t count) noexcept;
   void advance_position(const Message& first, std::uint32_t count,
                         std::uint64_t loss_number) noexcept;
   std::optional<Delivery> take_next(bool first);
-  void note_dropped(const wire::CursorMark& mark);
   void pass_dropped_marks(std::vector<Delivery>* taken);
   void notify_if_drained();
-  Fifo<Queued>& next_queue() noexcept;
   void hand_over(Lock& lock);
   bool give_at_once(Lock& lock, Message& run, std::uint32_t count, std::uint64_t loss_number);
   void shed();
 
   std::vector<Event> take(std::size_t max_events);
 
+  std::atomic<bool> sealed_ = false;  // by withdraw_work()
+  std::atomic<bool> became_direct_ = false;
   const GroupName group_;
   std::shared_ptr<RoomSignal> room_signal_;
   std::shared_ptr<std::atomic<std::uint64_t>> lost_total_;
-  std::atomic<std::size_t> requests_ = 0;
-  std::atomic<bool> sealed_ = false;  // by withdraw_work()
-  std::atomic<bool> holds_requests_ = false;
   HandBack hand_back_;
 
-  std::atomic<bool> became_direct_ = false;
-  // These three are guarded by lock().
-  std::list<Message> held_requests_;  // they count in requests_
+  // These three are guarded by lock(), apart from the counters of the first.
+  RequestSlots requests_;
   std::function<void()> ended_;
   std::function<void()> drained_;
 
@@ -299,35 +306,17 @@ class SubscriptionState : public SubscriptionReader,
   const bool is_queue_member_ = !options_.queue_group.empty();
 
   // Guarded by lock().
-  bool refused_ = false;            // has had no room since drained_ was called
-  bool queue_limits_room_ = false;  // so taking from it raises room_signal_
-  bool paced_ = false;
-  bool may_hold_losses_ = false;  // in queue_
-  std::size_t overshoot_bytes_ = 0;
-  bool reported_full_ = false;
-  bool overflowed_ = false;  // since the last sample
+  bool over_ = false;             // No further event is accepted.
+  bool may_hold_losses_ = false;  // A Lost event has been queued since take_losses() last looked.
+  Backpressure pressure_;
   std::function<void()> ready_;
-  StreamPosition position_;
-  std::unique_ptr<wire::Cursor> cursor_;  // see keep_cursor()
-  std::uint64_t consumed_ = 0;
-  std::size_t events_ = 0;  // queued, with every message of a run
-  std::uint64_t jobs_queued_ = 0;
-  std::uint64_t jobs_taken_ = 0;  // by the subscriber, and not yet finished
-  Fifo<Queued> queue_;
-  Fifo<Queued> kept_;  // what is never dropped
-  std::uint64_t arrivals_ = 0;
-  std::size_t bytes_ = 0;
-  std::size_t extra_bytes_ = 0;
-  std::size_t shared_bytes_ = 0;  // those of them that count in the shared room
-  std::uint64_t lost_here_ = 0;   // dropped in front of what is queued
-  std::unique_ptr<Presence> presence_;
-  bool presence_told_ = false;  // before that, the number alone
-  bool over_ = false;           // nothing comes any more
-  // Of the reports of unknown size that were dropped. Together they count as one in lost_here_.
-  std::optional<LossCause> dropped_report_;
-  // The latest dropped message of each stream. The cursor passes these once their loss has been
-  // reported, so that they do not come after later messages when the subscriber resumes.
-  std::unique_ptr<std::map<std::uint64_t, wire::CursorMark>> dropped_marks_;
+  ReadPosition position_;
+  std::uint64_t consumed_ = 0;  // in all, by wire::flow_bytes()
+  JobCount jobs_;
+  EventLanes lanes_;
+  QueueSpace space_;  // Every event in `lanes_` is counted here, and every job also in `jobs_`.
+  PendingPresence presence_;
+  DroppedEvents dropped_;
   std::shared_ptr<Receive> waiting_;
   std::size_t waiting_max_ = 0;
 };
