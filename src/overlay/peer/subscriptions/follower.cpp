@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.hpp"
 #include "overlay/peer/subscriptions/message_run.hpp"
 #include "overlay/scribe/state/loss_meter.hpp"
 #include "overlay/wire/split.hpp"
@@ -22,6 +23,11 @@ Gap to_gap(const scribe::Missed& missed, LossCause cause) {
 }  // namespace
 
 Gap to_gap(const scribe::Missed& missed) { return to_gap(missed, scribe::cause_of(missed)); }
+
+void Follower::enter(Stage next) noexcept {
+  CANOPY_ASSERT(next != Stage::replaying || stage_ == Stage::live);  // Only resume() starts one.
+  stage_ = next;
+}
 
 bool Follower::is_catching_up() const {
   return resuming && std::ranges::any_of(resuming->groups, [](const auto& group) {
@@ -49,9 +55,10 @@ void Follower::multicast(const wire::Multicast& multicast, const Message& messag
   if (is_over(history)) tell_rest();
   if (!position_) position_ = before;
   if (held_ || position <= position_) return;
+  const bool is_live = stage_ == Stage::live;
   // It has been given every message and gap, so only the start of an epoch has left the history.
-  if (!behind_ && position_.epoch < before.epoch && !history->covers(position_)) position_ = before;
-  if (position_ == before && !behind_ && subscription_->offer(message, multicast.count)) {
+  if (is_live && position_.epoch < before.epoch && !history->covers(position_)) position_ = before;
+  if (position_ == before && is_live && subscription_->offer(message, multicast.count)) {
     position_ = position;
     ends_in_loss_ = false;
   } else {
@@ -78,9 +85,8 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
                            const Translate& translate) {
   if (is_over(history)) return tell_rest();
   if (!position_ || held_) return;
-  behind_ = true;
-  if (replaying_ && !history->covers(position_)) return;
-  replaying_ = false;
+  if (stage_ == Stage::replaying && !history->covers(position_)) return;
+  enter(Stage::behind);
   if (!history->covers(position_)) {
     if (!subscription_->has_room()) return;
     const auto missed = scribe::missed_by(wire::LostUpTo{{}, history->base()}, position_);
@@ -102,7 +108,7 @@ void Follower::catch_up_to(const wire::Position& end, const scribe::OrderHistory
     if (multicast && withheld == scribe::Withheld::no && !offer(*multicast, translate)) return;
     position_ = position;
   }
-  behind_ = false;
+  enter(Stage::live);
 }
 
 // Offers the messages after position_. A malformed one is skipped alone.
@@ -126,9 +132,10 @@ bool Follower::resume(const wire::Position& after, bool wants_last,
                       const scribe::OrderHistory* history, const Translate& translate) {
   position_ = after;
   wants_last_ = wants_last;
-  replaying_ = true;
+  // If the order has ended, there is nothing to replay, and the loss is not the subscriber's fault.
+  if (!is_over(history)) enter(Stage::replaying);
   catch_up(history, translate);
-  return replaying_;
+  return stage_ == Stage::replaying;
 }
 
 void Follower::restart(const wire::Position& after, const wire::Position& start,
@@ -142,7 +149,7 @@ void Follower::restart(const wire::Position& after, const wire::Position& start,
 }
 
 bool Follower::claim_last() {
-  return ends_in_loss_ && !replaying_ && !behind_ && std::exchange(wants_last_, false);
+  return ends_in_loss_ && stage_ == Stage::live && std::exchange(wants_last_, false);
 }
 
 void Follower::report(const Gap& gap) {
@@ -162,7 +169,7 @@ void Follower::report_unissued(const scribe::OrderItem& next) {
 
 void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistory* history,
                         const Translate& translate) {
-  if (!replaying_ || !scribe::follows(item, position_)) return;
+  if (stage_ != Stage::replaying || !scribe::follows(item, position_)) return;
   report_unissued(item);
   if (const auto missed = scribe::missed_by(item, position_)) {
     const bool expired = holds_alternative<wire::LostUpTo>(item);
@@ -175,7 +182,7 @@ void Follower::replayed(const scribe::OrderItem& item, const scribe::OrderHistor
   }
   const auto* multicast = get_if<wire::Multicast>(&item);
   if (multicast && !offer(*multicast, translate)) {
-    replaying_ = false;  // the queue has overflowed, so the rest becomes a gap
+    enter(Stage::behind);  // the queue has overflowed, so the rest becomes a gap
   } else {
     position_ = scribe::position_of(item);
   }
@@ -236,7 +243,7 @@ void Follower::release(const std::optional<Message>& last, bool none) {
 
 void Follower::leave_group() {
   if (held_) release();
-  if (behind_) tell_rest();
+  if (stage_ != Stage::live) tell_rest();
 }
 
 void Follower::detach(boost::system::error_code reason) {
@@ -252,12 +259,12 @@ bool Follower::is_over(const scribe::OrderHistory* history) const {
 
 // What it has not been told nobody will.
 void Follower::tell_rest() {
-  subscription_->miss({position_.epoch, position_.sequence + 1, 0,
-                       behind_ ? LossCause::slow_subscriber : LossCause::root_change});
+  subscription_->miss(
+      {position_.epoch, position_.sequence + 1, 0,
+       stage_ == Stage::live ? LossCause::root_change : LossCause::slow_subscriber});
   ends_in_loss_ = true;
-  replaying_ = false;
   position_ = {};
-  behind_ = false;
+  enter(Stage::live);
 }
 
 }  // namespace canopy::node

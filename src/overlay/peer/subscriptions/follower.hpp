@@ -57,8 +57,9 @@ class Follower {
   // Copies of the subscription's, so that a route need not touch it.
   detail::ArrivalOrder* order;
   std::uint64_t tag;
-  MonoTime burst_until = MonoTime::min();     // the latest of its groups
-  bool has_resumed = false;                   // a best-effort group, and was given an exact count
+  MonoTime burst_until = MonoTime::min();  // the latest of its groups
+  // It has resumed in a best-effort group by a position, and the missed messages could be counted.
+  bool has_resumed = false;
   bool takes_route = false;                   // it ignores the multicasts that also took the routes
   FlowPolicy live_policy = FlowPolicy::drop;  // for the time after its group
   LagDetector lag;
@@ -89,9 +90,10 @@ class Follower {
   // Whether it has been given a message of an ordered group, other than by a Resumption.
   bool has_position() const noexcept { return static_cast<bool>(position_); }
   // It waits for other peers, while the history that it will need fills up.
-  bool is_starting() const noexcept { return replaying_ || (held_ && position_); }
+  bool is_starting() const noexcept { return stage_ == Stage::replaying || (held_ && position_); }
 
   // Continues an ordered group after this position. Returns true if that needs Scribe::replay().
+  // It must be the first call that the follower gets.
   bool resume(const wire::Position& after, bool wants_last, const scribe::OrderHistory* history,
               const Translate& translate);
   // The group has never issued `after`. Reports an unknown loss, and continues after `start`.
@@ -131,6 +133,19 @@ class Follower {
   void detach(boost::system::error_code reason);
 
  private:
+  // Where the next messages of an ordered group come from. Any other subscription is always `live`.
+  enum class Stage : std::uint8_t {
+    // It owes the subscriber nothing from the history, unless `held_` makes it wait. The next
+    // multicast is offered to the queue directly.
+    live,
+    // The messages after `position_` come from this node's history, as the queue has room. Those
+    // that leave the history first are reported as a gap. It is live again at the history's end.
+    behind,
+    // It has resumed from before this node's history, and takes the items of Scribe::replay(). It
+    // is `behind` once the history covers `position_`, or the queue has overflowed.
+    replaying,
+  };
+
   // What came while the last message was asked for. That of an ordered group is in
   // its history.
   struct Held {
@@ -140,6 +155,7 @@ class Follower {
     std::optional<Lost> loss;  // of unknown size
   };
 
+  void enter(Stage next) noexcept;
   bool is_over(const scribe::OrderHistory* history) const;
   void catch_up_to(const wire::Position& end, const scribe::OrderHistory* history,
                    const Translate& translate);
@@ -152,9 +168,8 @@ class Follower {
 
   std::shared_ptr<State> subscription_;
   wire::Position position_;  // of an ordered group: up to here it was told everything
-  bool behind_ = false;
-  bool replaying_ = false;
-  bool wants_last_ = false;
+  Stage stage_ = Stage::live;
+  bool wants_last_ = false;     // if the resumption ends in a loss; see claim_last()
   bool ends_in_loss_ = false;   // no message has followed the latest report
   std::unique_ptr<Held> held_;  // while it waits
 };
