@@ -99,8 +99,8 @@ void Client::on_online() {
     state_ = NodeState::active;
     starting_->complete({});
   }
-  for (const auto& feed : std::set(subscriptions_.feeds)) feed->subscribe();
-  rejoining_ = std::ranges::any_of(subscriptions_.feeds, &Feed::is_joining);
+  for (const auto& subscription : std::set(subscriptions_.all)) subscription->subscribe();
+  rejoining_ = std::ranges::any_of(subscriptions_.all, &RemoteSubscription::is_joining);
   if (!rejoining_) return;
   uplink_.timers().after(rejoin_wait_max, [this] {
     rejoining_ = false;
@@ -114,7 +114,7 @@ void Client::on_offline(const Failure& reason) {
   saying_goodbye_ = false;
   publisher_.on_offline();
   calls_.on_offline();
-  for (const auto& feed : std::set(subscriptions_.feeds)) feed->on_offline();
+  for (const auto& subscription : std::set(subscriptions_.all)) subscription->on_offline();
   stop_if_settled();
 }
 
@@ -143,14 +143,15 @@ void Client::on_denied(error_code error) {
   denied_since_ = std::min(denied_since_, now);
   const bool may_resume =
       !options_.client.token_file.empty() && now - denied_since_ < token_wait_max;
-  for (const auto& feed : std::set(subscriptions_.feeds))
-    if (!may_resume || !feed->has_joined()) feed->end(error);
+  for (const auto& subscription : std::set(subscriptions_.all))
+    if (!may_resume || !subscription->has_joined()) subscription->end(error);
   calls_.fail_all(error);
   if (!may_resume) publisher_.fail_all(error);
 }
 
 void Client::after_answer() {
-  rejoining_ = rejoining_ && std::ranges::any_of(subscriptions_.feeds, &Feed::is_joining);
+  rejoining_ =
+      rejoining_ && std::ranges::any_of(subscriptions_.all, &RemoteSubscription::is_joining);
   if (uplink_.is_online() && !rejoining_) {
     publisher_.resume();
     calls_.flush();
@@ -166,13 +167,13 @@ void Client::stop(Done<> done) {
   uplink_.timers().after(options_.departure_time_max, [this] { close(errc::timed_out); });
   calls_.fail_requests(errc::shutting_down);
   publisher_.drop_cancelled();
-  for (const auto& feed : std::set(subscriptions_.feeds)) feed->stop();
+  for (const auto& subscription : std::set(subscriptions_.all)) subscription->stop();
   stop_if_settled();
 }
 
 void Client::stop_if_settled() {
   if (state_ != NodeState::departing || !publisher_.is_settled() || !calls_.is_settled() ||
-      !subscriptions_.feeds.empty())
+      !subscriptions_.all.empty())
     return;
   if (!uplink_.is_online()) return close({});
   if (!uplink_.connection().is_idle()) return;
@@ -193,7 +194,8 @@ void Client::close(error_code outcome) {
   uplink_.stop();
   publisher_.on_offline();
   publisher_.close();
-  for (const auto& feed : std::set(subscriptions_.feeds)) feed->end(errc::shutting_down);
+  for (const auto& subscription : std::set(subscriptions_.all))
+    subscription->end(errc::shutting_down);
   calls_.fail_all(errc::shutting_down);
   publisher_.fail_all(errc::shutting_down);
   if (starting_) starting_->fail(errc::shutting_down);
@@ -240,11 +242,11 @@ void Client::join(const GroupName& group, JoinOptions options, Done<Subscription
   if (const auto kind = peer::classify_join(node::to_wire(group, uplink_.cluster()), options);
       !kind)
     return done->fail(kind.error());
-  if (subscriptions_.feeds.size() >= options_.groups_joined_max)
+  if (subscriptions_.all.size() >= options_.groups_joined_max)
     return done->fail(explained(errc::limit, ErrorCause::table_full, "groups_joined_max"));
   options.flow = flow_of(options, options_.flow.policy);
   if (options.name.empty()) options.name = name();
-  std::make_shared<Feed>(subscriptions_, group, std::move(options), done)->start();
+  std::make_shared<RemoteSubscription>(subscriptions_, group, std::move(options), done)->start();
 }
 
 void Client::request(const GroupName& group, const Payload& payload, const RequestOptions& options,

@@ -6,7 +6,7 @@
 #include <canopy/request.hpp>
 
 #include "node/client/calls.hpp"
-#include "node/client/feed.hpp"
+#include "node/client/remote_subscription.hpp"
 
 namespace canopy::client {
 
@@ -68,7 +68,7 @@ class Client final : private Uplink::Events {
   Uplink uplink_;
   Calls calls_{uplink_};
   Publisher publisher_;
-  FeedContext subscriptions_;
+  SubscriptionContext subscriptions_;
   NodeState state_ = NodeState::created;
   std::shared_ptr<Promise<>> starting_;
   std::vector<std::shared_ptr<Promise<>>> stopping_;

@@ -1,4 +1,4 @@
-#include "node/client/feed.hpp"
+#include "node/client/remote_subscription.hpp"
 
 #include "base/error_text.hpp"
 #include "io/clock.hpp"
@@ -26,48 +26,52 @@ constexpr int unfinished_listed_max = 4096;
 }  // namespace
 
 template <class Member>
-auto Feed::weakly(Member member) {
+auto RemoteSubscription::weakly(Member member) {
   return [weak = weak_from_this(), member](const auto&... arguments) {
     if (const auto self = weak.lock()) std::invoke(member, *self, arguments...);
   };
 }
 
 template <class Member>
-auto Feed::posting(Member member) {
+auto RemoteSubscription::posting(Member member) {
   return [host = context_.host, call = weakly(member)](auto... arguments) {
     host->post_always([call, arguments...] { call(arguments...); });
   };
 }
 
-Feed::Feed(FeedContext& context, const GroupName& group, JoinOptions options,
-           std::shared_ptr<Promise<Subscription>> joined)
+RemoteSubscription::RemoteSubscription(SubscriptionContext& context, const GroupName& group,
+                                       JoinOptions options,
+                                       std::shared_ptr<Promise<Subscription>> joined)
     : context_(context),
       uplink_(context.uplink),
       options_(std::move(options)),
       join_(join_for(group, options_)),
       joined_(std::move(joined)),
-      request_(
-          uplink_,
-          {std::bind_front(&Feed::next_request, this), std::bind_front(&Feed::on_answer, this),
-           std::bind_front(&Feed::retries, this), std::bind_front(&Feed::on_interrupted, this)}),
+      request_(uplink_, {std::bind_front(&RemoteSubscription::next_request, this),
+                         std::bind_front(&RemoteSubscription::on_answer, this),
+                         std::bind_front(&RemoteSubscription::retries, this),
+                         std::bind_front(&RemoteSubscription::on_interrupted, this)}),
       work_{.shares = !options_.queue_group.empty()} {}
 
-void Feed::set_timer(Duration time, void (Feed::*member)()) {
+void RemoteSubscription::set_timer(Duration time, void (RemoteSubscription::*member)()) {
   uplink_.timers().cancel(timer_);
   timer_ = uplink_.timers().after(time, weakly(member));
 }
 
 // --- Joining ---
 
-void Feed::start() {
-  context_.feeds.insert(shared_from_this());
-  set_timer(uplink_.is_online() ? first_join_time_max : offline_join_time_max, &Feed::time_out);
+void RemoteSubscription::start() {
+  context_.all.insert(shared_from_this());
+  set_timer(uplink_.is_online() ? first_join_time_max : offline_join_time_max,
+            &RemoteSubscription::time_out);
   subscribe();
 }
 
-void Feed::time_out() { end(with_text(errc::timed_out, {}, "timed out waiting for a daemon")); }
+void RemoteSubscription::time_out() {
+  end(with_text(errc::timed_out, {}, "timed out waiting for a daemon"));
+}
 
-void Feed::subscribe() {
+void RemoteSubscription::subscribe() {
   if (joined_ && joined_->claimed()) return end(errc::cancelled);
   try {
     request_.start();
@@ -76,7 +80,7 @@ void Feed::subscribe() {
   }
 }
 
-std::optional<control::Join> Feed::next_request() {
+std::optional<control::Join> RemoteSubscription::next_request() {
   const bool has_windows = uplink_.version().library_options();
   if (queue_ && queue_->charged_bytes() > (has_windows ? rejoin_bytes_max : join_.window() / 2))
     return std::nullopt;
@@ -93,9 +97,10 @@ std::optional<control::Join> Feed::next_request() {
   return join;
 }
 
-void Feed::on_joined(const control::Answer& answer) {
+void RemoteSubscription::on_joined(const control::Answer& answer) {
   uplink_.timers().cancel(timer_);
-  replies_ = std::make_shared<OwedReplies>(uplink_, request_.id(), weakly(&Feed::end_if_due));
+  replies_ = std::make_shared<OwedReplies>(uplink_, request_.id(),
+                                           weakly(&RemoteSubscription::end_if_due));
   // A daemon that does not continue the cursor ends it.
   if (queue_ && options_.cursor)
     queue_->skip_to(
@@ -105,7 +110,7 @@ void Feed::on_joined(const control::Answer& answer) {
     uplink_.connection().start(
         control::group_request(&control::Request::mutable_history, {join_.name(), join_.creator()},
                                options_.token),
-        weakly(&Feed::on_history));
+        weakly(&RemoteSubscription::on_history));
   abandoned_->group = join_.name();
   const auto abandoned = [&publisher = context_.publisher, host = context_.host, member = options_,
                           left = abandoned_](const Jobs& jobs) {
@@ -117,27 +122,29 @@ void Feed::on_joined(const control::Answer& answer) {
   };
   queue_ = std::make_shared<FeedQueue>(
       context_.executor, value_of(answer.joined().group()), options_, join_.window(),
-      FeedQueue::Hooks{posting(&Feed::on_progress), posting(&Feed::drain), abandoned});
+      FeedQueue::Hooks{posting(&RemoteSubscription::on_progress),
+                       posting(&RemoteSubscription::drain), abandoned});
   queue_->first_mark = mark();
   queue_->set_mode(mode_of(answer.joined().mode()));
   queue_->set_has_subjects(answer.joined().pattern() && !options_.pattern);
   queue_->set_new_consumer_at(answer.joined().new_consumer_at());
   queue_->set_position({answer.position().epoch(), answer.position().sequence()});
-  queue_->on_end([leave = posting(&Feed::leave)] { leave(std::uncaught_exceptions() != 0); });
+  queue_->on_end(
+      [leave = posting(&RemoteSubscription::leave)] { leave(std::uncaught_exceptions() != 0); });
   std::exchange(joined_, nullptr)->complete({}, Subscription(queue_));
 }
 
 // A token may lack the right to ask. The end at the time of each Join then applies.
-void Feed::on_history(const control::AnswerEnvelope& answer, bool /*more*/) {
+void RemoteSubscription::on_history(const control::AnswerEnvelope& answer, bool /*more*/) {
   log_end_ = answer.header.history().last();
 }
 
-bool Feed::retries(const control::Failure& failure) const {
+bool RemoteSubscription::retries(const control::Failure& failure) const {
   return is(failure, errc::shutting_down) ||
          (queue_ && is_temporary(Failure(failure.text(), failure.error())));
 }
 
-void Feed::on_interrupted() {
+void RemoteSubscription::on_interrupted() {
   set_overfull(false);
   if (replies_) replies_->end_all();
   work_.disconnected();
@@ -147,7 +154,7 @@ void Feed::on_interrupted() {
 
 // --- Receiving ---
 
-void Feed::on_answer(const control::AnswerEnvelope& answer) {
+void RemoteSubscription::on_answer(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
   work_.note(header);
   if (header.has_failure()) return end(error_of(header.failure()));
@@ -169,7 +176,7 @@ void Feed::on_answer(const control::AnswerEnvelope& answer) {
   }
 }
 
-void Feed::on_messages(const control::AnswerEnvelope& answer) {
+void RemoteSubscription::on_messages(const control::AnswerEnvelope& answer) {
   const control::Answer& header = answer.header;
   auto [run, count] = run_in(answer, queue_->group());
   if (count == 0) return;
@@ -187,7 +194,7 @@ void Feed::on_messages(const control::AnswerEnvelope& answer) {
     set_overfull(true);
 }
 
-void Feed::on_notice(const control::Answer& answer) {
+void RemoteSubscription::on_notice(const control::Answer& answer) {
   const StreamPosition position{answer.position().epoch(), answer.position().sequence()};
   if (answer.has_lost()) {
     const control::Lost& lost = answer.lost();
@@ -216,20 +223,20 @@ void Feed::on_notice(const control::Answer& answer) {
 
 // --- Flow control ---
 
-void Feed::on_progress(bool urgent) {
+void RemoteSubscription::on_progress(bool urgent) {
   if (urgent)
     report();
   else
-    uplink_.timers().after(progress_interval, weakly(&Feed::report));
+    uplink_.timers().after(progress_interval, weakly(&RemoteSubscription::report));
 }
 
-void Feed::report() {
+void RemoteSubscription::report() {
   FeedQueue::Progress taken = queue_->take_progress();
   unfinished_ = std::move(taken.unfinished);
   work_.started = taken.jobs_started;
   const std::uint64_t finished = taken.jobs_done - std::min(taken.jobs_done, work_.done);
   work_.done += finished;
-  if (request_.is(State::waiting) && !ending_) set_timer({}, &Feed::subscribe);
+  if (request_.is(State::waiting) && !ending_) set_timer({}, &RemoteSubscription::subscribe);
   if (!request_.is(State::joined) || (finished == 0 && taken.freed_bytes == 0)) return;
   control::Progress progress;
   progress.set_bytes(taken.freed_bytes);
@@ -248,23 +255,25 @@ void Feed::report() {
 
 // The daemon keeps a job until its results are acknowledged, or a crash would lose both. The
 // worker gets further jobs meanwhile, because its results may be waiting for that very worker.
-void Feed::confirm_after_publishes() {
+void RemoteSubscription::confirm_after_publishes() {
   if (confirming_ || work_.state != Work::open || confirmed_ == work_.done) return;
   confirming_ = true;
   confirmed_ = work_.done;
   control::WorkDone work;
   confirm_finished(work);
-  const auto send = std::bind_front(weakly(&Feed::send_confirmation), work, work_.earlier);
+  const auto send =
+      std::bind_front(weakly(&RemoteSubscription::send_confirmation), work, work_.earlier);
   // The results may still be in the mailbox.
   context_.host->post_always(
       [&publisher = context_.publisher, send] { publisher.when_settled(send); });
 }
 
-void Feed::send_confirmation(const control::WorkDone& work, std::uint64_t earlier) {
+void RemoteSubscription::send_confirmation(const control::WorkDone& work, std::uint64_t earlier) {
   // The results have their outcomes, but another thread has yet to judge them.
   if (request_.is(State::joined) && work_.state == Work::open && !queue_->may_confirm(confirmed_)) {
-    uplink_.timers().after(hold_interval,
-                           std::bind_front(weakly(&Feed::send_confirmation), work, earlier));
+    uplink_.timers().after(
+        hold_interval,
+        std::bind_front(weakly(&RemoteSubscription::send_confirmation), work, earlier));
     return;
   }
   confirming_ = false;
@@ -277,7 +286,7 @@ void Feed::send_confirmation(const control::WorkDone& work, std::uint64_t earlie
   confirm_after_publishes();
 }
 
-void Feed::confirm_finished(control::WorkDone& work) const {
+void RemoteSubscription::confirm_finished(control::WorkDone& work) const {
   const std::uint64_t last = queue_->confirms_singly() ? work_.started : work_.done;
   work.set_count(last - std::min(last, work_.earlier));
   const int listed_max = uplink_.version().library_options() ? unfinished_listed_max : 0;
@@ -288,22 +297,23 @@ void Feed::confirm_finished(control::WorkDone& work) const {
   }
 }
 
-void Feed::set_overfull(bool overfull) {
+void RemoteSubscription::set_overfull(bool overfull) {
   if (std::exchange(overfull_, overfull) == overfull) return;
   overfull ? ++context_.overfull : --context_.overfull;
-  overfull ? set_timer(overfull_time_max, &Feed::suspend) : uplink_.timers().cancel(timer_);
+  overfull ? set_timer(overfull_time_max, &RemoteSubscription::suspend)
+           : uplink_.timers().cancel(timer_);
   uplink_.connection().set_reading(context_.overfull == 0);
 }
 
 // It resumes as after an outage, once it has been read.
-void Feed::suspend() {
+void RemoteSubscription::suspend() {
   if (work_.state == Work::open) hand_back(work_.received, false);
   request_.interrupt();
 }
 
 // --- Ending ---
 
-void Feed::hand_back_waiting() {
+void RemoteSubscription::hand_back_waiting() {
   if (work_.state != Work::open && work_.state != Work::recalled) return;
   set_aside_ = queue_->take_jobs();
   report();
@@ -311,7 +321,7 @@ void Feed::hand_back_waiting() {
 }
 
 // Queues the jobs again that were set aside, apart from those that the daemon has taken back.
-void Feed::restore_jobs() {
+void RemoteSubscription::restore_jobs() {
   if (!queue_) return;
   std::uint64_t number = set_aside_from_;
   Jobs jobs = std::exchange(set_aside_, {});
@@ -325,14 +335,14 @@ void Feed::restore_jobs() {
     queue_->push(Lost{std::exchange(work_.discarded, 0), true, LossCause::not_subscribed});
 }
 
-void Feed::drain() {
+void RemoteSubscription::drain() {
   if (ending_) return;
   ending_ = errc::cancelled;
   if (work_.state == Work::open) hand_back(work_.received, true);
   end_if_due();
 }
 
-void Feed::leave(bool by_exception) {
+void RemoteSubscription::leave(bool by_exception) {
   ending_ = errc::not_joined;
   report();
   Jobs only_here;
@@ -361,28 +371,28 @@ void Feed::leave(bool by_exception) {
   end_if_due();
 }
 
-void Feed::stop() {
+void RemoteSubscription::stop() {
   if (ending_ != errc::not_joined) ending_ = errc::shutting_down;
   hand_back_waiting();
   if (replies_) replies_->end_all();
   end_if_due();
 }
 
-void Feed::hand_back(std::uint64_t count, bool may_keep) {
+void RemoteSubscription::hand_back(std::uint64_t count, bool may_keep) {
   set_aside_from_ = set_aside_.empty() ? work_.received : count;
   uplink_.report(work_.hand_back(count, may_keep));
 }
 
 // The Join stays until the subscriber has answered its requests.
-void Feed::end_if_due() {
+void RemoteSubscription::end_if_due() {
   if (!ending_ || work_.state == Work::asked) return;
   if (!replies_ || replies_->empty()) return end(*ending_);
   queue_->detach(*ending_);
 }
 
-void Feed::end(error_code reason, const StreamPosition& reached) {
+void RemoteSubscription::end(error_code reason, const StreamPosition& reached) {
   const auto self = shared_from_this();
-  if (context_.feeds.erase(self) == 0) return;
+  if (context_.all.erase(self) == 0) return;
   set_overfull(false);
   uplink_.timers().cancel(timer_);
   if (work_.deleted) {

@@ -14,22 +14,22 @@
 
 namespace canopy::client {
 
-class Feed;
+class RemoteSubscription;
 
 // What a client's subscriptions share.
-struct FeedContext {
+struct SubscriptionContext {
   Uplink& uplink;
   Publisher& publisher;
   std::shared_ptr<const peer::HostHandle> host;
   boost::asio::any_io_executor executor;
-  std::set<std::shared_ptr<Feed>> feeds = {};  // each removes itself
-  std::size_t overfull = 0;                    // they keep the connection from being read
+  std::set<std::shared_ptr<RemoteSubscription>> all = {};  // each removes itself
+  std::size_t overfull = 0;  // they keep the connection from being read
 };
 
-class Feed : public std::enable_shared_from_this<Feed> {
+class RemoteSubscription : public std::enable_shared_from_this<RemoteSubscription> {
  public:
-  Feed(FeedContext& context, const GroupName& group, JoinOptions options,
-       std::shared_ptr<Promise<Subscription>> joined);
+  RemoteSubscription(SubscriptionContext& context, const GroupName& group, JoinOptions options,
+                     std::shared_ptr<Promise<Subscription>> joined);
 
   void start();
   // Joins, if it has not and can.
@@ -56,7 +56,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   wire::CursorMark mark() const {
     return options_.cursor ? request_.point().mark() : wire::CursorMark{};
   }
-  void set_timer(Duration time, void (Feed::*member)());
+  void set_timer(Duration time, void (RemoteSubscription::*member)());
 
   std::optional<control::Join> next_request();
   bool retries(const control::Failure& failure) const;
@@ -84,7 +84,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   void restore_jobs();
   void end_if_due();
 
-  FeedContext& context_;
+  SubscriptionContext& context_;
   Uplink& uplink_;
   const JoinOptions options_;
   const control::Join join_;
