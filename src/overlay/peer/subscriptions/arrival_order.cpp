@@ -18,15 +18,23 @@ std::size_t cost_of(const ArrivalOrder::Arrival& arrival) {
 void ArrivalOrder::switch_to(Collector* collector) {
   if (collector_ == collector) return;
   Collector* const previous = std::exchange(collector_, collector);
-  previous ? previous->flush() : commit();
+  if (previous) {
+    previous->flush();
+  } else {
+    commit();
+  }
 }
 
 void ArrivalOrder::stage(std::uint64_t tag, const wire::Batch& batch) {
   if (collector_) switch_to(nullptr);
   const Buffer& body = batch.body;
   if (staged_.empty()) frame_ = body;
-  if (body.size() >= borrowed_bytes_max || body.slab() != frame_.slab())
-    return staged_.push_back({tag, 0, batch});
+  const bool may_borrow = body.size() < borrowed_bytes_max && body.slab() == frame_.slab();
+  if (!may_borrow) {
+    staged_.push_back({tag, 0, batch});
+    return;
+  }
+  // This pointer has no owner, so copying it counts no reference.
   const std::shared_ptr<const char[]> unowned(std::shared_ptr<void>(), body.data());
   staged_.push_back({tag, 0, {Buffer(unowned, 0, body.size()), batch.count}});
 }
@@ -39,6 +47,7 @@ void ArrivalOrder::commit() {
     for (Arrival& arrival : staged_)
       arrival.batch.body = Buffer::copy_of(arrival.batch.body.view());
   } else {
+    // This empty arrival owns the frame. It comes last, and so outlives those that borrow from it.
     staged_.push_back({0, 0, {frame_.slice(0, 0)}});
   }
   frame_ = {};
@@ -60,7 +69,8 @@ void ArrivalOrder::note(std::uint64_t tag, std::uint64_t number) {
 }
 
 std::uint64_t ArrivalOrder::overflow() {
-  if (std::exchange(overflowed_, true)) return 0;
+  if (overflowed_) return 0;
+  overflowed_ = true;
   commit();
   const std::lock_guard lock(*this);
   std::uint64_t messages = 0;
@@ -75,9 +85,9 @@ void ArrivalOrder::take(std::size_t bytes_max, std::vector<Arrival>& taken) {
   awaited_ = arrivals_.empty();
   std::size_t bytes = 0;
   std::size_t flow_bytes = 0;
-  for (; !arrivals_.empty() && bytes + taken.size() * sizeof(Arrival) < bytes_max;
-       arrivals_.pop_front()) {
+  while (!arrivals_.empty() && bytes + taken.size() * sizeof(Arrival) < bytes_max) {
     const Arrival& arrival = taken.emplace_back(std::move(arrivals_.front()));
+    arrivals_.pop_front();
     bytes += cost_of(arrival);
     flow_bytes += wire::flow_bytes(arrival.batch.body.size(), arrival.batch.count);
   }

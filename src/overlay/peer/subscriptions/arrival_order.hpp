@@ -4,7 +4,8 @@
 // routes wait here themselves, so that thousands of quiet subscriptions cost as much as one busy
 // one. A client that has lost messages by being slow gets no further ones, and must be ended.
 //
-// A subclass adds the lock. The overlay's thread calls stage(), commit() and switch_to().
+// A subclass adds the lock. The overlay's thread calls stage(), commit(), switch_to() and
+// overflow(), and the client's thread calls take().
 #pragma once
 
 #include <atomic>
@@ -28,8 +29,9 @@ class ArrivalOrder {
   struct Arrival {
     std::uint64_t tag = 0;     // OrderedRoom::tag
     std::uint64_t number = 0;  // of the event in that subscription's queue, unless there is a batch
-    // A named batch. Below borrowed_bytes_max, a later arrival with the tag 0 may own its bytes,
-    // which saves counting a reference for each message.
+    // The messages of a route, as a named batch. A batch below borrowed_bytes_max may borrow its
+    // bytes from a later arrival with the tag 0, which owns the whole frame. That saves counting a
+    // reference for each message.
     wire::Batch batch = {};
   };
   // Collects consecutive messages for a subscription's own queue.
@@ -46,13 +48,15 @@ class ArrivalOrder {
   virtual void lock() {}
   virtual void unlock() {}
 
-  // Queues what was collected or staged before, unless the same collector continues. Null stands
-  // for stage().
+  // Names who gets the next messages: a collector, or with null this object's stage(). If that is a
+  // change, the messages that were collected or staged so far are queued first, to keep the order.
   void switch_to(Collector* collector);
+  // Adds a route's messages without taking the lock. The client sees them after commit().
   void stage(std::uint64_t tag, const wire::Batch& batch);
   void commit();
+  // Records that an event with this number waits in a subscription's own queue. For any thread.
   void note(std::uint64_t tag, std::uint64_t number);
-  // Drops the messages, and returns how many they were.
+  // Drops the messages that wait here, and returns how many they were. Later calls return 0.
   std::uint64_t overflow();
   bool has_overflowed() const noexcept { return overflowed_; }
   // By how many bytes it exceeds its bound.
@@ -62,7 +66,7 @@ class ArrivalOrder {
 
   // Appends about `bytes_max` to `taken`. If there is nothing, on_ready() follows the next arrival.
   void take(std::size_t bytes_max, std::vector<Arrival>& taken);
-  // By wire::flow_bytes(), from here and from the subscriptions' queues.
+  // What the client has taken from here and from the subscriptions' queues, by wire::flow_bytes().
   std::atomic<std::uint64_t> consumed = 0;
 
  private:
@@ -71,14 +75,14 @@ class ArrivalOrder {
 
   const std::size_t bytes_max_;
   std::vector<Arrival> staged_;
-  Buffer frame_;  // from which those borrow
+  Buffer frame_;  // It keeps the bytes alive that the staged arrivals borrow.
   Collector* collector_ = nullptr;
   bool overflowed_ = false;
   std::atomic<std::size_t> bytes_ = 0;
 
   // Guarded by lock().
   std::deque<Arrival> arrivals_;
-  bool awaited_ = true;
+  bool awaited_ = true;  // The client has found nothing, so the next arrival calls on_ready().
 };
 
 // Enrols a subscription in an ArrivalOrder. It travels as the deleter of JoinOptions::shared_room,
@@ -89,7 +93,7 @@ struct OrderedRoom {
   std::uint64_t tag = 0;  // identifies the subscription; not 0
 
   std::shared_ptr<QueueRoom> as_shared_room() const { return {room.get(), *this}; }
-  // Empty for any other room.
+  // Reverses as_shared_room(). The result is empty for any other room.
   static OrderedRoom of(const std::shared_ptr<QueueRoom>& shared_room) {
     const auto* found = std::get_deleter<OrderedRoom>(shared_room);
     return found ? *found : OrderedRoom();

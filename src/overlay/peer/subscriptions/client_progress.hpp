@@ -16,11 +16,12 @@ struct ClientProgress {
   std::atomic<std::uint64_t> messages = 0;  // queued for the client in all
   std::atomic<std::uint32_t> anycasts = 0;  // queued or sent, and not yet processed
 
-  // Set before it is shared. 0 means no limit.
-  std::uint64_t messages_max = 0;
-  std::uint32_t prefetch = 0;
-  bool standby = false;  // it takes anycasts only if no other subscriber does
+  // These three are set before the object is shared, and never change.
+  std::uint64_t messages_max = 0;  // limits `messages`, unless it is 0
+  std::uint32_t prefetch = 0;      // limits `anycasts`, unless it is 0
+  bool standby = false;            // The client takes anycasts only if no other subscriber does.
 
+  // How many more anycasts the client wants now.
   std::uint64_t anycast_room() const noexcept {
     const auto left = [](std::uint64_t max, std::uint64_t used) {
       return max == 0 ? UINT64_MAX : max - std::min(max, used);

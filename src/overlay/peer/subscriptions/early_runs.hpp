@@ -19,13 +19,13 @@ class EarlyRuns {
     Message message;
     std::uint32_t count = 0;
     std::size_t bytes = 0;
-    std::uint64_t tick = 0;  // of its reader, when it arrived
+    std::uint64_t tick = 0;  // how many ticks its reader had counted when the run arrived
 
     StreamPosition first() const { return {message.epoch, message.position}; }
     StreamPosition last() const { return {message.epoch, message.position + count - 1}; }
   };
 
-  // `budget` outlives this. The runs leave `reserve` bytes of it for fetching.
+  // The budget must outlive this object. The runs leave `reserve` bytes of it for fetching.
   EarlyRuns(Quota& budget, std::size_t reserve) : budget_(budget), reserve_(reserve) {}
   ~EarlyRuns() {
     while (!empty()) pop();
@@ -34,6 +34,7 @@ class EarlyRuns {
   EarlyRuns& operator=(const EarlyRuns&) = delete;
 
   bool empty() const { return runs_.empty(); }
+  // The run with the lowest position. There must be one.
   const Run& front() const { return runs_.begin()->second; }
   bool has_room_for(std::size_t bytes) const { return budget_.has_room_for(bytes + reserve_); }
 

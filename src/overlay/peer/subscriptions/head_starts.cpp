@@ -15,14 +15,19 @@ void HeadStarts::consider(Done start) {
 }
 
 void HeadStarts::begin(std::uint64_t& ticket) {
-  if (ticket == 0) open_.insert(ticket = ++last_ticket_);
+  if (ticket != 0) return;
+  ticket = ++last_ticket_;
+  open_.insert(ticket);
 }
 
 void HeadStarts::end(std::uint64_t& ticket) {
-  if (open_.erase(std::exchange(ticket, 0)) == 0) return;
-  for (; !waiters_.empty() && (open_.empty() || waiters_.front().first < *open_.begin());
-       waiters_.pop_front())
-    interest_.when_confirmed(std::move(waiters_.front().second));
+  const bool was_open = open_.erase(ticket) != 0;
+  ticket = 0;
+  if (!was_open) return;
+  while (!waiters_.empty() && (open_.empty() || waiters_.front().ticket < *open_.begin())) {
+    interest_.when_confirmed(std::move(waiters_.front().done));
+    waiters_.pop_front();
+  }
 }
 
 void HeadStarts::mark(detail::SubscriptionState& subscription) const {
@@ -32,13 +37,14 @@ void HeadStarts::mark(detail::SubscriptionState& subscription) const {
 
 void HeadStarts::when_complete(Done done) {
   if (open_.empty()) return interest_.when_confirmed(std::move(done));
-  waiters_.emplace_back(last_ticket_, std::move(done));
+  waiters_.push_back({last_ticket_, std::move(done)});
 }
 
 void HeadStarts::when_known(const Done& done) {
   const auto pending = std::make_shared<Done>(done);
   const auto once = [pending] {
-    if (const Done call = std::exchange(*pending, nullptr)) call();
+    const Done call = std::exchange(*pending, nullptr);
+    if (call) call();
   };
   when_complete(once);
   host_.after(patience, [this, pending, once] {

@@ -29,24 +29,30 @@ class HeadStarts {
   }
   // Calls `start` when the patience is over, unless too many joins have a head start by then.
   void consider(Done start);
-  // Notes a head start in `ticket`, unless that has one. end() must follow, once the join is
-  // complete or has failed.
+  // Opens a head start and stores its number in `ticket`, unless that is already above 0. end()
+  // must follow once the join is complete or has failed. It resets the ticket, and ignores one that
+  // is 0.
   void begin(std::uint64_t& ticket);
   void end(std::uint64_t& ticket);
-  // Tells the subscriber who knows of it so far.
+  // Tells the subscriber which peers know of its subscription so far.
   void mark(detail::SubscriptionState& subscription) const;
 
   // Calls `done` once every publisher knows the subscriptions that have started so far.
   void when_complete(Done done);
-  // The same, or sooner if every peer that answers knows them.
+  // As when_complete(), but calls `done` sooner if every peer that answers knows them.
   void when_known(const Done& done);
 
  private:
   delivery::Parts& interest_;
   peer::Host& host_;
-  std::set<std::uint64_t> open_;
+  // A call of when_complete(). It waits for the head starts up to this ticket.
+  struct Waiter {
+    std::uint64_t ticket = 0;
+    Done done;
+  };
+  std::set<std::uint64_t> open_;  // the tickets of the joins that are not complete yet
   std::uint64_t last_ticket_ = 0;
-  std::deque<std::pair<std::uint64_t, Done>> waiters_;  // for the tickets up to that one
+  std::deque<Waiter> waiters_;  // in the order of their tickets
 };
 
 }  // namespace canopy::node

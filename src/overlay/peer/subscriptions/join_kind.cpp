@@ -15,18 +15,23 @@ namespace {
 bool is_valid_filter(const std::string& name, const JoinOptions& options) {
   if (!options.direct) return options.pattern ? pattern_error(name).empty() : is_valid_name(name);
   if (name.empty() || name.size() > wire::long_name_bytes_max || !is_printable(name)) return false;
+  if (!options.pattern) return true;
+  // The pattern of a direct subscription has no empty segment, and only its last may be `>`.
+  constexpr std::string_view rest_wildcard = ".>.";
   const std::string dotted = '.' + name + '.';
-  const std::size_t rest = dotted.find(".>.");
-  return !options.pattern || (dotted.find("..") == std::string::npos &&
-                              (rest == std::string::npos || rest + 3 == dotted.size()));
+  if (dotted.find("..") != std::string::npos) return false;
+  const std::size_t rest = dotted.find(rest_wildcard);
+  return rest == std::string::npos || rest + rest_wildcard.size() == dotted.size();
 }
 
-// Each returns the name of such an option that is set, or nothing.
+// Names an option that is set and keeps the subscription out of a single group's tree, if any.
 std::string option_without_group(const JoinOptions& options) {
   if (!options.queue_group.empty()) return "`queue_group`";
   if (options.direct) return "`direct`";
   return options.pattern ? "`pattern`" : "";
 }
+
+// Names an option that is set and works only for a member of a group's tree, if any.
 std::string option_needing_group(const JoinOptions& options) {
   if (options.requests != 0) return "`requests`";
   if (options.presence) return "`presence`";

@@ -1,4 +1,4 @@
-// Checks JoinOptions, and decides which kind of subscription they ask for.
+// Checks JoinOptions, and decides which kind of subscription they ask for. Safe from any thread.
 #pragma once
 
 #include <variant>
@@ -13,11 +13,13 @@ namespace canopy::peer {
 
 // A member of one group's tree. Whether it reads a log also depends on the group's mode.
 struct GroupJoin {
-  bool needs_log = false;    // the options make sense only in a durable group
-  bool resumes_log = false;  // they continue from a position in a log
+  bool needs_log = false;    // The options make sense only in a durable group.
+  bool resumes_log = false;  // The subscription continues from a position in a log.
 };
+// A subscription to every group that matches a name with a wildcard.
 struct PatternJoin {};
-// Publishers send straight to it. It is a member of a queue group if the filter names one.
+// Publishers send straight to the subscription. It is a member of a queue group if the filter names
+// one.
 struct DirectJoin {
   interest::Filter filter;
 };

@@ -11,11 +11,12 @@
 
 namespace canopy::node {
 
+// The state of a subscriber's queue at one moment.
 struct QueueSample {
   bool full = false;
   bool half_empty = true;
-  bool overflowed = false;     // it has dropped or refused messages since the previous sample
-  std::uint64_t consumed = 0;  // in all, by wire::flow_bytes()
+  bool overflowed = false;     // The queue has dropped or refused messages since the last sample.
+  std::uint64_t consumed = 0;  // what the subscriber has taken in all, by wire::flow_bytes()
   std::size_t excess = 0;      // bytes beyond its bounds
 };
 
@@ -28,16 +29,20 @@ class LagDetector {
   void update(const QueueSample& sample, const FlowOptions& options, MonoTime now) noexcept;
 
   FlowPolicy policy() const noexcept { return policy_; }
+  // Whether the subscriber has proved too slow, and has not recovered since.
   bool lagging() const noexcept { return lagging_; }
-  // Whether publishers wait when the queue is full, and whether they do so now.
+  // Whether publishers wait when the queue is full.
   bool paced() const noexcept { return policy_ != FlowPolicy::drop && !lagging_; }
+  // Whether publishers are waiting now.
   bool limiting() const noexcept { return paced() && deadline_ != never; }
 
  private:
   FlowPolicy policy_;
   bool may_lag_;
   bool lagging_ = false;
-  MonoTime deadline_ = never;   // when `lagging_` flips
+  // `lagging_` flips at this time. A full queue must make progress before it, and a lagging
+  // subscriber recovers at it unless its queue overflows again.
+  MonoTime deadline_ = never;
   std::uint64_t consumed_ = 0;  // when the deadline was set
 };
 

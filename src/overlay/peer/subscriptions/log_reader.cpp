@@ -12,11 +12,16 @@
 namespace canopy::node {
 
 namespace {
+// The size of a page that only checks an idle log, or fills a hole before early runs.
 constexpr std::uint32_t idle_check_bytes = 16U << 10;
 // A hole before a multicast of this size is in a busy stream, which probably fills it by itself.
 constexpr std::size_t busy_run_bytes = std::size_t{4} << 10;
 constexpr Duration tick_interval = std::chrono::seconds(1);
+// For so many ticks, the reader waits for late multicasts before it fetches their messages.
 constexpr int patient_ticks_max = 2;
+// For so many ticks after a change of the access list, the reader polls the log.
+constexpr int access_check_ticks = 4;
+// Each early run is charged this many bytes beside its messages.
 constexpr std::size_t early_run_overhead = 1024;
 // A message gets its time before it is written, and the log finds it only afterwards.
 constexpr std::uint64_t log_write_time_ms = 500;
@@ -65,6 +70,8 @@ LogReader::LogReader(durable::Client& client, const wire::GroupName& group, Join
       ended_(std::move(ended)),
       early_(client.budget(), client.host().scribe.config().window_budget / 4) {}
 
+// Calls the log, and continues with `then` if that succeeds. After a temporary error, the opening
+// is repeated from here, and a read is repeated when ReadProgress asks for the next.
 void LogReader::ask(durable::Call call, Step then) {
   if (options_.resume_after) call.set_epoch(options_.resume_after->epoch);
   if (progress_) call.set_epoch(progress_->head().epoch());
@@ -76,12 +83,15 @@ void LogReader::ask(durable::Call call, Step then) {
     const bool fatal = self->join_ || error == errc::denied || error == errc::unsupported;
     self->reading_ = false;
     if (error == errc{}) return (*self.*then)(answer);
-    if (error == errc::bad_position && self->from_future_)
-      return self->fail(explained(error, ErrorCause::future_time));
-    if (error == errc::conflict && !answer.consumers().empty())
-      return self->fail(filter_conflict(answer.consumers(0).filter()));
-    if (fatal) return self->fail(durable::error_code_of(answer));
-    if (!self->progress_) self->later(tick_interval, &LogReader::open);
+    if (error == errc::bad_position && self->from_future_) {
+      self->fail(explained(error, ErrorCause::future_time));
+    } else if (error == errc::conflict && !answer.consumers().empty()) {
+      self->fail(filter_conflict(answer.consumers(0).filter()));
+    } else if (fatal) {
+      self->fail(durable::error_code_of(answer));
+    } else if (!self->progress_) {
+      self->later(tick_interval, &LogReader::open);
+    }
   });
 }
 
@@ -110,14 +120,18 @@ void LogReader::seek() {
   ask(std::move(call), &LogReader::on_time_found);
 }
 
+// Replaces the time in JoinOptions::from by a position. A time that is ahead of the log by no more
+// than clocks may differ is waited for.
 void LogReader::on_time_found(const durable::Answer& answer) {
   const std::uint64_t wanted = options_.from->value;
   const auto here = now_ms();
-  const std::uint64_t now = answer.time() != 0 ? answer.time() : here;  // an earlier gateway
+  // A gateway of an earlier release does not give its time.
+  const std::uint64_t now = answer.time() != 0 ? answer.time() : here;
   const bool ahead = wanted > now && answer.position() > answer.head().last();
   if (ahead && wanted - now <= durable::clock_skew_ms_max)
     return later(std::chrono::milliseconds(wanted - now), &LogReader::seek);
-  // The log refuses position 0, unless the consumer has a position of its own.
+  // A time in the future becomes position 0. The log refuses that, unless the consumer has a
+  // position of its own.
   from_future_ = ahead && wanted > here;
   const std::uint64_t first = std::min(answer.position(), taken_over_at_.value_or(UINT64_MAX));
   options_.from = ReplayStart{ReplayStart::Kind::position, from_future_ ? 0 : first};
@@ -163,16 +177,19 @@ void LogReader::on_opened(const durable::Answer& answer) {
   const StreamPosition start = durable::position_in(head, std::max(next - 1, marked_last_));
   if (join_) subscription_->set_position(rewinds ? *after : start);
   access_version_ = client_.host().scribe.access_version(group_);
-  if (join_) std::exchange(join_, nullptr)->complete({}, Subscription(subscription_));
+  if (join_) {
+    const auto join = std::exchange(join_, nullptr);
+    join->complete({}, Subscription(subscription_));
+  }
   read();
   later(tick_interval, &LogReader::tick);
 }
 
-// Returns the next position.
+// Reports a loss if the log no longer continues from `after`. Returns the next position to deliver.
 std::uint64_t LogReader::resume(const durable::Answer& answer, const StreamPosition& after) {
   const durable::Head& head = answer.head();
   const std::uint64_t kept = durable::resumable_length(head, after);
-  if (!durable::is_of_log(head, after.epoch))  // the group has been created again
+  if (!durable::is_of_log(head, after.epoch))  // The group has been created again.
     subscription_->push(Lost{0, true, LossCause::not_subscribed});
   else if (kept < after.sequence)
     subscription_->push(Lost{after.sequence - kept, true, LossCause::restored},
@@ -181,27 +198,32 @@ std::uint64_t LogReader::resume(const durable::Answer& answer, const StreamPosit
 }
 
 void LogReader::on_multicast(const wire::Multicast& multicast, Message run) {
-  if (!multicast.stored && multicast.asking.asker) {  // requests are not stored
+  if (!multicast.stored && multicast.asking.asker) {  // Requests are not stored.
     subscription_->offer(std::move(run), multicast.count);
   } else if (!progress_) {
     multicast_while_opening_ = true;
-  } else if (!multicast.stored) {  // a peer of an earlier version has forwarded it
+  } else if (!multicast.stored) {  // A peer of an earlier version has forwarded it.
     progress_->poll();
   } else {
     const StreamPosition first{run.epoch, run.position};
     last_heard_ = std::max(last_heard_, first.sequence + multicast.count - 1);
     Run live{std::move(run), multicast.count, skips(name_.name)};
-    // The multicast of messages that the log has captured lacks their names.
-    const bool used = !multicast.in_filters && progress_->continues(first) && deliver(live);
+    // The multicast of messages that the log has captured lacks their names, so they must be read.
+    const bool is_usable = !multicast.in_filters;
+    bool used = false;
+    if (is_usable && progress_->continues(first)) used = deliver(live);
     if (used) patient_ticks_ = 0;
-    if (used || multicast.in_filters || !keep_for_later(live, multicast.body.size()))
+    bool is_kept = false;
+    if (is_usable && !used) is_kept = keep_for_later(live, multicast.body.size());
+    if (!is_kept)
       progress_->on_multicast({first.epoch, first.sequence + multicast.count - 1}, used);
   }
   read();
 }
 
-// A kept multicast is treated as if the network had delayed it. The newest ones are worth most,
-// because they connect to those still to come. A log on this machine is cheap to read.
+// Keeps a multicast that has come before its turn, and returns whether it has. A kept multicast is
+// treated as if the network had delayed it. The oldest ones make way for it, because the newest
+// connect to those still to come. Nothing is kept of a log on this machine, which is cheap to read.
 bool LogReader::keep_for_later(const Run& run, std::size_t bytes) {
   const StreamPosition first{run.message.epoch, run.message.position};
   if (first.sequence <= progress_->next() || end_ || !subscription_->has_room() ||
@@ -226,9 +248,13 @@ void LogReader::deliver_early_runs() {
     const EarlyRuns::Run& early = early_.front();
     Run run{early.message, early.count, skips(name_.name)};
     const bool usable = progress_->continues(early.first());
-    if (usable && !deliver(run)) return;  // on_drained() tries again
+    if (usable) {
+      const bool is_delivered = deliver(run);
+      if (!is_delivered) return;  // on_drained() tries again.
+    }
     patient_ticks_ = 0;
-    progress_->on_multicast(early_.pop().last(), usable);
+    const StreamPosition last = early_.pop().last();
+    progress_->on_multicast(last, usable);
     // The next hole has already had its time to fill. A slow link leaves hundreds of them.
     const bool is_overdue = !early_.empty() && ticks_ > early_.front().tick + patient_ticks_max;
     if (is_overdue && early_.front().first().sequence > progress_->next())
@@ -249,7 +275,8 @@ void LogReader::set_end(const durable::Head& head) {
 bool LogReader::awaits_end() const { return end_search_ && now_ms() >= end_search_->safe_until_ms; }
 
 void LogReader::seek_end() {
-  if (reading_ || !end_search_ || !std::exchange(end_search_->is_due, false)) return;
+  if (reading_ || !end_search_ || !end_search_->is_due) return;
+  end_search_->is_due = false;
   reading_ = true;
   end_search_->asked_at_ms = now_ms();
   durable::Call call = durable::make_call(durable::Call::SEEK, name_, proof_);
@@ -261,9 +288,12 @@ void LogReader::on_end_found(const durable::Answer& answer) {
   if (!end_search_) return;
   const std::uint64_t wanted = end_search_->time_ms;
   const std::uint64_t asked_at = end_search_->asked_at_ms;
-  const std::uint64_t now = answer.time() != 0 ? answer.time() : asked_at;  // an earlier gateway
-  if (answer.position() <= answer.head().last() ||
-      (now > wanted && now - wanted >= log_write_time_ms)) {
+  // A gateway of an earlier release does not give its time.
+  const std::uint64_t now = answer.time() != 0 ? answer.time() : asked_at;
+  // The end is known once the log has a later message, or can get no earlier one any more.
+  const bool has_later_message = answer.position() <= answer.head().last();
+  const bool has_time_passed = now > wanted && now - wanted >= log_write_time_ms;
+  if (has_later_message || has_time_passed) {
     end_ = std::min(answer.position() - 1, end_.value_or(UINT64_MAX));
     end_search_.reset();
   } else if (wanted > now + clock_drift_ms) {
@@ -274,17 +304,20 @@ void LogReader::on_end_found(const durable::Answer& answer) {
 
 bool LogReader::at_end() const { return end_ && progress_->next() > *end_; }
 
+// Delivers what is at hand, first from pages and then from early runs. It then ends the
+// subscription or fetches more, if either is due.
 void LogReader::read() {
   while (progress_ && !reading_ && page_.empty() && !at_end()) {
     const auto page = ahead_->take(progress_->next());
     if (!page) break;
     if (!add_page(*page)) return fail(errc::protocol);
-    while (!page_.empty() && deliver(page_.front())) page_.pop_front();
+    deliver_page();
   }
   deliver_early_runs();
   if (at_end()) {
     const StreamPosition last = durable::position_in(progress_->head(), progress_->next() - 1);
-    if (subscription_->detach({}, last)) ended_();
+    const bool has_ended_now = subscription_->detach({}, last);
+    if (has_ended_now) ended_();
     return;
   }
   if (awaits_end()) return seek_end();
@@ -293,7 +326,10 @@ void LogReader::read() {
   if (kept_from <= progress_->next()) return;
   const std::uint64_t last =
       std::min({progress_->last_wanted(), end_.value_or(UINT64_MAX), kept_from - 1});
-  if (ahead_->fetch(progress_->next(), last, last_time_) || !progress_->begin_fetch()) return;
+  const bool is_under_way = ahead_->fetch(progress_->next(), last, last_time_);
+  if (is_under_way) return;
+  const bool must_fetch = progress_->begin_fetch();
+  if (!must_fetch) return;
   reading_ = true;
   durable::Call call = durable::make_call(durable::Call::READ, name_, proof_);
   call.set_position(progress_->next());
@@ -303,7 +339,7 @@ void LogReader::read() {
 }
 
 void LogReader::on_page(const durable::Answer& answer) {
-  if (at_end()) return;  // multicasts have brought the rest meanwhile
+  if (at_end()) return;  // Multicasts have brought the rest meanwhile.
   const durable::Head& head = answer.head();
   if (head.life() != progress_->head().life())
     return fail(explained(errc::no_such_group, ErrorCause::deleted));
@@ -312,21 +348,25 @@ void LogReader::on_page(const durable::Answer& answer) {
   if (head.identity() == progress_->head().identity() &&
       head.last_rival() != progress_->head().last_rival())
     subscription_->push(Lost{0, true, LossCause::restored});
-  if (const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty())) {
+  const std::uint64_t lost = progress_->on_fetched(head, !answer.chunks().empty());
+  if (lost != 0) {
+    // The log has gone back, so the positions that were fetched or heard no longer apply.
     ahead_->clear();
     while (!early_.empty()) early_.pop();
-    marked_last_ = last_heard_ = 0;
+    marked_last_ = 0;
+    last_heard_ = 0;
     set_end(head);
     subscription_->push(Lost{lost, true, LossCause::restored},
                         durable::position_in(head, progress_->next() - 1));
     return read();
   }
   if (progress_->next() < head.first()) {
-    if (!subscription_->has_room()) return;  // on_drained() tries again
+    if (!subscription_->has_room()) return;  // on_drained() tries again.
     const std::uint64_t expired = std::min(head.first() - 1, end_.value_or(UINT64_MAX));
     const StreamPosition last = durable::position_in(head, expired);
     subscription_->push(Gap{last.epoch, progress_->next(), last.sequence, LossCause::expired});
-    // What expired while a consumer was away is a finding of the log's gateway.
+    // Only what has expired since the subscription began counts as lost here. The log's gateway
+    // reports what expired while a consumer was away.
     const std::uint64_t missed_from = std::max(progress_->next(), first_at_open_);
     if (expired >= missed_from) subscription_->count_expired(expired + 1 - missed_from);
     progress_->advance_to(expired + 1);
@@ -336,12 +376,14 @@ void LogReader::on_page(const durable::Answer& answer) {
   on_drained();
 }
 
+// Appends the answer's messages to `page_`. Returns false if a chunk is malformed or leaves a hole.
 bool LogReader::add_page(const durable::Answer& answer) {
   std::uint64_t end = progress_->next();
   return std::ranges::all_of(answer.chunks(),
                              [&](const std::string& bytes) { return add_chunk(bytes, end); });
 }
 
+// A subscription that was taken over wants only the group's own name, and not the log's subjects.
 bool LogReader::skips(std::string_view name) const {
   if (taken_over_at_) return name != name_.name;
   return !options_.filter.empty() && !pattern_matches(options_.filter, name);
@@ -350,15 +392,16 @@ bool LogReader::skips(std::string_view name) const {
 // `end` is the position after the page so far.
 bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
   const auto chunk = std::make_shared<durable::Chunk>();
-  if (!durable::parse(bytes, *chunk) || !durable::is_valid(*chunk) || chunk->position() > end)
-    return false;
+  const bool is_parsed = durable::parse(bytes, *chunk);
+  if (!is_parsed || !durable::is_valid(*chunk) || chunk->position() > end) return false;
   end = std::max(end, chunk->position() + chunk->count());
   Message message;
   message.group = to_group_name(name_);
   message.id = to_message_id(durable::first_id(*chunk));
   message.epoch = durable::position_in(progress_->head(), chunk->position()).epoch;
   message.position = chunk->position();
-  message.stored_at_ms = last_time_ = chunk->time();
+  message.stored_at_ms = chunk->time();
+  last_time_ = chunk->time();
   if (!chunk->names().empty()) {
     add_named(std::move(message), *chunk);
     return true;
@@ -373,16 +416,19 @@ bool LogReader::add_chunk(const std::string& bytes, std::uint64_t& end) {
 
 // Divides the chunk into runs that the filter takes and runs that it skips.
 void LogReader::add_named(Message first, const durable::Chunk& chunk) {
-  first.group.name.clear();
+  first.group.name.clear();  // An empty name marks a mixed run (message_run.hpp).
   std::string_view names = chunk.names();
   wire::BatchWriter taken;
   const auto end_run = [&](std::uint32_t end) {
     if (taken.count() == 0) return;
     first.position = chunk.position() + end - taken.count();
     const wire::Batch batch = taken.finish();
-    page_.push_back(
-        {batch.count == 1 ? run_of_named(first, batch, SIZE_MAX).message : first, batch.count});
-    if (batch.count > 1) page_.back().message.payload = to_payload(batch.body);
+    if (batch.count == 1) {
+      page_.push_back({run_of_named(first, batch, SIZE_MAX).message, 1});
+    } else {
+      page_.push_back({first, batch.count});
+      page_.back().message.payload = to_payload(batch.body);
+    }
   };
   wire::BatchReader contents(chunk.batch(), chunk.count());
   for (std::uint32_t index = 0; index < chunk.count(); ++index) {
@@ -404,11 +450,20 @@ void LogReader::add_named(Message first, const durable::Chunk& chunk) {
 
 void LogReader::on_drained() {
   subscription_->set_access_version(client_.host().scribe.access_version(group_));
-  while (!page_.empty() && deliver(page_.front())) page_.pop_front();
+  deliver_page();
   read();
 }
 
-// The run must not start after the next position. Returns false if it has to wait.
+void LogReader::deliver_page() {
+  while (!page_.empty()) {
+    const bool is_delivered = deliver(page_.front());
+    if (!is_delivered) return;
+    page_.pop_front();
+  }
+}
+
+// Queues the run's messages from the next position up to the end. The run must not start after the
+// next position. Returns false if it has to wait, for room or for the search for the end.
 bool LogReader::deliver(Run& run) {
   const std::uint64_t next = progress_->next();
   const std::uint64_t known = next - run.message.position;
@@ -427,9 +482,8 @@ bool LogReader::deliver(Run& run) {
   if (known != 0) take_from_run(run.message, run.count, static_cast<std::uint32_t>(known), nullptr);
   run.count -= static_cast<std::uint32_t>(known);
   run.message.last = next == marked_last_;
-  if (!subscription_->offer(run.message, run.count) &&
-      scribe::planted_bug != scribe::PlantedBug::refusal_ignored)
-    return false;
+  const bool is_taken = subscription_->offer(run.message, run.count);
+  if (!is_taken && scribe::planted_bug != scribe::PlantedBug::refusal_ignored) return false;
   progress_->advance_to(next + run.count);
   skipped_ = false;
   return true;
@@ -447,12 +501,16 @@ void LogReader::tick() {
   if (end_search_) end_search_->is_due = true;
   // Only the gateway checks this subscription's own token, and it follows a change within 2 s.
   const std::uint64_t version = client_.host().scribe.access_version(group_);
-  if (std::exchange(access_version_, version) != version) access_checks_left_ = 4;
+  if (version != access_version_) {
+    access_version_ = version;
+    access_checks_left_ = access_check_ticks;
+  }
   if (access_checks_left_ > 0) {
     --access_checks_left_;
     progress_->poll();
   }
-  // Otherwise a consumer with a rare filter would seem to lag, and later to have missed messages.
+  // The subscriber is told of skipped positions. Otherwise a consumer with a rare filter would seem
+  // to lag, and later to have missed messages.
   if (skipped_ && progress_->next() > 1 && subscription_->has_room()) {
     skipped_ = false;
     subscription_->skip_to(durable::position_in(progress_->head(), progress_->next() - 1));
@@ -464,8 +522,9 @@ void LogReader::tick() {
   const bool expects_multicasts = progress_->last_wanted() < progress_->next() &&
                                   progress_->next() <= progress_->head().last() &&
                                   client_.round_trip(group_) != Duration::zero();
-  if ((std::exchange(kept_any_, false) || expects_multicasts) &&
-      patient_ticks_ < patient_ticks_max) {
+  const bool is_worth_waiting = kept_any_ || expects_multicasts;
+  kept_any_ = false;
+  if (is_worth_waiting && patient_ticks_ < patient_ticks_max) {
     ++patient_ticks_;
   } else {
     progress_->tick();

@@ -35,12 +35,14 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   // name within `age`, and in any case from position `heard`.
   void take_over(Duration age, std::uint64_t heard);
   void on_multicast(const wire::Multicast& multicast, Message run);
+  // The subscriber's queue may have room again.
   void on_drained();
   // Multicasts were lost. That matters only if the log is deleted before they have been read.
   void on_lost() noexcept { lost_since_tick_ = true; }
   bool is_joining() const noexcept { return join_ != nullptr; }
   durable::BridgeProgress progress() const;
-  // The log has been deleted. stop() does this too.
+  // Reports the messages that the subscriber will never get, because the log has been deleted.
+  // stop() does this too if its reason is no_such_group.
   void report_unread();
   void stop(boost::system::error_code reason);
 
@@ -48,7 +50,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   struct Run {
     Message message;
     std::uint32_t count = 0;
-    bool skipped = false;  // by JoinOptions::filter
+    bool skipped = false;  // The run only moves the position, and its messages are not delivered.
   };
   using Step = void (LogReader::*)(const durable::Answer&);
 
@@ -68,6 +70,7 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   bool add_chunk(const std::string& bytes, std::uint64_t& end);
   void add_named(Message first, const durable::Chunk& chunk);
   bool skips(std::string_view name) const;
+  void deliver_page();
   bool deliver(Run& run);
   void set_end(const durable::Head& head);
   bool awaits_end() const;
@@ -85,36 +88,46 @@ class LogReader : public std::enable_shared_from_this<LogReader> {
   const wire::ProofRef proof_;
   const std::shared_ptr<detail::SubscriptionState> subscription_;
   const std::function<void()> ended_;
-  std::shared_ptr<Promise<Subscription>> join_;
+
+  // --- Opening ---
+  std::shared_ptr<Promise<Subscription>> join_;  // until it has completed
+  std::optional<std::uint64_t> taken_over_at_;   // the position given to take_over()
+  bool from_future_ = false;                     // JoinOptions::from is a time that has not come.
+  bool multicast_while_opening_ = false;  // A multicast was ignored, so the log must be polled.
+  std::uint64_t marked_last_ = 0;         // the position that JoinOptions::last asks for
+  std::uint64_t first_at_open_ = 0;       // the log's oldest position at the start
+
+  // --- Reading ---
   std::unique_ptr<durable::ReadProgress> progress_;  // null until the log is open
-  std::shared_ptr<durable::ReadAhead> ahead_;        // likewise
-  std::uint64_t marked_last_ = 0;                    // the position that JoinOptions::last asks for
-  std::optional<std::uint64_t> end_;                 // the last position to deliver
-  std::uint64_t first_at_open_ = 0;                  // the log's oldest position at the start
-  // Set while the position of a time in JoinOptions::until is unknown.
+  std::shared_ptr<durable::ReadAhead> ahead_;        // null until the log is open
+  bool reading_ = false;                             // A READ, or a SEEK for the end, is under way.
+  bool skipped_ = false;         // The subscriber has not been told of the latest positions.
+  std::uint64_t last_time_ = 0;  // The time of the last chunk helps the gateway to find the next.
+  std::uint64_t access_version_ = 0;  // as of the latest tick
+  int access_checks_left_ = 0;        // So many ticks still poll the log after a change of access.
+
+  // --- Multicasts ---
+  EarlyRuns early_;
+  bool kept_any_ = false;         // A multicast has been added to `early_` since the last tick.
+  bool lost_since_tick_ = false;  // see on_lost()
+  std::uint64_t ticks_ = 0;
+  // How many ticks have waited for late multicasts instead of fetching, since one was last used.
+  int patient_ticks_ = 0;
+  std::uint64_t last_heard_ = 0;  // the highest position in a multicast
+
+  std::deque<Run> page_;  // what has been read from the log, and waits for room in the queue
+
+  // --- Ending ---
+  std::optional<std::uint64_t> end_;  // the last position to deliver
+  // This is set while the position of a time in JoinOptions::until is unknown.
   struct EndSearch {
     std::uint64_t time_ms = 0;
     std::uint64_t asked_at_ms = 0;
-    std::uint64_t safe_until_ms =
-        0;  // by this peer's clock; what arrives earlier is before the end
-    bool is_due = true;
+    // What arrives before this time, by this peer's clock, lies before the end.
+    std::uint64_t safe_until_ms = 0;
+    bool is_due = true;  // The log is asked at most once in each tick.
   };
   std::optional<EndSearch> end_search_;
-  std::optional<std::uint64_t> taken_over_at_;
-  EarlyRuns early_;
-  bool kept_any_ = false;  // since the last tick
-  std::uint64_t ticks_ = 0;
-  int patient_ticks_ = 0;  // that have been skipped since a multicast was last used
-  std::deque<Run> page_;
-  std::uint64_t last_time_ = 0;  // of the last chunk read; it helps the gateway to find the next
-  bool from_future_ = false;
-  bool multicast_while_opening_ = false;
-  std::uint64_t access_version_ = 0;
-  int access_checks_left_ = 0;
-  bool skipped_ = false;  // the subscriber has not been told of the latest positions
-  bool lost_since_tick_ = false;
-  std::uint64_t last_heard_ = 0;  // the highest position in a multicast
-  bool reading_ = false;
 };
 
 }  // namespace canopy::node

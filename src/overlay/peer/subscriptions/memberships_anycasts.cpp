@@ -14,6 +14,8 @@ bool is_regular_taker(const Follower& follower) {
 
 }  // namespace
 
+// Adds up the room of the group's subscriptions. Those on standby count only if no other takes
+// anycasts, and never for requests.
 scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bool notify) const {
   scribe::AnycastRoom all{.messages = 0, .has_responders = false};
   const auto position = groups_.find(id);
@@ -21,14 +23,15 @@ scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bo
   const bool uses_standby =
       !wants_reply && std::ranges::none_of(position->second.subscriptions, is_regular_taker);
   for (const Follower& follower : position->second.subscriptions) {
-    if (follower.subscription().is_standby() && !uses_standby) continue;
-    const State::Room room = follower.subscription().anycast_room(wants_reply, notify);
-    // Several responders may differ in speed, and Scribe times them as one.
-    if (wants_reply && follower.subscription().replies())
+    State& subscription = follower.subscription();
+    if (subscription.is_standby() && !uses_standby) continue;
+    const State::Room room = subscription.anycast_room(wants_reply, notify);
+    // Requests are held only for a sole responder. Several may differ in speed, and Scribe times
+    // them as one.
+    if (wants_reply && subscription.replies())
       all.holds_requests = room.has_space && !all.has_responders;
-    all.has_responders =
-        all.has_responders || (wants_reply ? follower.subscription().replies()
-                                           : follower.subscription().accepts_anycast());
+    const bool responds = wants_reply ? subscription.replies() : subscription.accepts_anycast();
+    if (responds) all.has_responders = true;
     all.unprocessed += room.unprocessed;
     if (room.messages == 0) continue;
     all.backlog = all.messages == 0 ? room.unprocessed : std::min(all.backlog, room.unprocessed);
@@ -39,7 +42,8 @@ scribe::AnycastRoom Memberships::anycast_room(const Id& id, bool wants_reply, bo
   return all;
 }
 
-// Several subscriptions take turns message by message.
+// Only a sole taker gets a batch as a whole. Otherwise this returns nothing, and Scribe offers the
+// messages singly, so that several subscriptions take turns.
 std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer& batch,
                                                         std::uint32_t count) {
   const auto position = groups_.find(batch.group);
@@ -55,7 +59,7 @@ std::optional<std::uint32_t> Memberships::anycast_batch(const wire::AnycastOffer
   Message run;
   run.group = to_group_name(group.name);
   run.id = to_message_id(batch.id);
-  run.id.sequence -= batch.count - 1;
+  run.id.sequence -= batch.count - 1;  // A batch has the id of its last message.
   run.anycast = true;
   run.payload = to_payload(batch.body);
   update_access_version(batch.group, group);
@@ -72,15 +76,18 @@ bool Memberships::anycast(const wire::Anycast& anycast) {
   message.anycast = true;
   update_access_version(anycast.group, group);
   const bool uses_standby = std::ranges::none_of(all, is_regular_taker);
-  // The first pass leaves out subscriptions that have much more to do than another.
+  // The subscriptions take turns, in up to two passes. The first pass leaves out those that have
+  // much more to do than the least loaded one. Requests make only the second pass.
   const std::uint32_t backlog_max =
       anycast.wants_reply ? 0 : 2 * anycast_room(anycast.group, false, false).backlog + 3;
-  for (std::size_t n = anycast.wants_reply ? all.size() : 0; n < 2 * all.size(); ++n) {
-    Follower& follower = all[(group.next_anycast + n) % all.size()];
+  const std::size_t first_turn = anycast.wants_reply ? all.size() : 0;
+  for (std::size_t turn = first_turn; turn < 2 * all.size(); ++turn) {
+    Follower& follower = all[(group.next_anycast + turn) % all.size()];
     if (follower.subscription().is_standby() && !uses_standby) continue;
-    if (n < all.size() && follower.subscription().anycast_backlog() > backlog_max) continue;
+    const bool is_first_pass = turn < all.size();
+    if (is_first_pass && follower.subscription().anycast_backlog() > backlog_max) continue;
     if (!give(follower, anycast, message)) continue;
-    group.next_anycast += n + 1;
+    group.next_anycast += turn + 1;
     return true;
   }
   return false;
@@ -101,9 +108,14 @@ bool Memberships::hold_request(const wire::Anycast& request) {
   return true;
 }
 
+// Returns whether the subscription has taken the message. Otherwise it can be offered to another.
 bool Memberships::give(Follower& follower, const wire::Anycast& anycast, Message& message) {
   State& subscription = follower.subscription();
-  if (!anycast.wants_reply) return subscription.anycast_backlog() && subscription.take(message);
+  if (!anycast.wants_reply) {
+    const bool has_room = subscription.anycast_backlog().has_value();
+    if (!has_room) return false;
+    return subscription.take(message);
+  }
   if (!subscription.takes_request()) return false;
   message.request = requests_.issue(anycast.id, anycast.within_ms, follower.handle());
   const auto request = message.request->handle;

@@ -15,6 +15,8 @@
 
 namespace canopy::node {
 
+// `ids[0]` is the group of the next multicast. The nearer a multicast is, the further this follows
+// its chain of pointers, so each step finds what an earlier call has loaded (base/prefetch.hpp).
 void Memberships::prefetch(const scribe::Events::Upcoming& ids) const {
   const auto first_of = [this](const Id* id) -> const Follower* {
     const Group* group = id ? find_mapped(groups_, *id) : nullptr;
@@ -31,9 +33,12 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   auto position = groups_.find(multicast.group);
   if (position == groups_.end()) return 0;
   Group& group = position->second;
-  if (multicast.chain.delayed &&
-      std::exchange(group.burst_until, host_.now() + limits_.flow.recovery_time) <= host_.now())
-    review_flow(multicast.group);
+  if (multicast.chain.delayed) {
+    // Recovered messages come in a burst, for which the queues may overshoot their bounds.
+    const bool begins_burst = group.burst_until <= host_.now();
+    group.burst_until = host_.now() + limits_.flow.recovery_time;
+    if (begins_burst) review_flow(multicast.group);
+  }
   if (group.subscriptions.empty() && scribe::is_filter_group(group.name)) {
     for (GroupObserver* observer : group.observers) observer->received_named(multicast);
     review_flow(multicast.group);
@@ -42,6 +47,7 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   Message message;
   if (!to_message(group, multicast, message)) {
     if (multicast.count == 1) return 0;
+    // The batch is divided, so that a malformed message does not take the others with it.
     for (const wire::Multicast& single : wire::split(multicast)) this->multicast(single);
     return 0;
   }
@@ -53,27 +59,39 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   const wire::Asking& asking = multicast.asking;
   const bool asks = asking.asker && asking.within_ms != 0 && multicast.count == 1;
   std::size_t repliers = 0;
+  // A subscriber's position must not claim to be complete while an earlier loss is unreported.
   std::optional<wire::Multicast> doubtful;
-  if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group))
-    doubtful.emplace(multicast).sequence &= ~scribe::accounted_bit;
-  wire::CursorMark mark;
+  if (multicast.epoch == 0 && scribe_.has_unreported_loss(multicast.group)) {
+    doubtful = multicast;
+    doubtful->sequence &= ~scribe::accounted_bit;
+  }
+  wire::CursorMark mark;  // It is computed when the first follower needs it.
   const auto pass_on = [&](Follower& follower, const Message& run) {
     if (multicast.stored && !follower.reader) switch_to_log(group, follower, run.position);
-    if (multicast.stored || (follower.reader && host_.now() > follower.live_until))
-      return follower.reader->on_multicast(multicast, run);
+    const bool is_for_reader =
+        multicast.stored || (follower.reader && host_.now() > follower.live_until);
+    if (is_for_reader) {
+      follower.reader->on_multicast(multicast, run);
+      return;
+    }
     if (follower.takes_marks && !mark) mark = mark_of(multicast);
     follower.multicast(doubtful ? *doubtful : multicast, run, history, translate, mark);
   };
   if (group.route && multicast.in_routes) group.route->note_numbered(multicast.count);
   if (group.route && !multicast.in_routes) {
+    // The message has passed the route by, so the one that was kept from the route is not the last.
     interest_.forget_last(group.name);
     if (!asks) group.route->diverted();
   }
   for (Follower& follower : group.subscriptions) {
     if (multicast.in_routes && follower.takes_route) continue;
-    if (follower.resuming && !admits(follower, multicast)) continue;
+    if (follower.resuming) {
+      const bool is_due = admits(follower, multicast);
+      if (!is_due) continue;
+    }
     if (asks && follower.subscription().replies()) {
-      // One that is behind gets it later, as an ordinary message: this one declines.
+      // A follower that is behind gets the request later, as an ordinary message. This copy is then
+      // dropped, which declines the request.
       Message request = message;
       request.request = requests_.issue(multicast.id, asking.within_ms, follower.handle());
       pass_on(follower, request);
@@ -91,7 +109,9 @@ std::size_t Memberships::multicast(const wire::Multicast& multicast) {
   return repliers;
 }
 
-// Stored messages are multicast in any order, so only a reader of the log can resume exactly.
+// Gives a live subscription a LogReader, because its group has become durable. Stored messages are
+// multicast in any order, so only a reader of the log can resume exactly. `heard` is as in
+// LogReader::take_over().
 void Memberships::switch_to_log(const Group& group, Follower& follower, std::uint64_t heard) {
   const auto remove =
       host_.posting([this, id = scribe::group_id(group.name, Id::bits),
@@ -148,7 +168,8 @@ void Memberships::doubted(const Id& id, std::uint64_t count, LossCause cause) {
 void Memberships::lost(const Id& id, std::uint64_t count, LossCause cause) {
   auto position = groups_.find(id);
   if (position == groups_.end()) return;
-  // A publisher's own report concerns the route too.
+  // A loss in the tree does not concern a route that all publishers use. A publisher's own report,
+  // which has the cause not_subscribed, concerns the route too.
   const RouteInlet* route = position->second.route.get();
   const bool spares_route =
       cause != LossCause::not_subscribed && route && !route->depends_on_tree();
@@ -173,6 +194,7 @@ void Memberships::tell_observers_of_loss(const Id& id, const Group& group, std::
   }
 }
 
+// A batch becomes a run (message_run.hpp). Returns false if any of its messages is malformed.
 bool Memberships::to_message(const Group& group, const wire::Multicast& multicast,
                              Message& message) {
   if (multicast.count == 1) {

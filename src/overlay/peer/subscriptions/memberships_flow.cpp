@@ -4,11 +4,17 @@
 #include "overlay/peer/subscriptions/memberships.hpp"
 
 namespace canopy::node {
+namespace {
+
+constexpr Duration flow_review_interval = std::chrono::milliseconds(50);
+
+}  // namespace
 
 // Tells Scribe whether publishers must wait, and looks again soon while that may change.
 void Memberships::review_flow(const Id& id) {
   const auto position = groups_.find(id);
   if (position == groups_.end()) return;
+  // A group can be created so that publishers wait for no subscriber, whatever its own policy.
   const bool ignored = scribe_.ignores_subscribers(id);
   const MonoTime now = host_.now();
   bool full = false;
@@ -16,14 +22,19 @@ void Memberships::review_flow(const Id& id) {
   bool any_drops = false;
   bool any_waits = false;
   const auto review = [&](Follower& follower, bool may_pace) {
-    (follower.drops() || ignored ? any_drops : any_waits) = true;
-    if (follower.reader) return;
+    if (follower.drops() || ignored) {
+      any_drops = true;
+    } else {
+      any_waits = true;
+    }
+    if (follower.reader) return;  // The reader of a log never delays publishers.
     follower.burst_until = std::max(follower.burst_until, position->second.burst_until);
     review_lag(follower, follower.subscription().sample(), now);
-    follower.subscription().set_paced((follower.lag.paced() && may_pace) ||
-                                      (now < follower.burst_until && !follower.lag.lagging()));
-    full |= follower.lag.limiting() || (follower.lag.paced() && follower.is_starting());
-    lagging |= follower.lag.lagging();
+    const LagDetector& lag = follower.lag;
+    const bool takes_burst = now < follower.burst_until && !lag.lagging();
+    follower.subscription().set_paced((lag.paced() && may_pace) || takes_burst);
+    if (lag.limiting() || (lag.paced() && follower.is_starting())) full = true;
+    if (lag.lagging()) lagging = true;
   };
   for (Follower& follower : position->second.subscriptions) review(follower, !ignored);
   // An observer's queue also serves other groups, whose publishers may be waiting for it.
@@ -33,8 +44,9 @@ void Memberships::review_flow(const Id& id) {
   scribe_.set_subscribers_full(id, full);
   scribe_.set_subscribers_drop(id, any_drops && !any_waits);
   if (!full && !lagging) return;
+  // One timer serves all groups. It is running whenever the set is not empty.
   if (under_pressure_.empty()) {
-    host_.after(std::chrono::milliseconds(50), [this] {
+    host_.after(flow_review_interval, [this] {
       for (const Id& group : std::exchange(under_pressure_, {})) review_flow(group);
     });
   }
@@ -68,10 +80,11 @@ void Memberships::review_lag(Follower& follower, const QueueSample& sample, Mono
 void Memberships::meter_losses(Follower& follower, std::optional<std::uint64_t> reported) {
   const State& subscription = follower.subscription();
   const std::uint64_t total = subscription.lost();
-  const std::uint64_t lost =
-      std::max(total - std::exchange(follower.metered_losses, total), reported.value_or(0));
+  const std::uint64_t lost = std::max(total - follower.metered_losses, reported.value_or(0));
+  follower.metered_losses = total;
   const bool is_losing = lost != 0 || reported;
-  if (traffic_.empty() || !(is_losing || follower.lag.lagging() || follower.lag.limiting())) return;
+  const bool is_slow = is_losing || follower.lag.lagging() || follower.lag.limiting();
+  if (traffic_.empty() || !is_slow) return;
   using peer::SlowState;
   const SlowState state = follower.lag.lagging() ? SlowState::lagging : SlowState::limiting;
   for (auto& [survey, meter] : traffic_)
@@ -90,6 +103,7 @@ durable::BridgeProgress Memberships::bridge_progress(const Id& id) const {
   return slowest;
 }
 
+// The subscribers that publishers are waiting for come before the lagging ones.
 std::vector<SlowConsumer> Memberships::slow_subscribers(const Id& id) const {
   std::vector<SlowConsumer> slow;
   const auto position = groups_.find(id);

@@ -8,6 +8,10 @@
 namespace canopy::node {
 namespace {
 
+constexpr Duration catalog_pause_min = std::chrono::milliseconds(500);
+constexpr Duration catalog_pause_max = std::chrono::seconds(30);
+
+// The durable group whose log stores the messages of this name, if there is one.
 std::optional<wire::GroupName> log_of_subject(const interest::Index& index,
                                               const wire::GroupName& name) {
   interest::Matches matches;
@@ -25,7 +29,7 @@ bool log_decides_last(const interest::Index& index, const wire::GroupName& name)
   return (!counts || counts->created == 0) && log_of_subject(index, name);
 }
 
-// For a message that was published just before the join to reach the log.
+// How long to wait for a message that was published just before the join to reach the log.
 Duration storing_time(const scribe::Config& config) { return config.heartbeat_interval / 2; }
 
 }  // namespace
@@ -33,44 +37,51 @@ Duration storing_time(const scribe::Config& config) { return config.heartbeat_in
 struct Memberships::CatalogSearch {
   Id group;
   std::weak_ptr<State> subscription;
-  std::optional<wire::Multicast> live;
-  bool has_tree_failed = false;
-  Buffer given = {};
-  Duration pause = std::chrono::milliseconds(500);
+  std::optional<wire::Multicast> live;  // the last message that the other sources have found
+  bool has_tree_failed = false;         // The tree has answered with an error.
+  Buffer given = {};                    // the catalog that the subscriber has got from this search
+  Duration pause = catalog_pause_min;   // before the next attempt
 };
 
+// The routes are asked first, then the tree, the patterns and the log. Any answer may come after
+// the subscription has ended, so each step looks it up again.
 void Memberships::begin_last(const Id& id, Follower& follower) {
   follower.await_last();
   const std::weak_ptr weak = follower.handle();
-  // After a failure, a root without a message waits for seconds for one of its children to have it.
+  // The log is also asked without waiting for the tree. After a failure, a root without a message
+  // waits for seconds for one of its children to have it.
   if (log_decides_last(interest_.index(), groups_.at(id).name))
     host_.after(storing_time(scribe_.config()), [=, this] { take_stored_last(id, weak, [] {}); });
   const auto found = [this, id, weak](const auto& routed) {
     if (routed && !routed->may_be_late) return check_last(id, weak, routed->message);
     ask_tree_for_last(id, weak, routed ? std::optional(routed->message) : std::nullopt);
   };
-  interest_.last(groups_.at(id).name, true, found);
+  interest_.last(groups_.at(id).name, /*from_routes=*/true, found);
 }
 
+// `routed` is the answer of a route that may lack a later message.
 void Memberships::ask_tree_for_last(const Id& id, const std::weak_ptr<State>& subscription,
                                     const std::optional<wire::Multicast>& routed) {
-  scribe_.last(
-      id, [this, id, routed, weak = subscription](boost::system::error_code error,
-                                                  const std::optional<wire::Multicast>& found) {
-        const auto group = groups_.find(id);
-        if (group == groups_.end()) return;
-        if (routed && !(found && interest_.is_tree_later(group->second.name, *found, *routed)))
-          return check_last(id, weak, *routed);
-        if (error) return last(id, weak.lock(), error, found);
-        if (found) return check_last(id, weak, *found);
-        interest_.last(group->second.name, false, [this, id, weak](const auto& earlier) {
+  scribe_.last(id, [this, id, routed, weak = subscription](
+                       boost::system::error_code error,
+                       const std::optional<wire::Multicast>& found) {
+    const auto group = groups_.find(id);
+    if (group == groups_.end()) return;
+    const bool is_tree_later =
+        routed && found && interest_.is_tree_later(group->second.name, *found, *routed);
+    if (routed && !is_tree_later) return check_last(id, weak, *routed);
+    if (error) return last(id, weak.lock(), error, found);
+    if (found) return check_last(id, weak, *found);
+    interest_.last(
+        group->second.name, /*from_routes=*/false, [this, id, weak](const auto& earlier) {
           if (earlier) return check_last(id, weak, earlier->message);
           take_stored_last(id, weak, [this, id, weak] { last(id, weak.lock(), {}, std::nullopt); });
         });
-      });
+  });
 }
 
-// If the log agrees, the live copy is used, because its id shows whether it arrives again.
+// Compares a message that a route, the tree or a pattern has kept with the log, if that decides. If
+// the log agrees, the live copy is used, because its id shows whether it arrives again.
 void Memberships::check_last(const Id& id, const std::weak_ptr<State>& subscription,
                              const wire::Multicast& live) {
   const auto take_live = [=, this] { last(id, subscription.lock(), {}, live); };
@@ -85,11 +96,13 @@ void Memberships::check_last(const Id& id, const std::weak_ptr<State>& subscript
   ask_log_for_last(id, subscription, scribe_.config().heartbeat_interval, compare);
 }
 
+// Answers with the log's last message, or calls `otherwise` if the log cannot tell.
 void Memberships::take_stored_last(const Id& id, const std::weak_ptr<State>& subscription,
                                    const std::function<void()>& otherwise) {
   const auto take = [=, this](const StoredLast& stored) {
     if (!stored.is_known()) return otherwise();
-    // The stored copy of a live message has another id, and would not be recognised.
+    // The stored message is left out if live ones have come meanwhile. It may be one of them, and
+    // would not be recognised, because the stored copy has another id.
     if (const Follower* waiting = find(id, subscription.lock()).second)
       last(id, subscription.lock(), {}, waiting->holds_messages() ? std::nullopt : stored.message);
   };
@@ -107,6 +120,7 @@ void Memberships::ask_log_for_last(const Id& id, const std::weak_ptr<State>& sub
                    time_max, done);
 }
 
+// Ends the search with this result, unless a stored catalog may be better (catalogs/README.md).
 void Memberships::last(const Id& id, const std::shared_ptr<State>& subscription,
                        boost::system::error_code error,
                        const std::optional<wire::Multicast>& found) {
@@ -136,14 +150,19 @@ void Memberships::find_catalog(CatalogSearch search) {
     } else if (follower->awaits_last()) {
       if (best) search.given = best->body;
       give_last(id, *group, *follower, best);
-    } else if (best && std::exchange(search.given, best->body) != best->body) {
-      if (Message message; to_message(*group, *best, message))
-        follower->subscription().push(std::move(message));
+    } else if (best) {
+      // The subscriber has had its answer, so a better catalog follows as an ordinary message.
+      const bool is_new = search.given != best->body;
+      search.given = best->body;
+      if (is_new) {
+        Message message;
+        if (to_message(*group, *best, message)) follower->subscription().push(std::move(message));
+      }
     }
     if (certainty == peer::Certainty::complete) return;
     if (!follower->awaits_last()) {
       if (!peer::is_file_subscriber(follower->subscription().name())) return;
-      search.pause = std::min<Duration>(2 * search.pause, std::chrono::seconds(30));
+      search.pause = std::min(2 * search.pause, catalog_pause_max);
     }
     host_.after(search.pause, [this, search] { find_catalog(search); });
   };
@@ -154,8 +173,12 @@ void Memberships::find_catalog(CatalogSearch search) {
 void Memberships::give_last(const Id& id, Group& group, Follower& follower,
                             const std::optional<wire::Multicast>& found) {
   std::optional<Message> message;
-  if (found && !to_message(group, *found, message.emplace())) message.reset();
-  if (message) message->last = true;
+  if (found) {
+    message.emplace();
+    message->last = true;
+    const bool is_valid = to_message(group, *found, *message);
+    if (!is_valid) message.reset();
+  }
   follower.last(message, scribe_.history(id), translation(group));
 }
 

@@ -12,7 +12,8 @@ using Report = Resuming::InGroup::Report;
 namespace {
 
 constexpr Duration resumer_review_interval = std::chrono::milliseconds(50);
-// Of one subscriber, before the others and the node's other work get their turns.
+// One subscriber gets so many runs at a time. Then the others and the node's other work have a
+// turn.
 constexpr int replayed_runs_max = 128;
 
 }  // namespace
@@ -33,7 +34,9 @@ wire::CursorMark Memberships::mark_of(const wire::Multicast& multicast) const {
   return mark;
 }
 
-// A root lists only recent publishers, so a quiet subscriber must know that it was lately complete.
+// Moves the cursors of idle subscribers forward in time. A root lists only recent publishers, so
+// the cursor of a quiet subscriber must show that it has lately lacked nothing. The timer runs for
+// as long as some subscriber keeps a cursor.
 void Memberships::send_idle_marks() {
   is_cut_off_ = host_.ring_standing().rights_may_be_stale();
   sends_idle_marks_ = false;
@@ -41,8 +44,9 @@ void Memberships::send_idle_marks() {
     const auto send = [&, &tree = id](const Follower& follower, const wire::Position& position) {
       if (!follower.takes_marks || !scribe_.recovers(tree)) return;
       sends_idle_marks_ = true;
-      if (follower.subscription().queued_events() == 0 && !follower.is_catching_up() &&
-          !follower.awaits_last() && !is_cut_off_ && !scribe_.has_unreported_loss(tree))
+      const bool is_idle = follower.subscription().queued_events() == 0 &&
+                           !follower.is_catching_up() && !follower.awaits_last();
+      if (is_idle && !is_cut_off_ && !scribe_.has_unreported_loss(tree))
         follower.subscription().skip_to({0, position.sequence}, follower.own(mark_now(true)));
     };
     for (const Follower& follower : group.subscriptions) send(follower, scribe_.position(id));
@@ -60,7 +64,8 @@ bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   const JoinOptions& options = subscription.options();
   if (!options.cursor || !options.positions) return false;
   follower.takes_marks = true;
-  if (!std::exchange(sends_idle_marks_, true)) {
+  if (!sends_idle_marks_) {
+    sends_idle_marks_ = true;
     is_cut_off_ = host_.ring_standing().rights_may_be_stale();
     host_.after(idle_mark_interval, [this] { send_idle_marks(); });
   }
@@ -73,8 +78,11 @@ bool Memberships::begin_cursor(Follower& follower, bool can_resume) {
   }
   subscription.first_mark = mark_now(false);
   const MonoTime now = host_.now();
-  const auto here = [&](WallTime time) { return now - (subscription.first_mark.time - time); };
-  scribe::recovery::Absence absence{{}, here(cursor->since()), here(cursor->current_at()), now};
+  const auto on_own_clock = [&](WallTime time) {
+    return now - (subscription.first_mark.time - time);
+  };
+  scribe::recovery::Absence absence{
+      {}, on_own_clock(cursor->since()), on_own_clock(cursor->current_at()), now};
   absence.cursor = std::move(*cursor);
   follower.resuming = std::make_unique<Resuming>(
       Resuming{std::make_shared<const scribe::recovery::Absence>(std::move(absence))});
@@ -87,10 +95,13 @@ bool Memberships::may_resume(const Follower& follower) const {
 }
 
 void Memberships::resume_in(const Id& id, Follower& follower) {
-  if (!may_resume(follower) || !follower.resuming->begun.insert(id).second) return;
+  if (!may_resume(follower)) return;
   Resuming& resuming = *follower.resuming;
+  const bool is_first_time = resuming.begun.insert(id).second;
+  if (!is_first_time) return;
   Group& group = groups_.at(id);
   if (!group.resumers) group.resumers.reset(new Resumers{scribe::recovery::Replay(replay_bytes_)});
+  // This is a group that the pattern matches, and not the pattern's own tree.
   const bool is_matched = resuming.is_pattern && !scribe::is_filter_group(group.name);
   Resumption::Terms terms{resuming.absence, surveys_ + 1, interest_.names().sealed_at(id),
                           !is_matched};
@@ -100,6 +111,7 @@ void Memberships::resume_in(const Id& id, Follower& follower) {
   if (is_matched)
     terms.complete_until = resuming.absence->current_at - scribe_.config().outage_max();
   resuming.groups.emplace(id, Resuming::InGroup{Resumption(scribe_.config(), terms, host_.now())});
+  // Only a survey from now on counts for this subscriber, so the next review sends one.
   group.resumers->survey_at = MonoTime::min();
   review_resumers_by(id, group, host_.now());
 }
@@ -132,6 +144,8 @@ bool Memberships::has_own_replay(const Id& id, const Follower& follower) const {
   return follower.has_position() || !scribe_.history(id);
 }
 
+// Returns whether a resuming subscriber gets this live batch now. Otherwise it has had the batch,
+// or must get earlier ones first. In that case the batch is added to the group's replay.
 bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
   if (follower.resuming->precedes_log && multicast.stored) return follower.reader != nullptr;
   Resuming::InGroup* resumer = find_mapped(follower.resuming->groups, multicast.group);
@@ -140,16 +154,22 @@ bool Memberships::admits(Follower& follower, const wire::Multicast& multicast) {
     return true;
   const Resumption::Verdict verdict = resumer->progress.judge(multicast);
   if (verdict != Resumption::Verdict::hold) return verdict == Resumption::Verdict::deliver;
+  // All resuming subscribers share the replay, so only the first that holds a batch adds it.
   const std::pair batch(multicast.id, multicast.chain.index);
-  if (std::exchange(group.resumers->held, batch) != batch)
+  if (group.resumers->held != batch) {
+    group.resumers->held = batch;
     group.resumers->replay.add(multicast, host_.now());
+  }
   review_resumers_by(multicast.group, group, host_.now());
   return false;
 }
 
 void Memberships::pass_to_pattern(Follower& follower, const wire::Multicast& multicast,
                                   const Message& run, std::uint32_t count) {
-  if (follower.resuming && !admits(follower, multicast)) return;
+  if (follower.resuming) {
+    const bool is_due = admits(follower, multicast);
+    if (!is_due) return;
+  }
   const wire::CursorMark mark = follower.takes_marks ? mark_of(multicast) : wire::CursorMark{};
   follower.subscription().push(run, count, 0, follower.own(mark));
 }
@@ -162,6 +182,7 @@ void Memberships::pass_observers_by(Group& group, const wire::Multicast& multica
   }
 }
 
+// Returns the count with which a loss in the tree is reported to this subscriber; 0 means unknown.
 // A subscriber that is catching up may still get the messages, or a count of its own. One that has
 // caught up is like any other from now on, so that it is not told twice.
 std::uint64_t Memberships::size_of_loss(const Id& id, Follower& follower, std::uint64_t count) {
@@ -216,6 +237,8 @@ void Memberships::continue_resuming(const Follower& follower) {
   }
 }
 
+// Makes sure that review_resumers() runs by `time`. Timers are never cancelled, so one that has
+// been superseded does nothing.
 void Memberships::review_resumers_by(const Id& id, Group& group, MonoTime time) {
   if (time >= group.resumers->review_at) return;
   group.resumers->review_at = time;
@@ -225,6 +248,7 @@ void Memberships::review_resumers_by(const Id& id, Group& group, MonoTime time) 
   });
 }
 
+// Gives the group's resuming subscribers what has come for them, and asks for what they still lack.
 void Memberships::review_resumers(const Id& id) {
   Group* group = find_mapped(groups_, id);
   if (!group || !group->resumers) return;
@@ -234,15 +258,20 @@ void Memberships::review_resumers(const Id& id) {
   MonoTime next = never;
   bool needs_survey = false;
   for_each_resumer(id, *group, [&](Follower& follower, Resuming::InGroup& resumer) {
-    needs_survey |= resumer.progress.coverage() == Resumption::Coverage::awaited;
-    next = std::min(next, replay_to(id, *group, follower, resumer));
+    if (resumer.progress.coverage() == Resumption::Coverage::awaited) needs_survey = true;
+    const MonoTime due = replay_to(id, *group, follower, resumer);
+    next = std::min(next, due);
   });
   review_flow(id);
-  if (next == never) return group->resumers.reset();
+  if (next == never) {
+    group->resumers.reset();
+    return;
+  }
   const Duration retry = config.heartbeat_interval / 2;
   if (needs_survey && now >= shared.survey_at) {
     shared.survey_at = now + retry;
-    scribe_.survey(id, ++surveys_);
+    ++surveys_;
+    scribe_.survey(id, surveys_);
   }
   for (const scribe::recovery::Fetch& fetch :
        shared.replay.take_fetches(id, now, retry, config.outage_max()))
@@ -273,9 +302,11 @@ MonoTime Memberships::replay_to(const Id& id, Group& group, Follower& follower,
     }
   }
   if (resumer.report != Report::done) finish_replay(id, follower, resumer);
-  if (follower.resuming->precedes_log && !follower.reader) switch_to_log(group, follower, 1);
-  // This peer may be behind the cursor, and its root may not have heard of every publisher yet.
-  // Those beyond a partition appear when it ends, and a longer partition than this is reported.
+  if (follower.resuming->precedes_log && !follower.reader)
+    switch_to_log(group, follower, /*heard=*/1);
+  // The subscriber has caught up, but its resumption is kept for the lifetime of a ledger. This
+  // peer may be behind the cursor, and its root may not have heard of every publisher yet. Those
+  // beyond a partition appear when it ends, and a longer partition than this is reported.
   const MonoTime end =
       progress.caught_up_at() + scribe::recovery::ledger_lifetime(scribe_.config());
   if (now < end) return end;
@@ -304,15 +335,17 @@ void Memberships::give_replayed(Group& group, Follower& follower, Resumption::St
     if (allowed.count != batch.count) report(batch.count - allowed.count);
     return;
   }
+  // The pattern's own tree replays such a batch, or the subscriber reads it from the log.
   const bool comes_otherwise =
       follower.resuming->is_pattern ? batch.in_filters : static_cast<bool>(batch.stored);
-  if (Message run; !comes_otherwise && to_message(group, batch, run))
-    subscription.push(std::move(run), batch.count, 0, mark);
+  if (comes_otherwise) return;
+  Message run;
+  if (to_message(group, batch, run)) subscription.push(std::move(run), batch.count, 0, mark);
 }
 
 // --- What the root has not listed ---
 
-// By the root's numbers, if they can tell.
+// How many messages the group has had since the subscriber's position, if the root's numbers tell.
 std::optional<std::uint64_t> Memberships::sent_in_absence(const Id& id,
                                                           const Follower& follower) const {
   const Resuming& resuming = *follower.resuming;
@@ -322,17 +355,21 @@ std::optional<std::uint64_t> Memberships::sent_in_absence(const Id& id,
                             scribe_.stream(id));
 }
 
-// The warning comes as early as possible, because the missing messages are the older ones.
+// Reports a loss of unknown size if messages may be missing that nobody can list or count. The
+// report comes as early as possible, because the missing messages are the older ones.
 void Memberships::warn_if_uncountable(const Id& id, Follower& follower,
                                       Resuming::InGroup& resumer) {
   if (resumer.report != Report::undecided) return;
   const bool is_unlisted = resumer.progress.coverage() == Resumption::Coverage::incomplete;
   const bool was_passed_by = std::exchange(follower.resuming->was_passed_by, false);
-  if (!was_passed_by && (!is_unlisted || sent_in_absence(id, follower))) return;
+  const bool is_uncountable = was_passed_by || (is_unlisted && !sent_in_absence(id, follower));
+  if (!is_uncountable) return;
   resumer.report = Report::warned;
   follower.lose({0, true, LossCause::not_subscribed});
 }
 
+// Reports what the replay has not accounted for. Once the subscriber has caught up in all of its
+// groups, this also moves its position to the present.
 void Memberships::finish_replay(const Id& id, Follower& follower, Resuming::InGroup& resumer) {
   warn_if_uncountable(id, follower, resumer);
   State& subscription = follower.subscription();

@@ -6,6 +6,7 @@
 namespace canopy::node {
 namespace {
 
+// Makes `message` the one in this entry. Its payload shares the bytes of `batch`.
 void fill(Message& message, const wire::NamedEntry& entry, const Payload& batch) {
   message.group.name = entry.name;
   message.id.sequence = entry.number;
@@ -13,6 +14,7 @@ void fill(Message& message, const wire::NamedEntry& entry, const Payload& batch)
       Payload(batch.owner(), wire::BatchReader(entry.content, 1).next_payload(message.headers));
 }
 
+// Whether the entry can stand `distance` places after `first` in a run with one name.
 bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::uint32_t distance) {
   return entry.number == first.number + distance && entry.name == first.name;
 }
@@ -27,8 +29,11 @@ bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::
       fill(std::get<Message>(events->emplace_back(run)), wire::NamedEntry::parse(entry), batch);
     if (run.epoch != 0) ++run.position;
   }
-  if (count - taken == 1) return fill(run, wire::NamedEntry::parse(reader.next()), batch);
-  run.payload = Payload(batch.owner(), reader.rest());
+  if (count - taken == 1) {
+    fill(run, wire::NamedEntry::parse(reader.next()), batch);  // A run of one is a plain message.
+  } else {
+    run.payload = Payload(batch.owner(), reader.rest());
+  }
 }
 
 }  // namespace
@@ -49,8 +54,11 @@ bool follows(const wire::NamedEntry& entry, const wire::NamedEntry& first, std::
     ++run.id.sequence;
     if (run.epoch != 0) ++run.position;
   }
-  run.payload =
-      Payload(batch.owner(), count - taken == 1 ? reader.next_payload(run.headers) : reader.rest());
+  if (count - taken == 1) {
+    run.payload = Payload(batch.owner(), reader.next_payload(run.headers));
+  } else {
+    run.payload = Payload(batch.owner(), reader.rest());
+  }
 }
 
 std::vector<Event> events_of(Message&& run, std::uint32_t count) {
@@ -72,7 +80,7 @@ Run run_of_named(Message common, const wire::Batch& batch, std::size_t payload_b
   };
   wire::NamedEntry first;
   std::uint32_t valid = 0;
-  bool uniform = true;
+  bool uniform = true;  // The messages have one name and consecutive numbers.
   for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
     const std::string_view bytes = reader.next();
     if (!is_valid(bytes)) continue;
@@ -88,7 +96,7 @@ Run run_of_named(Message common, const wire::Batch& batch, std::size_t payload_b
   } else if (valid == batch.count) {
     run.message.payload = to_payload(batch.body);
     if (!uniform) return run;
-    // Clients' encoders share the work for a run with one name.
+    // The batch becomes a run with one name, because clients' encoders share the work for those.
     split_mixed_run(Message(run.message), valid,
                     [&](const Message& whole, std::uint32_t) { run.message = whole; });
   } else {
@@ -110,6 +118,7 @@ void split_mixed_run(const Message& run, std::uint32_t count,
     wire::BatchWriter writer;
     std::uint32_t length = 1;
     for (; !reader.done(); ++length) {
+      // A copy of the reader looks ahead, because this entry may begin the next run.
       const wire::NamedEntry entry = wire::NamedEntry::parse(wire::BatchReader(reader).next());
       if (!follows(entry, first, length)) break;
       if (length == 1) writer.append_encoded(first.content);

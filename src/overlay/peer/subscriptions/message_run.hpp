@@ -1,6 +1,6 @@
-// A batch on its way to a subscriber. It is one Message that has the id and position of the
-// batch's first message, and the encoded batch as its payload. Individual Message values are built
-// only when the application asks for them. A run of one is an ordinary Message.
+// A *run* is a batch on its way to a subscriber. It is one Message that has the id and position of
+// the batch's first message, and the encoded batch as its payload. Individual Message values are
+// built only when the application asks for them. A run of one is an ordinary Message.
 //
 // A mixed run has an empty group name, and its payload is a named batch (named_batch.hpp).
 #pragma once
@@ -24,9 +24,11 @@ struct Run {
 // is null. `count` must be above 1, and the contents must be valid.
 void take_from_run(Message& run, std::uint32_t count, std::uint32_t taken,
                    std::vector<Event>* events);
+// Builds all messages of a run. `count` may be 1.
 std::vector<Event> events_of(Message&& run, std::uint32_t count);
 
-// The well-formed messages of a named batch. `common` has their creator and publisher.
+// Makes a run of the well-formed messages of a named batch. Its count is 0 if there are none.
+// `common` has their creator and publisher.
 Run run_of_named(Message common, const wire::Batch& batch, std::size_t payload_bytes_max);
 
 // Divides a mixed run into runs with one name and consecutive ids.

@@ -11,12 +11,17 @@ namespace {
 // A tree costs its root and each replica several times as much as an entry in the table. So a peer
 // with this many filters joins no trees for further routes, and publishers always send to those.
 constexpr std::size_t patterns_with_trees_max = 1024;
-// In a large ring, where all peers may subscribe at once, it joins the trees beyond these only
-// when many peers have the same pattern.
+// In a large ring, where all peers may subscribe at once, a peer with this many patterns joins a
+// further tree only when many peers have the same pattern.
 constexpr std::size_t eager_trees_max = 16;
 
 }  // namespace
 
+// The subscriptions that share one pattern. Their joins complete once the Matcher and the interest
+// table have both activated the pattern. The table's entry is a route if the subscriptions need no
+// positions, and otherwise a filter that makes publishers send into the pattern's tree.
+//
+// The entry removes itself from its owner when it has no subscriptions or joins left.
 class PatternSubscriptions::Entry final : public std::enable_shared_from_this<Entry>,
                                           public GroupObserver,
                                           public interest::Matcher::Subscriber {
@@ -37,7 +42,11 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
         !positions_ && owner_.interest_.allows_treeless_routes() &&
         (is_beyond_trees_ ||
          (count > eager_trees_max && !owner_.interest_.is_small_ring() && !is_popular()));
-    saves_tree ? add_route(true) : join_tree();
+    if (saves_tree) {
+      add_route(/*treeless=*/true);
+    } else {
+      join_tree();
+    }
   }
 
   void review_tree() {
@@ -45,19 +54,20 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
   void join_tree() {
-    if (std::exchange(observes_tree_, true)) return;
+    if (observes_tree_) return;
+    observes_tree_ = true;
     owner_.memberships_.observe(scribe::filter_group(name_), {}, *this);
   }
 
   void add(JoinOptions options, std::shared_ptr<Memberships::Join> join) {
     ++owner_.size_;
-    if (steps_left_ != 0 && HeadStarts::applies_to(options)) {
+    if (!is_active() && HeadStarts::applies_to(options)) {
       owner_.memberships_.head_starts().consider([self = weak_from_this()] {
         if (const auto entry = self.lock()) entry->start_early();
       });
     }
     waiting_.emplace_back(std::move(options), std::move(join));
-    if (steps_left_ == 0) admit_waiting();
+    if (is_active()) admit_waiting();
   }
 
   void end(boost::system::error_code reason) {
@@ -77,16 +87,19 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     }
   }
 
-  // Call it before the filter is withdrawn.
+  // Lets the filter linger at publishers if a subscriber is expected to return. Call it before the
+  // filter is withdrawn.
   void await_return() {
-    if (owner_.memberships_.host().now() < std::exchange(awaited_until_, MonoTime::min()))
-      owner_.interest_.await_return(filter_);
+    const bool is_awaited = owner_.memberships_.host().now() < awaited_until_;
+    awaited_until_ = MonoTime::min();
+    if (is_awaited) owner_.interest_.await_return(filter_);
   }
 
   // --- Matcher::Subscriber ---
 
   void activated() override {
-    if (--steps_left_ != 0) return;
+    --activations_left_;
+    if (!is_active()) return;
     owner_.memberships_.head_starts().end(head_start_);
     admit_waiting();
   }
@@ -104,6 +117,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     missed_at_ = owner_.memberships_.host().now();
     report({0, true, cause});
   }
+  // A subscriber that is resuming fetches the missed messages instead, once in_use() is called.
   void joined_late() override {
     for (Follower& follower : followers_)
       if (!owner_.memberships_.may_resume(follower))
@@ -121,8 +135,13 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     return owner_.scribe_.may_join(group, key_, token_only_);
   }
   void joined(const Id& group, boost::system::error_code error) override {
-    if (group == tree_) return error ? lose_tree(error) : advertise();
-    if (!owner_.stopped_) owner_.interest_.matcher().on_joined(handle_, group, error);
+    if (group != tree_) {
+      if (!owner_.stopped_) owner_.interest_.matcher().on_joined(handle_, group, error);
+    } else if (error) {
+      lose_tree(error);
+    } else {
+      advertise();
+    }
   }
   void received(const wire::Multicast& multicast, const Message& run) override {
     owner_.interest_.matcher().on_message(handle_, multicast.group);
@@ -130,7 +149,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
       owner_.memberships_.pass_to_pattern(follower, multicast, run, multicast.count);
   }
   void received_named(const wire::Multicast& message) override {
-    if (message.in_routes && !positions_) return;
+    if (message.in_routes && !positions_) return;  // The route brings these messages.
     if (route_) route_->diverted();
     const wire::Batch allowed = owner_.interest_.receive(message.id, {message.body, message.count},
                                                          interest::hash_text(name_.creator));
@@ -150,6 +169,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
  private:
+  bool is_active() const noexcept { return activations_left_ == 0; }
+
+  // Losses are not counted for subscriptions without positions (JoinOptions::positions).
   void report(const Lost& event) {
     for (const Follower& follower : followers_)
       follower.subscription().push(positions_ ? event : Lost{0, true, event.cause});
@@ -160,15 +182,17 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     return same && same->size() > delivery::route_peers_max / 4;
   }
 
+  // Completes the waiting joins. Before the entry is active, those are only the ones that may have
+  // a head start. This may destroy the entry.
   void admit_waiting() {
-    const bool is_early = steps_left_ != 0;
+    const bool is_early = !is_active();
     for (auto& [options, join] : std::exchange(waiting_, {})) {
       if (is_early && !HeadStarts::applies_to(options)) {
         waiting_.emplace_back(std::move(options), std::move(join));
       } else if (join->claim()) {
         join->finish({}, subscribe(options, is_early));
       } else {
-        --owner_.size_;  // cancelled
+        --owner_.size_;  // The join was cancelled.
       }
     }
     destroy_if_unused();
@@ -179,11 +203,14 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
                    interest::Filter{.name = name_, .treeless = treeless}, [this] { activated(); });
   }
 
+  // A head start needs a route. If the join of the tree is what takes long, that is a treeless one.
   void start_early() {
     delivery::Parts& interest = owner_.interest_;
     if (waiting_.empty() || owner_.stopped_) return;
-    if (!route_ && !(interest.is_small_ring() && interest.allows_treeless_routes())) return;
-    if (!route_) add_route(true);
+    if (!route_) {
+      if (!interest.is_small_ring() || !interest.allows_treeless_routes()) return;
+      add_route(/*treeless=*/true);
+    }
     interest.send_directly(route_->id(), [self = weak_from_this()] {
       const auto entry = self.lock();
       if (!entry || entry->waiting_.empty()) return;
@@ -192,13 +219,19 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     });
   }
 
+  // Tells publishers that this peer has joined the pattern's tree.
   void advertise() {
-    if (route_) return owner_.interest_.set_in_tree(route_->id());
-    if (!positions_) return add_route(false);
-    filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
-    owner_.by_filter_[filter_] = this;
+    if (route_) {
+      owner_.interest_.set_in_tree(route_->id());
+    } else if (!positions_) {
+      add_route(/*treeless=*/false);
+    } else {
+      filter_ = owner_.interest_.add_filter({name_}, nullptr, [this] { activated(); });
+      owner_.by_filter_[filter_] = this;
+    }
   }
 
+  // The entry fails in a later task, because an observer must not call Memberships back.
   void lose_tree(boost::system::error_code error) {
     observes_tree_ = false;
     if (owner_.stopped_) return;
@@ -215,7 +248,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     if (route_) route_->followers_changed();
     owner_.memberships_.review_flow(tree_);
     peer::Host& host = owner_.memberships_.host();
-    if (owner_.memberships_.begin_cursor(followers_.back(), true)) {
+    const bool resumes = owner_.memberships_.begin_cursor(followers_.back(), /*can_resume=*/true);
+    if (resumes) {
       resume(followers_.back());
     } else if (owner_.interest_.may_be_unknown()) {
       followers_.back().current_from =
@@ -236,6 +270,7 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void resume(Follower& follower) {
     Resuming& resuming = *follower.resuming;
     resuming.is_pattern = true;
+    // The subscriber may have lost its peer this much later than its cursor says.
     const Duration uncertainty =
         Memberships::idle_mark_interval + 5 * owner_.scribe_.config().heartbeat_interval;
     resuming.was_passed_by =
@@ -253,7 +288,8 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   void remove(const std::shared_ptr<Follower::State>& state) {
     const auto follower = std::ranges::find(followers_, state, &Follower::handle);
     if (follower == followers_.end()) return;
-    if (owner_.memberships_.note_end(*follower) && follower->takes_marks)
+    const bool returns = owner_.memberships_.note_end(*follower);
+    if (returns && follower->takes_marks)
       awaited_until_ = owner_.memberships_.host().now() + owner_.scribe_.config().outage_max();
     --owner_.size_;
     followers_.erase(follower);
@@ -261,13 +297,15 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
     destroy_if_unused();
   }
 
+  // The caller must not use the entry afterwards, unless it holds a shared_ptr to it.
   void destroy_if_unused() {
     if (!followers_.empty() || !waiting_.empty() || owner_.stopped_) return;
     owner_.memberships_.head_starts().end(head_start_);
     owner_.interest_.matcher().remove(handle_);
     if (observes_tree_) owner_.memberships_.stop_observing(tree_, *this);
     await_return();
-    if (owner_.by_filter_.erase(filter_) != 0) owner_.interest_.remove_filter(filter_);
+    const bool has_filter = owner_.by_filter_.erase(filter_) != 0;
+    if (has_filter) owner_.interest_.remove_filter(filter_);
     if (route_) route_->withdraw();
     owner_.entries_.erase({name_.name, name_.creator, token_, token_only_, positions_});
   }
@@ -280,13 +318,13 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   const scribe::TokenKey key_;
   const interest::Matcher::Handle handle_;
   const Id tree_ = scribe::group_id(scribe::filter_group(name_), Id::bits);
-  bool is_beyond_trees_ = false;
-  bool observes_tree_ = false;
-  std::uint64_t filter_ = 0;
-  MonoTime awaited_until_ = MonoTime::min();  // a subscriber may return until then
+  bool is_beyond_trees_ = false;  // The peer had over patterns_with_trees_max entries at its start.
+  bool observes_tree_ = false;    // It has joined `tree_`, or is joining it.
+  std::uint64_t filter_ = 0;      // its id in the interest table, unless it has a route
+  MonoTime awaited_until_ = MonoTime::min();  // A subscriber may return until then.
   MonoTime missed_at_ = MonoTime::min();      // when a publisher last reported a loss
-  std::uint64_t head_start_ = 0;
-  int steps_left_ = 2;  // the activations by the Matcher and in the table
+  std::uint64_t head_start_ = 0;              // a ticket of HeadStarts
+  int activations_left_ = 2;                  // One comes from the Matcher, and one from the table.
   std::vector<std::pair<JoinOptions, std::shared_ptr<Memberships::Join>>> waiting_;
   std::vector<Follower> followers_;
   std::optional<RouteInlet> route_;
@@ -310,6 +348,7 @@ void PatternSubscriptions::join(const wire::GroupName& pattern, JoinOptions opti
     entry = std::make_shared<Entry>(*this, pattern, options);
     entry->start();
   }
+  // The copy of the pointer keeps the entry alive, because add() may remove it from the map.
   std::shared_ptr(entry)->add(std::move(options), std::move(join));
 }
 
@@ -321,10 +360,17 @@ void PatternSubscriptions::missed(std::uint64_t filter) {
 void PatternSubscriptions::join_trees() {
   if (stopped_) return;
   const bool needs_all = !interest_.allows_treeless_routes();
-  for (const auto& [key, entry] : entries_) needs_all ? entry->join_tree() : entry->review_tree();
+  for (const auto& [key, entry] : entries_) {
+    if (needs_all) {
+      entry->join_tree();
+    } else {
+      entry->review_tree();
+    }
+  }
 }
 
 void PatternSubscriptions::interrupt() {
+  // The loop runs over a copy, because an entry removes itself with its last subscription.
   for (const auto& [key, entry] : std::map(entries_)) {
     entry->interrupt();
     entry->await_return();

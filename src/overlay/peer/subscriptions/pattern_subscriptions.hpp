@@ -23,7 +23,8 @@ class PatternSubscriptions {
             std::shared_ptr<Memberships::Join> join);
   // A publisher may have passed over the pattern with this filter id.
   void missed(std::uint64_t filter);
-  // Treeless routes are no longer allowed.
+  // Lets the patterns with treeless routes join their trees, if such routes are no longer allowed
+  // or the pattern has become popular.
   void join_trees();
   // As Memberships::interrupt().
   void interrupt();
@@ -35,14 +36,14 @@ class PatternSubscriptions {
 
  private:
   class Entry;
-  // Name, creator, token, token_only and positions.
+  // The pattern's name and creator, and the options `token`, `token_only` and `positions`.
   using EntryKey = std::tuple<std::string, std::string, std::string, bool, bool>;
 
   scribe::Scribe& scribe_;
   delivery::Parts& interest_;
   Memberships& memberships_;
   std::map<EntryKey, std::shared_ptr<Entry>> entries_;
-  std::map<std::uint64_t, Entry*> by_filter_;
+  std::map<std::uint64_t, Entry*> by_filter_;  // only the entries that have no route
   std::size_t size_ = 0;
   bool stopped_ = false;
 };

@@ -7,6 +7,8 @@
 
 namespace canopy::node {
 
+// One subscription as the channels' receiver sees it. The shares of a delivery are collected, and
+// then queued as one run.
 class QueueMembers::Member final : public channel::Receiver::Member,
                                    private detail::ArrivalOrder::Collector {
  public:
@@ -15,12 +17,13 @@ class QueueMembers::Member final : public channel::Receiver::Member,
 
   channel::Receiver::Room room() override {
     Follower::State& state = follower.subscription();
-    if (join) return {};  // it may still be cancelled
+    if (join) return {};  // The join may still be cancelled.
     const auto [wanted, fitting] = state.member_room();
     if (wanted == 0) return {.gone = true};
     QueueSample sample = state.sample();
+    // A member also counts as full when it has all the jobs that its prefetch allows.
     sample.full = fitting == 0;
-    sample.half_empty &= fitting != 0;
+    if (sample.full) sample.half_empty = false;
     memberships_.review_lag(follower, sample, memberships_.host().now());
     state.set_paced(follower.lag.paced());
     const bool drops = fitting == 0 && !follower.lag.paced();
@@ -36,7 +39,11 @@ class QueueMembers::Member final : public channel::Receiver::Member,
   }
 
   bool commit() override {
-    follower.order ? follower.order->switch_to(nullptr) : flush();
+    if (follower.order) {
+      follower.order->switch_to(nullptr);  // That calls flush(), unless it has done so already.
+    } else {
+      flush();
+    }
     return !std::exchange(refused_, false);
   }
 
@@ -48,7 +55,7 @@ class QueueMembers::Member final : public channel::Receiver::Member,
 
   Follower follower;
   std::shared_ptr<Memberships::Join> join;  // until it has completed
-  std::uint64_t head_start = 0;
+  std::uint64_t head_start = 0;             // a ticket of HeadStarts
 
  private:
   void flush() override {
@@ -60,8 +67,11 @@ class QueueMembers::Member final : public channel::Receiver::Member,
     if (count == keys_.size()) keys = std::make_shared<std::vector<std::uint64_t>>(keys_);
     keys_.clear();
     if (scribe::planted_bug == scribe::PlantedBug::share_not_queued && first_.handed_back) return;
-    if (count == 0 || state.take_share(run, count, keys, first_.handed_back)) return;
-    // It has left since it offered room.
+    if (count == 0) return;
+    const bool is_taken = state.take_share(run, count, keys, first_.handed_back);
+    if (is_taken) return;
+    // The subscriber has left since it offered room. If the delivery cannot be refused, a queue
+    // member's jobs go to the other members from here.
     refused_ = first_.refusable;
     if (!refused_ && !state.options().queue_group.empty())
       state.hand_back({{{std::move(run), count, {}, std::move(keys)}}});
@@ -70,8 +80,8 @@ class QueueMembers::Member final : public channel::Receiver::Member,
   Memberships& memberships_;
   ShareJoiner joiner_;
   std::vector<std::uint64_t> keys_;
-  channel::Receiver::Share first_;  // of those that are being joined
-  bool refused_ = false;
+  channel::Receiver::Share first_;  // the first share in `joiner_`, without its messages
+  bool refused_ = false;            // The next commit() refuses the delivery.
 };
 
 QueueMembers::QueueMembers(delivery::Parts& interest, Memberships& memberships)
@@ -90,7 +100,7 @@ void QueueMembers::join(const interest::Filter& filter, const JoinOptions& optio
       memberships_, memberships_.make_follower(filter.name, options), std::move(join));
   Follower::State& state = member->follower.subscription();
   const std::uint64_t id = add(filter, std::move(member));
-  // A client sends its request right after subscribing to the inbox.
+  // An inbox starts at once, because a client sends its request right after subscribing to it.
   if (state.order() && filter.queue.empty() && interest::is_any_inbox(filter.name.name)) {
     start_early(id);
   } else if (HeadStarts::applies_to(options)) {
@@ -101,7 +111,8 @@ void QueueMembers::join(const interest::Filter& filter, const JoinOptions& optio
   }
 }
 
-// A direct subscription gets the name's messages in every state, so it never joins the group again.
+// Turns a subscription whose group has been deleted into a direct one. That gets the name's
+// messages whether or not a group exists, so it never joins the group again.
 void QueueMembers::adopt(const wire::GroupName& name, Follower follower) {
   Follower::State& state = follower.subscription();
   state.become_direct();
@@ -110,12 +121,13 @@ void QueueMembers::adopt(const wire::GroupName& name, Follower follower) {
   filter.token_only = true;
   const std::uint64_t id =
       add(std::move(filter), std::make_unique<Member>(memberships_, std::move(follower), nullptr));
-  if (state.member_room().first == 0) remove(id);  // it had ended already
+  if (state.member_room().first == 0) remove(id);  // The subscription had ended already.
 }
 
 std::uint64_t QueueMembers::add(interest::Filter filter, std::unique_ptr<Member> member) {
   Follower::State& state = member->follower.subscription();
   filter.shares_channel = state.has_capacity(interest::ample_room);
+  // The callback needs the id, which is known only after the call that takes the callback.
   const auto id = std::make_shared<std::uint64_t>();
   *id = interest_.add_filter(std::move(filter), member.get(), [this, id] { activated(*id); });
   interest_.set_origin(*id, state.options().origin);
@@ -129,6 +141,7 @@ void QueueMembers::start_early(std::uint64_t id) {
   interest_.send_directly(id, [this, id] { activated(id, true); });
 }
 
+// Completes the join. After a head start this runs again, once all publishers know the filter.
 void QueueMembers::activated(std::uint64_t id, bool is_early) {
   const auto found = members_.find(id);
   if (found == members_.end()) return;
@@ -174,7 +187,7 @@ void QueueMembers::end(boost::system::error_code reason) {
     const auto& [id, member] = *members_.begin();
     if (member->join) member->join->fail(reason);
     member->follower.detach(reason);
-    remove(std::uint64_t{id});
+    remove(std::uint64_t{id});  // `id` refers to the entry that is removed.
   }
 }
 

@@ -11,7 +11,8 @@ constexpr Duration gate_retry_pause = std::chrono::milliseconds(500);
 }  // namespace
 
 void ReplayGate::check(const wire::GroupName& name, peer::GroupJoin kind, Verdict done) {
-  checks_[++checks_made_] = {name, kind, host_.env.now() + gate_wait_max, std::move(done)};
+  ++checks_made_;
+  checks_[checks_made_] = {name, kind, host_.env.now() + gate_wait_max, std::move(done)};
   ask(checks_made_);
 }
 
@@ -35,13 +36,17 @@ void ReplayGate::on_answer(std::uint64_t number, boost::system::error_code error
       error ? error == errc::no_such_group && error_cause(error) != ErrorCause::deleted
             : !is_durable && !state.created;
   const bool awaits_gateway = unknown && check.kind.resumes_log;
-  if ((awaits_gateway || error == errc::queue_full) && host_.env.now() < check.deadline)
-    return host_.env.after(gate_retry_pause, [this, number] { ask(number); });
+  const bool is_temporary = awaits_gateway || error == errc::queue_full;
+  if (is_temporary && host_.env.now() < check.deadline) {
+    host_.env.after(gate_retry_pause, [this, number] { ask(number); });
+    return;
+  }
   if (awaits_gateway) error = errc::no_storage;
   if (!error && !is_durable && check.kind.needs_log)
     error = explained(errc::unsupported, ErrorCause::not_durable,
                       to_string(static_cast<GroupMode>(state.mode)));
-  checks_.extract(found).mapped().done(error);
+  const auto finished = checks_.extract(found);
+  finished.mapped().done(error);
 }
 
 void ReplayGate::end(boost::system::error_code reason) {

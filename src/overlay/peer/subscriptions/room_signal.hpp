@@ -15,8 +15,11 @@ class RoomSignal {
 
   // Call before looking at the room, so that no change goes unnoticed.
   void arm() noexcept { armed_ = true; }
+  // Notifies at most once for each arm().
   void raise() {
-    if (armed_ && armed_.exchange(false)) notify_();
+    if (!armed_) return;  // This usual case needs no atomic write.
+    const bool was_armed = armed_.exchange(false);
+    if (was_armed) notify_();
   }
 
  private:

@@ -5,7 +5,8 @@
 namespace canopy::node {
 namespace {
 
-// What a full queue still takes from windows in flight. Beyond it, publishers must send again.
+// A full queue still takes this many bytes from the windows in flight. Publishers must send the
+// rest again.
 constexpr std::size_t route_excess_max = std::size_t{8} << 20;
 
 }  // namespace
@@ -26,13 +27,17 @@ RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
 }
 
 void RouteInlet::followers_changed() {
-  readers_.clear();
+  orders_.clear();
   has_queues_ = false;
   drops_ = !followers_.empty();
   for (const Follower& follower : followers_) {
-    if (follower.takes_route && !follower.drops()) drops_ = false;
-    if (follower.takes_route && follower.order) readers_.emplace_back(follower.order, follower.tag);
-    has_queues_ |= follower.takes_route && !follower.order;
+    if (!follower.takes_route) continue;
+    if (!follower.drops()) drops_ = false;
+    if (follower.order) {
+      orders_.emplace_back(follower.order, follower.tag);
+    } else {
+      has_queues_ = true;
+    }
   }
 }
 
@@ -40,34 +45,40 @@ void RouteInlet::diverted() { diverted_at_ = memberships_.host().now(); }
 
 bool RouteInlet::depends_on_tree() const { return !interest_.is_route_in_use(id_, diverted_at_); }
 
-bool RouteInlet::is_pressed() const {
-  return std::ranges::any_of(readers_, [](const auto& reader) {
-    return reader.first->excess() != 0 || reader.first->has_overflowed();
+// Whether some client's ArrivalOrder is beyond its bound, or has overflowed.
+bool RouteInlet::has_full_order() const {
+  return std::ranges::any_of(orders_, [](const auto& tagged) {
+    return tagged.first->excess() != 0 || tagged.first->has_overflowed();
   });
 }
 
+// The review in room() passes over the lagging subscribers of a client's shared queue, so their
+// losses are metered here. Those from before a survey began do not count for it.
+void RouteInlet::meter_losses() {
+  const bool is_watched = !memberships_.traffic().empty();
+  if (!is_watched && !was_watched_) return;
+  for (Follower& follower : followers_) {
+    if (!was_watched_) follower.metered_losses = follower.subscription().lost();
+    memberships_.meter_losses(follower);
+  }
+  was_watched_ = is_watched;
+}
+
+// The route has no room while publishers wait for any of its subscribers.
 channel::Receiver::Room RouteInlet::room() {
   channel::Receiver::Room room{.messages = UINT32_MAX, .overshoots = true, .drops = drops_};
-  // The review below passes over the lagging subscribers of a client's shared queue.
-  if (const bool is_watched = !memberships_.traffic().empty(); is_watched || was_watched_) {
-    for (Follower& follower : followers_) {
-      if (!was_watched_) follower.metered_losses = follower.subscription().lost();
-      memberships_.meter_losses(follower);
-    }
-    was_watched_ = is_watched;
-  }
-  if (!has_queues_ && !was_full_ && !is_pressed()) return room;
+  meter_losses();
+  if (!has_queues_ && !was_full_ && !has_full_order()) return room;
   for (Follower& follower : followers_) {
-    if (!follower.takes_route ||
-        (follower.order && follower.order->excess() == 0 && !follower.lag.limiting()) ||
-        follower.reader)
-      continue;
+    if (!follower.takes_route || follower.reader) continue;
+    const bool has_room_in_order = follower.order && follower.order->excess() == 0;
+    if (has_room_in_order && !follower.lag.limiting()) continue;
     const QueueSample sample = follower.subscription().sample();
     memberships_.review_lag(follower, sample, memberships_.host().now());
     follower.subscription().set_paced(follower.lag.paced());
     if (!follower.lag.limiting()) continue;
     room.messages = 0;
-    room.overshoots &= sample.excess < route_excess_max;
+    if (sample.excess >= route_excess_max) room.overshoots = false;
   }
   was_full_ = room.messages == 0;
   return room;
@@ -83,22 +94,25 @@ void RouteInlet::add(const channel::Receiver::Share& share) {
     publisher_ = share.publisher;
     joiner_.add(batch);
   }
-  if (!is_pressed()) {
-    for (const auto& [order, tag] : readers_) order->stage(tag, batch);
+  if (!has_full_order()) {
+    for (const auto& [order, tag] : orders_) order->stage(tag, batch);
     return;
   }
   for (Follower& follower : followers_) {
     detail::ArrivalOrder* const order = follower.order;
     if (!follower.takes_route || !order) continue;
-    if (order->has_overflowed() || (!follower.lag.paced() && order->excess() != 0))
-      follower.subscription().drop(order->overflow() + batch.count);
-    else
+    const bool overflows = !follower.lag.paced() && order->excess() != 0;
+    if (overflows || order->has_overflowed()) {
+      const std::uint64_t discarded = order->overflow();
+      follower.subscription().drop(discarded + batch.count);
+    } else {
       order->stage(follower.tag, batch);
+    }
   }
 }
 
 bool RouteInlet::commit() {
-  for (const auto& [order, tag] : readers_) order->commit();
+  for (const auto& [order, tag] : orders_) order->commit();
   if (!has_queues_ || joiner_.empty()) return true;
   const auto [run, count] = memberships_.to_run(creator_, publisher_, joiner_.take());
   for (const Follower& follower : followers_) {

@@ -23,8 +23,9 @@ class RouteInlet final : private channel::Receiver::Member {
 
   std::uint64_t id() const noexcept { return id_; }
   bool is_active() const noexcept { return active_; }
-  // Counts the messages of which the tree has brought no copy.
+  // The tree has brought a copy of so many messages that were also sent along the route.
   void note_numbered(std::uint32_t count) noexcept { numbered_ += count; }
+  // The number of the route's messages of which the tree has brought no copy.
   std::uint64_t unnumbered() const noexcept { return received_ - std::min(received_, numbered_); }
   // A message for the route has come through the tree, or is about to.
   void diverted() override;
@@ -43,22 +44,24 @@ class RouteInlet final : private channel::Receiver::Member {
   void missed(std::uint64_t count, LossCause cause) override { report({count, true, cause}); }
   void report(const Lost& lost);
 
-  bool is_pressed() const;
+  void meter_losses();
+  bool has_full_order() const;
 
-  // While every follower is one of these and has room, a delivery touches nothing else.
-  boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> readers_;
-  bool has_queues_ = false;
-  bool drops_ = false;  // all of its subscribers do
-  bool was_full_ = false;
-  bool was_watched_ = false;  // by a traffic meter
+  // The followers whose messages wait in an ArrivalOrder, with their tags. While there are no
+  // others and these have room, a delivery touches neither the followers nor their queues.
+  boost::container::small_vector<std::pair<detail::ArrivalOrder*, std::uint64_t>, 2> orders_;
+  bool has_queues_ = false;   // Some follower takes the messages in its own queue instead.
+  bool drops_ = false;        // All subscribers of the route have the policy `drop`.
+  bool was_full_ = false;     // The latest call of room() has offered none.
+  bool was_watched_ = false;  // A traffic meter existed at that call.
   std::uint64_t received_ = 0;
   delivery::Parts& interest_;
   const std::uint64_t creator_hash_;
 
   Memberships& memberships_;
   std::vector<Follower>& followers_;
-  ShareJoiner joiner_;  // for the followers' own queues
-  wire::MessageId publisher_;
+  ShareJoiner joiner_;         // for the followers' own queues
+  wire::MessageId publisher_;  // of the shares in `joiner_`
   const std::string creator_;
   std::uint64_t id_ = 0;
   std::uint64_t numbered_ = 0;

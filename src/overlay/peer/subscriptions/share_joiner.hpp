@@ -1,4 +1,5 @@
-// Joins the parts of one frame that are for one queue into a batch. A single part is not copied.
+// Concatenates the shares of one frame that are for the same queue into one batch. A single share
+// is not copied. Not thread-safe.
 #pragma once
 
 #include <utility>
@@ -16,11 +17,18 @@ class ShareJoiner {
       first_ = part;
       return;
     }
-    if (first_.count != 0) copy(std::exchange(first_, {}));
+    if (first_.count != 0) {
+      copy(first_);
+      first_ = {};
+    }
     copy(part);
   }
 
-  wire::Batch take() { return writer_.count() == 0 ? std::exchange(first_, {}) : writer_.finish(); }
+  // Returns the batch, and leaves this object empty.
+  wire::Batch take() {
+    if (writer_.count() != 0) return writer_.finish();
+    return std::exchange(first_, {});
+  }
 
  private:
   void copy(const wire::Batch& part) {
@@ -30,6 +38,7 @@ class ShareJoiner {
     }
   }
 
+  // At most one of these has messages.
   wire::Batch first_;
   wire::BatchWriter writer_;
 };

@@ -7,12 +7,14 @@
 namespace canopy::node {
 namespace {
 
-// Gateways up to 0.4.0 give the position of the log's last message, whatever its name.
+// Returns the page's message at `position`, if it has this subject. The subject must be checked,
+// because gateways up to 0.4.0 give the position of the log's last message, whatever its name.
 std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::uint64_t position,
                                               std::string_view subject) {
   durable::Chunk chunk;
-  if (page.chunks().empty() || !durable::parse(page.chunks(0), chunk) ||
-      !durable::is_valid(chunk) || chunk.names().empty() ||
+  if (page.chunks().empty()) return std::nullopt;
+  const bool is_parsed = durable::parse(page.chunks(0), chunk);
+  if (!is_parsed || !durable::is_valid(chunk) || chunk.names().empty() ||
       position - chunk.position() >= chunk.count())
     return std::nullopt;
   const auto index = static_cast<std::uint32_t>(position - chunk.position());
@@ -33,9 +35,11 @@ std::optional<wire::Multicast> stored_message(const durable::Answer& page, std::
 void find_stored_last(durable::Client& client, const wire::GroupName& log,
                       const std::string& subject, const std::string& token, Duration time_max,
                       OnStoredLast done) {
+  // The timeout and the answer both call this, and the first call counts.
   const auto finish =
       [pending = std::make_shared<OnStoredLast>(std::move(done))](const StoredLast& found) {
-        if (const OnStoredLast call = std::exchange(*pending, nullptr)) call(found);
+        const OnStoredLast call = std::exchange(*pending, nullptr);
+        if (call) call(found);
       };
   scribe::Scribe& groups = client.host().scribe;
   client.after(time_max, [finish] { finish({}); });

@@ -7,7 +7,8 @@ namespace canopy::node {
 
 struct StoredLast {
   std::optional<wire::Multicast> message = {};
-  bool is_removed = false;  // the log has no such message, and has removed some
+  // The log has no message of the subject, and may have had one, because it has removed messages.
+  bool is_removed = false;
 
   bool is_known() const noexcept { return message || is_removed; }
 };

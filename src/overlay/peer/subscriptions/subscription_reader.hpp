@@ -16,8 +16,8 @@ namespace canopy::detail {
 
 // The peers that are sure to know a subscription which has had a head start (head_starts.hpp).
 enum class KnownTo : std::uint8_t {
-  receivers,  // those that this peer sends a message to over a channel
-  owners,     // also all that have entries in the interest table
+  receivers,  // the peers that this one sends a message to over a channel
+  owners,     // those, and all peers that have entries in the interest table
   all,
 };
 
@@ -30,25 +30,27 @@ class SubscriptionReader {
   struct Delivery {
     Event event;
     std::uint32_t count = 1;
-    StreamPosition position = {};  // after it; set by take_runs()
+    StreamPosition position = {};  // take_runs() sets this to the position after the event.
     Keys keys = {};
     wire::CursorMark mark = {};  // if JoinOptions::cursor is set
   };
 
+  // What has become of a Handback, in numbers of messages.
   struct HandedBack {
-    std::uint64_t passed_on = 0;  // other members have them, or will when they have room
+    std::uint64_t passed_on = 0;  // Other members have them, or will when they have room.
     std::uint64_t discarded = 0;
-    bool kept = false;  // see Handback::keepable
+    bool kept = false;  // No member has taken any, so the caller keeps Handback::keepable.
   };
+  // Work that the subscriber gives up to the other members.
   struct Handback {
     std::vector<Delivery> runs;
     // How many of the messages the caller keeps if no member takes any.
     std::uint64_t keepable = 0;
-    std::function<void(const HandedBack&)> done = {};  // on any thread
+    std::function<void(const HandedBack&)> done = {};  // It is called on any thread.
   };
   struct Polled {
     std::vector<Event> events;
-    bool has_more = false;  // or the next call finishes jobs
+    bool has_more = false;  // Events are left, or the next call has jobs to finish.
     bool is_over = false;
   };
 
@@ -64,21 +66,26 @@ class SubscriptionReader {
     return gap && gap->first == 0 && gap->cause == LossCause::not_subscribed;
   }
 
-  KnownTo known_to = KnownTo::all;  // when its join completed
-  bool resumed_alone = false;       // on a peer that has never had others, which could publish
-  std::atomic<bool> feeds_bridge = false;  // so the deletion of a log waits for it
-  // Its subscriber is expected to subscribe again when it ends, here or at another peer. Publishers
+  KnownTo known_to = KnownTo::all;  // as of the completion of the join
+  // The subscription has resumed on a peer that has always been alone, so no other peer can have
+  // published while it was away.
+  bool resumed_alone = false;
+  // The subscriber is a bridge, so the deletion of a log waits for it.
+  std::atomic<bool> feeds_bridge = false;
+  // The subscriber is expected to subscribe again when it ends, here or at another peer. Publishers
   // then keep a pattern's messages, and a queue member's jobs wait.
   std::atomic<bool> returns = false;
-  wire::CursorMark first_mark;  // of the join itself; unset if the subscription has no cursor
+  // What the join itself adds to the cursor. It is unset if the subscription has no cursor.
+  wire::CursorMark first_mark;
+
   const JoinOptions& options() const noexcept { return options_; }
   bool has_subjects() const noexcept { return has_subjects_; }
   // The first position, if the subscription has created its consumer, and otherwise 0.
   std::uint64_t new_consumer_at() const noexcept { return new_consumer_at_; }
   // How things stood when a queue member joined.
   struct MemberStart {
-    bool have_jobs_waited = false;  // for an absent member
-    bool may_be_unknown = false;    // to publishers that are out of reach
+    bool have_jobs_waited = false;  // Publishers have let jobs wait for an absent member.
+    bool may_be_unknown = false;    // Publishers that are out of reach may not know this member.
   };
   MemberStart member_start() const noexcept { return member_start_; }
   // Whether it is a queue member that publishers wait for without a limit, and that drops nothing.
@@ -91,9 +98,11 @@ class SubscriptionReader {
 
   virtual void leave() = 0;
   virtual void drain() = 0;
-  // For a subscriber that takes no marks itself. Call it before the first event is taken.
+  // Makes the queue keep the cursor, for a subscriber that takes no marks itself. Call it before
+  // the first event is taken.
   virtual void keep_cursor() = 0;
-  // After that: JoinOptions::cursor for a subscription that continues after the events taken.
+  // Returns the JoinOptions::cursor with which another subscription continues after the events that
+  // were taken. It is empty without keep_cursor().
   virtual std::string cursor() = 0;
   // The number of queued events, with every message of a run.
   virtual std::size_t queued_events() = 0;
@@ -102,7 +111,8 @@ class SubscriptionReader {
   virtual Polled poll(std::size_t max_events, std::function<void()> ready) = 0;
   // Takes whole runs, about `bytes_max` of them. If there are none, `ready` is called once there
   // are, on any thread. It must not block or call back.
-  // `until` is the number of an ArrivalOrder::Arrival, or UINT64_MAX.
+  // It stops after the event whose ArrivalOrder::Arrival has the number `until`. UINT64_MAX means
+  // no such limit.
   virtual std::vector<Delivery> take_runs(std::size_t bytes_max, std::function<void()> ready,
                                           std::uint64_t until) = 0;
   // Takes the Lost events ahead of the messages before them. A durable group's keep their place.

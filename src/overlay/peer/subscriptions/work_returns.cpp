@@ -19,6 +19,7 @@ std::string discarded_text(const std::string& group, const std::string& queue, s
                      group, queue.empty() ? "" : ", queue group '" + queue + "'", count, why);
 }
 
+// With `named`, each message becomes a named entry that has its key's hash in place of its number.
 std::vector<wire::Batch> encode_work(const std::vector<WorkReturns::State::Delivery>& runs,
                                      bool named) {
   std::vector<wire::Batch> batches;
@@ -38,8 +39,11 @@ std::vector<wire::Batch> encode_work(const std::vector<WorkReturns::State::Deliv
       const std::uint64_t key = run.keys ? (*run.keys)[run.keys->size() - run.count + index] : 0;
       const wire::NamedEntry entry{key, message.group.name, {}};
       if (!writer.has_room_for(entry.size() + size)) batches.push_back(writer.finish());
-      wire::write_content(named ? entry.append_to(writer, size) : writer.append(size),
-                          message.headers, payload);
+      if (named) {
+        wire::write_content(entry.append_to(writer, size), message.headers, payload);
+      } else {
+        wire::write_content(writer.append(size), message.headers, payload);
+      }
     }
   }
   batches.push_back(writer.finish());
@@ -59,15 +63,19 @@ void WorkReturns::watch(const std::shared_ptr<State>& subscription) {
   if (!subscription->accepts_anycast()) return;
   if (departing_) subscription->withdraw_work();
   if (subscriptions_.size() >= sweep_at_) {
+    constexpr std::size_t sweep_size_min = 64;
     std::erase_if(subscriptions_, [](const auto& weak) { return weak.expired(); });
-    sweep_at_ = 2 * subscriptions_.size() + 64;
+    sweep_at_ = 2 * subscriptions_.size() + sweep_size_min;
   }
   subscriptions_.push_back(subscription);
   subscription->on_hand_back([this, host = host_.handle(), closed = closed_](
                                  std::shared_ptr<State> from, State::Handback work) {
-    if (!*closed)
-      return host->post_always(
+    if (!*closed) {
+      host->post_always(
           [this, from = std::move(from), work = std::move(work)] { add(*from, work); });
+      return;
+    }
+    // This object may be gone, so the rest must not use it.
     std::uint64_t count = 0;
     for (const State::Delivery& run : work.runs) count += run.count;
     count -= work.keepable;
@@ -98,7 +106,8 @@ void WorkReturns::depart(Duration time_max, std::function<void()> done) {
   departing_ = true;
   for (const auto& weak : subscriptions_)
     if (const auto subscription = weak.lock()) subscription->offer_work([] {});
-  // The work is ahead of this call in the mailbox.
+  // offer_work() has posted the work to the mailbox, so Handbacks has all of it when this task
+  // runs.
   host_.handle()->post_always([this, time_max, done = std::move(done)] {
     if (!*closed_) handbacks_.depart(time_max, done);
   });

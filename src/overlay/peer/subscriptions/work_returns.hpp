@@ -17,6 +17,7 @@ class WorkReturns {
 
   WorkReturns(delivery::Handbacks& handbacks, peer::Host& host);
 
+  // Lets a new subscription hand its work back through this object.
   void watch(const std::shared_ptr<State>& subscription);
   // Offers the work of all subscriptions to other members. `done` is as in Handbacks::depart().
   void depart(Duration time_max, std::function<void()> done);
@@ -30,7 +31,7 @@ class WorkReturns {
   peer::Host& host_;
   const std::shared_ptr<std::atomic<bool>> closed_ = std::make_shared<std::atomic<bool>>();
   std::vector<std::weak_ptr<State>> subscriptions_;
-  std::size_t sweep_at_ = 0;  // the size at which those that have ended are removed
+  std::size_t sweep_at_ = 0;  // At this size, the list is cleared of destroyed subscriptions.
   bool departing_ = false;
   LogRate log_;
 };
