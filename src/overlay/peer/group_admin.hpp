@@ -29,11 +29,13 @@ class GroupAdmin {
   void delete_group(const GroupName& group, const std::string& secret,
                     const std::shared_ptr<Promise<>>& done);
 
-  // This peer also manages the groups that are created here without a manager. Only three count.
+  // Makes `peer` a further manager of the groups that are created here without a manager. Only the
+  // first three such peers are kept.
   void add_default_manager(const Key& peer);
 
  private:
-  // Wraps the completion of a change to a group, so that publishers and patterns know of it first.
+  // Wraps the completion of a change to a group, so that publishers and patterns know of the change
+  // before the caller does. An offline node cannot confirm a change (offline_hold.hpp).
   template <class Done>
   auto after_rematching(const wire::GroupName& name, const wire::AccessRef& access, Done done) {
     return [this, name, restricted = scribe::restricts_joining(access), done](
@@ -54,6 +56,7 @@ class GroupAdmin {
   void compare_settings(const wire::GroupName& name, const CreateOptions& options,
                         const CreateResult& created,
                         const std::shared_ptr<Promise<CreateResult>>& done);
+  // Returns a completion that converts the group's state to its public definition.
   scribe::StateCompletion tells(const std::shared_ptr<Promise<GroupDefinition>>& done) const;
 
   const OperationContext& node_;

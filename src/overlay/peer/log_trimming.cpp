@@ -14,7 +14,7 @@ using durable::LogCaller;
 namespace {
 
 void repeat_while_more(LogCaller& caller, Call call, durable::OnAnswer done) {
-  // A repetition must not undo somebody else's change.
+  // Only the first call sets the retention, because a repetition could undo somebody else's change.
   Call again = call;
   again.clear_age_ms_max();
   again.clear_bytes_max();

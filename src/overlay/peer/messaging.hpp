@@ -41,13 +41,14 @@ class Messaging {
   HeadStarts& head_starts() noexcept { return memberships_.head_starts(); }
   // As interest::EarlyStart::when_not_created().
   void when_not_created(const GroupName& group, std::function<void()> done);
-  // One of its publishes has failed before it came here.
+  // Tells Scribe that a publish of this chain (PublishOptions::chain) has failed before reaching
+  // it.
   void break_chain(std::uint64_t chain);
-  // As publish(). `options.members_time` is the time within which a member has to take them, and
-  // the root of a result is that member.
+  // As publish(), but each message goes to one member. A member has to take it within
+  // `options.members_time`, and PublishResult::root names that member.
   void anycast(const GroupName& group, wire::Batch batch, std::uint32_t offset,
                const PublishOptions& options, bool wait_for_member, const BatchObserverRef& done);
-  // Keeps the id for cancel_request() in `id`, which stays zero if the request cannot be sent.
+  // Stores the id for cancel_request() in `id`, which stays zero if the request cannot be sent.
   void request(const GroupName& group, const Payload& payload, const RequestOptions& options,
                const std::shared_ptr<wire::MessageId>& id,
                const std::shared_ptr<Promise<RequestResult>>& done);

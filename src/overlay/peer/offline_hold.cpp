@@ -20,7 +20,8 @@ bool OfflineHold::is_offline() const {
   return applies_ && ring.leaf_set().empty() && ring.counters().evictions != evictions_;
 }
 
-// Peers fall silent some seconds before they are evicted.
+// Peers fall silent some seconds before they are evicted, so publishes already wait while the node
+// is isolated.
 bool OfflineHold::is_unsettled() const {
   const pastry::Pastry& ring = node_.peer.pastry();
   if (ring.leaf_set().empty()) return is_offline();
@@ -28,28 +29,37 @@ bool OfflineHold::is_unsettled() const {
 }
 
 void OfflineHold::hold(std::size_t bytes, Duration timeout, Task task) {
-  constexpr std::size_t task_bytes = 1024;
+  constexpr std::size_t task_bytes = 1024;  // Each task is charged this beside its messages.
   if (node_.is_stopping()) return task(errc::shutting_down);
   // Outcomes have no bytes, and are limited by the publishes that were in flight.
   if (bytes != 0 && bytes_ >= node_.scribe().config().pending_bytes_max / 2)
     return task(errc::queue_full);
   if (pause_max_ != Duration()) pause_end_ = std::min(pause_end_, node_.host.now() + pause_max_);
   bytes_ += bytes + task_bytes;
-  held_[++last_number_] = {bytes + task_bytes, std::move(task)};
+  ++last_number_;
+  held_[last_number_] = {bytes + task_bytes, std::move(task)};
   deadlines_.emplace(node_.host.now() + timeout, last_number_);
   review_later();
 }
 
 void OfflineHold::review_later() {
-  if (held_.empty() || std::exchange(is_review_due_, true)) return;
+  if (held_.empty() || is_review_scheduled_) return;
+  is_review_scheduled_ = true;
   node_.host.after(node_.scribe().config().heartbeat_interval / 10, [this] { review(); });
 }
 
 void OfflineHold::review() {
-  is_review_due_ = false;
-  while (!deadlines_.empty() && deadlines_.begin()->first <= node_.host.now())
-    finish(deadlines_.extract(deadlines_.begin()).mapped(), errc::timed_out);
-  node_.host.now() >= pause_end_ ? resume() : release();
+  is_review_scheduled_ = false;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= node_.host.now()) {
+    const std::uint64_t number = deadlines_.begin()->second;
+    deadlines_.erase(deadlines_.begin());
+    finish(number, errc::timed_out);
+  }
+  if (node_.host.now() >= pause_end_) {
+    resume();
+  } else {
+    release();
+  }
   review_later();
 }
 

@@ -22,14 +22,16 @@ struct OperationContext {
   const PeerTable& peers;
   scribe::OverlayPeer& peer;
   peer::Host& host;
+  // Calls Peer::after_input(). An operation must call it after it has used the protocols.
   std::function<void()> after_input;
   // Whether the name's state would be scribe::Validity::closed.
   std::function<bool(const wire::GroupName&)> is_closed;
 
   scribe::Scribe& scribe() const { return peer.scribe(); }
 
-  // A group's id is the hash of its name and creator without a separator, so any split of an
-  // internal group's name would take that group's id.
+  // Whether name and creator together end with the creator of the internal groups. A group's id is
+  // the hash of the two without a separator, so any split of an internal group's name would take
+  // that group's id.
   static bool is_reserved(std::string_view name, std::string_view creator) {
     static const std::string& internal = immortal(scribe::internal_group({}).creator);
     const std::size_t in_name = internal.size() - std::min(internal.size(), creator.size());
@@ -38,6 +40,7 @@ struct OperationContext {
   }
 
   bool is_stopping() const { return state == NodeState::departing || state == NodeState::stopped; }
+  // Why an operation may not begin, or errc{} if it may. `group` is null if it names no group.
   errc refusal(const wire::GroupName* group) const {
     if (is_stopping()) return errc::shutting_down;
     if (state != NodeState::active) return errc::not_active;
@@ -55,7 +58,8 @@ struct OperationContext {
     return error != errc{};
   }
 
-  // For operations that a tree would serve by its own list, without asking the root.
+  // Fails the operation and returns true if the name is closed. This is for operations that a tree
+  // would admit by its own copy of the access list, without asking the root.
   template <class Done>
   bool refuse_closed(const std::shared_ptr<Done>& done, const wire::GroupName& group) const {
     if (!is_closed(group)) return false;

@@ -6,6 +6,13 @@
 #include "overlay/scribe/common/housekeeping.hpp"
 
 namespace canopy::peer {
+namespace {
+
+constexpr Duration departure_poll_interval = std::chrono::milliseconds(5);
+constexpr Duration ring_standing_lifetime = std::chrono::milliseconds(100);
+constexpr Duration slow_root_log_interval = std::chrono::minutes(1);
+
+}  // namespace
 
 Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, PeerRef self,
            Host& host, const std::shared_ptr<interest::Index>& index)
@@ -27,10 +34,14 @@ Peer::Peer(const NodeOptions& options, const scribe::OverlayConfig& config, Peer
 }
 
 void Peer::depart(const std::function<void()>& leaving) {
-  if (std::exchange(state_, NodeState::departing) != NodeState::active) return;
+  const bool was_active = state_ == NodeState::active;
+  state_ = NodeState::departing;
+  if (!was_active) return;
   offline_.shut_down();
   const Duration time_max = context_.options.departure_time_max * 3 / 5;
   const MonoTime began = host_.now();
+  // The steps are defined from the last to the first. The peer hands back work, interrupts the
+  // subscribers that will reconnect, serves their fetches, and leaves.
   const auto leave = [this, leaving, time_max] {
     scribe().drain_roots();
     leave_when_drained(leaving, host_.now() + time_max);
@@ -43,12 +54,14 @@ void Peer::depart(const std::function<void()>& leaving) {
   });
 }
 
-// A subscriber that returns to this peer's next process could not fetch this one's messages.
+// Subscribers with cursors first get the messages that this peer has just published. One that
+// returns to this peer's next process could not fetch them.
 void Peer::interrupt_subscribers(const std::function<void()>& then, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
   if (memberships_.has_cursors() && host_.now() < deadline && scribe().awaits_own_messages()) {
-    return host_.after(std::chrono::milliseconds(5),
-                       [this, then, deadline] { interrupt_subscribers(then, deadline); });
+    host_.after(departure_poll_interval,
+                [this, then, deadline] { interrupt_subscribers(then, deadline); });
+    return;
   }
   memberships_.interrupt();
   patterns_.interrupt();
@@ -56,7 +69,9 @@ void Peer::interrupt_subscribers(const std::function<void()>& then, MonoTime dea
   then();
 }
 
-// A pattern needs every peer's confirmation before it fetches, which takes long on busy hosts.
+// Stays until `until`, so that resuming subscribers can fetch this peer's messages. That time is
+// extended while a pattern is rejoining. A pattern needs every peer's confirmation before it
+// fetches, which takes long on busy hosts.
 void Peer::serve_resumers(const std::function<void()>& then, MonoTime until, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
   const Duration heartbeat = scribe().config().heartbeat_interval;
@@ -83,10 +98,12 @@ MonoTime Peer::resumers_expected_until(MonoTime stopping_since) {
 // goodbye would overtake its replies, so that their requests would run again.
 void Peer::leave_when_drained(const std::function<void()>& leaving, MonoTime deadline) {
   if (state_ != NodeState::departing) return;
-  if (host_.now() < deadline &&
-      (!scribe().are_roots_drained() || scribe().is_resending() || interest_.kept_copies() != 0 ||
-       !interest_.carrier().is_drained())) {
-    host_.after(std::chrono::milliseconds(5),
+  const auto is_drained = [this] {
+    return scribe().are_roots_drained() && !scribe().is_resending() &&
+           interest_.kept_copies() == 0 && interest_.carrier().is_drained();
+  };
+  if (host_.now() < deadline && !is_drained()) {
+    host_.after(departure_poll_interval,
                 [this, leaving, deadline] { leave_when_drained(leaving, deadline); });
   } else {
     leaving();
@@ -191,11 +208,11 @@ delivery::Parts::OnMissed Peer::on_missed() {
 
 // --- scribe::NameMemory ---
 
-// The host has to count, and a root may ask for each message.
+// The answer is cached, because the host has to count peers, and a root may ask for each message.
 scribe::RingStanding Peer::ring_standing() {
   if (host_.now() >= standing_expires_) {
     standing_ = host_.ring_standing();
-    standing_expires_ = host_.now() + std::chrono::milliseconds(100);
+    standing_expires_ = host_.now() + ring_standing_lifetime;
   }
   return standing_;
 }
@@ -205,6 +222,7 @@ bool Peer::is_closed(const wire::GroupName& name) {
          ring_standing().rights_may_be_stale();
 }
 
+// The name's record decides, but a name that the operator has closed is judged more strictly.
 scribe::Validity Peer::validity_of(const wire::GroupState& state) {
   using enum scribe::Validity;
   const scribe::Validity by_record = interest_.names().validity_of(state);
@@ -226,6 +244,7 @@ scribe::TokenKey Peer::rights_changed(const Id& group, const wire::Grant& before
 }
 
 void Peer::multicast(const wire::Multicast& message) {
+  // The interest layer and the durable layer take the messages that are meant for them.
   if (interest_.on_multicast(message)) return;
   const auto bridges = [this](const Id& group) { return memberships_.bridge_progress(group); };
   if (durable_.server.on_multicast(message, bridges)) return;
@@ -244,7 +263,11 @@ void Peer::doubted(const Id& group, std::uint64_t count, LossCause cause) {
 }
 
 void Peer::gateway_data(PeerRef from, const wire::GatewayData& data) {
-  data.durable ? durable_.transport.receive(from, data.body) : host_.gateway_data(from, data.body);
+  if (data.durable) {
+    durable_.transport.receive(from, data.body);
+  } else {
+    host_.gateway_data(from, data.body);
+  }
 }
 
 void Peer::request_end_of_turn() {
@@ -252,12 +275,11 @@ void Peer::request_end_of_turn() {
 }
 
 void Peer::root_is_slow(const wire::GroupName& group, PeerRef root) {
-  if (host_.now() < slow_root_logged_at_ + std::chrono::minutes(1)) return;
+  if (host_.now() < slow_root_logged_at_ + slow_root_log_interval) return;
   slow_root_logged_at_ = host_.now();
   host_.warn(
       fmt::format("group '{}': publishes wait for the link to its root '{}'. If that host has a "
-                  "slow link, stop "
-                  "its daemon, and run its programs as clients of another one.",
+                  "slow link, stop its daemon, and run its programs as clients of another one.",
                   group.name, context_.peers[root].name));
 }
 

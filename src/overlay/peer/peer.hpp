@@ -18,7 +18,7 @@ class Peer final : private scribe::Events {
        const std::shared_ptr<interest::Index>& index = std::make_shared<interest::Index>());
   ~Peer() { stop(); }
 
-  // The host then lets Pastry found or join a ring.
+  // After this call, the host lets Pastry found or join a ring.
   void start() noexcept { state_ = NodeState::joining; }
   // Refuses further operations. An active peer hands back its subscribers' work, calls `leaving`,
   // and leaves the ring. It needs its inputs until overlay().departed().
@@ -54,7 +54,7 @@ class Peer final : private scribe::Events {
   std::size_t subscriptions() const noexcept {
     return memberships_.subscriptions() + patterns_.size() + queue_members_.size();
   }
-  // Those of the layers above Scribe.
+  // Reports the counters of all layers.
   void add_counters(const CounterSink& add) const;
 
  private:
@@ -155,6 +155,9 @@ class Peer final : private scribe::Events {
   scribe::RingStanding ring_standing() override;
 
   delivery::Parts::OnMissed on_missed();
+
+  // These are the steps of a departure after the work has been handed back, in their order. Each
+  // polls until its condition holds or its deadline has passed, and does nothing after stop().
   void interrupt_subscribers(const std::function<void()>& then, MonoTime deadline);
   void serve_resumers(const std::function<void()>& then, MonoTime until, MonoTime deadline);
   MonoTime resumers_expected_until(MonoTime stopping_since);
@@ -162,8 +165,9 @@ class Peer final : private scribe::Events {
 
   Host& host_;
   NodeState state_ = NodeState::created;
-  scribe::RingStanding standing_;
+  scribe::RingStanding standing_;  // the host's latest answer, cached until the time below
   MonoTime standing_expires_ = MonoTime::min();
+  // Each layer refers to earlier ones, so their order matters.
   scribe::OverlayPeer overlay_;
   RelayingEnv relaying_{host_, pastry()};
   const node::OperationContext context_;

@@ -9,7 +9,7 @@ namespace canopy::node {
 void PublishGate::close(std::set<GroupName> groups, std::function<void()> settled) {
   closed_ = std::move(groups);
   on_settled_ = std::move(settled);
-  leave(0);
+  report_if_settled();
 }
 
 void PublishGate::when_used(std::function<void()> then) {
@@ -18,14 +18,23 @@ void PublishGate::when_used(std::function<void()> then) {
 }
 
 bool PublishGate::enter(std::uint32_t count) {
-  if (!std::exchange(is_used_, true) && on_used_) on_used_();
+  if (!is_used_) {
+    is_used_ = true;
+    if (on_used_) on_used_();
+  }
   if (closed_.empty()) pending_ += count;
   return closed_.empty();
 }
 
 void PublishGate::leave(std::uint32_t count) {
   pending_ -= count;
-  if (pending_ == 0 && on_settled_) std::exchange(on_settled_, nullptr)();
+  report_if_settled();
+}
+
+void PublishGate::report_if_settled() {
+  if (pending_ != 0 || !on_settled_) return;
+  const std::function<void()> settled = std::exchange(on_settled_, nullptr);
+  settled();
 }
 
 bool PublishGate::has_closed_name(const std::string& name, const std::string& creator,

@@ -1,5 +1,7 @@
 // A host's environment for the layers that send to peers without Scribe. Their messages take the
 // same way as Pastry's, which is through a relay while the direct link is broken.
+//
+// For the overlay's thread. The constructor's arguments must outlive it.
 #pragma once
 
 #include "overlay/pastry/pastry.hpp"

@@ -12,16 +12,19 @@ bool found_nobody(const scribe::RequestOutcome& outcome) {
   return outcome.error == errc::no_member || outcome.error == errc::no_such_group;
 }
 
+// The time for all steps together.
+Duration time_for_request(const OperationContext& node, const scribe::RequestTerms& terms) {
+  if (terms.within != Duration::zero()) return terms.within;
+  return node.scribe().config().reply_timeout + node.peer.pastry().round_trips().for_operation();
+}
+
 }  // namespace
 
 RequestRun::RequestRun(const OperationContext& node, Request request, Done done)
     : node_(node),
       request_(std::move(request)),
       done_(std::move(done)),
-      deadline_(node_.host.now() + (request_.terms.within == Duration::zero()
-                                        ? node.scribe().config().reply_timeout +
-                                              node.peer.pastry().round_trips().for_operation()
-                                        : request_.terms.within)) {}
+      deadline_(node_.host.now() + time_for_request(node, request_.terms)) {}
 
 void RequestRun::start() {
   send(request_.group, request_.body, request_.terms, &RequestRun::after_responders);
@@ -29,6 +32,7 @@ void RequestRun::start() {
 
 void RequestRun::send(const wire::GroupName& group, Buffer body, scribe::RequestTerms terms,
                       Step next) {
+  // A later step gets the time that is left. That must not be zero, which stands for the default.
   if (next != &RequestRun::after_responders)
     terms.within = std::max<Duration>(deadline_ - node_.host.now(), std::chrono::milliseconds(1));
   *request_.id = node_.scribe().request(group, std::move(body), terms,
@@ -53,6 +57,8 @@ void RequestRun::after_repeating(const scribe::RequestOutcome& outcome) {
   send(request_.group, request_.body, request_.terms, &RequestRun::after_repeating);
 }
 
+// All names share one fallback group, so a header carries the name. That header has no creator, so
+// only the groups of the cluster's own creator have a fallback.
 void RequestRun::ask_fallback() {
   const std::size_t payload_max = node_.options.payload_bytes_max;
   wire::Content content = wire::decode_content(request_.body, payload_max).value();
@@ -71,7 +77,11 @@ void RequestRun::ask_fallback() {
 }
 
 void RequestRun::after_fallback(const scribe::RequestOutcome& outcome) {
-  found_nobody(outcome) ? wait_if_group_has_members() : finish(outcome);
+  if (found_nobody(outcome)) {
+    wait_if_group_has_members();
+  } else {
+    finish(outcome);
+  }
 }
 
 void RequestRun::wait_if_group_has_members() {
@@ -87,6 +97,7 @@ void RequestRun::wait_if_group_has_members() {
   node_.scribe().members(request_.group, counted, request_.terms.key);
 }
 
+// If no responder has joined while the request waited, the caller gets a timeout.
 void RequestRun::after_waiting(const scribe::RequestOutcome& outcome) {
   if (!found_nobody(outcome) || outcome.declined != 0) return finish(outcome);
   scribe::RequestOutcome expired = outcome;

@@ -19,7 +19,9 @@ class RequestRun : public std::enable_shared_from_this<RequestRun> {
     wire::GroupName group;
     Buffer body;
     scribe::RequestTerms terms;
-    std::shared_ptr<wire::MessageId> id;  // is set to that of the current step
+    // Each step is a Scribe request of its own. The current one's id is stored here, so that the
+    // caller can cancel it.
+    std::shared_ptr<wire::MessageId> id;
     std::shared_ptr<Promise<RequestResult>> operation;
   };
   using Done = std::function<void(Promise<RequestResult>&, const scribe::RequestOutcome&)>;
@@ -44,8 +46,8 @@ class RequestRun : public std::enable_shared_from_this<RequestRun> {
   const OperationContext& node_;
   const Request request_;
   const Done done_;
-  const MonoTime deadline_;
-  scribe::RequestOutcome first_;  // of step 1
+  const MonoTime deadline_;       // All steps share it.
+  scribe::RequestOutcome first_;  // The outcome of step 1 stands if a later step does not apply.
 };
 
 }  // namespace canopy::node

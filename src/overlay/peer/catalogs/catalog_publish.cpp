@@ -8,13 +8,15 @@ namespace {
 
 constexpr std::uint32_t searched_messages_max = 8;
 
+// Returns an observer that passes every outcome on to `done`. If the message at `index` has
+// succeeded, it first stores `body` as the group's catalog.
 node::BatchObserverRef storing_observer(CatalogReplicas& catalogs, const wire::GroupName& name,
                                         const Buffer& body, std::uint32_t index,
                                         const std::string& token,
                                         const node::BatchObserverRef& done) {
   return std::make_shared<node::CallingObserver>([=, &catalogs](node::BatchOutcome outcome) {
-    if (outcome.error || index < outcome.offset || index >= outcome.offset + outcome.count)
-      return done->report(std::move(outcome));
+    const bool has_catalog = index >= outcome.offset && index < outcome.offset + outcome.count;
+    if (outcome.error || !has_catalog) return done->report(std::move(outcome));
     const MessageId& first = outcome.first.id;
     const wire::MessageId id{node::to_id(first.publisher), first.incarnation,
                              first.sequence + (index - outcome.offset)};
@@ -35,6 +37,7 @@ node::BatchObserverRef store_before_reporting(CatalogReplicas& catalogs,
     wire::NamedEntry entry{0, name.name, reader.next()};
     if (name.name.empty()) entry = wire::NamedEntry::parse(entry.content);
     if (!is_catalog(entry.content)) continue;
+    // With several catalogs in one batch, each observer wraps the previous one.
     observer =
         storing_observer(catalogs, {std::string(entry.name), name.creator},
                          Buffer::copy_of(entry.content), offset, token, observer ? observer : done);

@@ -1,4 +1,4 @@
-// Delays the acknowledgement of a published catalog until it is stored.
+// Delays the acknowledgement of a published catalog until it is stored. For the overlay's thread.
 #pragma once
 
 #include "overlay/peer/catalogs/catalog_replicas.hpp"

@@ -23,16 +23,20 @@ constexpr std::size_t catalog_lookups_max = 256;
 
 // Returns a function that must be called `count` times, and then reports the worst result.
 std::function<void(Certainty)> after_all(std::size_t count, std::function<void(Certainty)> done) {
-  const auto state =
-      std::make_shared<std::pair<std::size_t, Certainty>>(count, Certainty::complete);
-  return [state, done = std::move(done)](Certainty certainty) {
-    state->second = std::max(state->second, certainty);
-    if (--state->first == 0) done(state->second);
+  struct Tally {
+    std::size_t left;
+    Certainty worst;
+  };
+  const auto tally = std::make_shared<Tally>(Tally{count, Certainty::complete});
+  return [tally, done = std::move(done)](Certainty certainty) {
+    tally->worst = std::max(tally->worst, certainty);
+    --tally->left;
+    if (tally->left == 0) done(tally->worst);
   };
 }
 
 Certainty certainty_in(const durable::Answer& answer) {
-  // Other errors are refusals, such as those of older peers.
+  // Only a timeout leaves a doubt. Other errors are refusals, such as those of older peers.
   if (durable::error_of(answer) == errc::timed_out) return Certainty::doubtful;
   return static_cast<Certainty>(
       std::min(answer.catalog().certainty(), static_cast<std::uint32_t>(Certainty::doubtful)));
@@ -56,13 +60,16 @@ void CatalogReplicas::returned() {
 
 void CatalogReplicas::published(const wire::GroupName& name, const std::string& token,
                                 const wire::Multicast& message, Task done) {
+  // The timeout and the writes both call this, and the first call counts.
   const Task finish = [once = std::make_shared<Task>(std::move(done))] {
-    if (*once) std::exchange(*once, nullptr)();
+    const Task first = std::exchange(*once, nullptr);
+    if (first) first();
   };
   env_.after(catalog_write_timeout, finish);
   look_up(name, [=, this](const wire::GroupState* group) {
     if (group == nullptr) return finish();
-    // The root may not have been asked, or may have had no access list yet.
+    // The publish has succeeded, but that proves no right. The root may not have been asked, or may
+    // have had no access list yet.
     scribe::AccessControl& access = overlay_.scribe().access_control();
     const auto proof = access.prove(group->group, wire::Right::publish, node::token_key(token));
     if (!access.allows(group->access, wire::Right::publish, group->group, overlay_.pastry().self(),
@@ -98,8 +105,10 @@ void CatalogReplicas::find(const wire::GroupName& name, const std::string& token
     if (is_live) keep(*group, *live, is_checked);
     const auto finish = [=, this, state = *group](Certainty certainty) {
       certainty = trusts_tree ? Certainty::complete : std::max(certainty, own_certainty());
-      if (certainty == Certainty::doubtful && returned_at_ && !std::exchange(has_warned_, true))
+      if (certainty == Certainty::doubtful && returned_at_ && !has_warned_of_wait_) {
+        has_warned_of_wait_ = true;
         env_.warn("file commands are waiting for peers that may have a newer list of transfers");
+      }
       if (needs_majority) certainty = require_majority(certainty);
       const CatalogStore::Entry* best = store_.validate(state);
       if (best == nullptr || (live && live->body.view() == best->copy.message().batch()))
@@ -116,7 +125,9 @@ void CatalogReplicas::find(const wire::GroupName& name, const std::string& token
   });
 }
 
-// Gives null if the root does not answer, or if the group has been deleted.
+// Asks the root for the group's definition. `done` gets null if there is no answer, or if the group
+// has been deleted. A name that has no group gets a default definition, because a catalog outlasts
+// its tree.
 void CatalogReplicas::look_up(const wire::GroupName& name,
                               const std::function<void(const wire::GroupState*)>& done) {
   if (state_ != NodeState::active || open_lookups_ == catalog_lookups_max) return done(nullptr);
@@ -133,6 +144,8 @@ void CatalogReplicas::look_up(const wire::GroupName& name,
       });
 }
 
+// Makes a copy of a live message. `is_checked` says that its publisher's right has been checked
+// against the access list.
 void CatalogReplicas::keep(const wire::GroupState& group, const wire::Multicast& message,
                            bool is_checked) {
   CatalogCopy copy;
@@ -143,6 +156,7 @@ void CatalogReplicas::keep(const wire::GroupState& group, const wire::Multicast&
   *copy.mutable_message() = durable::to_chunk({.id = message.id, .body = message.body});
   const CatalogStore::Entry* held = store_.find(group.group);
   const auto now = static_cast<std::uint64_t>(env_.wall_now().time_since_epoch().count());
+  // The new copy must win a tie with the one that is held, even if this peer's clock is behind.
   copy.mutable_message()->set_time(
       held == nullptr ? now : std::max(now, held->copy.message().time() + 1));
   adopt(group, std::move(copy));
@@ -174,9 +188,11 @@ void CatalogReplicas::sync_with(const PeerDescriptor& other, const wire::GroupSt
     --open_calls_;
     const Certainty certainty = certainty_in(reply);
     if (reply.error() != 0) {
-      // A reader must hear from a slow root anyway, and its own search would add to the load.
-      if (!terms.relay || (terms.push == Push::no && certainty == Certainty::doubtful))
-        return done(certainty);
+      // If the root has not relayed the call, this peer calls its own neighbours instead. A reader
+      // does not do that for a slow root. It must hear from that root anyway, and its own search
+      // would add to the load.
+      const bool reads_from_slow_root = terms.push == Push::no && certainty == Certainty::doubtful;
+      if (!terms.relay || reads_from_slow_root) return done(certainty);
       return sync_with_neighbors(group, terms,
                                  [=](Certainty own) { done(std::max(own, certainty)); });
     }
@@ -201,7 +217,7 @@ void CatalogReplicas::sync_with_root(const wire::GroupState& group, const Terms&
   overlay_.pastry().trace(group.group, catalog_read_timeout, go_on);
 }
 
-// Only keepers are given a copy.
+// A reader asks all lasting leaves, but a writer gives its copy only to the keepers.
 void CatalogReplicas::sync_with_neighbors(const wire::GroupState& group, const Terms& terms,
                                           const Synced& done) {
   if (terms.push == Push::no) return search(group, terms.proof, done);
@@ -213,14 +229,14 @@ void CatalogReplicas::sync_with_neighbors(const wire::GroupState& group, const T
   step(Certainty::complete);
 }
 
-// It asks all neighbours, which may have been keepers. In a slow ring, some answer is late in every
-// attempt, so those of earlier attempts must count.
+// Asks all lasting leaves, because any of them may have been a keeper. In a slow ring, some answer
+// is late in every attempt, so the answers of earlier attempts must count.
 void CatalogReplicas::search(const wire::GroupState& group, const wire::ProofRef& proof,
                              const Synced& done) {
   const Id id = group.group;
   if (searches_[id].readers.size() == catalog_calls_max) return done(Certainty::doubtful);
   searches_[id].readers.push_back(done);
-  if (searches_[id].readers.size() > 1) return;
+  if (searches_[id].readers.size() > 1) return;  // The first reader's calls serve this one too.
   const auto leaves = overlay_.pastry().lasting_leaves().all();
   const Synced step =
       after_all(leaves.size() + 1, [this, id](Certainty worst) { end_search(id, worst); });
@@ -228,8 +244,8 @@ void CatalogReplicas::search(const wire::GroupState& group, const wire::ProofRef
     const PeerDescriptor& other = env_.peers()[leaf.peer];
     const std::uint64_t mark = boot_mark(other.id, other.incarnation);
     const auto* known = find_mapped(searches_[id].answers, mark);
-    if (known != nullptr && env_.now() < known->first + answer_lifetime) {
-      step(known->second);
+    if (known != nullptr && env_.now() < known->time + answer_lifetime) {
+      step(known->certainty);
       continue;
     }
     sync_with(other, group, {Push::no, false, proof}, [=, this](Certainty certainty) {
@@ -244,15 +260,16 @@ void CatalogReplicas::end_search(const Id& id, Certainty certainty) {
   env_.after(answer_lifetime, [this, id] {
     Search* found = find_mapped(searches_, id);
     if (found == nullptr) return;
-    std::erase_if(found->answers, [this](const auto& answer) {
-      return env_.now() >= answer.second.first + answer_lifetime;
+    std::erase_if(found->answers, [this](const auto& known) {
+      return env_.now() >= known.second.time + answer_lifetime;
     });
     if (found->answers.empty() && found->readers.empty()) searches_.erase(id);
   });
   for (const Synced& reader : std::exchange(searches_[id].readers, {})) reader(certainty);
 }
 
-// Empty if the group is too far away for this peer to know them.
+// The keepers of a group are the lasting peers that are closest to its id. The result is empty if
+// the group is too far away for this peer to know them.
 wire::Peers CatalogReplicas::keepers(const Id& group) const {
   const pastry::Pastry& pastry = overlay_.pastry();
   const PeerTable& peers = env_.peers();
@@ -272,7 +289,8 @@ void CatalogReplicas::serve(const PeerDescriptor& from, durable::Call&& call,
                             const durable::OnAnswer& done) {
   const wire::GroupName name = durable::name_of(call);
   // A neighbour that has nothing need not ask the root for the group's definition.
-  if (!call.catalog().relay() && !call.catalog().has_copy() && state_ == NodeState::active &&
+  const bool only_reads = !call.catalog().relay() && !call.catalog().has_copy();
+  if (only_reads && state_ == NodeState::active &&
       store_.find(scribe::group_id(name, Id::bits)) == nullptr &&
       overlay_.pastry().lasting_leaves().contains(env_.peers().intern(from))) {
     durable::Answer reply;
@@ -290,6 +308,7 @@ void CatalogReplicas::answer(const PeerDescriptor& from, const durable::Call& ca
                              const wire::GroupState& group, const durable::OnAnswer& done) {
   const pastry::Pastry& pastry = overlay_.pastry();
   const PeerRef caller = env_.peers().intern(from);
+  // Such peers need no right. They are trusted to pass copies on, as they are with the access list.
   const bool may_be_holder = pastry.lasting_leaves().contains(caller) ||
                              closer_to(group.group, from.id, env_.peers().id(pastry.self()));
   const auto has = [&](wire::Right right) {
@@ -312,25 +331,38 @@ void CatalogReplicas::answer(const PeerDescriptor& from, const durable::Call& ca
         }
         done(std::move(reply));
       });
-  const Task skip = [step] { step(Certainty::complete); };
+  const Task complete_step = [step] { step(Certainty::complete); };
+  if (sync.relay()) {
+    sync_with_neighbors(group, {writes ? Push::at_once : Push::no}, step);
+  } else {
+    complete_step();
+  }
   // A reader does not wait for any disk. The next review passes on what it has found.
-  sync.relay() ? sync_with_neighbors(group, {writes ? Push::at_once : Push::no}, step) : skip();
-  writes ? store_.when_written(group.group, skip) : skip();
+  if (writes) {
+    store_.when_written(group.group, complete_step);
+  } else {
+    complete_step();
+  }
 }
 
+// This peer counts too, so it has a majority if as many neighbours are missing as are present.
 bool CatalogReplicas::has_majority() const {
   return !count_missing_ || count_missing_() <= overlay_.pastry().lasting_leaves().size();
 }
 
 Certainty CatalogReplicas::require_majority(Certainty certainty) {
   const bool is_minority = !has_majority();
-  if (!std::exchange(has_warned_of_minority_, is_minority) && is_minority)
+  const bool has_become_minority = is_minority && !has_warned_of_minority_;
+  has_warned_of_minority_ = is_minority;
+  if (has_become_minority)
     env_.warn(
         "a file receiver is waiting for a majority of the peers: if they will not return, use "
         "`canopy ring --forget`");
   return is_minority ? Certainty::doubtful : certainty;
 }
 
+// After a restart, this peer is doubtful until its neighbours are back or the wait has expired. The
+// first call that finds either ends the wait for good.
 Certainty CatalogReplicas::own_certainty() {
   const std::size_t missing = count_missing_ ? count_missing_() : 0;
   if (returned_at_ && missing != 0 &&
@@ -343,12 +375,13 @@ Certainty CatalogReplicas::own_certainty() {
 // --- Repair ---
 
 void CatalogReplicas::schedule_review() {
-  if ((store_.entries().empty() && !returned_at_) || std::exchange(is_review_scheduled_, true))
-    return;
+  if (is_review_scheduled_ || (store_.entries().empty() && !returned_at_)) return;
+  is_review_scheduled_ = true;
   env_.after(placement_interval, [this] {
-    if (state_ > NodeState::active) return;
+    if (state_ > NodeState::active) return;  // A departing peer makes no further review.
     if (state_ == NodeState::active) {
-      own_certainty();  // ends the wait once the neighbours are back
+      own_certainty();  // This ends the wait once the neighbours are back.
+      // A review may drop entries, so the loop runs over a copy of their ids.
       std::vector<Id> ids;
       for (const auto& [id, entry] : store_.entries()) ids.push_back(id);
       for (const Id& id : ids) review(id);
@@ -362,12 +395,13 @@ void CatalogReplicas::schedule_review() {
 void CatalogReplicas::review(const Id& id) {
   if (const wire::GroupState* replica = overlay_.scribe().root_state(id)) store_.validate(*replica);
   CatalogStore::Entry* entry = store_.find(id);
+  // Reviews leave three quarters of the lookups to publishers, readers and callers.
   if (entry == nullptr || open_lookups_ >= catalog_lookups_max / 4) return;
   std::uint64_t placement = 0;
   for (const PeerRef keeper : keepers(id))
     placement += boot_mark(env_.peers().id(keeper), env_.peers()[keeper].incarnation);
-  if (std::exchange(entry->placed_on, placement) == placement && env_.now() < entry->review_at)
-    return;
+  if (entry->placed_on == placement && env_.now() < entry->review_at) return;
+  entry->placed_on = placement;
   entry->review_at = env_.now() + validation_interval;
   const Synced retry = [this, id](Certainty certainty) {
     CatalogStore::Entry* same = store_.find(id);

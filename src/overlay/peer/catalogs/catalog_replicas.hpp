@@ -10,11 +10,12 @@
 
 namespace canopy::peer {
 
-// The values are on the wire, and the highest among several answers counts.
+// How sure a peer is that no newer catalog exists. The values are on the wire, and the highest
+// among several answers counts.
 enum class Certainty : std::uint8_t {
   complete = 0,
-  partial = 1,   // peers are missing: use the result, and ask again later
-  doubtful = 2,  // do not use the result yet
+  partial = 1,   // Peers are missing. The reader uses the result, and asks again later.
+  doubtful = 2,  // The reader must not use the result yet.
 };
 
 class CatalogReplicas {
@@ -41,22 +42,31 @@ class CatalogReplicas {
   // Gives a member the best catalog, or else `live`, which is the tree's last message.
   void find(const wire::GroupName& name, const std::string& token,
             const std::optional<wire::Multicast>& live, bool needs_majority, const Found& done);
+  // Answers another peer's SYNC_CATALOG call.
   void serve(const PeerDescriptor& from, durable::Call&& call, const durable::OnAnswer& done);
 
  private:
   using Synced = std::function<void(Certainty)>;
-  // When the caller sends its own copy.
-  enum class Push : std::uint8_t { no, if_better, at_once };
+  // Whether the caller sends its own copy.
+  enum class Push : std::uint8_t {
+    no,
+    if_better,  // It sends the copy in a second call, if the digests still differ after the first.
+    at_once,
+  };
   struct Terms {
     Push push = Push::if_better;
-    bool relay = false;
+    bool relay = false;  // The callee first synchronizes with its neighbours.
     wire::ProofRef proof = {};
   };
 
   // The neighbours' answers about one group. All readers at this peer share them.
   struct Search {
-    std::map<std::uint64_t, std::pair<MonoTime, Certainty>> answers;  // by boot mark
-    std::vector<Synced> readers;  // that wait for the calls under way
+    struct Answer {
+      MonoTime time;
+      Certainty certainty = Certainty::complete;
+    };
+    std::map<std::uint64_t, Answer> answers;  // by the neighbour's boot mark
+    std::vector<Synced> readers;              // They wait for the calls that are under way.
   };
 
   void look_up(const wire::GroupName& name,
@@ -85,7 +95,7 @@ class CatalogReplicas {
   CatalogStore store_{env_};
   std::function<std::size_t()> count_missing_;
   std::optional<MonoTime> returned_at_;  // while this peer waits for its neighbours
-  bool has_warned_ = false;
+  bool has_warned_of_wait_ = false;
   bool has_warned_of_minority_ = false;
   bool is_review_scheduled_ = false;
   std::map<Id, Search> searches_;

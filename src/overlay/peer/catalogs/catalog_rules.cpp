@@ -11,7 +11,9 @@ namespace canopy::peer {
 namespace {
 
 struct CatalogSummary {
-  std::map<std::string, std::tuple<int, std::size_t, bool>> progress;  // by the offer's key
+  // How far each offer has got, by its public key: its stage, the number of withdrawn tags, and
+  // whether it has succeeded. A greater tuple is a later one.
+  std::map<std::string, std::tuple<int, std::size_t, bool>> progress;
   std::uint64_t newest_order = 0;
   bool without_history = false;
 };
@@ -33,7 +35,10 @@ CatalogSummary summarize(const CatalogCopy& copy) {
   return summary;
 }
 
+// Whether `one` has a newer offer than `other`, or has got further with a shared one.
+//
 // A sender that cannot read the catalog takes its order from its clock alone, which may be behind.
+// So in a catalog without history, any offer that the other lacks counts as newer.
 bool knows_more(const CatalogSummary& one, const CatalogSummary& other) {
   return one.newest_order > other.newest_order ||
          std::ranges::any_of(one.progress, [&](const auto& offer) {
@@ -64,6 +69,7 @@ bool outranks(const CatalogCopy& copy, const CatalogCopy& other) {
 Validity validity_of(const CatalogCopy& copy, const wire::GroupState& group) {
   if (copy.life() != group.life)
     return copy.life() < group.life ? Validity::revoked : Validity::unknown;
+  // The mark names the latest access list under which the copy was valid, and is 0 without one.
   const std::uint64_t mark = copy.access_mark();
   const wire::AccessRef& list = group.access;
   if (!list) return mark == 0 ? Validity::valid : Validity::unknown;

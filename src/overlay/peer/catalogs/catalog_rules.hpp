@@ -8,7 +8,8 @@ namespace canopy::peer {
 
 using durable::CatalogCopy;
 
-// A content (wire/content.hpp) without headers, and the start of a catalog's payload.
+// The first two bytes begin a content (wire/content.hpp) that has no headers. The rest begins the
+// payload of a catalog.
 inline constexpr std::string_view catalog_content_prefix{"\1\0canopy-files 1\n", 17};
 
 inline bool is_catalog(std::string_view content) noexcept {
@@ -25,13 +26,18 @@ inline bool is_file_subscriber(std::string_view name) noexcept {
 
 bool is_well_formed(const CatalogCopy& copy);
 
-// The copy that knows of a later event wins. If both do, or neither, the later copy wins.
+// Whether `copy` is the better one. The copy that knows of a later event wins. If both do, or
+// neither, the later copy wins.
+//
+// Epochs cannot decide this, because they start again when a group that nobody created is founded
+// anew. Clocks only break a tie, because a receiver may republish an old catalog.
 bool outranks(const CatalogCopy& copy, const CatalogCopy& other);
 
+// Whether a copy may be used under the root's definition of its group.
 enum class Validity : std::uint8_t {
   valid,
-  unknown,  // it belongs to a definition that the root lacks, and which may yet return
-  revoked,  // by the group's deletion, or by its first access list
+  unknown,  // The copy belongs to a definition that the root lacks, and which may yet return.
+  revoked,  // The group has been deleted, or its first access list excludes the publisher.
 };
 Validity validity_of(const CatalogCopy& copy, const wire::GroupState& group);
 

@@ -26,7 +26,7 @@ const CatalogStore::Entry* CatalogStore::validate(const wire::GroupState& group)
   const Validity validity = validity_of(entry->copy, group);
   if (validity == Validity::revoked) drop(group.group);
   if (validity != Validity::valid) return nullptr;
-  // A list remembers only its latest ancestors.
+  // An access list remembers only its latest ancestors, so the copy's mark has to keep up.
   if (entry->copy.access_mark() != scribe::mark_of(group.access)) {
     entry->copy.set_access_mark(scribe::mark_of(group.access));
     changed(group.group);
@@ -41,7 +41,8 @@ void CatalogStore::offer(CatalogCopy copy, const wire::GroupState& group) {
   if (const Entry* held = validate(group)) {
     if (!outranks(copy, held->copy)) return;
   } else if (const Entry* hidden = find(group.group)) {
-    // Anyone can publish while the access list is missing.
+    // Anyone can publish while the access list is missing. Such a copy must not replace one that
+    // was checked against the list.
     if (hidden->copy.access_mark() != 0 && !group.access) return;
   }
   copy.set_access_mark(scribe::mark_of(group.access));
@@ -63,10 +64,11 @@ void CatalogStore::evict_excess() {
   std::size_t bytes = 0;
   for (const auto& [group, entry] : entries_) bytes += entry.copy.message().batch().size();
   while (entries_.size() > groups_max || bytes > bytes_max) {
-    const auto oldest =
-        entries_.extract(std::ranges::min_element(entries_, {}, [](const auto& each) {
-          return std::pair(each.second.copy.access_mark() != 0, each.second.copy.message().time());
-        }));
+    const auto worth = [](const auto& each) {
+      const CatalogCopy& copy = each.second.copy;
+      return std::pair(copy.access_mark() != 0, copy.message().time());
+    };
+    const auto oldest = entries_.extract(std::ranges::min_element(entries_, {}, worth));
     bytes -= oldest.mapped().copy.message().batch().size();
     env_.warn(
         fmt::format("group '{}': dropped the stored list of transfers, because a peer keeps at "
@@ -91,6 +93,7 @@ void CatalogStore::changed(const Id& group) {
 }
 
 void CatalogStore::write_next() {
+  static constexpr Duration write_retry_pause = std::chrono::seconds(2);
   if (writing_ || unwritten_.empty()) return;
   const auto next = unwritten_.upper_bound(written_last_);
   writing_ = unwritten_.extract(next == unwritten_.end() ? unwritten_.begin() : next);
@@ -103,7 +106,7 @@ void CatalogStore::write_next() {
     if (!was_failing)
       env_.warn(fmt::format("cannot save a list of transfers: {}: retrying", error.message()));
     unwritten_.try_emplace(written_last_);
-    env_.after(std::chrono::seconds(2), [this] { write_next(); });
+    env_.after(write_retry_pause, [this] { write_next(); });
   };
   const Entry* entry = find(written_last_);
   write_(written_last_, entry != nullptr ? entry->copy.SerializeAsString() : "", done);

@@ -1,5 +1,5 @@
-// The catalogs that this peer holds, one for each group, and their way to the disk.
-// For the overlay's thread.
+// The catalogs that this peer holds, one for each group. Changes are written to the disk one at a
+// time, and a failed write is logged and retried. For the overlay's thread.
 #pragma once
 
 #include <map>
@@ -16,14 +16,15 @@ class CatalogStore {
   static constexpr std::size_t bytes_max = std::size_t{64} << 20;
 
   using Task = std::function<void()>;
-  // Stores an encoded CatalogCopy, or removes it if that is empty. Completes after the call.
+  // Stores an encoded CatalogCopy, or removes the group's copy if `encoded` is empty. It must not
+  // call `done` within the call.
   using Write = std::function<void(const Id& group, std::string encoded,
                                    std::function<void(boost::system::error_code)> done)>;
   struct Entry {
     CatalogCopy copy;
-    std::string digest;
+    std::string digest;           // SHA-256 of the copy's message
     std::uint64_t placed_on = 0;  // a hash of the keepers that were last given this copy
-    MonoTime review_at = {};
+    MonoTime review_at = {};  // The copy is validated again then, even if the keepers are the same.
   };
 
   explicit CatalogStore(wire::TaskEnv& env) : env_(env) {}
@@ -52,10 +53,10 @@ class CatalogStore {
   Write write_;
   std::map<Id, Entry> entries_;
   using Waiters = std::map<Id, std::vector<Task>>;
-  Waiters unwritten_;
-  Waiters::node_type writing_;
-  Id written_last_;  // groups take turns
-  bool is_failing_ = false;
+  Waiters unwritten_;           // the changed groups, and who waits for their next write
+  Waiters::node_type writing_;  // the same for the write under way, if there is one
+  Id written_last_;             // Groups take turns in the order of their ids.
+  bool is_failing_ = false;     // The latest write has failed, so only its retry starts another.
 };
 
 }  // namespace canopy::peer

@@ -1,5 +1,5 @@
-// The outcome of `count` messages of a batch from index `offset`. `first` describes the first of
-// them; the others have consecutive ids and positions.
+// How a publisher learns what has become of a batch. A batch may complete in several parts, each of
+// which is reported to its observer on the overlay's thread.
 #pragma once
 
 #include <functional>
@@ -10,13 +10,15 @@
 
 namespace canopy::node {
 
+// The outcome of `count` messages of a batch from index `offset`. `first` describes the first of
+// them; the others have consecutive ids and positions.
 struct BatchOutcome {
   std::uint32_t offset = 0;
   std::uint32_t count = 0;
   boost::system::error_code error = {};
   PublishResult first = {};
-  // Stands for `first.root` until the observer calls fill_root(), on the thread that frees the
-  // copy.
+  // Stands for `first.root` until the observer calls fill_root(). The observer can thus make that
+  // copy on the thread that will free it.
   std::shared_ptr<const PeerInfo> root = nullptr;
 
   void fill_root() {
@@ -40,6 +42,7 @@ class BatchObserver {
 };
 using BatchObserverRef = std::shared_ptr<BatchObserver>;
 
+// An observer that passes each part to a function, and never cancels.
 struct CallingObserver final : BatchObserver {
   explicit CallingObserver(BatchCompletion given) : done(std::move(given)) {}
   void report(BatchOutcome&& outcome) override {

@@ -37,18 +37,18 @@ class Host : public wire::TaskEnv {
   // Appends these chunks to the stored records of created names (interest/name_records.hpp), or
   // replaces all stored chunks by them.
   virtual void keep_names(const std::vector<std::string>& /*chunks*/, bool /*replaces*/) {}
-  // As in scribe::Events.
+  // These four are as in scribe::Events.
   virtual scribe::RingStanding ring_standing() { return {}; }
   virtual void keep_state(const wire::GroupState& /*state*/) {}
   virtual void forget_state(const Id& /*group*/) {}
   virtual void superseded(PeerRef /*by*/) {}
 
-  // Returns a function for any thread, which posts the task each time.
+  // Returns a function that any thread may call. Each call posts the task to the overlay's thread.
   template <class Task>
   std::function<void()> posting(Task task) {
     return [host = handle(), task = std::move(task)] { host->post_always(task); };
   }
-  // Bytes from another peer's gateway.
+  // Receives the bytes that another peer's gateway has sent with Peer::send_to_gateway().
   virtual void gateway_data(PeerRef /*from*/, const Buffer& /*data*/) {}
 
  protected:

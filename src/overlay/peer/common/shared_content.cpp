@@ -29,9 +29,10 @@ boost::system::result<Buffer> content_of(const wire::Headers& headers, const Pay
   if (const auto* owner = std::get_deleter<ContentOwner>(payload.owner())) {
     wire::Headers original;
     const auto bytes = wire::parse_content(owner->encoded.view(), original, payload_bytes_max);
-    if (bytes && bytes->data() == payload.view().data() && bytes->size() == payload.size() &&
-        original == headers)
-      return owner->encoded;
+    // The application may have changed the headers, or may send only a part of the payload.
+    const bool is_whole_payload =
+        bytes && bytes->data() == payload.view().data() && bytes->size() == payload.size();
+    if (is_whole_payload && original == headers) return owner->encoded;
   }
   return wire::encode_content(headers, payload.view(), payload_bytes_max);
 }

@@ -33,9 +33,10 @@ namespace {
 }  // namespace
 
 void TrafficMeter::count(const wire::GroupName& name, const wire::Batch& batch) {
-  if (current_.length != Duration::zero() || name.creator.starts_with("$canopy-") ||
-      name.name == placement_group_name)
-    return;
+  if (!current_.is_open()) return;
+  const bool is_internal =
+      name.creator.starts_with("$canopy-") || name.name == placement_group_name;
+  if (is_internal) return;
   const std::uint64_t seed = interest::hash_text(name.creator);
   current_.messages += batch.count;
   if (name.name.empty()) return count_named(batch, name.creator, seed);
@@ -81,7 +82,8 @@ TrafficMeter::Count& TrafficMeter::find_or_add(std::string_view name, const std:
   // A long name counts for the pattern of its first segments.
   std::string shortened;
   if (name.size() > max_name_size) {
-    shortened.append(name.substr(0, name.rfind('.', max_name_size - 2) + 1)).push_back('>');
+    shortened.append(name.substr(0, name.rfind('.', max_name_size - 2) + 1));
+    shortened.push_back('>');
     name = shortened;
   }
   if (current_.names.size() == names_max) drop_quiet_names();
@@ -101,7 +103,7 @@ void TrafficMeter::drop_quiet_names() {
 }
 
 void TrafficMeter::note_slow(Subscriber subscriber, SlowState state, std::uint64_t lost) {
-  if (current_.length != Duration::zero()) return;
+  if (!current_.is_open()) return;
   if (current_.slow.size() == slow_max && !current_.slow.contains(subscriber)) return;
   Slow& slow = current_.slow[std::move(subscriber)];
   slow = {std::max(slow.state, state), slow.lost + lost};
@@ -120,8 +122,10 @@ const TrafficMeter::Count* TrafficMeter::Window::find(std::string_view creator,
 std::vector<std::pair<const TrafficMeter::Count*, double>> TrafficMeter::Window::sample(
     std::size_t size, std::uint64_t salt,
     const std::function<bool(const wire::GroupName&)>& admits) const {
-  std::vector<std::pair<const Count*, double>> chosen;  // with their priorities at first
+  // The second member is a name's priority, until the last loop replaces it by the estimate.
+  std::vector<std::pair<const Count*, double>> chosen;
   for (const auto& [hash, count] : names) {
+    // The top 53 bits of the hash give a uniform number in (0, 1].
     const double chance = static_cast<double>((mix64(hash ^ salt) >> 11) + 1) * 0x1p-53;
     if (admits(count.name))
       chosen.emplace_back(&count, static_cast<double>(count.messages) / chance);

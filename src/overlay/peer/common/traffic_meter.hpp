@@ -19,16 +19,16 @@ namespace canopy::peer {
 
 // The later states are the worse ones.
 enum class SlowState : std::uint8_t {
-  limiting,  // publishers wait for it
-  lagging,   // they have stopped waiting
-  losing     // it has lost messages, or may have
+  limiting,  // Publishers wait for the subscriber.
+  lagging,   // Publishers have stopped waiting for it.
+  losing     // It has lost messages, or may have.
 };
 
 class TrafficMeter {
  public:
   static constexpr std::size_t names_max = 16'384;
   static constexpr std::size_t slow_max = 1024;
-  static constexpr std::string_view all_inboxes = "_INBOX.>";  // stands for each of them
+  static constexpr std::string_view all_inboxes = "_INBOX.>";  // All inboxes count under this name.
 
   struct Count {
     std::uint64_t messages = 0;
@@ -39,7 +39,8 @@ class TrafficMeter {
     SlowState state = SlowState::limiting;
     std::uint64_t lost = 0;
   };
-  using Subscriber = std::tuple<std::string, std::string, std::string>;  // name, creator, its own
+  // The name and the creator of the group, and the name of the subscription.
+  using Subscriber = std::tuple<std::string, std::string, std::string>;
   struct Window {
     boost::unordered_flat_map<std::uint64_t, Count> names;  // by a hash of name and creator
     std::map<Subscriber, Slow> slow;
@@ -47,8 +48,10 @@ class TrafficMeter {
     std::uint64_t bytes = 0;
     Duration length = {};  // 0 while it is still open
 
+    bool is_open() const noexcept { return length == Duration::zero(); }
     // Null if nothing was counted under this name.
     const Count* find(std::string_view creator, std::string_view name) const;
+    // Converts a count to one per second. The window must have ended.
     float rate(double count) const {
       return static_cast<float>(count / std::chrono::duration<double>(length).count());
     }
@@ -78,7 +81,7 @@ class TrafficMeter {
   Window current_;
 };
 
-// By survey. Each has its own, because their windows differ.
+// The meters by survey. Each survey has its own, because their windows differ.
 using TrafficMeters = std::map<std::uint64_t, TrafficMeter>;
 
 }  // namespace canopy::peer
