@@ -32,10 +32,10 @@ Sender::Destination& Sender::destination_of(const interest::Entry& filter) {
   if (is_new) measure(receiver);
   destination =
       &receiver.destinations.try_emplace(filter.id, Destination{receiver, filter.id}).first->second;
-  destination->route = filter.route;
-  receiver.has_new_routes |= filter.route;
-  destination->shared = filter.route || filter.shares_channel;
-  destination->room = filter.route          ? UINT32_MAX
+  destination->route = filter.is_route();
+  receiver.has_new_routes |= filter.is_route();
+  destination->shared = filter.is_route() || filter.shares_channel;
+  destination->room = filter.is_route()     ? UINT32_MAX
                       : destination->shared ? interest::ample_room
                                             : wire::batch_count_max;
   destination->queue = filter.queue();

@@ -10,15 +10,20 @@ void AccessGates::hold(const wire::GroupName& name, channel::PendingBatch& pendi
   look(name);
 }
 
-// A new list is in the table before its change completes, or else that takes a heartbeat.
+// An open group's result may be reused for a heartbeat. A new access list is in the table before
+// its change completes, or else that change takes a heartbeat.
 void AccessGates::pass(const wire::GroupName& name, channel::PendingBatch& pending,
                        const Indices& items, bool is_created) {
   Gate& gate = gates_[{name.creator, name.name}];
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(name.creator, name.name));
-  if (!is_created || index_.state() != interest::Index::State::current || !counts ||
-      counts->restricted != 0 || !gate.waiting.empty() || host_.env.now() >= gate.open_until)
-    return hold(name, pending, items);
+  const bool is_known_open = is_created && index_.state() == interest::Index::State::current &&
+                             counts && counts->restricted == 0 && gate.waiting.empty() &&
+                             host_.env.now() < gate.open_until;
+  if (!is_known_open) {
+    hold(name, pending, items);
+    return;
+  }
   index_.match(name.creator, name.name, matches_);
   for (const std::uint32_t item : items) {
     dispatch(name, pending, item, nullptr);
@@ -27,20 +32,24 @@ void AccessGates::pass(const wire::GroupName& name, channel::PendingBatch& pendi
   on_dispatched_(pending);
 }
 
-// `matches_` are those of `name`.
+// `matches_` must be those of `name`. An item with another name has been stored in the log `name`.
 void AccessGates::dispatch(const wire::GroupName& name, channel::PendingBatch& pending,
                            std::uint32_t item, const wire::AccessRef& list) {
-  if (pending.items[item].entry.name != name.name)
-    return dispatcher_.dispatch_stored(pending, item, name, list);
+  if (pending.items[item].entry.name != name.name) {
+    dispatcher_.dispatch_stored(pending, item, name, list);
+    return;
+  }
   pending.items[item].verdict = channel::PendingBatch::Verdict::allowed;
   if (list) pending.lists[item] = list;
   dispatcher_.dispatch(pending, item, matches_);
 }
 
-// The list is fetched after the root has accepted the messages, so it is at least as new as they.
+// Fetches the access list for the messages that are waiting now. That happens after the root has
+// accepted them, so the list is at least as new as they are.
 void AccessGates::look(const wire::GroupName& name) {
   Gate& gate = gates_.at({name.creator, name.name});
-  if (gate.waiting.empty() || std::exchange(gate.looking, true)) return;
+  if (gate.waiting.empty() || gate.looking) return;
+  gate.looking = true;
   if (sweep_at_ == never) sweep_at_ = host_.env.wake_after(host_.heartbeat());
   host_.scribe.look(name, [this, name, &gate, count = gate.waiting.size(),
                            asked_at = host_.env.now()](boost::system::error_code error,
@@ -49,7 +58,8 @@ void AccessGates::look(const wire::GroupName& name) {
         error == errc::timed_out && oldest.terms.outage == scribe::OutagePolicy::extend_timeout &&
         host_.env.now() < oldest.started + host_.config.retention) {
       gate.looking = false;
-      return look(name);
+      look(name);
+      return;
     }
     // With a limit on creators, a name without a group may be used only as a log's subject or
     // for replies.
@@ -90,7 +100,8 @@ MonoTime AccessGates::tick(MonoTime now) {
   std::erase_if(gates_, [&](const auto& gate) {
     return gate.second.waiting.empty() && now >= gate.second.open_until;
   });
-  return sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
+  sweep_at_ = gates_.empty() ? never : now + host_.heartbeat();
+  return sweep_at_;
 }
 
 }  // namespace canopy::delivery

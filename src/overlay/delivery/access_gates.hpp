@@ -1,4 +1,5 @@
-// Holds the copies for queue members until their group's access list says who may get them.
+// Holds a publisher's copies for queue members until the access list of their group says who may
+// get them. There is one gate for each name, which keeps its messages in order. No I/O.
 #pragma once
 
 #include "overlay/delivery/dispatcher.hpp"
@@ -20,9 +21,9 @@ class AccessGates {
         on_dispatched_(std::move(on_dispatched)),
         after_completion_(after_completion) {}
 
-  // Both finish one copy of each item. `name` is that of the items, or of a log that has stored
-  // them. pass() is for messages that their root has accepted, and fetches the list only if it may
-  // have changed.
+  // Both finish one copy of each item. `name` is the name of the items, or of a log that has stored
+  // them. hold() always fetches the list. pass() is for messages that their root has accepted, and
+  // fetches the list only if it may have changed.
   void hold(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items);
   void pass(const wire::GroupName& name, channel::PendingBatch& pending, const Indices& items,
             bool is_created);
@@ -36,8 +37,8 @@ class AccessGates {
  private:
   struct Gate {
     std::deque<std::pair<channel::PendingBatch*, Indices>> waiting;
-    bool looking = false;
-    MonoTime open_until = {};  // the group was found to have no list for joining
+    bool looking = false;      // The list is being fetched.
+    MonoTime open_until = {};  // Until then, pass() may assume that anybody may join the group.
   };
 
   void dispatch(const wire::GroupName& name, channel::PendingBatch& pending, std::uint32_t item,

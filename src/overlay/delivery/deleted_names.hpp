@@ -1,8 +1,9 @@
 // Holds the messages that a deleted group's root has left to their publisher, until they can go to
 // the patterns, queue groups, direct subscriptions and logs that match their name.
 //
-// They wait for the earlier messages in the AccessGates, and for the name's routes to go: a
-// subscriber that outlasts the deletion replaces its route by a direct subscription. No I/O.
+// They wait for the earlier messages in the AccessGates. They also wait until the name has no
+// routes, because a subscriber that outlasts the deletion replaces its route by a direct
+// subscription. No I/O.
 #pragma once
 
 #include "overlay/delivery/access_gates.hpp"
@@ -23,19 +24,19 @@ class DeletedNames {
   void tick();
 
  private:
-  struct Line {
+  struct Queue {
     MonoTime deadline;
     std::vector<std::pair<channel::PendingBatch*, Indices>> waiting = {};
   };
 
-  // Returns whether the line is no longer needed.
-  bool review(const wire::GroupName& name, Line& line);
+  // Releases the waiting items if it is time. Returns whether the queue is no longer needed.
+  bool review(const wire::GroupName& name, Queue& queue);
 
   const interest::Host& host_;
   const interest::Index& index_;
   const AccessGates& gates_;
   const Release release_;
-  std::map<std::pair<std::string, std::string>, Line> lines_;  // by name and creator
+  std::map<std::pair<std::string, std::string>, Queue> queues_;  // by name and creator
 };
 
 }  // namespace canopy::delivery

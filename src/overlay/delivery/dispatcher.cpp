@@ -12,14 +12,14 @@ namespace {
 namespace score {
 constexpr std::uint64_t lagging = 1;
 constexpr std::uint64_t full = 2;
-constexpr std::uint64_t behind = 3;  // it has room, but a window of messages is on its way
+constexpr std::uint64_t behind = 3;  // It has room, but a whole window is on its way to it.
 constexpr std::uint64_t far = 4;
 constexpr std::uint64_t near = 5;
 }  // namespace score
 
 // How long jobs wait for a new member after the last has left.
 constexpr int vacancy_heartbeats = 10;
-// The same while the table lists a member that is away, or whose peer has ended.
+// How long they wait while the table lists a member that is away, or whose peer has ended.
 constexpr Duration absence_max = std::chrono::seconds(25);
 
 bool has_queue(Dispatcher::MatchSpan matches, const std::string& queue) {
@@ -29,13 +29,15 @@ bool has_queue(Dispatcher::MatchSpan matches, const std::string& queue) {
   });
 }
 
-// A NATS client also gives a reply subject to get a log's acknowledgement. Such a job may wait.
+// A NATS client also gives a reply subject to get a log's acknowledgement. Such a message is no
+// request, and may wait like a job.
 bool is_request(const channel::PendingBatch& pending, std::uint32_t item) {
   return pending.terms.expects_reply && !pending.has_logs &&
          !pending.is_persisted(pending.items[item]);
 }
 
-// Null if anybody may get the item.
+// Returns the access list that applies to this member, or null if anybody may get the item. A
+// member of a log's queue group needs the right to join the log, whatever the item's name is.
 const wire::AccessList* list_for(const channel::PendingBatch& pending, std::uint32_t item,
                                  const interest::Entry& member) {
   if (!pending.log_lists.empty() && member.targets().literal) {
@@ -57,6 +59,7 @@ void Dispatcher::set_origin(std::uint64_t member, std::uint64_t origin) {
     origins_[member] = origin;
 }
 
+// Whether the member may get the copy: it is not the publisher's own origin, and it may join.
 bool Dispatcher::admits(const Copy& copy, const interest::Entry& member) const {
   const channel::PendingBatch& pending = *copy.pending;
   if (pending.terms.origin != 0 && member.owner == host_.self()) {
@@ -81,6 +84,7 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, Ma
           if (admits(copy, *member)) send_copy(channels_.destination_of(*member), copy);
         continue;
       }
+      // A queue group with members under several texts gets one copy, at the first of them.
       if (has_queue({matches.begin(), targets}, name)) continue;
       if (pending.has_logs) pending.offered_by_name.emplace(item, name);
       offer(copy, queue_group_of(matches, name));
@@ -90,6 +94,7 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t item, Ma
 
 void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
                           MatchSpan matches) {
+  // In the usual case of a single queue group, that is looked up only once.
   const auto queues = matches.front()->queues();
   QueueGroup* const only =
       matches.size() == 1 && queues.size() == 1 && !queues[0].name.empty() && !pending.has_logs
@@ -97,7 +102,11 @@ void Dispatcher::dispatch(channel::PendingBatch& pending, std::uint32_t first, s
           : nullptr;
   for (std::uint32_t item = first; item < end; ++item) {
     if (pending.items[item].sequence == 0) continue;
-    only ? offer({&pending, item}, *only) : dispatch(pending, item, matches);
+    if (only) {
+      offer({&pending, item}, *only);
+    } else {
+      dispatch(pending, item, matches);
+    }
   }
 }
 
@@ -106,8 +115,8 @@ void Dispatcher::dispatch_stored(channel::PendingBatch& pending, std::uint32_t i
   const interest::Targets* targets = index_.find(log, true);
   if (!targets) return;
   pending.log_lists[targets->hash] = list;
-  room_changed_ |=
-      !pending.offered_by_name.empty();  // waiting copies may now use the log's members
+  // Copies that are waiting may now go to the log's members.
+  if (!pending.offered_by_name.empty()) room_changed_ = true;
   index_.match(pending.creator, pending.items[item].entry.name, matches_);
   for (const auto& [name, members] : targets->queues()) {
     if (!pending.terms.only_queue.empty() && name != pending.terms.only_queue) continue;
@@ -141,19 +150,23 @@ const interest::Targets* Dispatcher::log_with_queue(const std::string& creator, 
   return nullptr;
 }
 
+// Adds a copy for the queue group, and gives it to a member or lets it wait.
 void Dispatcher::offer(Copy copy, QueueGroup& queue_group) {
   copy.pending->has_direct_copies = true;
   ++copy.pending->items[copy.item].copies;
+  // A copy must not overtake waiting ones. One with a key waits only behind others with keys.
   const bool is_behind =
       copy.entry().number == 0 ? !queue_group.waiting.empty() : queue_group.has_waiting_keys;
   keep_if_members_are_away(copy);
-  if (!is_behind && assign(copy, queue_group)) return;
-  // Besides this copy, the item has one for its routing.
+  if (!is_behind) {
+    if (assign(copy, queue_group)) return;
+  }
+  // Besides this copy, the item has one for its routing, so a third means another destination.
   const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
   if (item.accepted || item.copies > 2) keep_for_silent_members(copy);
   if (awaits_new_member(copy)) {
     if (item.wanted || (!item.accepted && item.copies > 2)) keep_for_absent_members(copy);
-    room_changed_ = true;  // which starts the time limit
+    room_changed_ = true;  // assign_waiting() then starts the time limit.
   }
   wait(copy, queue_group);
 }
@@ -164,7 +177,8 @@ void Dispatcher::wait(const Copy& copy, QueueGroup& queue_group) {
   waiting_queue_groups_.insert(queue_group_key_);
 }
 
-// If no member answers, one whose return the copy is to wait for.
+// If no member answers and the publish may outlast an outage, returns a member for whose return the
+// copy is to wait. Otherwise it returns null.
 Dispatcher::Destination* Dispatcher::silent_member(const Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
   if (terms.outage != scribe::OutagePolicy::extend_timeout || terms.expects_reply) return nullptr;
@@ -178,17 +192,19 @@ Dispatcher::Destination* Dispatcher::silent_member(const Copy& copy) {
   return silent;
 }
 
-// A silent queue group must not hold up a publisher that has other subscribers.
+// Completes the copy for its publisher, but goes on waiting with it. A queue group whose members
+// are silent must not hold up a publisher that has other subscribers.
 void Dispatcher::keep_for_silent_members(Copy& copy) {
   Destination* silent = copy.kept || !may_keep_ ? nullptr : silent_member(copy);
   if (!silent) return;
-  copy.kept = copy.owed = true;
+  copy.kept = true;
+  copy.owed = true;
   copy.destination = silent;
   channel::Sender::note_kept(*silent);
   on_kept(copy);
 }
 
-// The same for a queue group whose members are away. No peer needs a notice of that.
+// Does the same for a queue group whose members are away. No peer needs an overdue notice then.
 void Dispatcher::keep_for_absent_members(Copy& copy) {
   if (copy.kept || !may_keep_ || !keeps_jobs_) return;
   copy.kept = true;
@@ -196,12 +212,13 @@ void Dispatcher::keep_for_absent_members(Copy& copy) {
 }
 
 // A NATS client must not be held up, so its job waits only if it is kept, and only for a member
-// that returns. The table tells that a moment after the member has gone.
+// that is expected to return. A member that has gone counts too, because the table shows it as away
+// only a moment later.
 void Dispatcher::keep_if_members_are_away(Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
   if (terms.sender == 0 || terms.handed_back || is_request(*copy.pending, copy.item)) return;
   const auto is_away = [this](const interest::Entry* member) -> bool {
-    return member->away || channels_.destination_of(*member).gone;
+    return member->is_away() || channels_.destination_of(*member).gone;
   };
   if (std::ranges::any_of(members_, is_away) && lacks_members(copy)) keep_for_absent_members(copy);
 }
@@ -222,19 +239,29 @@ void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, con
 
 void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
   if (destination.gone) return;
-  if (destination.is_down()) return skip(copy, destination);
+  if (destination.is_down()) {
+    skip(copy, destination);
+    return;
+  }
   copy.pending->has_direct_copies = true;
   ++copy.pending->items[copy.item].copies;
-  if (!channels_.is_overrun(destination)) return channels_.add(destination, copy);
+  if (!channels_.is_overrun(destination)) {
+    channels_.add(destination, copy);
+    return;
+  }
   channel::Sender::note_overrun(destination);
   if (!copy.pending->tallies.empty()) copy.pending->tallies[copy.item].complete = false;
   finish(copy, {});
 }
 
+// Notes that the destination does not get this copy.
 void Dispatcher::skip(const Copy& copy, Destination& destination) {
   note_loss(copy, destination);
-  if (!destination.route) return copy.pending->mark_unassigned(copy.item);
-  if (!copy.pending->tallies.empty()) copy.pending->tallies[copy.item].complete = false;
+  if (!destination.route) {
+    copy.pending->mark_unassigned(copy.item);
+  } else if (!copy.pending->tallies.empty()) {
+    copy.pending->tallies[copy.item].complete = false;
+  }
 }
 
 void Dispatcher::note_loss(const Copy& copy, Destination& destination) {
@@ -263,6 +290,8 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_of(MatchSpan matches, const std:
   return queue_group->second;
 }
 
+// Looks up the queue group of a copy that has waited or come back, because the table may have
+// changed meanwhile.
 Dispatcher::QueueGroup& Dispatcher::queue_group_again(Copy& copy, const std::string& queue) {
   copy.owed = true;
   index_.match(copy.pending->creator, copy.entry().name, matches_);
@@ -282,17 +311,21 @@ std::uint64_t Dispatcher::turn_score(const channel::PendingBatch& pending,
                                      const interest::Entry& member,
                                      const Destination& destination) const {
   if (destination.lagging) return score::lagging;
-  // What it is sent stays with it, so it gets work only if nobody else can.
+  // An at-most-once member keeps what it is sent. While its peer is in doubt, it therefore gets
+  // work only if nobody else can take it.
   if (!destination.repeats && (destination.is_overdue() || destination.is_suspected()))
     return score::lagging;
   if (!destination.has_room() || destination.is_overdue()) return score::full;
-  // A sender's later messages would overtake one that waits outside its channel.
+  // A copy with a sender queues in the channel, because that sender's later messages would overtake
+  // it if it waited outside.
   if (!channels_.is_window_open(destination))
     return pending.terms.sender != 0 && destination.shared ? score::behind : score::full;
   return member.near && !(pending.terms.expects_reply && destination.is_distant()) ? score::near
                                                                                    : score::far;
 }
 
+// A copy with a key goes to the member with the highest rendezvous score, even if that is full. One
+// without a key goes to the first member in turn with the highest turn_score().
 bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   const std::uint64_t key = copy.entry().number;
   Destination* best = nullptr;
@@ -302,7 +335,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
   for (std::size_t left = members_.size(); left > 0; --left, ++turn) {
     if (turn >= members_.size()) turn %= members_.size();
     const interest::Entry& member = *members_[turn];
-    if (member.away || !admits(copy, member)) continue;
+    if (member.is_away() || !admits(copy, member)) continue;
     std::uint64_t points = key != 0 ? interest::key_score(member, key) : 0;
     if (key != 0 && best && points <= best_score &&
         (points < best_score || !interest::wins_tie(member, best->member, key)))
@@ -344,27 +377,29 @@ void Dispatcher::assign_waiting(QueueGroup& queue_group) {
       break;
     }
     const MonoTime now = host_.env.now();
-    const Duration patience = vacancy_heartbeats * host_.heartbeat();
+    const Duration wait_max = vacancy_heartbeats * host_.heartbeat();
     queue_group.vacant_until =
         std::min(queue_group.vacant_until,
-                 now + (members_.empty() ? patience : std::max(patience, absence_max)));
+                 now + (members_.empty() ? wait_max : std::max(wait_max, absence_max)));
     if (now < queue_group.vacant_until) {
       seeks_members_at_ = std::min(seeks_members_at_, now + host_.heartbeat() / 10);
-      return host_.env.wake_at(seeks_members_at_);
+      host_.env.wake_at(seeks_members_at_);
+      return;
     }
     copy.pending->offered_by_name.erase({copy.item, queue_group.queue});
     note_loss_for_members(copy);
     give_up(copy);
   }
   queue_group.vacant_until = never;
-  queue_group.has_waiting_keys &= !queue_group.waiting.empty();
+  if (queue_group.waiting.empty()) queue_group.has_waiting_keys = false;
 }
 
 bool Dispatcher::is_absent(const interest::Entry& member) {
-  return member.away || !channels_.destination_of(member).may_return();
+  return member.is_away() || !channels_.destination_of(member).may_return();
 }
 
-// Members that may not get the copy make no difference, unless there are only such.
+// Whether the queue group has no members, or all that may get the copy are absent. If it has
+// members but none may get the copy, waiting would not help, so the answer is false.
 bool Dispatcher::lacks_members(const Copy& copy) {
   bool has_admitted = false;
   for (const interest::Entry* member : members_) {
@@ -375,8 +410,8 @@ bool Dispatcher::lacks_members(const Copy& copy) {
   return has_admitted || members_.empty();
 }
 
-// Whether the copy is to wait for a member. Handbacks have their own wait, and requests expect
-// none.
+// Whether the copy is to wait for a new member. Work that was handed back waits in Handbacks
+// instead, and a request fails at once.
 bool Dispatcher::awaits_new_member(const Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
   if (terms.handed_back || is_request(*copy.pending, copy.item)) return false;
@@ -388,8 +423,10 @@ bool Dispatcher::awaits_new_member(const Copy& copy) {
 void Dispatcher::note_loss_for_members(Copy& copy) {
   for (const interest::Entry* member : members_) {
     if (!admits(copy, *member)) continue;
-    copy.owed |= member->away;
-    if (member->away) continue;
+    if (member->is_away()) {
+      copy.owed = true;
+      continue;
+    }
     Destination& destination = channels_.destination_of(*member);
     if (!destination.is_down() || destination.gone) continue;
     copy.owed = true;
@@ -399,13 +436,17 @@ void Dispatcher::note_loss_for_members(Copy& copy) {
 
 // --- Outcomes ---
 
-// A root's acknowledgement does not make a success of a job that nobody has.
+// Finishes a copy that has waited in vain. The publish fails if nobody else has the message, even
+// though a root has acknowledged it.
 void Dispatcher::give_up(const Copy& copy) {
   const channel::PendingBatch::Item& item = copy.pending->items[copy.item];
   const bool is_lost = item.accepted && !item.wanted && !copy.pending->is_persisted(item);
   copy.pending->mark_unassigned(copy.item);
-  if (copy.in_doubt) return finish(copy, errc::timed_out);
-  finish(copy, is_lost && item.copies == 1 ? errc::no_member : errc::no_such_group);
+  if (copy.in_doubt) {
+    finish(copy, errc::timed_out);
+  } else {
+    finish(copy, is_lost && item.copies == 1 ? errc::no_member : errc::no_such_group);
+  }
 }
 
 void Dispatcher::finish(const Copy& copy, errc error) {
@@ -417,6 +458,7 @@ void Dispatcher::finish(const Copy& copy, errc error) {
   copy.pending->touch(touched_);
 }
 
+// Lets the publish complete without this copy. The batch stays until the copy has finished.
 void Dispatcher::acknowledge_early(const Copy& copy) {
   channel::PendingBatch& pending = *copy.pending;
   if (!pending.tallies.empty()) pending.tallies[copy.item].complete = false;
@@ -431,13 +473,17 @@ void Dispatcher::on_kept(const Copy& copy) {
 }
 
 void Dispatcher::on_confirmed(const Copy& copy) {
-  if (copy.destination->discards) return finish(copy, errc::no_such_group);
+  if (copy.destination->discards) {
+    finish(copy, errc::no_such_group);
+    return;
+  }
   if (!copy.pending->tallies.empty())
     copy.pending->tallies[copy.item].direct.insert(copy.destination->peer());
   finish(copy, {});
 }
 
-// Messages for any member go ahead of those that are waiting.
+// Assigns the copies of queue members again. Those without a key go ahead of the waiting ones, in
+// their old order.
 void Dispatcher::on_returned(std::vector<Copy> copies) {
   std::vector<Copy> unkeyed;
   for (Copy& copy : copies) {
@@ -459,10 +505,11 @@ void Dispatcher::on_returned(std::vector<Copy> copies) {
     }
     QueueGroup& queue_group = queue_group_again(copy, destination.queue);
     keep_if_members_are_away(copy);
-    if (awaits_new_member(copy) || !assign(copy, queue_group)) {
-      wait(copy, queue_group);
-      room_changed_ = true;
+    if (!awaits_new_member(copy)) {
+      if (assign(copy, queue_group)) continue;
     }
+    wait(copy, queue_group);
+    room_changed_ = true;
   }
   for (; !unkeyed.empty(); unkeyed.pop_back()) {
     QueueGroup& queue_group = queue_group_again(unkeyed.back(), unkeyed.back().destination->queue);
@@ -479,7 +526,8 @@ void Dispatcher::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) 
 
 void Dispatcher::flush() {
   channels_.flush();
-  while (std::exchange(room_changed_, false)) {
+  while (room_changed_) {
+    room_changed_ = false;
     std::erase_if(waiting_queue_groups_, [this](std::uint64_t key) {
       QueueGroup& queue_group = queue_groups_.at(key);
       assign_waiting(queue_group);

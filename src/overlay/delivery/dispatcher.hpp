@@ -1,6 +1,7 @@
 // Decides which entries of the table get a message straight from this peer: every direct
-// subscription and route, and one member of each queue group. Channels carry the copies. Work that
-// they bring back is assigned again.
+// subscription and route, and one member of each queue group. Channels carry the copies, and work
+// that they bring back is assigned again. A job waits here while no member can take it. No I/O. Not
+// thread-safe.
 #pragma once
 
 #include <span>
@@ -27,15 +28,16 @@ class Dispatcher final : private channel::Sender::Owner {
   // Adds a copy of the item for each queue and direct filter among the matches, as far as
   // PendingBatch::lists lets its members join.
   void dispatch(channel::PendingBatch& pending, std::uint32_t item, MatchSpan matches);
-  // The same for the items of one name that have ids, up to `end`. There must be a match.
+  // Does the same for the items from `first` up to `end` that have ids. They must have one name,
+  // and there must be a match.
   void dispatch(channel::PendingBatch& pending, std::uint32_t first, std::uint32_t end,
                 MatchSpan matches);
-  // The same for the queue groups of a log that has stored the item. It leaves out those that get
-  // the item under its own name. `list` is null if anybody may join the log.
+  // Does the same for the queue groups of a log that has stored the item. It leaves out those that
+  // get the item under its own name. `list` is null if anybody may join the log.
   void dispatch_stored(channel::PendingBatch& pending, std::uint32_t item,
                        const wire::GroupName& log, const wire::AccessRef& list);
-  // The entries of a log through which this queue group gets a name, unless it matches the name
-  // itself.
+  // Returns the entries of a log through which this queue group gets the name with these matches.
+  // It returns null if there is none, or if the queue group has a live member for the name itself.
   const interest::Targets* log_with_queue(const std::string& creator, MatchSpan matches,
                                           const std::string& queue);
   // The routes of one text.
@@ -55,13 +57,14 @@ class Dispatcher final : private channel::Sender::Owner {
   void stop_keeping_jobs() noexcept { keeps_jobs_ = false; }
 
   void on_receipt(PeerRef from, const interest::pb::Receipt& receipt);
-  // The jobs that wait for a member, and that their publishers will not send again. These have been
-  // acknowledged, or are about to be, or come from NATS clients, which cannot be told of a failure.
+  // The jobs that wait for a member, and that their publishers will not send again. Those have been
+  // acknowledged or are about to be, or they come from NATS clients, which cannot be told of a
+  // failure.
   struct Jobs {
-    wire::GroupName name;              // of the first
-    std::vector<wire::Batch> batches;  // named
+    wire::GroupName name;              // This is the name of the first job.
+    std::vector<wire::Batch> batches;  // These are named batches.
   };
-  using JobsByQueue = std::map<std::pair<std::string, std::string>, Jobs>;  // and by creator
+  using JobsByQueue = std::map<std::pair<std::string, std::string>, Jobs>;  // by queue and creator
   bool has_waiting_jobs() const;
   JobsByQueue waiting_jobs() const;
   void shut_down();
@@ -78,10 +81,10 @@ class Dispatcher final : private channel::Sender::Owner {
   // The members of a queue group that match the same names.
   struct QueueGroup {
     std::string queue;
-    std::deque<Copy> waiting;  // for any member that has room
-    std::size_t turn = 0;
-    bool has_waiting_keys = false;
-    MonoTime vacant_until = never;  // how long the copies wait for a new member
+    std::deque<Copy> waiting;       // These copies wait for a member that can take them.
+    std::size_t turn = 0;           // The search for a member starts at this position.
+    bool has_waiting_keys = false;  // Copies with a key wait behind the others while this is set.
+    MonoTime vacant_until = never;  // The copies wait for a new member until then.
   };
 
   void on_confirmed(const Copy& copy) override;
@@ -93,7 +96,8 @@ class Dispatcher final : private channel::Sender::Owner {
   bool find_waiting_job(
       const std::function<bool(const Copy&, const std::string& queue)>& visit) const;
   bool admits(const Copy& copy, const interest::Entry& member) const;
-  // Both set `members_`.
+  // Both select a queue group, by setting `members_` and `queue_group_key_`. The functions below
+  // that take a Copy work on that selection.
   QueueGroup& queue_group_of(MatchSpan matches, const std::string& queue);
   QueueGroup& queue_group_again(Copy& copy, const std::string& queue);
   std::uint64_t turn_score(const channel::PendingBatch& pending, const interest::Entry& member,
@@ -125,20 +129,22 @@ class Dispatcher final : private channel::Sender::Owner {
   OverdueNotices& notices_;
   channel::Sender channels_;
 
-  std::map<std::uint64_t, QueueGroup>
-      queue_groups_;  // by a hash of the queue's name and the filters' texts
+  // The key is a hash of the queue's name and the filters' texts.
+  std::map<std::uint64_t, QueueGroup> queue_groups_;
   std::set<std::uint64_t> waiting_queue_groups_;
-  std::uint64_t queue_group_key_ = 0;  // of the latest queue_group_of()
   std::map<std::uint64_t, std::uint64_t> origins_;
   bool may_keep_ = false;
-  bool keeps_jobs_ = true;  // for absent members
-  bool room_changed_ = false;
+  bool keeps_jobs_ = true;     // Jobs may be kept for absent members.
+  bool room_changed_ = false;  // flush() is to try the waiting copies again.
   MonoTime seeks_members_at_ = never;
   std::uint64_t reassigned_ = 0;
   interest::Matches matches_;
+
+  // The selected queue group.
+  std::uint64_t queue_group_key_ = 0;
   std::span<const interest::Entry* const> members_;
-  std::vector<Destination*> destinations_;  // of those, as far as they were needed
-  std::vector<const interest::Entry*> merged_;
+  std::vector<Destination*> destinations_;      // Each member's is null until assign() needs it.
+  std::vector<const interest::Entry*> merged_;  // `members_` points here if several texts match.
 };
 
 }  // namespace canopy::delivery

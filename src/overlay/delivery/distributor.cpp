@@ -10,7 +10,7 @@
 namespace canopy::delivery {
 namespace {
 
-// Messages of a batch are reported together, unless some of them take longer than this.
+// The messages of a batch are reported together, unless some of them take longer than this.
 constexpr Duration report_delay_max = std::chrono::milliseconds(5);
 
 std::size_t memory_of(const channel::PendingBatch& pending) {
@@ -23,29 +23,30 @@ bool has_queues_or_logs(const interest::Targets* targets) {
   return has_queues(targets) || !targets->logs().empty();
 }
 
-// Whether some subscribers of a pattern get these messages only through its tree.
+// Whether some subscribers of a pattern get these messages only through its tree. Only a tree can
+// count members, so AckMode::members needs it for all that have joined it.
 bool needs_tree(const interest::Targets& targets, const channel::PendingBatch& pending) {
   return targets.subscribers.size() >
-         (pending.tallies.empty() ? targets.routes.size() : targets.treeless);
+         (pending.tallies.empty() ? targets.routes.size() : targets.route_only_count);
 }
 
 wire::GroupName name_of(const channel::PendingBatch& pending, std::uint32_t item) {
   return {std::string(pending.items[item].entry.name), pending.creator};
 }
 
-// The ids of these messages, which must be consecutive if they are part of a series.
+// The publish ids of these messages. The messages must be consecutive if they are part of a series.
 wire::LabelsRef labels_of(const channel::PendingBatch& pending,
                           const std::vector<std::uint32_t>& items) {
   const wire::LabelsRef& all = pending.terms.labels;
   if (!all || items.size() == pending.items.size()) return all;
   const auto count = static_cast<std::uint32_t>(items.size());
   if (all->first_number != 0) return std::make_shared<wire::LogLabels>(all->slice(items[0], count));
-  const auto part = std::make_shared<wire::LogLabels>();
-  for (std::uint32_t i = 0; i < count; ++i) part->set_id(i, wire::id_at(all->ids, items[i]));
-  return part;
+  const auto subset = std::make_shared<wire::LogLabels>();
+  for (std::uint32_t i = 0; i < count; ++i) subset->set_id(i, wire::id_at(all->ids, items[i]));
+  return subset;
 }
 
-// Up to this size of the queue, copies for silent peers stay in it.
+// Copies for silent peers are kept only while the pending batches take less memory than this.
 std::size_t kept_bytes_max(const scribe::Config& config) {
   return std::max(config.retention_bytes_max, config.pending_bytes_max / 2);
 }
@@ -56,6 +57,7 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
                           Buffer body, scribe::PublishCompletion done,
                           const scribe::PublishTerms& terms) {
   const bool named = name.name.empty();
+  // A name that nothing in the table wants goes straight to its group, without a PendingBatch.
   if (!named && terms.only_queue.empty()) {
     index_.match(name.creator, name.name, matches_);
     if (std::ranges::none_of(matches_, has_queues_or_logs) && scribe::valid_name(name) &&
@@ -76,10 +78,12 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   if (host_.scribe.is_broken(terms.chain)) refusal = errc::chain_broken;
   if (refusal != errc{}) {
     host_.scribe.break_chain(terms.chain);
-    return done({.error = refusal, .count = terms.count});
+    done({.error = refusal, .count = terms.count});
+    return;
   }
 
-  channel::PendingBatch& pending = batches_[++last_batch_];
+  ++last_batch_;
+  channel::PendingBatch& pending = batches_[last_batch_];
   pending.number = last_batch_;
   pending.started = host_.env.now();
   pending.first_load = dispatcher_.channels().carrier().next_load();
@@ -91,7 +95,8 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   pending.body = std::move(body);
   if (terms.count * 2 > spare_items_.capacity()) pending.items.swap(spare_items_);
   pending.items.reserve(terms.count);
-  // Each item has one copy for the routing itself, so that it cannot complete halfway.
+  // Each item starts with one copy that stands for the routing itself, so that it cannot complete
+  // before all of its real copies have been added.
   for (wire::BatchReader reader(pending.body.view(), terms.count); !reader.done();) {
     const std::string_view bytes = reader.next();
     pending.items.push_back(
@@ -101,29 +106,37 @@ void Distributor::publish(const wire::GroupName& name, std::uint64_t key, wire::
   pending.incomplete = pending.items.size();
   if (ack == wire::AckMode::members) pending.tallies.resize(pending.items.size());
   bytes_ += memory_of(pending);
-  terms.only_queue.empty() ? route(pending) : route_to_one_queue(pending);
+  if (terms.only_queue.empty()) {
+    route(pending);
+  } else {
+    route_to_one_queue(pending);
+  }
   for (std::uint32_t item = 0; item < terms.count; ++item)
     pending.finish(item, errc::no_such_group, false);
   if (pending.incomplete != pending.items.size()) pending.touch(touched_);
   watch_progress(pending);
 }
 
+// Chooses the path of each run of messages with one name, and then sends the copies: first to the
+// groups, which assign ids, and then to the logs, the patterns' trees and the direct entries.
 void Distributor::route(channel::PendingBatch& pending) {
-  std::vector<std::pair<std::string_view, Part>> groups;
+  std::vector<std::pair<std::string_view, Subset>> groups;
   boost::unordered_flat_map<std::string_view, std::size_t> group_places;
-  std::vector<Part> trees;
+  std::vector<Subset> trees;
   boost::unordered_flat_map<const interest::Targets*, std::size_t> tree_places;
-  stretches_.clear();
+  name_runs_.clear();
   direct_.clear();
   taken_.clear();
-  // Missing peers cannot announce their groups to a new filter, so the table may lack one in use.
+  // A missing peer cannot announce its groups to a new filter, so the table may lack a group that
+  // is in use.
   const bool is_peer_missing = host_.scribe.is_peer_missing();
 
   for (std::uint32_t first = 0, end = 0; first < pending.items.size(); first = end) {
-    const std::string_view name = pending.items[end++].entry.name;
+    const std::string_view name = pending.items[first].entry.name;
+    end = first + 1;
     while (end < pending.items.size() && pending.items[end].entry.name == name) ++end;
-    const auto add_to = [&](Part& part) {
-      for (std::uint32_t index = first; index < end; ++index) part.items.push_back(index);
+    const auto add_to = [&](Subset& subset) {
+      for (std::uint32_t index = first; index < end; ++index) subset.items.push_back(index);
     };
     index_.match(pending.creator, name, matches_);
     Way way = choose_path(index_, pending.creator, name, matches_, !pending.tallies.empty(),
@@ -131,8 +144,10 @@ void Distributor::route(channel::PendingBatch& pending) {
     if (way.path == Path::filters && is_peer_missing &&
         host_.scribe.was_used_unlisted({std::string(name), pending.creator}))
       way = {Path::both, way.reason, way.literal, way.routed, true};
-    if (way.routed && !routes_.takes_routes(*way.literal, way.needs_tree, pending))
-      way = {Path::both, way.reason, way.literal};
+    if (way.routed) {
+      const bool takes_routes = routes_.takes_routes(*way.literal, way.needs_tree, pending);
+      if (!takes_routes) way = {Path::both, way.reason, way.literal};
+    }
     if (way.bypassed_root && pending.terms.sender != 0) way.bypassed_root = host_.self();
     missed_.published().note(pending.creator, name, pending.started, way.path == Path::filters);
     const bool to_filters = way.path == Path::filters || way.path == Path::both;
@@ -148,7 +163,8 @@ void Distributor::route(channel::PendingBatch& pending) {
     }
     if (way.path != Path::filters) {
       const auto [place, added] = group_places.try_emplace(name, groups.size());
-      if (added) groups.emplace_back(name, Part{{}, way.path, gated, {}, way.routed, way.literal});
+      if (added)
+        groups.emplace_back(name, Subset{{}, way.path, gated, {}, way.routed, way.literal});
       add_to(groups[place->second].second);
     }
     if (way.routed) taken_.push_back(way.literal);
@@ -164,17 +180,18 @@ void Distributor::route(channel::PendingBatch& pending) {
       if (added) trees.push_back({.items = {}, .in_routes = routed, .targets = targets});
       add_to(trees[place->second]);
     }
-    stretches_.push_back({end, direct_.size(), taken_.size()});
+    name_runs_.push_back({end, direct_.size(), taken_.size()});
   }
 
-  for (const auto& [name, part] : groups) send_to_group(pending, name, part);
+  for (const auto& [name, subset] : groups) send_to_group(pending, name, subset);
   assign_ids(pending);
   logs_.flush();
-  for (const Part& part : trees) send_to_tree(pending, part);
+  for (const Subset& subset : trees) send_to_tree(pending, subset);
   send_direct_copies(pending);
 }
 
-// The items have the name of a deleted group. This finishes one copy of each.
+// Sends items with the name of a deleted group to the entries that match it. This finishes one copy
+// of each item.
 void Distributor::route_without_group(channel::PendingBatch& pending, const Indices& items) {
   interest::Matches matches;
   index_.match(pending.creator, pending.items[items.front()].entry.name, matches);
@@ -198,7 +215,8 @@ void Distributor::route_without_group(channel::PendingBatch& pending, const Indi
   watch_progress(pending);
 }
 
-// A group's publisher has assigned some of them. All copies of a message have the same one.
+// Gives ids to the items that Scribe has not given one as part of a group's batch. All copies of a
+// message have the same id.
 void Distributor::assign_ids(channel::PendingBatch& pending) {
   if (const auto count = static_cast<std::uint32_t>(
           std::ranges::count(pending.items, false, &channel::PendingBatch::Item::in_group))) {
@@ -206,50 +224,54 @@ void Distributor::assign_ids(channel::PendingBatch& pending) {
     for (channel::PendingBatch::Item& item : pending.items)
       if (!item.in_group) item.sequence = ++sequence;
   }
+  // An item without an id has been refused by Scribe on its way to the group.
   for (channel::PendingBatch::Item& item : pending.items)
-    if (item.sequence == 0)
-      item.verdict = channel::PendingBatch::Verdict::refused;  // by its group's publisher
+    if (item.sequence == 0) item.verdict = channel::PendingBatch::Verdict::refused;
 }
 
-// Short loops let the cache misses of many names overlap.
+// Fills `destinations_` for the routes in `taken_`. The separate short loops let the cache misses
+// of many names overlap.
 void Distributor::find_destinations() {
   for (const interest::Targets* targets : taken_)
     for (const interest::Entry* route : targets->routes) __builtin_prefetch(&route->id);
   destinations_.clear();
   for (const interest::Targets* targets : taken_) {
-    for (const interest::Entry* route : targets->routes)
-      __builtin_prefetch(
-          destinations_.emplace_back(&dispatcher_.channels().destination_of(*route)));
+    for (const interest::Entry* route : targets->routes) {
+      channel::Sender::Destination* destination = &dispatcher_.channels().destination_of(*route);
+      destinations_.push_back(destination);
+      __builtin_prefetch(destination);
+    }
   }
 }
 
 void Distributor::send_direct_copies(channel::PendingBatch& pending) {
   find_destinations();
   std::span<channel::Sender::Destination* const> destinations(destinations_);
-  Stretch start;
-  for (const Stretch& stretch : stretches_) {
-    const auto direct = std::span(direct_).first(stretch.direct_end).subspan(start.direct_end);
-    const std::size_t bytes = (stretch.end - start.end) * pending.items[start.end].entry.size();
+  NameRun start;
+  for (const NameRun& run : name_runs_) {
+    const auto direct = std::span(direct_).first(run.direct_end).subspan(start.direct_end);
+    const std::size_t bytes = (run.end - start.end) * pending.items[start.end].entry.size();
     fans_.clear();
-    for (std::size_t text = start.taken_end; text < stretch.taken_end; ++text) {
+    for (std::size_t text = start.taken_end; text < run.taken_end; ++text) {
       const auto own = destinations.first(taken_[text]->routes.size());
       fans_.push_back({own, routes_.is_carried(own, bytes, pending)});
       destinations = destinations.subspan(fans_.back().destinations.size());
     }
-    if (fans_.empty() && !direct.empty())
-      dispatcher_.dispatch(pending, start.end, stretch.end, direct);
-    for (std::uint32_t index = start.end; index < stretch.end && !fans_.empty(); ++index) {
+    if (fans_.empty() && !direct.empty()) dispatcher_.dispatch(pending, start.end, run.end, direct);
+    for (std::uint32_t index = start.end; index < run.end && !fans_.empty(); ++index) {
       if (pending.items[index].sequence == 0) continue;
       ++routed_;
-      pending.items[index].accepted = true;  // as by a root, even if every subscriber has gone
+      // A root would accept the message even if every subscriber has gone, and so does a route.
+      pending.items[index].accepted = true;
       if (!direct.empty()) dispatcher_.dispatch(pending, index, direct);
       for (const Dispatcher::Fan& fan : fans_) dispatcher_.fan_out(pending, index, fan);
     }
-    start = stretch;
+    start = run;
   }
 }
 
-// No root sees these messages, so the gate applies the right to publish too.
+// Routes a publish with PublishTerms::only_queue. No root sees these messages, so the gate checks
+// the right to publish too.
 void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
   const auto count = static_cast<std::uint32_t>(pending.items.size());
   std::uint64_t sequence = host_.scribe.reserve_ids(count).sequence - count;
@@ -277,10 +299,13 @@ void Distributor::route_to_one_queue(channel::PendingBatch& pending) {
   }
 }
 
+// Notes the peers that the table lists in the trees which get this item. The trees count their
+// members separately, so a peer that is in several must be subtracted.
 void Distributor::expect_members(channel::PendingBatch& pending, std::uint32_t item) const {
   channel::PendingBatch::Tally& tally = pending.tallies[item];
   const auto add = [&](PeerRef peer) {
-    tally.overlap += tally.expected.insert(peer).second ? 0 : 1;
+    const bool is_new = tally.expected.insert(peer).second;
+    if (!is_new) ++tally.overlap;
   };
   for (const PeerRef peer :
        table_.members_of(interest::hash_name(pending.creator, pending.items[item].entry.name)))
@@ -288,27 +313,28 @@ void Distributor::expect_members(channel::PendingBatch& pending, std::uint32_t i
   for (const interest::Targets* targets : matches_) {
     std::set<PeerRef> peers;
     for (const interest::Entry* filter : targets->subscribers)
-      if (!filter->treeless && !filter->away) peers.insert(filter->owner);
+      if (filter->kind != interest::FilterKind::route_only && !filter->is_away())
+        peers.insert(filter->owner);
     std::ranges::for_each(peers, add);
   }
 }
 
 void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view name,
-                                const Part& part) {
+                                const Subset& subset) {
   const wire::GroupName group{std::string(name), pending.creator};
   scribe::PublishTerms terms = pending.terms;
-  terms.in_filters = part.path == Path::both;
-  terms.in_routes = part.in_routes;
+  terms.in_filters = subset.path == Path::both;
+  terms.in_routes = subset.in_routes;
   terms.is_listed = index_.find_name(interest::hash_name(pending.creator, name)) != nullptr;
-  // That the name has no group is no failure if a queue member takes the message.
-  if (part.gated && part.path == Path::group) terms.chain = 0;
+  // A name without a group must not break the chain, because a queue member may take the message.
+  if (subset.gated && subset.path == Path::group) terms.chain = 0;
   // The queue members' copies need the root's verdict.
-  const bool needs_ack = part.gated && pending.ack == wire::AckMode::none;
-  for (auto next = part.items.begin(); next != part.items.end();) {
-    Part sent{{}, part.path, part.gated};
+  const bool needs_ack = subset.gated && pending.ack == wire::AckMode::none;
+  for (auto next = subset.items.begin(); next != subset.items.end();) {
+    Subset sent{{}, subset.path, subset.gated};
     wire::BatchWriter writer;
     const bool is_whole_body = !pending.name.empty();
-    for (; next != part.items.end(); ++next) {
+    for (; next != subset.items.end(); ++next) {
       const std::string_view content = pending.items[*next].entry.content;
       if (!is_whole_body && !writer.has_room_for(content.size())) break;
       if (!is_whole_body) writer.append_encoded(content);
@@ -317,8 +343,10 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
     terms.count = static_cast<std::uint32_t>(sent.items.size());
     terms.labels = labels_of(pending, sent.items);
     const Buffer body = is_whole_body ? pending.body : writer.finish().body;
-    if (part.targets && !part.in_routes && routes_.divert(*part.targets, group, body.size(), terms))
-      sent.diverted_from = part.targets->hash;
+    if (subset.targets && !subset.in_routes) {
+      const bool is_diverted = routes_.divert(*subset.targets, group, body.size(), terms);
+      if (is_diverted) sent.diverted_from = subset.targets->hash;
+    }
     const wire::MessageId last = host_.scribe.publish(
         group, needs_ack ? wire::AckMode::root : pending.ack, body,
         [this, &pending, sent](const auto& outcome) { completed(pending, sent, outcome, true); },
@@ -333,21 +361,22 @@ void Distributor::send_to_group(channel::PendingBatch& pending, std::string_view
   }
 }
 
-void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part) {
-  const wire::GroupName& tree = part.targets->tree();
-  const Indices& items = part.items;
+void Distributor::send_to_tree(channel::PendingBatch& pending, const Subset& subset) {
+  const wire::GroupName& tree = subset.targets->tree();
+  const Indices& items = subset.items;
   scribe::PublishTerms terms = pending.terms;
   terms.key = nullptr;
   terms.labels = nullptr;
-  terms.in_filters = terms.is_listed = true;
-  terms.in_routes = part.in_routes;
+  terms.in_filters = true;
+  terms.is_listed = true;
+  terms.in_routes = subset.in_routes;
   for (auto next = items.begin(); next != items.end();) {
-    Part sent{.items = {}, .tree = tree.name};
+    Subset sent{.items = {}, .tree = tree.name};
     sent.items.reserve(static_cast<std::size_t>(items.end() - next));
     wire::BatchWriter writer;
     for (; next != items.end(); ++next) {
       channel::PendingBatch::Item& item = pending.items[*next];
-      if (item.sequence == 0) continue;  // its group's publisher has refused it
+      if (item.sequence == 0) continue;  // Scribe has refused the copy for its group.
       wire::NamedEntry entry = item.entry;
       if (!writer.has_room_for(entry.size())) break;
       entry.number = item.sequence;
@@ -358,8 +387,10 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part)
     terms.count = writer.count();
     if (terms.count == 0) return;
     const Buffer body = writer.finish().body;
-    if (!part.in_routes && routes_.divert(*part.targets, tree, body.size(), terms))
-      sent.diverted_from = part.targets->hash;
+    if (!subset.in_routes) {
+      const bool is_diverted = routes_.divert(*subset.targets, tree, body.size(), terms);
+      if (is_diverted) sent.diverted_from = subset.targets->hash;
+    }
     host_.scribe.publish(
         tree, pending.ack, body,
         [this, &pending, sent = std::move(sent)](const auto& outcome) {
@@ -369,15 +400,20 @@ void Distributor::send_to_tree(channel::PendingBatch& pending, const Part& part)
   }
 }
 
-void Distributor::completed(channel::PendingBatch& pending, const Part& part,
+// Takes an outcome from Scribe for some messages of a subset, which went to their name's group if
+// `is_group`, and otherwise into a pattern's tree.
+void Distributor::completed(channel::PendingBatch& pending, const Subset& subset,
                             const scribe::PublishOutcome& outcome, bool is_group) {
-  if (part.diverted_from) routes_.completed(*part.diverted_from, outcome.count);
+  if (subset.diverted_from) routes_.completed(*subset.diverted_from, outcome.count);
   const auto error = static_cast<errc>(outcome.error.value());
   const bool is_deleted = error_cause(outcome.error) == ErrorCause::deleted;
-  const bool skips_group = is_deleted && outcome.no_members && is_group && part.path != Path::both;
+  // The root of a deleted group that was not restricted leaves its messages to their publisher.
+  const bool skips_group =
+      is_deleted && outcome.no_members && is_group && subset.path != Path::both;
   const bool passes_gate =
-      part.gated && !skips_group &&
-      (error == errc{} || (error == errc::no_such_group && part.path == Path::group));
+      subset.gated && !skips_group &&
+      (error == errc{} || (error == errc::no_such_group && subset.path == Path::group));
+  // That a name has no group is not worth reporting, unless the group was deleted.
   const bool says_something = error != errc::no_such_group || is_deleted;
   const auto place = static_cast<std::uint32_t>(pending.outcomes.size());
   pending.outcomes.push_back(outcome);
@@ -386,17 +422,19 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
     scribe::miss_unnamed(pending.missed, outcome.reach.more);
   }
 
-  const auto first = part.items.begin() + outcome.offset;
+  const auto first = subset.items.begin() + outcome.offset;
   const Indices items(first, first + outcome.count);
   std::uint32_t offset = 0;
   for (const std::uint32_t index : items) {
     channel::PendingBatch::Item& item = pending.items[index];
+    // One outcome describes each message to its publisher. That of its group is preferred to that
+    // of a pattern's tree, but does not replace a log's position or an error.
     const bool describes = is_group ? says_something &&
                                           (outcome.persisted || !pending.is_persisted(item)) &&
                                           item.error == errc{}
                                     : item.outcome == channel::PendingBatch::no_outcome;
     item.duplicate |= outcome.duplicate;
-    if (part.gated && !passes_gate && !skips_group)
+    if (subset.gated && !passes_gate && !skips_group)
       item.verdict = channel::PendingBatch::Verdict::refused;
     if (describes) {
       item.outcome = place;
@@ -409,29 +447,32 @@ void Distributor::completed(channel::PendingBatch& pending, const Part& part,
       tally.largest = std::max(tally.largest, outcome.reach.members);
       tally.complete &= outcome.reach.complete;
     }
+    // The gates or the deleted names finish this further copy.
     if (passes_gate || skips_group) ++item.copies;
     // AckMode::none reports no errors of the root.
-    const bool hidden = pending.ack == wire::AckMode::none && part.gated && item.sequence != 0;
+    const bool hidden = pending.ack == wire::AckMode::none && subset.gated && item.sequence != 0;
     pending.finish(index, hidden ? errc::no_such_group : error,
                    error == errc{} && !outcome.no_members);
   }
   pending.touch(touched_);
-  const bool in_doubt =
-      outcome.persisted && pending.terms.labels &&
-      is_unknown_repeat(interest::hash_name(pending.creator, pending.items[*first].entry.name),
-                        outcome);
-  // Members that a root lacks fetch the message when they rejoin, or are told of its loss then.
+  bool in_doubt = false;
+  if (outcome.persisted && pending.terms.labels) {
+    in_doubt = note_stored(interest::hash_name(pending.creator, pending.items[*first].entry.name),
+                           outcome);
+  }
+  // If the outcome is recoverable, members that the root lacks fetch the message when they rejoin,
+  // or are told of its loss then.
   const bool lacks_members = outcome.no_members && !outcome.recoverable;
-  if (lacks_members && part.path == Path::both) {
+  if (lacks_members && subset.path == Path::both) {
     missed_.published().note_skipped(
         interest::hash_name(pending.creator, pending.items[*first].entry.name), pending.started);
   }
   if (error == errc::no_such_group || lacks_members || outcome.only_stored || in_doubt)
-    note_absent_subscribers(pending, part, outcome.only_stored || in_doubt, in_doubt);
-  if (error == errc::no_such_group && !says_something && part.path == Path::both)
+    note_absent_subscribers(pending, subset, outcome.only_stored || in_doubt, in_doubt);
+  if (error == errc::no_such_group && !says_something && subset.path == Path::both)
     missed_.skipped_root(interest::hash_name(pending.creator, pending.items[*first].entry.name));
   if (passes_gate)
-    gates_.pass(name_of(pending, *first), pending, items, part.path == Path::created_group);
+    gates_.pass(name_of(pending, *first), pending, items, subset.path == Path::created_group);
   if (skips_group) deleted_.add(name_of(pending, *first), pending, items);
   after_completion_();
 }
@@ -444,7 +485,9 @@ void Distributor::stored(channel::PendingBatch& pending, std::span<const std::ui
   missed_.published().note(log.creator, log.name, host_.env.now(), false);
   const interest::Targets* targets = index_.find(log, true);
   if (!targets || !has_queues(targets)) return;
-  if (pending.terms.labels && is_unknown_repeat(targets->hash, outcome)) {
+  bool in_doubt = false;
+  if (pending.terms.labels) in_doubt = note_stored(targets->hash, outcome);
+  if (in_doubt) {
     for (const auto& queue : targets->queues())
       for (const interest::Entry* member : queue.members)
         if (!queue.name.empty()) missed_.skipped(*member);
@@ -457,35 +500,44 @@ void Distributor::stored(channel::PendingBatch& pending, std::span<const std::ui
   gates_.pass(log, pending, Indices(items.begin(), items.end()), true);
 }
 
-// Unless this process stored the original, its publisher may have failed before distributing it.
-bool Distributor::is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome) {
+// Remembers the positions at which a log has stored these messages. Returns true if they are
+// duplicates whose originals this process is not known to have stored. The publisher of those may
+// have failed before it distributed them.
+bool Distributor::note_stored(std::uint64_t name, const scribe::PublishOutcome& outcome) {
   bool unknown = false;
   for (std::uint32_t offset = 0; offset < outcome.count; ++offset) {
     const std::uint64_t key = name * (2 * outcome.epoch + 1) + outcome.sequence + offset;
-    unknown |= std::exchange(stored_[static_cast<std::uint16_t>(key)], key) != key;
+    std::uint64_t& slot = stored_[static_cast<std::uint16_t>(key)];
+    if (slot != key) unknown = true;
+    slot = key;
   }
   return unknown && outcome.duplicate;
 }
 
-// The table lists subscribers that the root does not have, as on one side of a partition.
-void Distributor::note_absent_subscribers(const channel::PendingBatch& pending, const Part& part,
-                                          bool every_pattern, bool every_member) {
-  const std::string_view name = pending.items[part.items.front()].entry.name;
-  if (part.path == Path::both)
+// Reports a loss to subscribers that the table lists but the message has not reached, as on one
+// side of a partition. Without `every_pattern`, only the subscribers of the subset's tree count.
+void Distributor::note_absent_subscribers(const channel::PendingBatch& pending,
+                                          const Subset& subset, bool every_pattern,
+                                          bool every_member) {
+  const std::string_view name = pending.items[subset.items.front()].entry.name;
+  if (subset.path == Path::both)
     missed_.skipped_members(interest::hash_name(pending.creator, name), pending.started);
   index_.match(pending.creator, name, matches_);
   for (const interest::Targets* targets : matches_) {
-    if (!every_pattern && (targets->subscribers.empty() || targets->tree().name != part.tree))
+    if (!every_pattern && (targets->subscribers.empty() || targets->tree().name != subset.tree))
       continue;
-    for (const interest::Entry* filter : targets->subscribers)
-      if (filter->since <= pending.started && !filter->away && (every_pattern || !filter->treeless))
+    for (const interest::Entry* filter : targets->subscribers) {
+      const bool needed_tree = every_pattern || filter->kind != interest::FilterKind::route_only;
+      if (filter->since <= pending.started && !filter->is_away() && needed_tree)
         missed_.skipped(*filter);
+    }
     for (const auto& queue : targets->queues())
       for (const interest::Entry* member : queue.members)
         if (every_member) missed_.skipped(*member);
   }
 }
 
+// Makes tick() call PublishTerms::on_wait while the batch waits for its direct copies.
 void Distributor::watch_progress(const channel::PendingBatch& pending) {
   if (pending.has_direct_copies && pending.terms.on_wait && notify_at_ == never)
     notify_at_ = host_.env.wake_after(host_.heartbeat() / 2);
@@ -506,10 +558,12 @@ void Distributor::flush() {
       retire(*pending);
     } else if (pending->incomplete == 0) {
       pending->report(host_.self(), host_.scribe.reserve_ids(0));
-    } else if (!std::exchange(pending->partial, true)) {
-      // A sender's busy channels drift apart, and reporting each message singly would be costly.
-      const int patience = pending->terms.sender != 0 && !pending->terms.expects_reply ? 20 : 1;
-      partial_.emplace(host_.env.wake_after(patience * report_delay_max), pending->number);
+    } else if (!pending->partial) {
+      pending->partial = true;
+      // The busy channels of one sender drift apart, and reporting each message singly would be
+      // costly, so its reports wait longer.
+      const int factor = pending->terms.sender != 0 && !pending->terms.expects_reply ? 20 : 1;
+      partial_.emplace(host_.env.wake_after(factor * report_delay_max), pending->number);
     }
   }
 }
@@ -533,8 +587,9 @@ void Distributor::tick() {
                                            : batches_.begin()->second.first_load);
   for (; !partial_.empty() && partial_.begin()->first <= now; partial_.erase(partial_.begin())) {
     const auto found = batches_.find(partial_.begin()->second);
-    if (found != batches_.end() && std::exchange(found->second.partial, false))
-      found->second.report(host_.self(), host_.scribe.reserve_ids(0));
+    if (found == batches_.end() || !found->second.partial) continue;
+    found->second.partial = false;
+    found->second.report(host_.self(), host_.scribe.reserve_ids(0));
   }
   if (now >= notify_at_) {
     notify_at_ = never;

@@ -1,5 +1,6 @@
-// Publishes by the table: to the name's group, into the trees of the matching patterns, and to the
-// matching routes, queue groups and logs. README.md has the rules.
+// Publishes by the interest table. It divides a batch among the groups of its names, the trees of
+// the matching patterns, and the matching routes, queue groups and logs. A message completes when
+// all of its copies have. ../interest/README.md has the rules. No I/O. Not thread-safe.
 #pragma once
 
 #include "overlay/delivery/access_gates.hpp"
@@ -28,7 +29,7 @@ class Distributor {
   // and `key` is ignored.
   void publish(const wire::GroupName& name, std::uint64_t key, wire::AckMode ack, Buffer body,
                scribe::PublishCompletion done, const scribe::PublishTerms& terms);
-  // Sends what is due and reports outcomes. `after_completion` is to call it.
+  // Sends what is due and reports outcomes. The constructor's `after_completion` must call it.
   void flush();
 
   Dispatcher& dispatcher() noexcept { return dispatcher_; }
@@ -36,25 +37,26 @@ class Distributor {
   // Older peers would not report the loss of kept copies if this peer failed.
   void set_has_older_peers(bool has) noexcept { has_older_peers_ = has; }
   void tick();
-  // Messages that succeeded for their publisher, although a queue group has missed them.
+  // Counts the messages that succeeded for their publisher, although a queue group missed them.
   std::uint64_t unassigned() const noexcept { return unassigned_; }
-  // Messages that took routes, and those that went through a tree instead.
+  // These count the messages that took routes, and those that went through a tree instead.
   std::uint64_t routed() const noexcept { return routed_; }
   std::uint64_t diverted() const noexcept { return routes_.diverted(); }
 
  private:
   using Indices = std::vector<std::uint32_t>;
-  struct Part {
+  // The messages of a batch that go to one group, or into one pattern's tree.
+  struct Subset {
     Indices items;
     Path path = Path::filters;
-    bool gated = false;     // queue members and logs wait for the group's verdict
-    std::string tree = {};  // its name, unless the part is for a group
-    bool in_routes = false;
-    const interest::Targets* targets = nullptr;       // of its text; valid until it is sent
-    std::optional<std::uint64_t> diverted_from = {};  // for RouteChoice::completed()
+    bool gated = false;      // Queue members and logs wait for the group's verdict.
+    std::string tree = {};   // This names the pattern's tree, and is empty for a group.
+    bool in_routes = false;  // The routes get copies too, so their subscribers ignore this one.
+    const interest::Targets* targets = nullptr;  // This is valid only until the subset is sent.
+    std::optional<std::uint64_t> diverted_from = {};  // This is for RouteChoice::completed().
   };
   // Consecutive messages with one name, and where their entries in `direct_` and `taken_` end.
-  struct Stretch {
+  struct NameRun {
     std::uint32_t end = 0;
     std::size_t direct_end = 0;
     std::size_t taken_end = 0;
@@ -67,15 +69,15 @@ class Distributor {
   void send_direct_copies(channel::PendingBatch& pending);
   void find_destinations();
   void expect_members(channel::PendingBatch& pending, std::uint32_t item) const;
-  void send_to_group(channel::PendingBatch& pending, std::string_view name, const Part& part);
-  void send_to_tree(channel::PendingBatch& pending, const Part& part);
-  void completed(channel::PendingBatch& pending, const Part& part,
+  void send_to_group(channel::PendingBatch& pending, std::string_view name, const Subset& subset);
+  void send_to_tree(channel::PendingBatch& pending, const Subset& subset);
+  void completed(channel::PendingBatch& pending, const Subset& subset,
                  const scribe::PublishOutcome& outcome, bool is_group);
   void stored(channel::PendingBatch& pending, std::span<const std::uint32_t> items,
               const scribe::PublishOutcome& outcome);
-  void note_absent_subscribers(const channel::PendingBatch& pending, const Part& part,
+  void note_absent_subscribers(const channel::PendingBatch& pending, const Subset& subset,
                                bool every_pattern, bool every_member);
-  bool is_unknown_repeat(std::uint64_t name, const scribe::PublishOutcome& outcome);
+  bool note_stored(std::uint64_t name, const scribe::PublishOutcome& outcome);
   void watch_progress(const channel::PendingBatch& pending);
   void retire(channel::PendingBatch& pending);
 
@@ -98,22 +100,24 @@ class Distributor {
   RouteChoice routes_{host_, index_, dispatcher_.channels()};
 
   std::map<std::uint64_t, channel::PendingBatch> batches_;
-  std::vector<channel::PendingBatch::Item> spare_items_;  // only for its memory
+  std::vector<channel::PendingBatch::Item> spare_items_;  // Only its capacity is reused.
   std::uint64_t last_batch_ = 0;
   std::uint64_t unassigned_ = 0;
   std::uint64_t routed_ = 0;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // This is the memory that `batches_` takes.
   bool has_older_peers_ = false;
+  // The batches that are partly complete, by when their complete messages are reported.
   std::multimap<MonoTime, std::uint64_t> partial_;
-  boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;  // hashes of recent positions
+  // Hashes of the log positions that this process has stored recently, by their low bits.
+  boost::unordered_flat_map<std::uint16_t, std::uint64_t> stored_;
   MonoTime notify_at_ = never;
+
+  // The rest describes the batch that is being routed, and is kept here only to reuse its memory.
   interest::Matches matches_;
-  // Of the batch that is being routed: the texts with direct filters, and those whose routes it
-  // takes.
-  std::vector<Stretch> stretches_;
-  interest::Matches direct_;
-  interest::Matches taken_;
-  std::vector<channel::Sender::Destination*> destinations_;  // of those routes
+  std::vector<NameRun> name_runs_;
+  interest::Matches direct_;                                 // These texts have direct filters.
+  interest::Matches taken_;                                  // The routes of these texts are taken.
+  std::vector<channel::Sender::Destination*> destinations_;  // They belong to those routes.
   std::vector<Dispatcher::Fan> fans_;
 };
 

@@ -9,14 +9,12 @@
 namespace canopy::delivery {
 namespace {
 
-// Of one backlog. It leaves most of the peer's limits for publishing to its clients.
+// One backlog has at most this many batches on their way, which leaves most of the peer's limits
+// for publishing to its clients.
 constexpr std::size_t handback_batches_max = 16;
 constexpr Duration handback_anycast_wait = std::chrono::minutes(5);
 constexpr int handback_retry_heartbeats = 25;
 constexpr std::size_t large_handback_bytes = std::size_t{256} << 10;
-constexpr int departure_stretch_max = 20;
-// Each byte that leaves earns a departing peer this much time, so 16 KB/s keep it from giving up.
-constexpr Duration departure_time_per_byte = std::chrono::microseconds(60);
 constexpr Duration recent_loss_time = std::chrono::minutes(1);
 
 bool is_valid_transfer(const interest::pb::Transfer& transfer, const Buffer& body) {
@@ -32,8 +30,9 @@ bool is_valid_transfer(const interest::pb::Transfer& transfer, const Buffer& bod
 
 void Handbacks::add(Destination to, std::vector<wire::Batch> batches, std::uint64_t keepable,
                     Report report) {
-  Backlog& backlog = backlogs_[++last_backlog_] = {std::move(to), std::move(report),
-                                                   host_.env.now() + host_.heartbeat(), keepable};
+  ++last_backlog_;
+  Backlog& backlog = backlogs_[last_backlog_];
+  backlog = {std::move(to), std::move(report), host_.env.now() + host_.heartbeat(), keepable};
   for (wire::Batch& batch : batches) append(backlog, std::move(batch));
   if (phase_ == Phase::closed) close();
   wake_at(host_.env.now());
@@ -42,9 +41,13 @@ void Handbacks::add(Destination to, std::vector<wire::Batch> batches, std::uint6
 bool Handbacks::has_room() const noexcept { return bytes_ < 4 * host_.config.pending_bytes_max; }
 
 void Handbacks::append(Backlog& backlog, wire::Batch batch) {
-  const std::uint64_t first = std::exchange(backlog.total, backlog.total + batch.count);
+  const std::uint64_t first = backlog.total;
+  backlog.total += batch.count;
   backlog.open += batch.count;
-  if (!has_room()) return give_up(backlog, batch.count, errc::limit);
+  if (!has_room()) {
+    give_up(backlog, batch.count, errc::limit);
+    return;
+  }
   backlog.bytes += batch.body.size();
   backlog.largest = std::max(backlog.largest, batch.body.size());
   bytes_ += batch.body.size();
@@ -57,7 +60,10 @@ void Handbacks::advance(std::uint64_t number, Backlog& backlog) {
   const bool transfers = phase_ == Phase::transferring;
   if (transfers && !successor_) return;
   while (!backlog.unsent.empty() && backlog.sending < handback_batches_max) {
-    if (!transfers && host_.env.now() < backlog.retry_at) return wake_at(backlog.retry_at);
+    if (!transfers && host_.env.now() < backlog.retry_at) {
+      wake_at(backlog.retry_at);
+      return;
+    }
     const auto next = backlog.unsent.extract(backlog.unsent.begin());
     ++backlog.sending;
     if (transfers)
@@ -74,7 +80,8 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
     const auto found = backlogs_.find(number);
     if (found == backlogs_.end() || found->second.open == 0 || outcome.count == 0) return;
     Backlog& same = found->second;
-    if ((*unanswered -= outcome.count) == 0) --same.sending;
+    *unanswered -= outcome.count;
+    if (*unanswered == 0) --same.sending;
     const auto error = static_cast<errc>(outcome.error.value());
     if (error == errc{}) {
       same.open -= outcome.count;
@@ -86,7 +93,8 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
           wire::slice_batch(batch.body, batch.count, outcome.offset, outcome.count), outcome.count};
       same.retry_at = host_.env.now() + host_.heartbeat() / 10;
     } else if (error == errc::no_member) {
-      // Searches fail message by message, which would outlast the worker's wait for the outcome.
+      // The whole backlog is given up. Searching for a member for each message in turn would
+      // outlast the worker's wait for the outcome.
       same.unsent.clear();
       same.transferred.clear();
       give_up(same, same.open, error);
@@ -108,13 +116,14 @@ void Handbacks::send(std::uint64_t number, Backlog& backlog, std::uint64_t first
 
 bool Handbacks::should_retry(Backlog& backlog, errc error) {
   if (error == errc::queue_full || error == errc::shutting_down) return true;
-  Duration patience = handback_retry_heartbeats * host_.heartbeat();
-  // The last worker must learn of its loss before it exits. The table is certain about members,
-  // whereas a search misses them while their tree is being repaired.
-  if (backlog.report && error == errc::no_member) patience = host_.heartbeat() / 4;
+  Duration wait_max = handback_retry_heartbeats * host_.heartbeat();
+  // The last worker must learn of its loss before it exits, so its work is not retried for long.
+  // The table is certain that a queue group has no members, whereas an anycast may only have missed
+  // them while their tree is being repaired.
+  if (backlog.report && error == errc::no_member) wait_max = host_.heartbeat() / 4;
   if ((backlog.report && error == errc::no_such_group) || error == errc::denied) return false;
   backlog.failing_since = std::min(backlog.failing_since, host_.env.now());
-  return host_.env.now() < backlog.failing_since + patience;
+  return host_.env.now() < backlog.failing_since + wait_max;
 }
 
 void Handbacks::give_up(Backlog& backlog, std::uint64_t count, errc reason) {
@@ -123,11 +132,15 @@ void Handbacks::give_up(Backlog& backlog, std::uint64_t count, errc reason) {
   backlog.reason = reason;
 }
 
+// Counts the discarded messages, and calls the backlog's report if that is due.
 void Handbacks::account(Backlog& backlog) {
-  if (backlog.report && backlog.open != 0 && host_.env.now() < backlog.report_at)
-    return wake_at(backlog.report_at);
+  if (backlog.report && backlog.open != 0 && host_.env.now() < backlog.report_at) {
+    wake_at(backlog.report_at);
+    return;
+  }
   const Report report = std::exchange(backlog.report, nullptr);
-  Outcome outcome{backlog.total - backlog.failed, std::exchange(backlog.failed, 0)};
+  Outcome outcome{backlog.total - backlog.failed, backlog.failed};
+  backlog.failed = 0;
   outcome.kept = report && outcome.passed_on == 0 && backlog.keepable != 0;
   if (outcome.kept) outcome.discarded -= backlog.keepable;
   if (outcome.discarded != 0) note_discarded(backlog.to, outcome.discarded, backlog.reason);
@@ -137,8 +150,8 @@ void Handbacks::account(Backlog& backlog) {
 void Handbacks::note_discarded(const Destination& to, std::uint64_t count, errc reason) {
   discarded_ += count;
   if (hooks_.discarded) hooks_.discarded(to, count, reason);
-  if (std::exchange(recent_loss_until_, host_.env.now() + recent_loss_time) < host_.env.now())
-    recent_loss_.Clear();
+  if (recent_loss_until_ < host_.env.now()) recent_loss_.Clear();
+  recent_loss_until_ = host_.env.now() + recent_loss_time;
   recent_loss_.set_discarded(recent_loss_.discarded() + count);
   recent_loss_.set_creator(to.name.creator);
   recent_loss_.set_name(to.name.name);
@@ -149,12 +162,12 @@ void Handbacks::note_discarded(const Destination& to, std::uint64_t count, errc 
 
 void Handbacks::depart(Duration time_max, std::function<void()> done) {
   departed_ = std::move(done);
-  if (backlogs_.empty() && !hooks_.has_waiting_jobs()) return finish_departure();
+  if (backlogs_.empty() && !hooks_.has_waiting_jobs()) {
+    finish_departure();
+    return;
+  }
   phase_ = Phase::departing;
-  departs_since_ = host_.env.now();
-  departure_time_ = time_max;
-  transfer_at_ = host_.env.now() + std::min(host_.heartbeat(), time_max / 3);
-  close_at_ = host_.env.now() + time_max;
+  deadlines_.start(host_.env.now(), time_max, host_.heartbeat());
   // A large message shows no progress until all of it has arrived.
   std::size_t largest = 0;
   for (const auto& [number, backlog] : backlogs_) largest = std::max(largest, backlog.largest);
@@ -162,21 +175,12 @@ void Handbacks::depart(Duration time_max, std::function<void()> done) {
   wake_at(host_.env.now());
 }
 
-// A transfer would share the slow link with what is in transit, and repeat it.
 void Handbacks::note_progress(std::size_t bytes) {
-  if (!departed_) return;
-  const Duration earned = departure_time_per_byte * static_cast<Duration::rep>(bytes);
-  const MonoTime silent_at = host_.env.now() + std::max(departure_time_, earned / 8);
-  const Duration longest = departure_stretch_max * departure_time_;
-  if (phase_ == Phase::transferring) {
-    close_at_ = std::max(close_at_, std::min(silent_at, departs_since_ + longest));
-    return;
-  }
-  const MonoTime later = std::min({transfer_at_ + earned, silent_at, departs_since_ + longest / 2});
-  if (later > transfer_at_) close_at_ += later - std::exchange(transfer_at_, later);
+  if (departed_) deadlines_.note_progress(host_.env.now(), bytes);
 }
 
-// This peer's counters end with it, so a neighbour counts what no scrape may have seen.
+// This peer's counters end with it, so a neighbour adds the recent losses, which monitoring may not
+// have read yet, to its own.
 void Handbacks::finish_departure() {
   const auto done = std::exchange(departed_, nullptr);
   close();
@@ -192,7 +196,7 @@ void Handbacks::finish_departure() {
 void Handbacks::close() {
   phase_ = Phase::closed;
   hooks_.stop_keeping_jobs();
-  transfer_at_ = close_at_ = never;
+  deadlines_ = {};
   departed_ = nullptr;
   bytes_ = 0;
   for (auto& [number, backlog] : std::exchange(backlogs_, {})) {
@@ -201,7 +205,8 @@ void Handbacks::close() {
   }
 }
 
-// The first neighbour that agrees gets the work. Peers up to ae117b8c do not answer.
+// Asks all neighbours with an empty Transfer. The first that agrees gets the work. Peers of 0.2.0
+// or earlier do not answer.
 void Handbacks::seek_successor() {
   successor_ = {};
   interest::pb::Frame frame;
@@ -253,8 +258,9 @@ void Handbacks::on_answer(PeerRef from, const interest::pb::Transfer& answer) {
 void Handbacks::on_transfer(PeerRef from, const interest::pb::Transfer& transfer,
                             const Buffer& body) {
   if (transfer.discarded() != 0) {
-    return note_discarded({{transfer.name(), transfer.creator()}, transfer.queue()},
-                          transfer.discarded(), errc::shutting_down);
+    note_discarded({{transfer.name(), transfer.creator()}, transfer.queue()}, transfer.discarded(),
+                   errc::shutting_down);
+    return;
   }
   const auto answer = [this, from, transfer](bool accepted) {
     interest::pb::Frame frame;
@@ -263,16 +269,24 @@ void Handbacks::on_transfer(PeerRef from, const interest::pb::Transfer& transfer
     host_.send(from, frame);
   };
   if (transfer.count() != 0 && !is_valid_transfer(transfer, body)) return;
-  if (transfer.count() == 0 || !transfer.queue().empty()) return answer(accept(transfer, body));
-  // Anycasts leave with this peer's right to publish, which the sender must not borrow.
+  if (transfer.count() == 0 || !transfer.queue().empty()) {
+    answer(accept(transfer, body));
+    return;
+  }
+  // Anycasts would leave with this peer's right to publish, so the sender must have that right too.
   const auto entry = checking_.insert(from);
   host_.scribe.look(
       {transfer.name(), transfer.creator()},
       [=, this](boost::system::error_code error, const wire::GroupState& state) {
         checking_.erase(entry);
-        if (error && error != errc::no_such_group) return answer(false);
-        if (!state.access || scribe::grants(state.access->publish, host_.env.peers().id(from)))
-          return answer(accept(transfer, body));
+        if (error && error != errc::no_such_group) {
+          answer(false);
+          return;
+        }
+        if (!state.access || scribe::grants(state.access->publish, host_.env.peers().id(from))) {
+          answer(accept(transfer, body));
+          return;
+        }
         Backlog denied{.to = {state.name, {}}, .total = transfer.count(), .open = transfer.count()};
         give_up(denied, denied.open, errc::denied);
         account(denied);
@@ -284,7 +298,7 @@ bool Handbacks::accept(const interest::pb::Transfer& transfer, const Buffer& bod
   if (phase_ != Phase::serving || !has_room()) return false;
   if (transfer.count() == 0) return true;
   const Destination to{{transfer.name(), transfer.creator()}, transfer.queue()};
-  // One backlog keeps the batches in order.
+  // All transferred batches for one destination share a backlog, which keeps them in order.
   auto same = std::ranges::find_if(backlogs_, [&to](const auto& entry) {
     const Backlog& backlog = entry.second;
     return backlog.report_at == never && backlog.to.name == to.name && backlog.to.queue == to.queue;
@@ -304,10 +318,13 @@ void Handbacks::wake_at(MonoTime time) {
 
 void Handbacks::tick() {
   const MonoTime now = host_.env.now();
-  if (now < due_) return host_.env.wake_at(due_);
+  if (now < due_) {
+    host_.env.wake_at(due_);
+    return;
+  }
   due_ = never;
-  if (now >= transfer_at_) {
-    transfer_at_ = never;
+  if (now >= deadlines_.transfer_at()) {
+    deadlines_.begin_transfer();
     phase_ = Phase::transferring;
     hooks_.stop_keeping_jobs();
     hooks_.abandon_publishes();
@@ -324,11 +341,13 @@ void Handbacks::tick() {
   }
   if (!departed_) return;
   const bool is_alone = phase_ == Phase::transferring && !successor_ && candidates_ == 0;
-  if (backlogs_.empty() && phase_ == Phase::departing && hooks_.has_waiting_jobs())
-    return wake_at(std::min(transfer_at_, now + host_.heartbeat() / 20));
-  if (!backlogs_.empty() && now < close_at_ && !is_alone)
-    return wake_at(std::min(transfer_at_, close_at_));
-  finish_departure();
+  if (backlogs_.empty() && phase_ == Phase::departing && hooks_.has_waiting_jobs()) {
+    wake_at(std::min(deadlines_.transfer_at(), now + host_.heartbeat() / 20));
+  } else if (!backlogs_.empty() && now < deadlines_.close_at() && !is_alone) {
+    wake_at(std::min(deadlines_.transfer_at(), deadlines_.close_at()));
+  } else {
+    finish_departure();
+  }
 }
 
 }  // namespace canopy::delivery

@@ -1,5 +1,6 @@
 // Finds other members for the work that a subscriber has left undone: a queue member's messages, or
-// anycasts. This peer sends them again as their publisher, so the first one need not be running.
+// anycasts. This peer sends them again as their publisher, so the original publisher need not be
+// running.
 //
 // Work waits here while the other members have no room. A peer that departs meanwhile transfers it
 // to a neighbour, which goes on waiting. No I/O. Not thread-safe.
@@ -8,6 +9,7 @@
 #include <map>
 #include <set>
 
+#include "overlay/delivery/departure_deadlines.hpp"
 #include "overlay/interest/host.hpp"
 #include "overlay/wire/batch.hpp"
 
@@ -16,14 +18,14 @@ namespace canopy::delivery {
 class Handbacks {
  public:
   struct Destination {
-    wire::GroupName name;  // that the subscriber had joined
-    std::string queue;     // empty for anycasts
+    wire::GroupName name;  // The subscriber had joined this name.
+    std::string queue;     // It is empty for anycasts.
     scribe::TokenKey key = nullptr;
   };
   struct Outcome {
-    std::uint64_t passed_on = 0;  // taken by other members, or waiting for room
+    std::uint64_t passed_on = 0;  // Other members have taken these, or they wait for room.
     std::uint64_t discarded = 0;
-    bool kept = false;
+    bool kept = false;  // No member has taken anything, so the caller keeps what it can.
   };
   using Report = std::function<void(const Outcome&)>;
 
@@ -32,11 +34,11 @@ class Handbacks {
     std::function<void(const std::string& creator, Buffer, scribe::PublishCompletion,
                        const scribe::PublishTerms&)>
         publish;
-    // Fails the publishes that wait for a member with shutting_down, after adding the jobs
-    // that their publishers will not send again.
+    // Passes to add() the waiting jobs that their publishers will not send again. Then it fails all
+    // publishes that wait for a member with shutting_down.
     std::function<void()> abandon_publishes;
-    std::function<bool()> has_waiting_jobs;   // that it would add
-    std::function<void()> stop_keeping_jobs;  // it will add no more
+    std::function<bool()> has_waiting_jobs;   // It says whether abandon_publishes would add any.
+    std::function<void()> stop_keeping_jobs;  // Jobs that start to wait now will not be collected.
     std::function<void(const Destination&, std::uint64_t count, errc reason)> discarded = {};
   };
 
@@ -63,22 +65,29 @@ class Handbacks {
   std::uint64_t discarded() const noexcept { return discarded_; }
 
  private:
-  enum class Phase : std::uint8_t { serving, departing, transferring, closed };
+  enum class Phase : std::uint8_t {
+    serving,       // The peer hands work back, and accepts transfers from its neighbours.
+    departing,     // It still hands its own work back, but accepts no transfers.
+    transferring,  // It sends what is left to `successor_`, or is looking for one.
+    closed,        // It holds no work, and discards what is added.
+  };
   using Batches = std::map<std::uint64_t, wire::Batch>;  // by the number of their first message
 
+  // The work of one call of add(), or the work that neighbours have transferred for one
+  // destination.
   struct Backlog {
     Destination to;
-    Report report = {};  // until it has been called
+    Report report = {};  // It is empty once it has been called.
     MonoTime report_at = never;
     std::uint64_t keepable = 0;
     Batches unsent = {};
-    Batches transferred = {};  // and not yet accepted
-    std::size_t sending = 0;   // batches
+    Batches transferred = {};  // The successor has been sent these, and has not answered yet.
+    std::size_t sending = 0;   // This many batches are on their way.
     std::size_t bytes = 0;
-    std::size_t largest = 0;  // batch
+    std::size_t largest = 0;  // This is the size of the largest batch.
     std::uint64_t total = 0;
-    std::uint64_t open = 0;    // messages that were neither taken nor given up
-    std::uint64_t failed = 0;  // given up, and not yet counted
+    std::uint64_t open = 0;    // This many messages have been neither taken nor given up.
+    std::uint64_t failed = 0;  // This many have been given up, and not yet counted as discarded.
     errc reason = {};
     MonoTime failing_since = never;
     MonoTime retry_at = {};
@@ -108,18 +117,16 @@ class Handbacks {
   MonoTime due_ = never;
   std::uint64_t handed_back_ = 0;
   std::uint64_t discarded_ = 0;
-  std::multiset<PeerRef> checking_;  // senders whose right to publish is looked up
+  std::multiset<PeerRef> checking_;  // The right of these senders to publish is being looked up.
 
   Phase phase_ = Phase::serving;
-  MonoTime transfer_at_ = never;
-  MonoTime close_at_ = never;
-  MonoTime departs_since_ = {};
-  Duration departure_time_ = {};
-  interest::pb::Transfer recent_loss_;  // named after the latest
+  DepartureDeadlines deadlines_;
+  // This counts the recent losses, and names the destination of the latest.
+  interest::pb::Transfer recent_loss_;
   MonoTime recent_loss_until_ = {};
   PeerRef successor_;
-  std::size_t candidates_ = 0;  // neighbours that have not answered yet
-  std::function<void()> departed_;
+  std::size_t candidates_ = 0;      // This many neighbours have not answered seek_successor() yet.
+  std::function<void()> departed_;  // It is set from depart() until the departure has finished.
 };
 
 }  // namespace canopy::delivery

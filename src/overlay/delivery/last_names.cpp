@@ -5,7 +5,7 @@
 namespace canopy::delivery {
 namespace {
 
-// Publisher, incarnation and sequence.
+// A record starts with the message's id: its publisher, incarnation and sequence number.
 constexpr std::size_t id_size = Id::byte_count + 2 * sizeof(std::uint64_t);
 constexpr std::size_t slot_overhead = 64;
 
@@ -16,7 +16,8 @@ void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id, std::
   const auto size = static_cast<std::uint32_t>(id_size + content.size());
   Slot* slot = &newer_.slots[name_hash];
   if (slot->capacity < size) {
-    // A name whose messages vary in size soon keeps its place.
+    // A slot that has to grow gets some spare room, so a name whose messages vary in size soon
+    // stops moving.
     const std::uint32_t capacity = slot->capacity == 0 ? size : size + size / 2;
     const auto fits = [&] {
       return newer_.bytes.size() + capacity + newer_.slots.size() * slot_overhead <=
@@ -24,8 +25,11 @@ void LastNames::record(std::uint64_t name_hash, const wire::MessageId& id, std::
     };
     if (!fits()) {
       newer_.slots.erase(name_hash);
-      if (capacity + slot_overhead > generation_bytes_max_)
-        return static_cast<void>(older_.slots.erase(name_hash));
+      if (capacity + slot_overhead > generation_bytes_max_) {
+        // The message is too large to keep, and an earlier one must not be taken for the last.
+        older_.slots.erase(name_hash);
+        return;
+      }
       std::swap(newer_, older_);
       newer_.slots.clear();
       newer_.bytes.clear();

@@ -1,7 +1,8 @@
-// The latest message of each name that has arrived through a pattern's tree or a route. No root
-// remembers it, so JoinOptions::last asks a peer that has the subscription.
+// Keeps the latest message of each name that has arrived through a pattern's tree or a route. No
+// root remembers such a message, so JoinOptions::last asks a peer that has the subscription.
 //
-// There are two generations. When the newer one is full, the older one is dropped.
+// Memory is bounded by two generations. When the newer one is full, the older one is dropped. Not
+// thread-safe.
 #pragma once
 
 #include <optional>
@@ -21,9 +22,9 @@ class LastNames {
     newer_.slots.erase(name_hash);
     older_.slots.erase(name_hash);
   }
-  // The message's id and content, for decode().
+  // Returns the message's id and content for decode(), or an empty view if there is none.
   std::string_view find(std::uint64_t name_hash) const;
-  // Of a name that it has.
+  // find() must have a message for this name.
   MonoTime arrived_at(std::uint64_t name_hash) const;
   static std::optional<wire::Multicast> decode(const Buffer& record);
 
@@ -42,7 +43,7 @@ class LastNames {
   const std::size_t generation_bytes_max_;
   Generation newer_;
   Generation older_;
-  std::pair<Id, Id::Bytes> publisher_ = {};  // the latest
+  std::pair<Id, Id::Bytes> publisher_ = {};  // This caches the encoding of the latest publisher.
 };
 
 }  // namespace canopy::delivery

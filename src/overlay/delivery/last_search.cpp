@@ -32,11 +32,15 @@ interest::pb::Frame last_of_route(const wire::GroupName& name) {
 
 }  // namespace
 
-// The oldest subscriptions have seen the most. A route keeps its message when its group is created.
+// The oldest subscriptions are asked, because they have seen the most. Routes are asked even for a
+// created group, because a route keeps its message when its group is created.
 void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) {
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(name.creator, name.name));
-  if (!from_routes && counts && counts->created != 0) return done(std::nullopt);
+  if (!from_routes && counts && counts->created != 0) {
+    done(std::nullopt);
+    return;
+  }
   interest::Matches matches;
   index_.match(name.creator, name.name, matches);
   std::set<std::pair<MonoTime, PeerRef>> by_age;
@@ -48,7 +52,10 @@ void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) 
   std::set<PeerRef> peers;
   for (const auto& [since, peer] : by_age)
     if (peers.size() < asked_peers_max) peers.insert(peer);
-  if (peers.empty()) return done(std::nullopt);
+  if (peers.empty()) {
+    done(std::nullopt);
+    return;
+  }
   interest::pb::Frame frame;
   interest::pb::LastRequest& request = *frame.mutable_last_request();
   request.set_number(++last_call_);
@@ -60,7 +67,7 @@ void LastSearch::find(const wire::GroupName& name, bool from_routes, Done done) 
   for (const PeerRef peer : peers) send_(peer, frame, {});
 }
 
-// The tree has had all messages if it had a member with positions before the one that is asking.
+// The tree has had all messages if it had another member with positions than the one that asks.
 bool LastSearch::is_tree_later(const wire::GroupName& name, const wire::Multicast& in_tree,
                                const wire::Multicast& routed) const {
   if (has_same_publisher(in_tree, routed)) return in_tree.id.sequence > routed.id.sequence;
@@ -71,12 +78,14 @@ bool LastSearch::is_tree_later(const wire::GroupName& name, const wire::Multicas
 
 void LastSearch::send_message(PeerRef to, interest::pb::Frame frame, std::uint64_t name_hash) {
   const std::string_view record = names_.find(name_hash);
+  // The age stays 0 if the message may have been delayed.
   if (!record.empty() && names_.arrived_at(name_hash) > notices_.late_until())
     frame.set_last_age_ms(interest::age_ms(names_.arrived_at(name_hash), host_.env.now()));
   send_(to, frame, Buffer::copy_of(record));
 }
 
-// A message is known to be the last only while a subscription that has seen it goes on.
+// A message is known to be the last one only while a subscription that received it is still
+// running.
 void LastSearch::forget_if_stale(const wire::GroupName& name) {
   const std::uint64_t hash = interest::hash_name(name.creator, name.name);
   if (names_.find(hash).empty()) return;
@@ -89,7 +98,8 @@ void LastSearch::forget_if_stale(const wire::GroupName& name) {
   names_.forget(hash);
 }
 
-// The table does not tell a created group's root from its replicas.
+// Scribe's knowledge is preferred, because the table cannot tell a created group's root from its
+// replicas.
 PeerRef LastSearch::root_of(const wire::GroupName& name) const {
   const interest::NameCounts* counts =
       index_.find_name(interest::hash_name(name.creator, name.name));
@@ -106,8 +116,9 @@ void LastSearch::leave_to_root(const wire::GroupName& name) {
   names_.forget(hash);
 }
 
-// A root that counts the messages again may have a later one. Anybody can send this, so a group
-// with an access list does not take it. Without a message, a route has failed.
+// Takes the last message of a route that has ended, at the group's root. Any peer can send one, so
+// a group with an access list does not take it. An empty `found` says that a route has failed. A
+// root without a waiver sees the messages itself, and may have a later one.
 void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   Id::Bytes bytes{};
   if (group.size() != bytes.size()) return;
@@ -116,7 +127,10 @@ void LastSearch::keep(std::string_view group, std::optional<Found> found) {
   const wire::GroupState* state = host_.scribe.root_state(id);
   if (!state || state->access || state->deleted() || state->mode != wire::GroupMode::best_effort)
     return;
-  if (!found) return host_.scribe.doubt_last(id);
+  if (!found) {
+    host_.scribe.doubt_last(id);
+    return;
+  }
   wire::Multicast& message = found->message;
   message.group = id;
   const interest::NameCounts* counts =
@@ -143,7 +157,8 @@ bool LastSearch::on_frame(PeerRef from, const interest::pb::Frame& frame, const 
     Call& call = entry->second;
     if (auto found = found_in(frame, body); found && (!call.best || is_later(*found, *call.best)))
       call.best = std::move(found);
-    if (--call.unanswered == 0) {
+    --call.unanswered;
+    if (call.unanswered == 0) {
       const auto ended = calls_.extract(entry);
       ended.mapped().done(ended.mapped().best);
     }
@@ -151,11 +166,16 @@ bool LastSearch::on_frame(PeerRef from, const interest::pb::Frame& frame, const 
   return true;
 }
 
-// A silent route may have had a later message than the root, which the caller asks next.
+// A silent route may have had a later message than the root, which the caller asks next. So the
+// root is told to doubt its own.
 void LastSearch::give_up(const Call& call) {
   if (const PeerRef root = call.routed && !call.best ? root_of(*call.routed) : PeerRef{}) {
     const interest::pb::Frame frame = last_of_route(*call.routed);
-    root == host_.self() ? keep(frame.last_of_route(), std::nullopt) : send_(root, frame, {});
+    if (root == host_.self()) {
+      keep(frame.last_of_route(), std::nullopt);
+    } else {
+      send_(root, frame, {});
+    }
   }
   call.done(call.best);
 }

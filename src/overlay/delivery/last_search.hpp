@@ -11,7 +11,7 @@ class LastSearch {
  public:
   struct Found {
     wire::Multicast message;
-    bool may_be_late = false;  // its peer has been overdue since, and may lack a later one
+    bool may_be_late = false;  // Its peer has been overdue since, and may lack a later message.
     std::uint32_t age_ms = 0;
   };
   using Done = std::function<void(const std::optional<Found>&)>;
@@ -21,12 +21,13 @@ class LastSearch {
       : host_(host), index_(index), notices_(notices), send_(std::move(send)) {}
 
   LastNames& names() noexcept { return names_; }
-  // Asks the group's routes, or else the patterns. `done` may be called within the call.
+  // Asks the peers with routes to the name if `from_routes`, and otherwise those with matching
+  // patterns. `done` may be called within the call.
   void find(const wire::GroupName& name, bool from_routes, Done done);
   // Whether the message that the tree has is newer than one of a route that may be late.
   bool is_tree_later(const wire::GroupName& name, const wire::Multicast& in_tree,
                      const wire::Multicast& routed) const;
-  // This peer's route ends.
+  // This peer's route ends, so it sends the name's last message to the group's root.
   void leave_to_root(const wire::GroupName& name);
   // Returns whether the frame was for this class.
   bool on_frame(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
@@ -37,7 +38,7 @@ class LastSearch {
     MonoTime deadline;
     Done done;
     std::size_t unanswered = 0;
-    std::optional<wire::GroupName> routed = {};  // if routes were asked
+    std::optional<wire::GroupName> routed = {};  // It is set if routes were asked.
     std::optional<Found> best = {};
   };
 

@@ -4,14 +4,14 @@
 
 namespace canopy::delivery {
 
-LogCopies::Line& LogCopies::line_of(const interest::Entry& filter) {
+LogCopies::Queue& LogCopies::queue_of(const interest::Entry& filter) {
   if (latest_.first && latest_.first->log() == filter.log() &&
       &latest_.first->targets() == &filter.targets())
     return *latest_.second;
-  Line& line = lines_[{filter.targets().name().creator, filter.log()}];
-  line.token_key = filter.token_key();
-  latest_ = {&filter, &line};
-  return line;
+  Queue& queue = queues_[{filter.targets().name().creator, filter.log()}];
+  queue.token_key = filter.token_key();
+  latest_ = {&filter, &queue};
+  return queue;
 }
 
 void LogCopies::add(channel::PendingBatch& pending, std::uint32_t item,
@@ -20,11 +20,12 @@ void LogCopies::add(channel::PendingBatch& pending, std::uint32_t item,
   if (interest::is_inbox(name)) return;
   for (const interest::Targets* targets : matches) {
     for (const interest::Entry* filter : targets->logs()) {
-      if (filter->log() == name) continue;  // the group stores it anyway
-      std::deque<Waiting>& waiting = line_of(*filter).waiting;
+      if (filter->log() == name) continue;  // The copy for the name's own group is stored anyway.
+      std::deque<Waiting>& waiting = queue_of(*filter).waiting;
       if (waiting.empty() || waiting.back().pending != &pending) waiting.push_back({&pending});
       Indices& items = waiting.back().items;
-      if (!items.empty() && items.back() == item) continue;  // by another subject or owner
+      // Another subject of this log, or another owner's copy of this one, may have matched already.
+      if (!items.empty() && items.back() == item) continue;
       items.push_back(item);
       pending.has_logs = true;
       ++pending.items[item].copies;
@@ -34,17 +35,17 @@ void LogCopies::add(channel::PendingBatch& pending, std::uint32_t item,
 
 void LogCopies::flush() {
   latest_ = {};
-  for (auto next = lines_.begin(); next != lines_.end();) {
-    auto& [key, line] = *next;
-    while (!line.waiting.empty()) {
-      Waiting& first = line.waiting.front();
+  for (auto next = queues_.begin(); next != queues_.end();) {
+    auto& [key, queue] = *next;
+    while (!queue.waiting.empty()) {
+      Waiting& first = queue.waiting.front();
       if (first.pending->items[first.items[first.next]].verdict ==
           channel::PendingBatch::Verdict::awaited)
         break;
-      send_next({key.second, key.first}, line.token_key, first);
-      if (first.next == first.items.size()) line.waiting.pop_front();
+      send_next({key.second, key.first}, queue.token_key, first);
+      if (first.next == first.items.size()) queue.waiting.pop_front();
     }
-    next = line.waiting.empty() ? lines_.erase(next) : std::next(next);
+    next = queue.waiting.empty() ? queues_.erase(next) : std::next(next);
   }
 }
 
@@ -79,7 +80,7 @@ void LogCopies::send_next(const wire::GroupName& log, const std::string& token_k
   }
   if (sent.empty()) return;
   if (given) labels.condition = given->condition;
-  // It is no part of the chain, which a log that has just been deleted would break.
+  // This publish is no part of the chain, because a log that has just been deleted would break it.
   const scribe::PublishTerms terms{
       .key = pending.terms.key,
       .count = writer.count(),
@@ -95,13 +96,14 @@ void LogCopies::send_next(const wire::GroupName& log, const std::string& token_k
       terms);
 }
 
-// A message is described by its own group if that has stored it, and else by the first log by name.
+// The outcome that a publisher gets for a message is that of its own group if that has stored it,
+// and otherwise that of the first log in the order of their names.
 void LogCopies::completed(channel::PendingBatch& pending, const Indices& items,
                           scribe::PublishOutcome outcome) {
   auto error = static_cast<errc>(outcome.error.value());
   if (outcome.persisted)
     on_stored_(pending, std::span(items).subspan(outcome.offset, outcome.count), outcome);
-  // The log has been replaced by a group of another mode.
+  // Success without storage means that the log has been replaced by a group of another mode.
   if (error == errc{} && !outcome.persisted) error = errc::no_such_group;
   if (pending.ack == wire::AckMode::none) error = errc::no_such_group;
   for (std::uint32_t offset = 0; offset < outcome.count; ++offset) {

@@ -1,4 +1,4 @@
-// A publisher's copies of its messages for the logs whose subjects match their names.
+// Sends a publisher's copies of its messages to the logs whose subjects match their names. No I/O.
 //
 // A message of a created group is copied only once the group's root has accepted it and its access
 // list is known. Later messages for the same log wait behind it, which keeps the publisher's order.
@@ -15,7 +15,7 @@ namespace canopy::delivery {
 
 class LogCopies {
  public:
-  // Called before the copies are finished.
+  // A log has stored these items. It is called before their copies are finished.
   using OnStored = std::function<void(channel::PendingBatch&, std::span<const std::uint32_t> items,
                                       const scribe::PublishOutcome&)>;
 
@@ -39,12 +39,12 @@ class LogCopies {
     Indices items = {};
     std::size_t next = 0;
   };
-  struct Line {
+  struct Queue {
     std::string token_key;
     std::deque<Waiting> waiting;
   };
 
-  Line& line_of(const interest::Entry& filter);
+  Queue& queue_of(const interest::Entry& filter);
   void send_next(const wire::GroupName& log, const std::string& token_key, Waiting& waiting);
   void completed(channel::PendingBatch& pending, const Indices& items,
                  scribe::PublishOutcome outcome);
@@ -53,8 +53,8 @@ class LogCopies {
   std::vector<channel::PendingBatch*>& touched_;
   const OnStored on_stored_;
   const std::function<void()> after_completion_;
-  std::map<std::pair<std::string, std::string>, Line> lines_;  // by creator and name
-  std::pair<const interest::Entry*, Line*> latest_ = {};
+  std::map<std::pair<std::string, std::string>, Queue> queues_;  // by creator and name
+  std::pair<const interest::Entry*, Queue*> latest_ = {};  // This caches queue_of() until flush().
 };
 
 }  // namespace canopy::delivery

@@ -5,17 +5,9 @@
 namespace canopy::delivery {
 namespace {
 
-constexpr Duration witness_time = std::chrono::minutes(10);
 constexpr Duration sweep_interval = std::chrono::minutes(1);
-constexpr std::size_t notices_max = 16'384;  // in each table
-constexpr unsigned witness_repeats_max = 3;
-constexpr std::size_t early_witnesses = 4;
-
-void merge_notice(interest::pb::Overdue& into, const interest::pb::Overdue& notice) {
-  const std::uint64_t number = std::max(into.number(), notice.number());
-  into.MergeFrom(notice);
-  into.set_number(number);
-}
+// In a large ring, this many of the publisher's neighbours get a notice at once.
+constexpr std::size_t early_repeaters = 4;
 
 }  // namespace
 
@@ -24,12 +16,13 @@ OverdueNotices::Mark OverdueNotices::mark_of(PeerRef peer) const {
   return boot_mark(descriptor.id, descriptor.incarnation);
 }
 
-// After an outage, the link to the publisher may return some seconds later than that to a witness.
-Duration OverdueNotices::patience() const {
+// How long a peer waits for a publisher to settle. After an outage, its link to the publisher may
+// return some seconds later than that to a repeater.
+Duration OverdueNotices::settlement_timeout() const {
   return 5 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
 }
 
-// The root alone would not do, because it may be the publisher.
+// The root alone would not be enough as a repeater, because it may be the publisher.
 bool OverdueNotices::is_near_root() const {
   const wire::Peers& path = host_.scribe.root_path(interest::table_group_id());
   return path.empty() || host_.pastry.leaf_set().contains(path.front());
@@ -37,12 +30,17 @@ bool OverdueNotices::is_near_root() const {
 
 // --- At the publisher ---
 
-// Every peer gets each notice, so a large ring does without those about short delays.
+// Every peer gets each notice, so a large ring delays them, and does without those that are settled
+// meanwhile.
 void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
   const Mark mark = mark_of(peer);
   const auto [found, is_new] = unsent_.try_emplace(mark);
   Unsent& unsent = found->second;
-  is_route ? unsent.notice.set_routes(true) : unsent.notice.set_direct(true);
+  if (is_route) {
+    unsent.notice.set_routes(true);
+  } else {
+    unsent.notice.set_direct(true);
+  }
   unsent.skips_routes |= is_route && is_dropped;
   if (!is_new) return;
   const bool is_small = host_.is_small_ring();
@@ -53,7 +51,7 @@ void OverdueNotices::note(PeerRef peer, bool is_route, bool is_dropped) {
   flush_at_ = std::min(flush_at_, unsent.due);
   host_.env.wake_at(flush_at_);
   if (!is_small && (sent == sent_at_.end() || host_.env.now() > sent->second + host_.heartbeat()))
-    tell_witnesses(mark, unsent.notice);
+    tell_repeaters(mark, unsent.notice);
 }
 
 void OverdueNotices::stamp(Mark peer, interest::pb::Overdue& notice) {
@@ -64,12 +62,12 @@ void OverdueNotices::stamp(Mark peer, interest::pb::Overdue& notice) {
   sweep_later();
 }
 
-// This peer may die before the notice is due.
-void OverdueNotices::tell_witnesses(Mark peer, interest::pb::Overdue& notice) {
+// This peer may die before the notice is due, so a few neighbours get it now.
+void OverdueNotices::tell_repeaters(Mark peer, interest::pb::Overdue& notice) {
   stamp(peer, notice);
   interest::pb::Frame frame;
   *frame.mutable_missed()->add_overdue() = notice;
-  for (const PeerRef leaf : host_.pastry.closest(interest::table_group_id(), early_witnesses))
+  for (const PeerRef leaf : host_.pastry.closest(interest::table_group_id(), early_repeaters))
     if (leaf != host_.self()) send_(leaf, frame, {});
 }
 
@@ -106,18 +104,17 @@ void OverdueNotices::on_notice(const interest::pb::Overdue& notice, bool is_dire
   const MonoTime now = host_.env.now();
   sweep_later();
   if (notice.peer() != host_.own_mark()) {
-    if (witnessed_.size() == notices_max || (!is_direct && !is_near_root())) return;
-    Timed& kept = witnessed_[{notice.peer(), notice.publisher()}];
-    merge_notice(kept.notice, notice);
-    kept.at = now;
-    kept.repeats = 0;
+    if (is_direct || is_near_root()) repeater_.add(notice, now);
     return;
   }
   const auto settled = settled_.find(notice.publisher());
-  if (settled != settled_.end() && notice.number() <= settled->second.first) return;
-  if (awaited_.size() == notices_max) return on_loss_(notice.routes(), notice.direct());
-  Timed& awaited = awaited_[notice.publisher()];
-  if (awaited.at == MonoTime{}) awaited.at = host_.env.wake_after(patience());
+  if (settled != settled_.end() && notice.number() <= settled->second.number) return;
+  if (awaited_.size() == notices_max) {
+    on_loss_(notice.routes(), notice.direct());
+    return;
+  }
+  Awaited& awaited = awaited_[notice.publisher()];
+  if (awaited.deadline == MonoTime{}) awaited.deadline = host_.env.wake_after(settlement_timeout());
   merge_notice(awaited.notice, notice);
 }
 
@@ -127,35 +124,25 @@ void OverdueNotices::open_link(PeerRef publisher) const {
   if (publisher && publisher != host_.self()) send_(publisher, frame, {});
 }
 
-// What was heard may have been sent before the peer fell silent, so one repeat is not enough.
 void OverdueNotices::on_heard(PeerRef peer) {
-  if (witnessed_.empty()) return;
-  const Mark mark = mark_of(peer);
+  if (repeater_.empty()) return;
   interest::pb::Frame frame;
-  for (auto next = witnessed_.lower_bound({mark, 0});
-       next != witnessed_.end() && next->first.first == mark;) {
-    Timed& kept = next->second;
-    const bool is_due = kept.repeats == 0 || host_.env.now() >= kept.at + host_.heartbeat();
-    if (is_due) {
-      *frame.mutable_missed()->add_overdue() = kept.notice;
-      kept.at = host_.env.now();
-    }
-    next =
-        is_due && ++kept.repeats == witness_repeats_max ? witnessed_.erase(next) : std::next(next);
-  }
+  for (interest::pb::Overdue& notice :
+       repeater_.take_due(mark_of(peer), host_.env.now(), host_.heartbeat()))
+    *frame.mutable_missed()->add_overdue() = std::move(notice);
   if (frame.has_missed()) send_(peer, frame, {});
 }
 
 void OverdueNotices::extend_wait(PeerRef publisher) {
   if (const auto found = awaited_.find(mark_of(publisher)); found != awaited_.end())
-    found->second.at = host_.env.now() + patience();
+    found->second.deadline = host_.env.now() + settlement_timeout();
 }
 
 void OverdueNotices::on_settled(PeerRef publisher, std::uint64_t number) {
   const Mark mark = mark_of(publisher);
   late_until_ = host_.env.now();
   if (settled_.size() < notices_max || settled_.contains(mark))
-    settled_[mark] = {std::max(settled_[mark].first, number), late_until_};
+    settled_[mark] = {std::max(settled_[mark].number, number), late_until_};
   sweep_later();
   if (const auto found = awaited_.find(mark);
       found != awaited_.end() && found->second.notice.number() <= number)
@@ -170,8 +157,9 @@ void OverdueNotices::tick() {
   const MonoTime now = host_.env.now();
   MonoTime wake_at = never;
   for (auto next = awaited_.begin(); next != awaited_.end();) {
-    if (now < next->second.at) {
-      wake_at = std::min(wake_at, (next++)->second.at);
+    if (now < next->second.deadline) {
+      wake_at = std::min(wake_at, next->second.deadline);
+      ++next;
       continue;
     }
     const interest::pb::Overdue notice = next->second.notice;
@@ -181,13 +169,13 @@ void OverdueNotices::tick() {
     on_loss_(notice.routes(), notice.direct());
   }
   if (now >= sweep_at_) {
-    // The peer remembers for longer than a witness may repeat.
-    std::erase_if(witnessed_, [&](const auto& one) { return now > one.second.at + witness_time; });
-    std::erase_if(sent_at_, [&](const auto& one) { return now > one.second + witness_time; });
+    repeater_.forget_old(now);
+    std::erase_if(sent_at_, [&](const auto& one) { return now > one.second + notice_lifetime; });
+    // A settlement is remembered for longer than a repeater may repeat its notice.
     std::erase_if(settled_,
-                  [&](const auto& one) { return now > one.second.second + 4 * witness_time; });
+                  [&](const auto& one) { return now > one.second.at + 4 * notice_lifetime; });
     sweep_at_ =
-        witnessed_.empty() && sent_at_.empty() && settled_.empty() ? never : now + sweep_interval;
+        repeater_.empty() && sent_at_.empty() && settled_.empty() ? never : now + sweep_interval;
   }
   host_.env.wake_at(std::min({wake_at, sweep_at_, flush_at_}));
 }

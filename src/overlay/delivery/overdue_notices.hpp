@@ -1,15 +1,16 @@
 // Reports the loss of messages that a publisher had acknowledged and was still keeping for a silent
 // peer, even if the publisher has gone by the time that peer is back. No I/O.
 //
-// The publisher tells the table's group that the peer is overdue, and later tells the peer itself
-// when it has *settled*: everything is confirmed, or reported as dropped. The peer reports a
-// possible loss if it hears of the first but not of the second. The root of the table's group and
-// its neighbours are *witnesses*, which repeat the notice when they next hear from the peer. In a
+// The publisher tells the table's group that the peer is overdue. Later it tells the peer itself
+// that it has *settled*: everything is confirmed, or reported as dropped. The peer reports a
+// possible loss if it gets the notice but no settlement. The root of the table's group and its
+// neighbours are *repeaters*, which send the notice to the peer when they next hear from it. In a
 // large ring, so are a few of the publisher's neighbours.
 #pragma once
 
 #include <map>
 
+#include "overlay/delivery/notice_repeater.hpp"
 #include "overlay/interest/changes.hpp"
 
 namespace canopy::delivery {
@@ -36,10 +37,12 @@ class OverdueNotices {
 
   // `is_direct` says that it was sent to this peer, and not to the table's group.
   void on_notice(const interest::pb::Overdue& notice, bool is_direct);
-  // The publisher may be unable to dial this peer, as behind a firewall.
+  // Makes this peer dial the publisher, which may be unable to dial it, as through a firewall.
   void open_link(PeerRef publisher) const;
-  bool is_witness() const noexcept { return !witnessed_.empty(); }
+  bool has_notices_to_repeat() const noexcept { return !repeater_.empty(); }
+  // The peer is alive, so it is sent the notices about it.
   void on_heard(PeerRef peer);
+  // A publisher that is still delivering gets more time to settle.
   void on_delivery(PeerRef publisher) {
     if (!awaited_.empty()) extend_wait(publisher);
   }
@@ -49,24 +52,29 @@ class OverdueNotices {
   void tick();
 
  private:
-  using Mark = std::uint64_t;
+  using Mark = std::uint64_t;  // Peers are identified by their boot marks.
   struct Unsent {
     interest::pb::Overdue notice;
     MonoTime due = {};
     bool skips_routes = false;
   };
-  struct Timed {
+  // A notice about this peer. It becomes a loss report unless its publisher settles in time.
+  struct Awaited {
     interest::pb::Overdue notice;
+    MonoTime deadline = {};
+  };
+  // A publisher's notices up to this number have been settled or reported.
+  struct Settled {
+    std::uint64_t number = 0;
     MonoTime at = {};
-    unsigned repeats = 0;
   };
 
   Mark mark_of(PeerRef peer) const;
-  Duration patience() const;
+  Duration settlement_timeout() const;
   bool is_near_root() const;
   void extend_wait(PeerRef publisher);
   void stamp(Mark peer, interest::pb::Overdue& notice);
-  void tell_witnesses(Mark peer, interest::pb::Overdue& notice);
+  void tell_repeaters(Mark peer, interest::pb::Overdue& notice);
   void sweep_later();
 
   const interest::Host& host_;
@@ -74,14 +82,17 @@ class OverdueNotices {
   const interest::SendFrame send_;
   const OnLoss on_loss_;
 
-  std::map<Mark, Unsent> unsent_;  // by peer, like the next
+  // As a publisher, this peer keeps these by overdue peer.
+  std::map<Mark, Unsent> unsent_;
   std::map<Mark, MonoTime> sent_at_;
   std::uint64_t last_number_ = 0;
   MonoTime flush_at_ = never;
 
-  std::map<std::pair<Mark, Mark>, Timed> witnessed_;  // by peer and publisher
-  std::map<Mark, Timed> awaited_;                     // by publisher, until their deadlines
-  std::map<Mark, std::pair<std::uint64_t, MonoTime>> settled_;
+  NoticeRepeater repeater_;
+
+  // As an overdue peer, it keeps these by publisher.
+  std::map<Mark, Awaited> awaited_;
+  std::map<Mark, Settled> settled_;
   MonoTime late_until_ = {};
   MonoTime sweep_at_ = never;
 };

@@ -20,7 +20,7 @@ Parts::Parts(const interest::Host& host, std::shared_ptr<interest::Index> index,
 
 void Parts::depart() {
   constexpr std::size_t control_queue_share = std::size_t{1} << 20;
-  farewell_bytes_left_ = control_queue_share;
+  urgent_bytes_left_ = control_queue_share;
   carrier().close();
   missed_.depart();
   notices_.flush(true);
@@ -36,43 +36,52 @@ void Parts::depart() {
 
 interest::SendFrame Parts::sender() {
   return [this](PeerRef to, const interest::pb::Frame& frame, Buffer body) {
-    if (to == host_.self()) return static_cast<void>(to_self_.emplace_back(frame, std::move(body)));
-    // A request carries its return address: the entry of the inbox goes ahead of it.
+    if (to == host_.self()) {
+      to_self_.emplace_back(frame, std::move(body));
+      return;
+    }
+    // A request needs its reply address, so the entry of the inbox goes ahead of it.
     if (frame.has_delivery()) changes_.send_ahead(to);
-    // What a departing peer leaves behind must arrive before its goodbye, which overtakes bulk.
+    // A departing peer's last messages and loss reports must arrive before its goodbye, which
+    // overtakes bulk data. They are therefore sent as urgent, up to a limit.
     constexpr std::size_t frame_cost = 256;
-    const bool is_farewell =
-        farewell_bytes_left_ != 0 && (frame.has_last_of_route() || frame.has_missed());
-    const std::size_t cost = is_farewell ? frame_cost + frame.ByteSizeLong() + body.size() : 0;
-    const bool urgent = is_farewell && cost <= farewell_bytes_left_;
-    if (urgent) farewell_bytes_left_ -= cost;
+    const bool precedes_goodbye =
+        urgent_bytes_left_ != 0 && (frame.has_last_of_route() || frame.has_missed());
+    const std::size_t cost = precedes_goodbye ? frame_cost + frame.ByteSizeLong() + body.size() : 0;
+    const bool urgent = precedes_goodbye && cost <= urgent_bytes_left_;
+    if (urgent) urgent_bytes_left_ -= cost;
     host_.send(to, frame, std::move(body), urgent);
   };
 }
 
 interest::Replicator::Hooks Parts::replicator_hooks() {
-  return {[this](const interest::Table::News& news, bool heard) {
-            missed_.on_news(news, heard);
-            if (news.skipped_routes && news.overdue.empty())
-              receiver_.report_missed_to_all(true, false);
-            for (const interest::pb::Overdue& notice : news.overdue) {
-              notices_.on_notice(notice, false);
-              if (notice.peer() == host_.own_mark()) notices_.open_link(news.owner);
-            }
-            if (heard) notices_.on_heard(news.owner);
-          },
-          [this] {
-            missed_.on_digest();
-            // A peer that returns from a partition may have no reason to send anything.
-            if (notices_.is_witness()) {
-              for (const PeerRef owner : table_.owners())
-                if (table_.is_fresh(owner)) notices_.on_heard(owner);
-            }
-            on_missed_.trees();
-          },
+  return {[this](const interest::Table::News& news, bool heard) { on_table_news(news, heard); },
+          [this] { on_digest(); },
           [this] {
             if (!allows_treeless_routes()) on_missed_.trees();
           }};
+}
+
+void Parts::on_table_news(const interest::Table::News& news, bool heard) {
+  missed_.on_news(news, heard);
+  // Releases up to 0.3.0 report skipped routes without an overdue notice.
+  if (news.skipped_routes && news.overdue.empty()) receiver_.report_missed_to_all(true, false);
+  for (const interest::pb::Overdue& notice : news.overdue) {
+    notices_.on_notice(notice, false);
+    if (notice.peer() == host_.own_mark()) notices_.open_link(news.owner);
+  }
+  if (heard) notices_.on_heard(news.owner);
+}
+
+void Parts::on_digest() {
+  missed_.on_digest();
+  // A peer that returns from a partition may have no reason to send anything, so its sign of life
+  // in the digest counts as hearing from it.
+  if (notices_.has_notices_to_repeat()) {
+    for (const PeerRef owner : table_.owners())
+      if (table_.is_fresh(owner)) notices_.on_heard(owner);
+  }
+  on_missed_.trees();
 }
 
 Handbacks::Hooks Parts::handback_hooks() {
@@ -90,11 +99,15 @@ Handbacks::Hooks Parts::handback_hooks() {
           [this] { distributor_.dispatcher().stop_keeping_jobs(); }};
 }
 
+// Handles this peer's frames to itself, and sends what is due. A completion may call it again while
+// it runs, in which case the outer call does one more pass.
 void Parts::flush() {
   flush_again_ = true;
-  if (std::exchange(flushing_, true)) return;
+  if (flushing_) return;
+  flushing_ = true;
   distributor_.set_has_older_peers(singles_.is_in_use());
-  while (std::exchange(flush_again_, false) || !to_self_.empty()) {
+  while (flush_again_ || !to_self_.empty()) {
+    flush_again_ = false;
     for (; !to_self_.empty(); to_self_.pop_front())
       handle(host_.self(), to_self_.front().first, to_self_.front().second);
     distributor_.flush();
@@ -108,13 +121,16 @@ void Parts::publish(const wire::GroupName& name, std::uint64_t key, wire::AckMod
   if (!replicator_.is_loading()) {
     held_bytes_ = 0;
     distributor_.publish(name, key, ack, std::move(body), std::move(done), terms);
-    return flush();
+    flush();
+    return;
   }
   if (held_bytes_ >= host_.config.pending_bytes_max) {
     host_.scribe.break_chain(terms.chain);
-    return done({.error = errc::queue_full, .count = terms.count});
+    done({.error = errc::queue_full, .count = terms.count});
+    return;
   }
-  held_bytes_ += body.size() + 512;
+  constexpr std::size_t held_publish_overhead = 512;
+  held_bytes_ += body.size() + held_publish_overhead;
   replicator_.when_loaded([=, this] { publish(name, key, ack, body, done, terms); });
 }
 
@@ -141,13 +157,16 @@ bool Parts::admits_route() {
 
 std::uint64_t Parts::add_filter(interest::Filter filter, channel::Receiver::Member* member,
                                 interest::Advertiser::Done done) {
-  filter.direct = member != nullptr && !filter.route;
-  const bool is_route = filter.route;
+  const bool is_route = filter.is_route();
+  if (member && !is_route) filter.kind = interest::FilterKind::direct;
   filter.id = 0;
   if (filter.identity != 0) {
     filter.id = interest::id_with_rank(host_.env.peers()[host_.self()], filter.identity);
     // Another member of this peer may have the same identity.
-    if (receiver_.contains(filter.id)) filter.id += ++namesakes_;
+    if (receiver_.contains(filter.id)) {
+      ++duplicate_identities_;
+      filter.id += duplicate_identities_;
+    }
   }
   const MonoTime not_before = receiver_.reusable_at(filter.id);
   const std::uint64_t id = advertiser_.add_filter(std::move(filter), std::move(done), not_before);
@@ -156,7 +175,7 @@ std::uint64_t Parts::add_filter(interest::Filter filter, channel::Receiver::Memb
 }
 
 void Parts::remove_filter(std::uint64_t id) {
-  if (const interest::Filter* own = advertiser_.find_filter(id); own && own->route && own->literal)
+  if (const interest::Filter* own = advertiser_.find_filter(id); own && own->is_literal_route())
     last_.leave_to_root(own->name);
   advertiser_.remove_filter(id);
   receiver_.remove(id);
@@ -169,10 +188,11 @@ bool Parts::has_tree_since(const wire::GroupName& pattern, MonoTime time,
   const interest::Targets* targets = index_->find(pattern, false);
   if (!targets || index_->state() != interest::Index::State::current) return false;
   return std::ranges::any_of(targets->subscribers, [&](const interest::Entry* entry) {
-    // Other peers' entries seem younger by their time in transit. Cursors count milliseconds.
+    // The entries of other peers seem younger by their time in transit. This peer's own need only
+    // allow for cursors, which count whole milliseconds.
     const Duration error =
         entry->owner == host_.self() ? std::chrono::milliseconds(2) : host_.heartbeat();
-    return !entry->route && entry->since <= time + (entry->away ? uncertainty : error);
+    return !entry->is_route() && entry->since <= time + (entry->is_away() ? uncertainty : error);
   });
 }
 
@@ -186,7 +206,7 @@ bool Parts::awaits_member(const interest::Filter& queue_group) const {
   const interest::Targets* targets = index_->find(queue_group.name, queue_group.literal);
   return targets && std::ranges::any_of(targets->queues(), [&](const auto& queue) {
            return queue.name == queue_group.queue &&
-                  std::ranges::any_of(queue.members, [](const auto* one) { return one->away; });
+                  std::ranges::any_of(queue.members, &interest::Entry::is_away);
          });
 }
 
@@ -197,9 +217,8 @@ void Parts::room_changed(std::uint64_t member) {
 
 bool Parts::add_member(const Id& group, const wire::GroupName& name, bool counted,
                        interest::Advertiser::Done done) {
-  if (advertiser_.add_member(group, name, counted) &&
-      index_->state() != interest::Index::State::loading)
-    return true;
+  const bool is_reached = advertiser_.add_member(group, name, counted);
+  if (is_reached && index_->state() != interest::Index::State::loading) return true;
   replicator_.when_loaded([this, done = std::move(done)] { changes_.when_confirmed(done); });
   return false;
 }
@@ -208,17 +227,21 @@ void Parts::group_changed(const wire::GroupName& name, bool restricted,
                           interest::Advertiser::Done done) {
   replicator_.when_loaded([=, this, done = std::move(done)] {
     const auto rematch = [=, this] { matcher().group_changed(name, done); };
-    if (advertiser_.add_definition(name, restricted)) {
-      // No filter matches the name. A later one makes publishers announce it again.
-      return index_->state() == interest::Index::State::current ? done() : rematch();
+    const bool is_unmatched = advertiser_.add_definition(name, restricted);
+    if (!is_unmatched) {
+      changes_.when_confirmed(rematch);
+    } else if (index_->state() == interest::Index::State::current) {
+      done();  // A filter that matches the name later makes publishers announce it again.
+    } else {
+      rematch();
     }
-    changes_.when_confirmed(rematch);
   });
 }
 
 wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& batch,
                            std::uint64_t creator_hash, bool is_live) {
-  // A publisher that was cut off when the access list was made has not heard of it.
+  // A publisher that was cut off when the access list was made has not heard of it, and may send
+  // the group's messages to patterns. They are dropped here once the list is a heartbeat old.
   const auto is_restricted = [&](std::uint64_t hash) {
     const interest::NameCounts* counts =
         index_->has_restricted_names() ? index_->find_name(hash) : nullptr;
@@ -237,6 +260,7 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
       last_.names().record(hash, id, entry.content, now);
     }
   };
+  // Only the last message of each run with one name is noted.
   wire::NamedEntry latest;
   for (wire::BatchReader reader(batch.body.view(), batch.count); !reader.done();) {
     const std::string_view bytes = reader.next();
@@ -256,7 +280,8 @@ wire::Batch Parts::receive(const wire::MessageId& publisher, const wire::Batch& 
   return allowed.count() == 0 ? wire::Batch{} : allowed.finish();
 }
 
-// Other peers' tables may differ by a few routes, and losses are reported some seconds late.
+// The limits have a margin, because other peers' tables may differ by a few routes, and because
+// losses are reported some seconds late.
 bool Parts::is_route_in_use(std::uint64_t id, MonoTime diverted_at) const {
   constexpr int diversion_heartbeats = 30;
   const interest::Filter* own = advertiser_.find_filter(id);
@@ -300,15 +325,17 @@ bool Parts::ready_to_publish(const Id& group, const wire::GroupName& name) {
   index_->match(name.creator, name.name, matches_);
   const bool narrow = bypassed || has_patterns_in(interest::Scope::first_segment);
   const bool wide = has_patterns_in(interest::Scope::all_names);
-  const bool ready =
-      !narrow || directories_.ready_to_publish(group, name, interest::Scope::first_segment);
-  return (!wide || directories_.ready_to_publish(group, name, interest::Scope::all_names)) && ready;
+  // Both directories are asked even if the first is not ready, so that they announce in parallel.
+  bool ready = true;
+  if (narrow) ready &= directories_.ready_to_publish(group, name, interest::Scope::first_segment);
+  if (wide) ready &= directories_.ready_to_publish(group, name, interest::Scope::all_names);
+  return ready;
 }
 
 bool Parts::on_multicast(const wire::Multicast& message) {
   if (!replicator_.on_multicast(message))
     return carried_.on_multicast(message) || directories_.on_multicast(message);
-  flush();  // reports to this peer's own subscribers
+  flush();  // The update may have caused reports to this peer's own subscribers.
   return true;
 }
 
@@ -316,10 +343,11 @@ void Parts::on_lost(const Id& group, LossCause cause) {
   replicator_.on_lost(group);
   if (group == replicator_.group()) {
     missed_.on_table_lost();
-    // Older peers have no witnesses for their notices.
+    // With older peers in the ring, nobody repeats their notices, so the loss may have hidden one.
     if (singles_.is_in_use()) receiver_.report_missed_to_all(true, false);
   }
-  // Directories announce only the groups that patterns must join.
+  // Directories announce only the groups that patterns must join, so a loss in a directory matters
+  // only if there can be such groups.
   directories_.on_lost(
       group, cause, index_->has_created_names() || !index_->uses_routes() || singles_.is_in_use());
 }
@@ -337,26 +365,30 @@ void Parts::on_data(PeerRef from, const wire::InterestData& data) {
 }
 
 void Parts::handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body) {
-  if (frame.has_delivery()) {
-    notices_.on_delivery(from);
-    return carried_.on_delivery(from, frame.delivery(), body);
+  using Frame = interest::pb::Frame;
+  switch (frame.kind_case()) {
+    case Frame::kDelivery:
+      notices_.on_delivery(from);
+      carried_.on_delivery(from, frame.delivery(), body);
+      break;
+    case Frame::kReceipt: distributor_.dispatcher().on_receipt(from, frame.receipt()); break;
+    case Frame::kSubmission: rounds_.on_submission(from, frame.submission()); break;
+    case Frame::kOutcome: rounds_.on_outcome(from, frame.outcome()); break;
+    case Frame::kQuestion: early_start().on_question(from, frame.question()); break;
+    case Frame::kAnswer: early_start().on_answer(from, frame.answer()); break;
+    case Frame::kCarry:
+      carrier().on_invitation(from, frame.offered_rate());
+      carried_.join(from, frame.carry());
+      break;
+    case Frame::kCarrying: carrier().on_report(from, frame); break;
+    case Frame::kLeaveCarrier: carried_.leave(from, frame.leave_carrier()); break;
+    case Frame::kMissed: on_missed(from, frame.missed()); break;
+    case Frame::kMissedReceipt: missed_.on_receipt(from, frame.missed_receipt()); break;
+    case Frame::kTransfer: handbacks_.on_transfer(from, frame.transfer(), body); break;
+    case Frame::kTransferAnswer: handbacks_.on_answer(from, frame.transfer_answer()); break;
+    default:
+      if (!last_.on_frame(from, frame, body)) replicator_.on_frame(from, frame);
   }
-  if (frame.has_receipt()) return distributor_.dispatcher().on_receipt(from, frame.receipt());
-  if (frame.has_submission()) return rounds_.on_submission(from, frame.submission());
-  if (frame.has_outcome()) return rounds_.on_outcome(from, frame.outcome());
-  if (frame.has_question()) return early_start().on_question(from, frame.question());
-  if (frame.has_answer()) return early_start().on_answer(from, frame.answer());
-  if (frame.has_carry()) {
-    carrier().on_invitation(from, frame.offered_rate());
-    return carried_.join(from, frame.carry());
-  }
-  if (frame.has_carrying()) return carrier().on_report(from, frame);
-  if (frame.has_leave_carrier()) return carried_.leave(from, frame.leave_carrier());
-  if (frame.has_missed()) return on_missed(from, frame.missed());
-  if (frame.has_missed_receipt()) return missed_.on_receipt(from, frame.missed_receipt());
-  if (frame.has_transfer()) return handbacks_.on_transfer(from, frame.transfer(), body);
-  if (frame.has_transfer_answer()) return handbacks_.on_answer(from, frame.transfer_answer());
-  if (!last_.on_frame(from, frame, body)) replicator_.on_frame(from, frame);
 }
 
 void Parts::on_missed(PeerRef from, const interest::pb::Missed& missed) {
@@ -391,7 +423,8 @@ void Parts::report_missed(const Id& group) {
   on_missed_.group(group);
 }
 
-// A created group's root has put it in the table in time, so only a publisher can know of a loss.
+// An ordered group was created, and its root has put it into the table in time. Only a publisher
+// can therefore know of a loss in it.
 void Parts::report_overtaken(const Id& group) {
   if (!host_.scribe.history(group)) report_missed(group);
 }

@@ -1,5 +1,7 @@
-// Patterns and queue groups on one peer: the parts of this folder, and what their host calls.
-// README.md explains the protocol. No I/O. Not thread-safe.
+// Everything on one peer that delivers by the interest table: patterns, routes and queue groups.
+// This class owns the parts of `interest`, `channel` and `delivery`, connects them, and is their
+// interface to the rest of the peer. ../interest/README.md explains the protocol. No I/O. Not
+// thread-safe.
 #pragma once
 
 #include "base/text/counter_info.hpp"
@@ -15,11 +17,13 @@ namespace canopy::delivery {
 
 class Parts {
  public:
-  // Messages may have been published without this peer's entry for them.
+  // `filter` and `group` report that messages may have been published without this peer's entry for
+  // them.
   struct OnMissed {
     std::function<void(std::uint64_t filter)> filter;
     std::function<void(const Id& group)> group;
-    // Treeless routes may need their trees: they are no longer allowed, or may have become popular.
+    // Patterns of FilterKind::route_only may have to join their trees, because that kind is no
+    // longer allowed, or because they have become popular.
     std::function<void()> trees = [] {};
   };
 
@@ -39,19 +43,22 @@ class Parts {
 
   // --- Subscriptions ---
 
-  // For a pattern, join its scribe::filter_group() first. For a direct filter or a route, give its
-  // member. `done` is called as by Advertiser::add_filter.
+  // For FilterKind::tree, join the pattern's scribe::filter_group() first, and give no member. For
+  // a route, give the member that takes its messages. Any other filter with a member becomes
+  // FilterKind::direct. `done` is called as by Advertiser::add_filter.
   std::uint64_t add_filter(interest::Filter filter, channel::Receiver::Member* member,
                            interest::Advertiser::Done done);
   void send_directly(std::uint64_t id, interest::Advertiser::Done sent) {
     advertiser_.send_directly(id, std::move(sent));
   }
   void when_confirmed(interest::Advertiser::Done done) { changes_.when_confirmed(std::move(done)); }
-  // Calls `sent` once they have been sent straight to every peer, if the ring is small enough.
+  // Calls `sent` once this peer's changes have been sent straight to every peer. It does nothing in
+  // a large ring, or while routes are disabled.
   void send_directly(interest::Advertiser::Done sent) {
     if (host_.is_small_ring() && index_->uses_routes()) changes_.send_directly(std::move(sent));
   }
   interest::EarlyStart& early_start() noexcept { return advertiser_.early_start(); }
+  // Whether patterns may be of FilterKind::route_only.
   bool allows_treeless_routes() const noexcept {
     return index_->uses_routes() && !singles_.is_in_use();
   }
@@ -108,13 +115,13 @@ class Parts {
                      interest::Advertiser::Done done) {
     advertiser_.introduce_log(name, subjects, std::move(done));
   }
-  // Checks and notes a named batch of a pattern's tree or a route. Returns the messages to deliver.
-  // Only a live batch has the last messages of its names.
+  // Checks a named batch from a pattern's tree or a route, and returns the messages to deliver. If
+  // the batch is live, its messages are also remembered as the last ones of their names.
   wire::Batch receive(const wire::MessageId& publisher, const wire::Batch& batch,
                       std::uint64_t creator_hash, bool is_live = true);
   // Whether all publishers have been sending along this peer's route, and not through its tree.
   bool is_route_in_use(std::uint64_t id, MonoTime diverted_at) const;
-  // These two are as in LastSearch.
+  // See LastSearch::find() and LastSearch::is_tree_later().
   void last(const wire::GroupName& name, bool from_routes, LastSearch::Done done) {
     last_.find(name, from_routes, std::move(done));
     flush();
@@ -168,8 +175,10 @@ class Parts {
   interest::SendFrame sender();
   Handbacks::Hooks handback_hooks();
   interest::Replicator::Hooks replicator_hooks();
+  void on_table_news(const interest::Table::News& news, bool heard);
+  void on_digest();
   void handle(PeerRef from, const interest::pb::Frame& frame, const Buffer& body);
-  bool has_patterns_in(interest::Scope scope) const;  // among matches_
+  bool has_patterns_in(interest::Scope scope) const;  // It looks at `matches_`.
   void flush();
   void on_missed(PeerRef from, const interest::pb::Missed& missed);
   void report_missed(const Id& group);
@@ -202,12 +211,12 @@ class Parts {
   interest::Directories directories_{host_.config, host_.scribe, host_.env};
 
   std::deque<std::pair<interest::pb::Frame, Buffer>> to_self_;
-  std::uint64_t namesakes_ = 0;
-  std::size_t held_bytes_ = 0;  // of publishes that wait for the table
+  std::uint64_t duplicate_identities_ = 0;
+  std::size_t held_bytes_ = 0;  // This is the size of the publishes that wait for the table.
   std::uint64_t filters_refused_ = 0;
   std::uint64_t routes_refused_ = 0;
   std::uint64_t missed_reports_ = 0;
-  std::size_t farewell_bytes_left_ = 0;  // see sender()
+  std::size_t urgent_bytes_left_ = 0;  // A departing peer may send this much more as urgent.
   bool flushing_ = false;
   bool flush_again_ = false;
   interest::Matches matches_;

@@ -7,8 +7,9 @@
 namespace canopy::delivery {
 
 RouteState route_state(const interest::Index& index, const interest::Targets& targets) {
-  // A treeless route has no other way, and its owner joins the tree when routes end.
-  if (targets.treeless != 0) return RouteState::direct;
+  // A pattern without its tree can be reached in no other way. Its owner joins the tree when routes
+  // are disabled.
+  if (targets.route_only_count != 0) return RouteState::direct;
   if (!index.uses_routes()) return RouteState::disabled;
   if (targets.routes.empty()) return RouteState::needs_positions;
   return targets.routes.size() > route_peers_max ? RouteState::too_many_members
@@ -17,6 +18,7 @@ RouteState route_state(const interest::Index& index, const interest::Targets& ta
 
 Way choose_path(const interest::Index& index, std::string_view creator, std::string_view name,
                 const interest::Matches& matches, bool counts_members, MonoTime now) {
+  // No group can have such a long name.
   if (name.size() > max_name_size) return {Path::filters};
   const interest::Targets* literal =
       !matches.empty() && matches.back()->literal ? matches.back() : nullptr;
@@ -34,8 +36,8 @@ Way choose_path(const interest::Index& index, std::string_view creator, std::str
             .deleted = counts && counts->deleted != 0};
   if (index.state() != interest::Index::State::current) return {Path::group, unrouted, literal};
   if (has_routes) {
-    // Only the tree can tell which members have not confirmed. A root that is about to waive its
-    // copies is no reason to leave the routes.
+    // Only the tree can tell which members have not confirmed a message. A root that gets copies
+    // only until it has waived them does not count as needing the tree.
     const bool needs_tree = counts_members || (counts && counts->needs_count(now));
     if (const RouteState state = route_state(index, *literal); state != RouteState::direct)
       return {Path::both, state, literal};

@@ -1,5 +1,5 @@
 // Decides which way the messages of a name take, and why. The Distributor follows the answer, and
-// `canopy tree` shows it. It depends only on the interest table and the time.
+// `canopy tree` shows it. The answer depends only on the interest table and the time.
 #pragma once
 
 #include <canopy/route_state.hpp>
@@ -8,29 +8,30 @@
 
 namespace canopy::delivery {
 
-inline constexpr std::size_t route_peers_max = 64;  // of one text
+// A text with more routes than this uses its tree.
+inline constexpr std::size_t route_peers_max = 64;
 
 enum class Path : std::uint8_t {
-  filters,       // only the matching routes, patterns, queue groups and logs
-  both,          // those, and the group of the name
-  group,         // only the group; pattern subscribers are its members
-  created_group  // the same, and the table knows that it was created
+  filters,       // Only the matching routes, patterns, queue groups and logs get copies.
+  both,          // Those get copies, and so does the group of the name.
+  group,         // The message goes to the group, which pattern subscribers join as members.
+  created_group  // The same applies, and the table knows that the group was created.
 };
 
 struct Way {
   Path path = Path::filters;
-  RouteState reason = RouteState::unknown;     // why its own subscribers have routes, or none
-  const interest::Targets* literal = nullptr;  // with those routes
-  bool routed = false;      // they are taken, unless RouteChoice finds them crowded
-  bool needs_tree = false;  // the tree will go on getting copies
-  PeerRef bypassed_root = {};
-  bool deleted = false;  // its root says whether the matching entries get the message
+  RouteState reason = RouteState::unknown;     // This says why the name has routes or has none.
+  const interest::Targets* literal = nullptr;  // These entries have the name itself as their text.
+  bool routed = false;         // The name's routes are taken, unless RouteChoice diverts them.
+  bool needs_tree = false;     // The tree will go on getting copies beside the routes.
+  PeerRef bypassed_root = {};  // It is set if the group's root gets no copy because of a waiver.
+  bool deleted = false;  // The group's root decides whether the matching entries get the message.
 
-  // Only patterns, queue groups or logs get the name.
+  // Whether only patterns, queue groups or logs get the message.
   bool skips_group() const noexcept { return path == Path::filters && !routed; }
 };
 
-// RouteState::direct if publishers may take the text's routes, and otherwise why not.
+// Returns RouteState::direct if publishers may take the text's routes, or else the reason why not.
 RouteState route_state(const interest::Index& index, const interest::Targets& targets);
 
 // `matches` are those of the name. `counts_members` is for AckMode::members.

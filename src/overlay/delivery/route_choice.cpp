@@ -12,7 +12,7 @@ constexpr int calm_heartbeats = 5;
 
 }  // namespace
 
-// Leaving the tree also takes a pause in which its last message arrives.
+// Returning to the routes also takes a pause, in which the tree's last message arrives.
 bool RouteChoice::has_calmed(const Diversion& diversion, MonoTime now) const {
   return diversion.unsent == 0 && now > diversion.busy_at + calm_heartbeats * host_.heartbeat() &&
          now > diversion.used_at + host_.heartbeat() / 2 + host_.pastry.round_trips().for_answer();
@@ -22,15 +22,16 @@ bool RouteChoice::takes_routes(const interest::Targets& targets, bool with_tree,
                                const channel::PendingBatch& pending) {
   const MonoTime now = pending.started;
   if (route_state(index_, targets) != RouteState::direct) return false;
-  if (targets.treeless != 0) return true;
+  if (targets.route_only_count != 0) return true;
   if (const auto found = diversions_.find(targets.hash); found != diversions_.end()) {
     if (!has_calmed(found->second, now)) return false;
     diversions_.erase(found);
   }
-  // Leaving the routes costs the order across names, so it depends on the name's own backlog.
+  // Leaving the routes gives up the order across names, so a text does that only if its own backlog
+  // is large.
   if (!with_tree || channels_.is_machine_local() || channels_.backlog() < backlog_max())
     return true;
-  // If one peer keeps up, the publisher's own link is not the limit.
+  // The smallest backlog counts: if one peer keeps up, the publisher's own link is not the limit.
   std::size_t least = SIZE_MAX;
   std::size_t copies = 0;
   for (const interest::Entry* route : targets.routes) {
@@ -66,16 +67,20 @@ bool RouteChoice::is_carried(std::span<channel::Sender::Destination* const> rout
                                    std::min(bytes, pending.body.size()));
 }
 
+// Counts bytes that a diverted text would have sent on its routes. Returns null if it is not
+// diverted.
 RouteChoice::Diversion* RouteChoice::note_use(const interest::Targets& targets, std::size_t bytes) {
   const auto found = diversions_.find(targets.hash);
   if (found == diversions_.end()) return nullptr;
   Diversion& diversion = found->second;
-  const MonoTime now = diversion.used_at = host_.env.now();
+  const MonoTime now = host_.env.now();
+  diversion.used_at = now;
   if (now >= diversion.counted_from + host_.heartbeat()) {
     diversion.counted_from = now;
     diversion.bytes = 0;
   }
-  if ((diversion.bytes += bytes * targets.routes.size()) > backlog_max()) diversion.busy_at = now;
+  diversion.bytes += bytes * targets.routes.size();
+  if (diversion.bytes > backlog_max()) diversion.busy_at = now;
   return &diversion;
 }
 
@@ -108,7 +113,8 @@ void RouteChoice::completed(std::uint64_t targets_hash, std::uint32_t count) {
   found->second.used_at = host_.env.now();
 }
 
-// Their owners can see every other reason for the tree in their own tables.
+// Tells the owners of the routes that their messages now come through the tree. They can see every
+// other reason for that in their own tables.
 void RouteChoice::tell_diverted(const interest::Targets& targets, Diversion& diversion) {
   if (host_.env.now() < diversion.told_until) return;
   diversion.told_until = host_.env.now() + calm_heartbeats * host_.heartbeat();

@@ -2,7 +2,7 @@
 //
 // Routes cost the publisher's link one copy for each peer, so a crowded publisher uses its carrier.
 // If the tree gets a copy anyway and even those two overload the link, the routes are *diverted* to
-// the tree. The first messages for the tree wait until the routes have drained.
+// the tree. The first messages for the tree wait until the routes have drained. No I/O.
 #pragma once
 
 #include "overlay/channel/sender.hpp"
@@ -22,39 +22,41 @@ class RouteChoice {
   // Counts bytes that take these routes. Returns whether they are to be added to the carrier.
   bool is_carried(std::span<channel::Sender::Destination* const> routes, std::size_t bytes,
                   const channel::PendingBatch& pending);
-  // These bytes go through the tree instead of the routes. Makes `terms` wait, if that is needed.
-  // Call completed() for the publish, with the count, if this returns true.
+  // These bytes go through the tree instead of the routes. Changes `terms` so that the publish
+  // waits while the routes still have earlier copies. If it returns true, call completed() for each
+  // outcome of the publish.
   bool divert(const interest::Targets& targets, const wire::GroupName& tree, std::size_t bytes,
               scribe::PublishTerms& terms);
   void completed(std::uint64_t targets_hash, std::uint32_t count);
-  // Lets the diverted publishes go whose routes have drained.
+  // Releases the diverted publishes whose routes have drained.
   void release();
 
   std::uint64_t diverted() const noexcept { return diverted_; }
 
  private:
   struct Diversion {
-    MonoTime busy_at = {};
+    MonoTime busy_at = {};  // This is when the text last had too much traffic for its routes.
     MonoTime used_at = {};
-    MonoTime counted_from = {};
-    MonoTime told_until = {};
+    MonoTime counted_from = {};  // `bytes` counts from then, for a heartbeat.
+    MonoTime told_until = {};    // The routes' owners need no further notice until then.
     std::size_t bytes = 0;
-    std::uint64_t unsent = 0;  // diverted messages that the root has yet to acknowledge
+    std::uint64_t unsent = 0;  // The root has yet to acknowledge this many diverted messages.
   };
 
   Diversion* note_use(const interest::Targets& targets, std::size_t bytes);
   void tell_diverted(const interest::Targets& targets, Diversion& diversion);
-  // Of the copies beyond the first.
+  // The limit for the bytes of all copies beyond the first.
   std::size_t backlog_max() const noexcept { return host_.config.plan_burst_bytes; }
   bool has_calmed(const Diversion& diversion, MonoTime now) const;
 
   const interest::Host& host_;
   const interest::Index& index_;
   channel::Sender& channels_;
-  std::map<std::uint64_t, Diversion> diversions_;  // by Targets::hash
+  std::map<std::uint64_t, Diversion> diversions_;  // The key is Targets::hash.
   wire::Peers remote_peers_;
   MonoTime swept_at_ = {};
-  std::map<Id, std::vector<std::pair<PeerRef, std::uint64_t>>> draining_;  // routes, by tree
+  // For each tree, the owners and ids of the routes that its publishes wait for.
+  std::map<Id, std::vector<std::pair<PeerRef, std::uint64_t>>> draining_;
   std::uint64_t diverted_ = 0;
 };
 

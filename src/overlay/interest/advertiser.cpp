@@ -10,9 +10,8 @@
 namespace canopy::interest {
 namespace {
 
-constexpr std::size_t unannounced_growth_min = 10'000;
-constexpr int definition_lifetime = 30;  // in heartbeats
-constexpr std::ptrdiff_t covered_max = 1024;
+constexpr int definition_lifetime = 30;  // A creator advertises a group for this many heartbeats.
+constexpr std::ptrdiff_t late_members_max = 1024;
 
 }  // namespace
 
@@ -21,10 +20,10 @@ constexpr std::ptrdiff_t covered_max = 1024;
 std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_before) {
   if (filter.id == 0) filter.id = ++last_filter_;
   const std::uint64_t id = filter.id;
-  if (filter.route && filter.literal) ++literal_routes_;
-  filters_.emplace(id, std::pair(std::move(filter), std::move(done)));
+  if (filter.is_literal_route()) ++literal_routes_;
+  filters_.emplace(id, OwnFilter{std::move(filter), std::move(done)});
   if (not_before <= host_.env.now()) {
-    announce(id);
+    send_filter(id);
   } else {
     postponed_.emplace(not_before, id);
     host_.env.wake_at(not_before);
@@ -32,38 +31,49 @@ std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_befo
   return id;
 }
 
-void Advertiser::announce(std::uint64_t id) {
+// Activates the filter at once if the table has the groups that it matches. Otherwise it sends the
+// request for those groups, and on_answered() activates it.
+void Advertiser::send_filter(std::uint64_t id) {
   const auto found = filters_.find(id);
   if (found == filters_.end()) return;
-  const Filter& filter = found->second.first;
+  const Filter& filter = found->second.filter;
   const Targets* same = index_.find(filter.name, filter.literal);
   const bool is_covered = is_inbox(filter.name.name) || (same && same->skips_groups()) ||
-                          (filter.route && filter.literal) ||
+                          filter.is_literal_route() ||
                           (is_any_inbox(filter.name.name) && index_.uses_routes());
   // A direct subscription that replaces the route of a deleted group must leave no gap.
   const NameCounts* counts =
       same && filter.literal && !same->routes.empty() ? index_.find_name(same->hash) : nullptr;
-  if (is_covered || (counts && counts->created != 0)) return activate(id);
-  changes_.set_filter(filter, true);
+  if (is_covered || (counts && counts->created != 0)) {
+    activate(id);
+  } else {
+    changes_.set_filter(filter, true);
+  }
 }
 
 void Advertiser::activate(std::uint64_t id) {
   const auto found = filters_.find(id);
   if (found == filters_.end()) return;
-  Filter& filter = found->second.first;
-  filter.active = true;
-  filter.provisional = false;
+  Filter& filter = found->second.filter;
+  filter.stage = FilterStage::active;
   changes_.set_filter(filter, false);
   changes_.when_confirmed([this, id] {
-    if (const auto kept = filters_.find(id); kept != filters_.end())
-      std::exchange(kept->second.second, nullptr)();
+    const auto kept = filters_.find(id);
+    if (kept == filters_.end()) return;
+    const Done done = std::exchange(kept->second.done, nullptr);
+    done();
   });
 }
 
 void Advertiser::send_directly(std::uint64_t id, Done sent) {
-  const Filter& filter = filters_.at(id).first;
+  const Filter& filter = filters_.at(id).filter;
   if (!index_.uses_routes()) return;
-  if (filter.active) return changes_.send_directly(std::move(sent));
+  if (filter.is_active()) {
+    changes_.send_directly(std::move(sent));
+    return;
+  }
+  // An inactive filter first goes straight to all peers. It becomes provisional once they have said
+  // that they hold no definition that it matches, and is then sent to them again.
   const auto is_postponed = [id](const auto& one) { return one.second == id; };
   if (singles_.is_in_use() || !host_.is_small_ring() ||
       std::ranges::any_of(postponed_, is_postponed))
@@ -71,43 +81,47 @@ void Advertiser::send_directly(std::uint64_t id, Done sent) {
   const auto use = [this, id, sent = std::move(sent)] {
     const auto found = filters_.find(id);
     if (found == filters_.end()) return;
-    if (Filter& kept = found->second.first; !kept.active && !std::exchange(kept.provisional, true))
+    if (Filter& kept = found->second.filter; kept.stage == FilterStage::inactive) {
+      kept.stage = FilterStage::provisional;
       changes_.set_filter(kept, false);
+    }
     changes_.send_directly(sent);
   };
   changes_.send_directly([this, use] { early_start_.when_defined(use); });
 }
 
 void Advertiser::set_in_tree(std::uint64_t id) {
-  Filter& filter = filters_.at(id).first;
-  if (std::exchange(filter.treeless, false)) changes_.set_filter(filter, false);
+  Filter& filter = filters_.at(id).filter;
+  if (filter.kind != FilterKind::route_only) return;
+  filter.kind = FilterKind::route;
+  changes_.set_filter(filter, false);
 }
 
 void Advertiser::remove_filter(std::uint64_t id) {
   const auto entry = filters_.extract(id);
   if (!entry) return;
-  const Filter& filter = entry.mapped().first;
-  if (filter.route && filter.literal) --literal_routes_;
+  const Filter& filter = entry.mapped().filter;
+  if (filter.is_literal_route()) --literal_routes_;
   changes_.remove_filter(filter);
 }
 
 // The copy has an id of its own, because a member with an identity returns under the former one.
 void Advertiser::add_away_copy(std::uint64_t id) {
   const Filter* found = find_filter(id);
-  if (!found || !found->active) return;
+  if (!found || !found->is_active()) return;
   Filter copy = *found;
   copy.id = ++last_filter_;
   copy.identity = 0;
-  copy.away = true;
+  copy.stage = FilterStage::away;
   changes_.set_filter(copy, false);
   away_.emplace_back(host_.env.wake_after(host_.config.outage_max()), copy.id);
-  filters_.emplace(away_.back().second, std::pair(std::move(copy), Done()));
+  filters_.emplace(away_.back().second, OwnFilter{std::move(copy), Done()});
 }
 
 std::vector<wire::GroupName> Advertiser::routed_names() const {
   std::vector<wire::GroupName> names;
   for (const auto& [id, own] : filters_)
-    if (own.first.route && own.first.literal) names.push_back(own.first.name);
+    if (own.filter.is_literal_route()) names.push_back(own.filter.name);
   return names;
 }
 
@@ -120,18 +134,21 @@ std::vector<std::uint64_t> Advertiser::add_subjects(const wire::GroupName& log,
   const auto left = std::make_shared<int>(parsed.patterns_size());
   std::vector<std::uint64_t> filters;
   for (const std::string& pattern : parsed.patterns()) {
-    filters.push_back(add_filter(
-        {.name = {pattern, log.creator}, .token_key = parsed.token_key(), .log = log.name},
-        [left, done] {
-          if (--*left == 0) done();
-        }));
+    Filter subject{.name = {pattern, log.creator},
+                   .kind = FilterKind::log_subject,
+                   .token_key = parsed.token_key(),
+                   .log = log.name};
+    filters.push_back(add_filter(std::move(subject), [left, done] {
+      --*left;
+      if (*left == 0) done();
+    }));
   }
   return filters;
 }
 
-// The owners of the filters are not the gateway, so publishes fail instead of passing the log by
-// while the gateway is away.
-void Advertiser::review_log(const Id& id) {
+// The log's root and replicas advertise its subjects, rather than its gateway. While the gateway is
+// away, publishes therefore fail instead of skipping the log.
+void Advertiser::update_subjects(const Id& id) {
   const wire::GroupState* state = host_.scribe.root_state(id);
   const Buffer subjects = state && !state->deleted() ? state->subjects : Buffer();
   if (const auto found = logs_.find(id); found != logs_.end()) {
@@ -142,7 +159,8 @@ void Advertiser::review_log(const Id& id) {
   if (!subjects.empty()) logs_[id] = {subjects, add_subjects(state->name, subjects, [] {})};
 }
 
-// The root has sent its own filters before these, and before it answered their request.
+// These filters can be removed once they are active, because the root has sent its own filters
+// before it answered the request for these.
 void Advertiser::introduce_log(const wire::GroupName& name, const Buffer& subjects, Done done) {
   const auto filters = std::make_shared<std::vector<std::uint64_t>>();
   *filters = add_subjects(name, subjects, [this, filters, done = std::move(done)] {
@@ -157,25 +175,30 @@ bool Advertiser::add_member(const Id& id, const wire::GroupName& name, bool coun
   Group& group = groups_[id];
   group.name = name;
   group.counted = counted;
-  if (!std::exchange(group.member, true)) group.member_since = host_.env.now();
-  // A publisher that has missed the end of a filter still passes groups without an entry by.
+  if (!group.member) group.member_since = host_.env.now();
+  group.member = true;
+  // A publisher that has missed the end of a filter still skips the groups that have no entry.
   const MonoTime recently = host_.env.now() - doubt_lifetime * host_.heartbeat();
-  // A root must learn that it is to count again, also while the group has no route.
+  // A root with a waiver must learn that it is to count again, even if the group has no route now.
   const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
-  return !review(id, false,
-                 !counted || (counts && counts->waived != 0) || table_.had_filter(name, recently));
+  const bool needs_entry =
+      !counted || (counts && counts->waived != 0) || table_.had_filter(name, recently);
+  const bool has_entry = update_entry(id, false, needs_entry);
+  return !has_entry;
 }
 
 void Advertiser::remove_member(const Id& id) {
   const auto found = groups_.find(id);
-  if (found != groups_.end() && std::exchange(found->second.member, false)) review(id);
+  if (found == groups_.end() || !found->second.member) return;
+  found->second.member = false;
+  update_entry(id);
 }
 
-void Advertiser::mark(const Id& id, std::uint32_t flag) {
+void Advertiser::add_flag(const Id& id, std::uint32_t flag) {
   const auto found = groups_.find(id);
   if (found == groups_.end() || (found->second.announced & name_flag::created) != 0) return;
-  found->second.marks |= flag;
-  review(id, true);
+  found->second.added_flags |= flag;
+  update_entry(id, true);
 }
 
 bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
@@ -185,8 +208,9 @@ bool Advertiser::add_definition(const wire::GroupName& name, bool restricted) {
   group.defined = name_flag::created | (restricted ? name_flag::restricted : 0);
   group.defined_until = host_.env.wake_after(definition_lifetime * host_.heartbeat());
   definitions_.emplace_back(group.defined_until, id);
-  // The entry of a root or replica may be on its way already, but without the gossip.
-  if (!review(id, true)) return true;
+  // The change is marked even though the entry of a root or replica may be on its way already,
+  // because only a marked change is gossiped if its round is incomplete.
+  if (!update_entry(id, true)) return true;
   changes_.mark_definition();
   return false;
 }
@@ -196,7 +220,7 @@ void Advertiser::list_created(const Id& id) {
   group.defined |= name_flag::created;
   group.defined_until = host_.env.wake_after(definition_lifetime * host_.heartbeat());
   definitions_.emplace_back(group.defined_until, id);
-  review(id, false, true);
+  update_entry(id, false, true);
 }
 
 void Advertiser::root_state_changed(const Id& id) {
@@ -204,9 +228,10 @@ void Advertiser::root_state_changed(const Id& id) {
   if (changed_states_.empty() || changed_states_.back() != id) changed_states_.push_back(id);
 }
 
-// Brings the group's entry up to date, and returns whether it has one. An entry outlives the
-// filter that it was made for.
-bool Advertiser::review(const Id& id, bool repeat, bool needed) {
+// Brings the group's entry up to date, and returns whether it has one. A group gets an entry if a
+// filter matches it, if it is an inbox, or if the caller says that one is `needed`. The entry then
+// outlives that filter. With `repeat`, it is sent even if it has not changed.
+bool Advertiser::update_entry(const Id& id, bool repeat, bool needed) {
   auto found = groups_.find(id);
   const wire::GroupState* state = host_.scribe.root_state(id);
   if (found == groups_.end() && (!state || scribe::is_internal(state->name))) return false;
@@ -214,8 +239,7 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
     const wire::GroupName& name = found == groups_.end() ? state->name : found->second.name;
     index_.match(name.creator, name.name, matches_);
     if (matches_.empty() && !is_any_inbox(name.name) && !needed) {
-      if (unannounced_ && unannounced_->size() >= unannounced_max_) unannounced_.reset();
-      if (unannounced_) unannounced_->emplace(std::pair(name.creator, name.name), id);
+      unannounced_.note(name, id);
       if (found != groups_.end() && !found->second.member && found->second.defined == 0)
         groups_.erase(found);
       return false;
@@ -235,59 +259,58 @@ bool Advertiser::review(const Id& id, bool repeat, bool needed) {
   const std::uint64_t hash = hash_name(group.name.creator, group.name.name);
   if (state && (flags & name_flag::created) == 0) {
     rooted_[hash] = id;
-    flags |= root_flags(id, group);
+    flags |= waiver_flags(id, group);
   } else {
     rooted_.erase(hash);
   }
-  if (!group.member) group.marks &= ~name_flag::resumed;
-  if (flags != 0) flags |= group.marks | (is_any_inbox(group.name.name) ? 0 : name_flag::no_inbox);
-  if (std::exchange(group.announced, flags) != flags || repeat) changes_.set_name(hash, flags);
+  if (!group.member) group.added_flags &= ~name_flag::resumed;
+  if (flags != 0)
+    flags |= group.added_flags | (is_any_inbox(group.name.name) ? 0 : name_flag::no_inbox);
+  const bool has_changed = group.announced != flags;
+  group.announced = flags;
+  if (has_changed || repeat) changes_.set_name(hash, flags);
   if (flags == 0) groups_.erase(found);
   return flags != 0;
 }
 
 void Advertiser::on_news(const Table::News& news) {
-  cover(news.texts);
-  const auto review_root = [this](std::uint64_t hash) {
-    if (const auto found = rooted_.find(hash); found != rooted_.end()) review(Id(found->second));
+  announce_matching(news.texts);
+  // Whether a root may waive its copies depends on the group's members and routes. The id is
+  // copied, because the update may erase it from `rooted_`.
+  const auto update_root = [this](std::uint64_t hash) {
+    if (const auto found = rooted_.find(hash); found != rooted_.end())
+      update_entry(Id(found->second));
   };
-  std::ranges::for_each(news.changed_names, review_root);
+  std::ranges::for_each(news.changed_names, update_root);
   for (const auto* filters : {&news.new_filters, &news.late_filters}) {
     for (const Filter& filter : *filters)
-      if (filter.route) review_root(hash_name(filter.name.creator, filter.name.name));
+      if (filter.is_route()) update_root(hash_name(filter.name.creator, filter.name.name));
   }
 }
 
 void Advertiser::find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found) {
-  if (!unannounced_) {
-    auto& all = unannounced_.emplace();
+  if (!unannounced_.is_built()) {
+    UnannouncedGroups::ByName all;
     for (const auto& [id, group] : groups_)
       if (group.announced == 0) all.emplace(std::pair(group.name.creator, group.name.name), id);
     host_.scribe.for_each_root_state([&](const wire::GroupState& state) {
       if (!groups_.contains(state.group) && !scribe::is_internal(state.name))
         all.emplace(std::pair(state.name.creator, state.name.name), state.group);
     });
-    unannounced_max_ = 2 * all.size() + unannounced_growth_min;
+    unannounced_.build(std::move(all));
   }
-  const std::string prefix = pattern.name.substr(0, pattern.name.find_first_of("*>"));
-  for (auto next = unannounced_->lower_bound({pattern.creator, prefix});
-       next != unannounced_->end() && next->first.first == pattern.creator &&
-       next->first.second.starts_with(prefix);) {
-    const auto entry = next++;
-    if (!pattern_matches(pattern.name, entry->first.second)) continue;
-    found.push_back(entry->second);
-    unannounced_->erase(entry);
-  }
+  unannounced_.take_matching(pattern, found);
 }
 
-// Publishers beyond a partition take such a member to be as young as its entry, so they do not
-// report what they had sent only to this filter before.
-void Advertiser::report_covered_after(const Filter& filter) {
+// Reports a loss to the members that got their entries after this filter had begun, and long before
+// this peer learned of it. Publishers beyond a partition take such a member to be as young as its
+// entry, so they do not report the messages that they had sent only to the filter before.
+void Advertiser::report_late_members(const Filter& filter) {
   const MonoTime now = host_.env.now();
-  if (covered_.empty() || filter.since >= covered_.back().first) return;
+  if (late_members_.empty() || filter.since >= late_members_.back().first) return;
   std::vector<Id> missed;
-  std::erase_if(covered_, [&](const auto& covered) {
-    const auto& [at, id] = covered;
+  std::erase_if(late_members_, [&](const auto& late) {
+    const auto& [at, id] = late;
     if (at <= filter.since || now < at + host_.heartbeat()) return false;
     const auto group = groups_.find(id);
     if (group == groups_.end() || !group->second.member || group->second.member_since > at)
@@ -301,38 +324,41 @@ void Advertiser::report_covered_after(const Filter& filter) {
   for (const Id& id : missed) on_missed_(id);
 }
 
-void Advertiser::cover(const std::vector<Filter>& texts) {
+void Advertiser::announce_matching(const std::vector<Filter>& texts) {
   const MonoTime seen_at = host_.env.now();
   std::vector<Id> matched;
   for (const Filter& filter : texts) {
     if (is_inbox(filter.name.name)) continue;
-    report_covered_after(filter);
+    report_late_members(filter);
     if (filter.literal) {
       matched.push_back(scribe::group_id(filter.name, Id::bits));
     } else {
       find_unannounced(filter.name, matched);
     }
   }
-  std::vector<std::pair<Id, bool>> added;  // and whether this peer was a member
+  std::vector<std::pair<Id, bool>> added;  // The flag says whether this peer was a member.
   for (const Id& id : matched) {
     const auto group = groups_.find(id);
     const bool is_new = group == groups_.end() || group->second.announced == 0;
-    if (!review(id) || !is_new) continue;
-    // A peer that is starting has its groups from roots that had announced them.
+    const bool has_entry = update_entry(id);
+    if (!has_entry || !is_new) continue;
+    // A peer that is still starting has received its groups from roots that had announced them.
     const bool member = groups_.at(id).member;
     if (member || index_.state() == Index::State::current) added.emplace_back(id, member);
-    if (member) covered_.emplace_back(seen_at, id);
+    if (member) late_members_.emplace_back(seen_at, id);
   }
   if (added.empty()) return;
-  if (std::ssize(covered_) > covered_max)
-    covered_.erase(covered_.begin(), covered_.end() - covered_max);
-  // A filter that is active by then has not waited for this peer.
+  if (std::ssize(late_members_) > late_members_max)
+    late_members_.erase(late_members_.begin(), late_members_.end() - late_members_max);
+  // If a matching filter is active by the time all peers have the entry, its owner has not waited
+  // for this peer, and publishers may have skipped the group.
   changes_.when_confirmed([this, seen_at, added = std::move(added)] {
     for (const auto& [id, member] : added) {
       const auto group = groups_.find(id);
       if (group == groups_.end()) continue;
       index_.match(group->second.name.creator, group->second.name.name, matches_);
-      // Nor has a root that has waived its copies, or may have done so unseen.
+      // The same holds if the group's root has waived its copies, or if a route is so old that the
+      // root may have done so without this peer's knowledge.
       const wire::GroupName& name = group->second.name;
       const NameCounts* counts = index_.find_name(hash_name(name.creator, name.name));
       const auto is_old = [&](const Entry* route) {
@@ -342,19 +368,21 @@ void Advertiser::cover(const std::vector<Filter>& texts) {
           member && ((counts && counts->waived_until != MonoTime::min()) ||
                      (!matches_.empty() && std::ranges::any_of(matches_.back()->routes, is_old)));
       if (!is_late && std::ranges::none_of(matches_, &Targets::skips_groups)) continue;
-      mark(id, name_flag::overtaken);
+      add_flag(id, name_flag::overtaken);
       if (member) on_missed_(id);
     }
   });
 }
 
-// An entry outlives its filter, so a member without one has never seen that filter.
-void Advertiser::cover_ended(const pb::Filter& ended) {
+// A group's entry outlives its filter. So if a member has no entry, this peer never saw the filter,
+// and publishers have skipped the group while that filter lasted.
+void Advertiser::report_ended(const pb::Filter& ended) {
   const MonoTime ended_at = host_.env.now() - std::chrono::milliseconds(ended.age_ms());
   std::vector<Id> matched;
   find_unannounced({ended.text(), ended.creator()}, matched);
   for (const Id& id : matched) {
-    const auto group = review(id) ? groups_.end() : groups_.find(id);
+    if (update_entry(id)) continue;
+    const auto group = groups_.find(id);
     if (group == groups_.end() || !group->second.member || group->second.member_since >= ended_at)
       continue;
     group->second.member_since = host_.env.now();
@@ -377,9 +405,9 @@ std::vector<Id> Advertiser::groups_named(const std::set<std::uint64_t>& hashes, 
 
 void Advertiser::start() {
   changes_.start();
-  // No publish may come before the subjects of the definitions that were on disk.
+  // The subjects of the definitions that were on disk must be in the table before any publish.
   host_.scribe.for_each_root_state([this](const wire::GroupState& state) {
-    if (!state.subjects.empty()) review_log(state.group);
+    if (!state.subjects.empty()) update_subjects(state.group);
   });
   if (!logs_.empty()) changes_.flush();
 }
@@ -387,7 +415,7 @@ void Advertiser::start() {
 void Advertiser::depart() {
   for (auto next = filters_.begin(); next != filters_.end();) {
     const auto& [id, own] = *next++;
-    if (!own.first.away) remove_filter(std::uint64_t{id});
+    if (!own.filter.is_away()) remove_filter(std::uint64_t{id});  // The removal destroys `id`.
   }
   changes_.depart();
 }
@@ -395,29 +423,26 @@ void Advertiser::depart() {
 void Advertiser::tick() {
   const MonoTime now = host_.env.now();
   while (!postponed_.empty() && postponed_.begin()->first <= now)
-    announce(postponed_.extract(postponed_.begin()).mapped());
+    send_filter(postponed_.extract(postponed_.begin()).mapped());
   if (!postponed_.empty()) host_.env.wake_at(postponed_.begin()->first);
   for (; !away_.empty() && away_.front().first <= now; away_.pop_front())
     remove_filter(away_.front().second);
   if (!away_.empty()) host_.env.wake_at(away_.front().first);
   for (const Id& id : std::exchange(changed_states_, {})) {
-    review(id);
-    review_log(id);
+    update_entry(id);
+    update_subjects(id);
   }
-  if (now >= waivers_at_) {
-    waivers_at_ = never;
-    for (const Id& id : std::exchange(waivers_due_, {})) review(id);
-  }
+  for (const Id& id : waivers_.take_retries(now)) update_entry(id);
   for (; !definitions_.empty() && definitions_.front().first <= now; definitions_.pop_front()) {
     const auto group = groups_.find(definitions_.front().second);
     if (group == groups_.end() || group->second.defined_until > now) continue;
     group->second.defined = 0;
-    review(definitions_.front().second);
+    update_entry(definitions_.front().second);
   }
   changes_.tick();
-  await_listing();
+  check_members_for_waivers();
   host_.env.wake_at(
-      std::min(waivers_at_, definitions_.empty() ? never : definitions_.front().first));
+      std::min(waivers_.retry_at(), definitions_.empty() ? never : definitions_.front().first));
 }
 
 }  // namespace canopy::interest

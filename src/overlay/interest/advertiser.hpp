@@ -1,9 +1,10 @@
-// This peer's own entries in the table. It decides what they are, and changes.hpp sends them.
+// Decides which entries this peer has in the table: its filters, and the groups of which it is a
+// member, root, replica or creator. Changes sends them. No I/O. Not thread-safe.
 //
-// A group is in the table only if a filter matches its name. So a filter with a new text takes two
-// steps. It is first sent as a request, which each peer answers once all have its matching groups.
-// Then it is activated. The route of one name needs no such step, because publishers keep sending
-// to the group until its root has taken it.
+// A group is in the table only if a filter matches its name, so a filter with a new text takes two
+// steps. It is first sent inactive, as a request, which each peer answers once all peers have its
+// matching groups. Then it is activated. The route of one name needs no request, because publishers
+// keep sending to the group until its root has waived its copies.
 #pragma once
 
 #include <deque>
@@ -11,6 +12,8 @@
 
 #include "overlay/interest/changes.hpp"
 #include "overlay/interest/early_start.hpp"
+#include "overlay/interest/pending_waivers.hpp"
+#include "overlay/interest/unannounced_groups.hpp"
 
 namespace canopy::interest {
 
@@ -32,13 +35,15 @@ class Advertiser final : public Changes::Owner {
   Changes& changes() noexcept { return changes_; }
   EarlyStart& early_start() noexcept { return early_start_; }
 
-  // `done` is called once publishers use the filter, unless it is removed first, and never within
-  // the call. Returns its id, which is a new one unless the filter has one.
+  // Returns the filter's id, which is a new one if the filter has none. The filter is not sent
+  // before `not_before`. `done` is called once publishers use it, unless it is removed first, and
+  // never within this call.
   std::uint64_t add_filter(Filter filter, Done done, MonoTime not_before = {});
-  // Calls `sent` once the filter is ahead of this peer's messages to others
-  // (Changes::send_directly), if it can be used before all peers have answered.
+  // Gives the filter a head start. `sent` is called once the filter travels ahead of this peer's
+  // messages (Changes::send_directly). It is never called if the filter cannot be used before all
+  // peers have answered.
   void send_directly(std::uint64_t id, Done sent);
-  // The owner of a treeless route has joined the tree.
+  // This peer has joined the pattern's tree, which turns FilterKind::route_only into `route`.
   void set_in_tree(std::uint64_t id);
   void remove_filter(std::uint64_t id);
   // Adds a copy of an active filter that says that its subscriber is away. The copy stays for the
@@ -49,18 +54,20 @@ class Advertiser final : public Changes::Owner {
   std::size_t literal_routes() const noexcept { return literal_routes_; }
   const Filter* find_filter(std::uint64_t id) const {
     const auto found = filters_.find(id);
-    return found == filters_.end() ? nullptr : &found->second.first;
+    return found == filters_.end() ? nullptr : &found->second.filter;
   }
 
-  // This peer has a subscription to the group. Returns false if publishers do not know that yet;
-  // when_confirmed() then tells when they do.
-  // Call it again when `counted` changes, which says whether a subscription needs positions.
+  // This peer has a subscription to the group. Returns false if publishers need an entry for it, in
+  // which case Changes::when_confirmed() tells when they have it. `counted` says whether a
+  // subscription needs positions. Call this function again when that changes.
   bool add_member(const Id& group, const wire::GroupName& name, bool counted);
   void remove_member(const Id& group);
-  // Tells publishers that a subscription continues an earlier one, whose reports it inherits.
-  void resume_member(const Id& group) { mark(group, name_flag::resumed); }
-  // This peer has just created the group or changed its access list. It says so for a while,
-  // because it cannot tell when the root's own entry has arrived. Returns as add_member() does.
+  // Tells publishers that a subscription continues an earlier one, so that they send it the loss
+  // reports that the earlier one may have missed.
+  void resume_member(const Id& group) { add_flag(group, name_flag::resumed); }
+  // This peer has just created the group or changed its access list. It advertises that for a
+  // while, because it cannot tell when the root's own entry has arrived. Returns as add_member()
+  // does.
   bool add_definition(const wire::GroupName& name, bool restricted);
   // Lists a created group of which this peer is a member, even if no filter matches it yet.
   void list_created(const Id& id);
@@ -69,31 +76,36 @@ class Advertiser final : public Changes::Owner {
   // them. The log's root and replicas advertise them from then on.
   void introduce_log(const wire::GroupName& name, const Buffer& subjects, Done done);
 
-  // The groups with these name hashes that this peer is a member of, or else has an entry for.
+  // Returns the known groups with these name hashes. With `member`, it returns only those of which
+  // this peer is a member.
   std::vector<Id> groups_named(const std::set<std::uint64_t>& hashes, bool member) const;
   // Brings this peer's entries in line with an update.
   void on_news(const Table::News& news) override;
-  // Reports a loss to the groups that another owner's filter has matched without this peer's
-  // knowing.
-  void cover_ended(const pb::Filter& ended);
+  // Another owner has removed this filter. Reports a loss to the groups that it matched without
+  // this peer's knowledge.
+  void report_ended(const pb::Filter& ended);
 
   // Nothing is sent before start().
   void start();
-  // Withdraws the filters that are not away. The groups expire later, when others have taken them
-  // over.
+  // Withdraws the filters that are not away. The entries of groups stay until they expire, by when
+  // other peers have taken the groups over.
   void depart();
   void tick();
 
  private:
+  struct OwnFilter {
+    Filter filter;
+    Done done;  // It is empty once it has been called, and for a filter that is away.
+  };
   struct Group {
     wire::GroupName name;
     bool member = false;
-    std::uint32_t defined = 0;    // the flags of add_definition()
-    std::uint32_t announced = 0;  // the flags in the table
+    std::uint32_t defined = 0;    // This peer adds these name flags until `defined_until`.
+    std::uint32_t announced = 0;  // These flags are in the table. 0 means that it has no entry.
     MonoTime defined_until = {};
     MonoTime member_since = {};
-    std::uint32_t marks = 0;  // name_flag::resumed and overtaken
-    bool counted = true;
+    std::uint32_t added_flags = 0;  // This holds name_flag::resumed and name_flag::overtaken.
+    bool counted = true;            // A subscription of this member needs positions.
   };
   struct Log {
     Buffer subjects;
@@ -102,16 +114,16 @@ class Advertiser final : public Changes::Owner {
 
   std::vector<std::uint64_t> add_subjects(const wire::GroupName& log, const Buffer& subjects,
                                           const Done& done);
-  void review_log(const Id& id);
-  bool review(const Id& id, bool repeat = false, bool needed = false);
+  void update_subjects(const Id& id);
+  bool update_entry(const Id& id, bool repeat = false, bool needed = false);
   // Announces the groups that these filters match.
-  void cover(const std::vector<Filter>& texts);
-  void report_covered_after(const Filter& filter);
-  std::uint32_t root_flags(const Id& id, const Group& group);
-  void await_listing();
-  void mark(const Id& id, std::uint32_t flag);
+  void announce_matching(const std::vector<Filter>& texts);
+  void report_late_members(const Filter& filter);
+  std::uint32_t waiver_flags(const Id& id, const Group& group);
+  void check_members_for_waivers();
+  void add_flag(const Id& id, std::uint32_t flag);
   void find_unannounced(const wire::GroupName& pattern, std::vector<Id>& found);
-  void announce(std::uint64_t id);
+  void send_filter(std::uint64_t id);
   void activate(std::uint64_t id);
   void on_answered(std::uint64_t id) override { activate(id); }
 
@@ -124,28 +136,24 @@ class Advertiser final : public Changes::Owner {
   EarlyStart early_start_{host_, index_, changes_};
   Matches matches_;
 
-  std::map<std::uint64_t, std::pair<Filter, Done>> filters_;
+  std::map<std::uint64_t, OwnFilter> filters_;
   std::uint64_t last_filter_ = 0;
-  std::multimap<MonoTime, std::uint64_t> postponed_;     // filters, by when they are announced
-  std::deque<std::pair<MonoTime, std::uint64_t>> away_;  // filters, by when they are removed
-  std::map<Id, Group> groups_;
-  // The groups without an entry, by creator and name, and some that are gone. It is built for a new
-  // pattern, and dropped when it has doubled.
-  std::optional<std::map<std::pair<std::string, std::string>, Id>> unannounced_;
-  std::size_t unannounced_max_ = 0;
-  std::vector<Id> changed_states_;
-  std::map<Id, Log> logs_;  // those with subjects, of which this peer is the root or a replica
-  std::deque<std::pair<MonoTime, Id>> definitions_;
   std::size_t literal_routes_ = 0;
-  std::map<std::uint64_t, Id> rooted_;  // the announced groups that are only joined, by name hash
-  std::set<Id> waivers_due_;            // those that have routes, and are not waived
-  // Those whose members may still be missing from the table, and those that have just been checked.
-  std::set<Id> unlisted_;
-  std::set<Id> listed_;
-  bool awaits_listing_ = false;
-  MonoTime waivers_at_ = never;
-  // The latest members that got their entries only after their joins, and when.
-  std::vector<std::pair<MonoTime, Id>> covered_;
+  // The ids of filters, by when they are to be sent and by when they are to be removed.
+  std::multimap<MonoTime, std::uint64_t> postponed_;
+  std::deque<std::pair<MonoTime, std::uint64_t>> away_;
+  // The logs with subjects of which this peer is the root or a replica.
+  std::map<Id, Log> logs_;
+
+  std::map<Id, Group> groups_;
+  UnannouncedGroups unannounced_;
+  std::vector<Id> changed_states_;  // The next tick updates the entries of these groups.
+  std::deque<std::pair<MonoTime, Id>> definitions_;  // These are sorted by Group::defined_until.
+  // The announced groups that nobody has created and whose state this peer holds, by name hash.
+  std::map<std::uint64_t, Id> rooted_;
+  PendingWaivers waivers_;
+  // The latest groups whose member got its entry only after its join, and when it did.
+  std::vector<std::pair<MonoTime, Id>> late_members_;
 };
 
 }  // namespace canopy::interest

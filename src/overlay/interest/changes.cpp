@@ -5,14 +5,13 @@
 namespace canopy::interest {
 namespace {
 
-constexpr unsigned send_attempts = 6;  // enough to outlast the failure of the table group's root
+constexpr unsigned send_attempts = 6;  // These outlast the failure of the table group's root.
+// Further changes wait while this many are unconfirmed. The second limit applies during a head
+// start.
 constexpr std::size_t unconfirmed_max = 64;
 constexpr std::size_t direct_unconfirmed_max = 4096;
-constexpr std::size_t ended_filters_max = 64;
-constexpr unsigned reminders_after_doubt = 4;
-constexpr int ended_pause = 20;  // in heartbeats
-// Under overload, a change waits up to this many round intervals for the earlier ones'
-// confirmation.
+// Under overload, a change waits up to this many round intervals until the earlier ones are
+// confirmed.
 constexpr std::size_t overloaded_intervals = 120;
 constexpr std::size_t name_entry_bytes = 16;
 
@@ -20,6 +19,7 @@ constexpr std::size_t name_entry_bytes = 16;
 
 // --- Collecting ---
 
+// Returns the update to which a change of this size is to be added.
 Changes::Unsent& Changes::open(std::size_t bytes) {
   if (unsent_.empty()) host_.env.wake_after({});
   if (unsent_.empty() || unsent_.back().bytes >= update_bytes_max) unsent_.emplace_back();
@@ -27,16 +27,21 @@ Changes::Unsent& Changes::open(std::size_t bytes) {
   return unsent_.back();
 }
 
+// Makes the next change start a new update, so that it does not replace one in the last update.
+void Changes::close_last_update() { unsent_.back().bytes = update_bytes_max; }
+
 void Changes::set_filter(const Filter& filter, bool is_request) {
   // An update applies its removals last, so an id that returns needs another update.
-  if (!unsent_.empty() && unsent_.back().removed.contains(filter.id))
-    unsent_.back().bytes = update_bytes_max;
+  if (!unsent_.empty() && unsent_.back().removed.contains(filter.id)) close_last_update();
   pb::Filter entry;
   write_filter(filter, entry);
   Unsent& change = open(entry.ByteSizeLong());
   change.filters[filter.id] = std::move(entry);
-  if (is_request) change.requests.insert(filter.id);
-  change.needs_confirmation |= !is_request;
+  if (is_request) {
+    change.requests.insert(filter.id);
+  } else {
+    change.needs_confirmation = true;
+  }
 }
 
 void Changes::remove_filter(const Filter& filter) {
@@ -45,20 +50,19 @@ void Changes::remove_filter(const Filter& filter) {
   change.requests.erase(filter.id);
   change.removed.insert(filter.id);
   change.needs_confirmation = true;
-  if (!filter.active || is_inbox(filter.name.name) || !scribe::valid_name(filter.name)) return;
-  std::erase_if(ended_, [&](const auto& ended) { return ended.first == filter.name; });
-  if (ended_.size() == ended_filters_max) ended_.pop_front();
-  ended_.emplace_back(filter.name, host_.env.now());
+  if (filter.is_active() && !is_inbox(filter.name.name) && scribe::valid_name(filter.name))
+    reminders_.note_ended(filter.name, host_.env.now());
 }
 
 void Changes::set_name(std::uint64_t hash, std::uint32_t flags) {
-  // Publishers must see that a member with positions has been there, and each new subscription.
+  // A later change must not replace these flags before they are sent. Publishers must see each new
+  // subscription, and that a member with positions has been there.
   constexpr std::uint32_t events = name_flag::member | name_flag::counting | name_flag::resumed;
   if (!unsent_.empty()) {
     const auto earlier = unsent_.back().names.find(hash);
     if (earlier != unsent_.back().names.end() && ((earlier->second ^ flags) & events) != 0 &&
         (earlier->second & events) != 0)
-      unsent_.back().bytes = update_bytes_max;
+      close_last_update();
   }
   Unsent& change = open(name_entry_bytes);
   change.names[hash] = flags;
@@ -66,7 +70,9 @@ void Changes::set_name(std::uint64_t hash, std::uint32_t flags) {
 }
 
 void Changes::set_restrictions(const Restrictions& restrictions) {
-  if (std::exchange(restrictions_, restrictions) != restrictions) open(0).needs_confirmation = true;
+  if (restrictions_ == restrictions) return;
+  restrictions_ = restrictions;
+  open(0).needs_confirmation = true;
 }
 
 void Changes::when_confirmed(Done done) {
@@ -90,7 +96,8 @@ bool Changes::has_unconfirmed_definitions() const {
 
 // --- Sending ---
 
-pb::Update Changes::heading() const {
+// An update without changes, which names this peer, its version and its restrictions.
+pb::Update Changes::empty_update() const {
   pb::Update update;
   write_owner(host_.env.peers()[host_.self()], *update.mutable_owner());
   update.set_previous(version_);
@@ -106,7 +113,8 @@ void Changes::flush() {
   const Duration interval = host_.round_interval();
   while (started_ && !unsent_.empty() &&
          unconfirmed_.size() < (sends_directly ? direct_unconfirmed_max : unconfirmed_max)) {
-    // Later changes can still join the last one, which saves a heading at every peer.
+    // The last update waits for the pace. Later changes can join it meanwhile, which saves every
+    // peer an update.
     const std::size_t intervals = rounds_.slowness() > 1 ? overloaded_intervals : 1;
     const MonoTime next = pace_.next(interval, unconfirmed_.empty() ? 0 : intervals);
     if (unsent_.size() == 1 && after_direct_send_.empty() && next > now) {
@@ -118,7 +126,7 @@ void Changes::flush() {
   }
   rounds_.flush();
   if (sends_directly && !in_flight_.empty() && table_.has_few_owners()) {
-    // The changes that follow take the same way, or receivers would find gaps between the versions.
+    // All changes during a head start take this way, or receivers would find gaps in the versions.
     for (const PeerRef owner : table_.owners()) send_in_flight(owner);
     if (host_.is_small_ring())
       for (const pastry::Leaf& leaf : host_.pastry.leaf_set().all()) send_in_flight(leaf.peer);
@@ -130,7 +138,7 @@ void Changes::flush() {
 void Changes::send_next() {
   Unsent change = std::move(unsent_.front());
   unsent_.pop_front();
-  pb::Update update = heading();
+  pb::Update update = empty_update();
   const std::uint64_t version = ++version_;
   update.set_version(version);
   for (auto& [id, filter] : change.filters) *update.add_filters() = std::move(filter);
@@ -159,7 +167,7 @@ void Changes::send_next() {
   transmit(std::move(sending));
   owner_.on_news(news);
   if (singles_.is_in_use())
-    remind_at_ = std::min(remind_at_, host_.env.now() + sign_interval * host_.heartbeat());
+    reminders_.schedule_by(host_.env.now() + sign_interval * host_.heartbeat());
 }
 
 void Changes::transmit(Sending sending) {
@@ -169,29 +177,37 @@ void Changes::transmit(Sending sending) {
     confirmed = [this, sent_at = host_.env.now(),
                  again = Sending{sending.body, sending.version, true, {}, sending.attempts}](
                     Rounds::Result result) {
-      if (result == pb::Outcome::FAILED && retry(again)) return;
-      if (result != pb::Outcome::COMPLETE && again.version != 0) send_past_tree();
-      if (again.version != 0)
-        on_confirmation(again.version, sent_at, result == pb::Outcome::COMPLETE);
+      if (result == pb::Outcome::FAILED) {
+        if (retry(again)) return;
+      }
+      if (again.version == 0) return;
+      if (result != pb::Outcome::COMPLETE) send_past_tree();
+      on_confirmation(again.version, sent_at, result == pb::Outcome::COMPLETE);
     };
   }
   if (sending.answered) {
     answered = [this, again = Sending{sending.body, 0, false, sending.answered, sending.attempts}](
                    Rounds::Result result) {
-      if (result == pb::Outcome::FAILED && retry(again)) return;
+      if (result == pb::Outcome::FAILED) {
+        if (retry(again)) return;
+      }
       if (result != pb::Outcome::COMPLETE) send_past_tree();
       again.answered();
     };
   }
-  if (!singles_.is_in_use())
-    return rounds_.submit(std::move(sending.body), std::move(confirmed), std::move(answered));
-  singles_.send(sending.body.empty() ? heading().SerializeAsString() : sending.body, confirmed,
+  if (!singles_.is_in_use()) {
+    rounds_.submit(std::move(sending.body), std::move(confirmed), std::move(answered));
+    return;
+  }
+  singles_.send(sending.body.empty() ? empty_update().SerializeAsString() : sending.body, confirmed,
                 answered);
 }
 
-// An attempt that has timed out has waited already. The pause matters after a refusal.
+// Returns false if no attempt is left. The growing pause matters after a refusal, which comes at
+// once. An attempt that has timed out has waited already.
 bool Changes::retry(Sending sending) {
-  if (++sending.attempts == send_attempts) return false;
+  ++sending.attempts;
+  if (sending.attempts == send_attempts) return false;
   const Duration pause = host_.round_interval() * (1 << sending.attempts);
   retries_.emplace(host_.env.wake_after(host_.env.random().jittered(pause, 0.5)),
                    std::move(sending));
@@ -199,7 +215,8 @@ bool Changes::retry(Sending sending) {
 }
 
 void Changes::broadcast(const pb::Update& update) {
-  // A batch without a waiter would be lost with an ancestor that holds it.
+  // In a large ring the update asks for a confirmation, only so that it is repeated if an ancestor
+  // fails while holding it.
   transmit({.body = update.SerializeAsString(),
             .wants_confirmation = !host_.is_small_ring() && !singles_.is_in_use()});
   rounds_.flush();
@@ -211,13 +228,17 @@ void Changes::send_directly(Done sent) {
   host_.env.wake_after({});
 }
 
-// A round ends at once if peers have yet to rejoin the tree, as after the restart of their parent.
+// Sends the changes in flight straight to every peer of a small ring, after a round has missed
+// some. That happens without any delay if peers have yet to rejoin the tree, as after the restart
+// of their parent.
 void Changes::send_past_tree() {
-  constexpr std::size_t bytes_max = std::size_t{16} << 10;  // they overtake bulk traffic
+  constexpr std::size_t bytes_max = std::size_t{16} << 10;  // These frames overtake bulk traffic.
   if (!started_ || !host_.is_small_ring() || singles_.is_in_use()) return;
   std::size_t bytes = 0;
-  for (const auto& [version, change] : in_flight_)
-    if ((bytes += change.first.ByteSizeLong()) > bytes_max) return;
+  for (const auto& [version, change] : in_flight_) {
+    bytes += change.update.ByteSizeLong();
+    if (bytes > bytes_max) return;
+  }
   for (const pastry::Leaf& leaf : host_.pastry.leaf_set().all()) send_in_flight(leaf.peer);
 }
 
@@ -226,7 +247,7 @@ void Changes::send_in_flight(PeerRef to) {
   std::uint64_t& sent = sent_ahead_[to];
   for (auto next = in_flight_.upper_bound(sent); next != in_flight_.end(); ++next) {
     pb::Frame frame;
-    *frame.mutable_change() = next->second.first;
+    *frame.mutable_change() = next->second.update;
     host_.send(to, frame);
     sent = next->first;
   }
@@ -234,42 +255,45 @@ void Changes::send_in_flight(PeerRef to) {
 
 // --- Confirmations ---
 
+// One of the outcomes that the change was waiting for has come.
 void Changes::settle(std::uint64_t version) {
-  --in_flight_.at(version).second;
-  while (!in_flight_.empty() && in_flight_.begin()->second.second == 0)
+  --in_flight_.at(version).outcomes_left;
+  while (!in_flight_.empty() && in_flight_.begin()->second.outcomes_left == 0)
     in_flight_.erase(in_flight_.begin());
   if (in_flight_.empty()) sent_ahead_.clear();
 }
 
 void Changes::on_confirmation(std::uint64_t version, MonoTime sent_at, bool complete) {
   settle(version);
-  const Stakes stakes = unconfirmed_.at(version);
+  const Contents contents = unconfirmed_.at(version);
   if (!complete) {
-    quick_reminders_ = reminders_after_doubt;
-    doubted_ = std::max(doubted_, std::pair(version, sent_at));
-    given_up_[version] = std::max(host_.env.now(), sent_at + age_error_max);
-    while (given_up_.begin()->second < host_.env.now() - doubt_lifetime * host_.heartbeat())
-      given_up_.erase(given_up_.begin());
+    reminders_.note_given_up(version, sent_at, host_.env.now(), host_.heartbeat());
     remind();
   }
-  const bool has_stakes = stakes.definition || stakes.access_list;
-  if (complete || (!has_stakes && !host_.is_small_ring())) {
+  const bool must_reach_all = contents.definition || contents.access_list;
+  if (complete || (!must_reach_all && !host_.is_small_ring())) {
     unconfirmed_.erase(version);
     flush();
-    return run_waiters();
+    run_waiters();
+    return;
   }
-  if (stakes.definition) gossip(version);
-  // After a heartbeat, subscribers refuse a publisher that has not heard of the list. Other
-  // changes need only the time to arrive from send_past_tree().
-  const int share = stakes.access_list ? 1 : (has_stakes ? 2 : 100);
-  const Duration wait = host_.heartbeat() / share + 2 * host_.pastry.round_trips().for_answer();
+  if (contents.definition) gossip(version);
+  // The round has missed some peers, so the confirmation is delayed. Most changes need only the
+  // time to arrive from send_past_tree(), and a definition needs time to be fetched after the
+  // gossip. A new access list takes a heartbeat, after which subscribers refuse a publisher that
+  // lacks it.
+  Duration wait = host_.heartbeat() / 100;
+  if (contents.definition) wait = host_.heartbeat() / 2;
+  if (contents.access_list) wait = host_.heartbeat();
+  wait += 2 * host_.pastry.round_trips().for_answer();
   delayed_.emplace_back(host_.env.wake_after(wait), version);
 }
 
 // Peers below a failed one in the table's tree learn that they are behind, and fetch the change.
 void Changes::gossip(std::uint64_t version) const {
   pb::Frame frame;
-  pb::Update& update = *frame.mutable_gossip() = heading();
+  pb::Update& update = *frame.mutable_gossip();
+  update = empty_update();
   update.set_previous(version);
   update.set_version(version);
   update.set_from_empty(false);
@@ -288,72 +312,48 @@ void Changes::run_waiters() {
 // --- Reminders and doubts ---
 
 bool Changes::is_loss(std::uint64_t version, std::uint32_t publish_age_ms) const {
-  const auto found = given_up_.find(version);
-  return found != given_up_.end() &&
-         host_.env.now() - std::chrono::milliseconds(publish_age_ms) >= found->second;
+  return reminders_.is_loss(version, host_.env.now() - std::chrono::milliseconds(publish_age_ms));
 }
 
 void Changes::on_suspicion(const pb::Suspicion& suspicion) {
   if (!is_loss(suspicion.version(), suspicion.age_ms())) return;
-  asks_doubts_ = true;
-  quick_reminders_ = reminders_after_doubt;
+  reminders_.ask_for_doubts();
   remind();
 }
 
-// A peer that misses this report learns that from the group, even if this peer has died by then.
+// A peer that misses this multicast gets a loss report from the table's group, even if this peer
+// has died by then.
 void Changes::report_overdue(const std::vector<pb::Overdue>& notices,
                              const std::set<std::uint64_t>& skipped) {
-  pb::Update update = heading();
+  pb::Update update = empty_update();
   update.mutable_overdue()->Add(notices.begin(), notices.end());
   if (singles_.is_in_use()) update.mutable_skipped()->Add(skipped.begin(), skipped.end());
   broadcast(update);
 }
 
 void Changes::remind(bool after_loss) {
-  tells_ended_ |= after_loss;
+  if (after_loss) reminders_.include_ended();
   if (version_ == 0) return;
-  remind_at_ = std::min(remind_at_, std::max(host_.env.now(), reminded_at_ + host_.heartbeat()));
-  host_.env.wake_at(remind_at_);
+  reminders_.schedule_soon(host_.env.now(), host_.heartbeat());
+  host_.env.wake_at(reminders_.due());
 }
 
 void Changes::ask_owners() {
-  pb::Update update = heading();
+  pb::Update update = empty_update();
   update.set_asks_owners(true);
   broadcast(update);
 }
 
 void Changes::send_reminder() {
   const MonoTime now = host_.env.now();
-  const bool is_frugal = !host_.is_small_ring() && !singles_.is_in_use();
-  pb::Update reminder = heading();
-  // An overloaded ring confirms nothing, and the ended filters of all owners would add to its load.
-  tells_ended_ |= quick_reminders_ != 0;
-  const MonoTime ended_due =
-      is_frugal && !ended_.empty() ? told_ended_at_ + ended_pause * host_.heartbeat() : now;
-  if (now >= ended_due && std::exchange(tells_ended_, false)) {
-    told_ended_at_ = now;
-    for (const auto& [name, at] : ended_) {
-      pb::Filter& entry = *reminder.add_ended();
-      write_filter({name}, entry);
-      entry.set_age_ms(age_ms(at, now));
-    }
-  }
-  if (quick_reminders_ != 0) {
-    reminder.set_unconfirmed(doubted_.first);
-    reminder.set_first_unconfirmed(given_up_.begin()->first);
-    reminder.set_unconfirmed_age_ms(age_ms(doubted_.second, now));
-    reminder.set_wants_suspicions(is_frugal && !asks_doubts_);
-  }
+  const bool shares_rounds = !host_.is_small_ring() && !singles_.is_in_use();
+  pb::Update reminder = empty_update();
+  const MonoTime ended_due = reminders_.write(reminder, now, host_.heartbeat(), shares_rounds);
   broadcast(reminder);
-  reminded_at_ = now;
-  const bool repeats = singles_.is_in_use() && table_.has_entries(host_.self());
-  remind_at_ = repeats ? now + sign_interval * host_.heartbeat() : never;
-  if (tells_ended_) remind_at_ = std::min(remind_at_, ended_due);
-  if (quick_reminders_ != 0 && --quick_reminders_ != 0) {
-    remind_at_ = std::min(remind_at_, now + rounds_.slowness() * host_.heartbeat());
-    return;
-  }
-  asks_doubts_ = false;
+  reminders_.note_sent(now, ended_due, rounds_.slowness() * host_.heartbeat());
+  // Peers of 0.3.0 or earlier drop an owner that sends no regular reminders.
+  if (singles_.is_in_use() && table_.has_entries(host_.self()))
+    reminders_.schedule_by(now + sign_interval * host_.heartbeat());
 }
 
 // --- Life and time ---
@@ -364,7 +364,7 @@ void Changes::start() {
 }
 
 void Changes::depart() {
-  pace_ = {};
+  pace_ = {};  // The last changes must leave at once.
   flush();
   started_ = false;
 }
@@ -377,8 +377,8 @@ void Changes::tick() {
     unconfirmed_.erase(delayed_.front().second);
   flush();
   run_waiters();
-  if (now >= remind_at_) send_reminder();
-  host_.env.wake_at(std::min({remind_at_, retries_.empty() ? never : retries_.begin()->first,
+  if (now >= reminders_.due()) send_reminder();
+  host_.env.wake_at(std::min({reminders_.due(), retries_.empty() ? never : retries_.begin()->first,
                               delayed_.empty() ? never : delayed_.front().first}));
 }
 

@@ -1,11 +1,13 @@
 // Numbers and sends the changes to this peer's own entries, and tells callers when all peers have
-// them. It also remembers which changes were not confirmed, to judge the doubts of publishers.
+// them. Changes are collected into updates, each of which gets the next version when it is sent. No
+// I/O. Not thread-safe.
 #pragma once
 
 #include <deque>
 #include <map>
 #include <set>
 
+#include "overlay/interest/reminders.hpp"
 #include "overlay/interest/rounds.hpp"
 #include "overlay/interest/single_updates.hpp"
 #include "overlay/interest/table.hpp"
@@ -32,28 +34,27 @@ class Changes {
 
   // --- Each of these replaces a change to the same entry that has not been sent yet. ---
 
-  // With `is_request`, Owner::on_answered() follows.
+  // With `is_request`, Owner::on_answered() is called once all peers have answered.
   void set_filter(const Filter& filter, bool is_request);
   void remove_filter(const Filter& filter);
   void set_name(std::uint64_t hash, std::uint32_t flags);
-  // The latest name is a new definition, which publishers must not bypass.
+  // Call it right after set_name() if that name has a new definition, which no publisher may miss.
   void mark_definition() { unsent_.back().defines = true; }
   void set_restrictions(const Restrictions& restrictions);
 
-  // Calls `done` when all peers have the changes made so far, or have had their time.
+  // Calls `done` when all peers have the changes made so far, or the wait for them has timed out.
   void when_confirmed(Done done);
   // Calls `done` when all peers have the changes that each of them has made so far.
   void await_all_owners(Done done);
   bool has_unconfirmed_definitions() const;
-  // Whether it has stopped waiting for some peer's confirmation since that time.
-  bool has_given_up_since(MonoTime time) const {
-    return !given_up_.empty() && given_up_.rbegin()->second >= time;
-  }
+  // Whether this peer has stopped waiting for a confirmation since that time.
+  bool has_given_up_since(MonoTime time) const { return reminders_.has_given_up_since(time); }
 
-  // For a heartbeat, changes also go straight to the peers that this one sends messages to, and to
-  // all owners if those are few. Calls `sent`, if given, once the changes so far are on that way.
+  // Begins a head start. For a heartbeat, changes also go straight to the peers that this one sends
+  // messages to, and to all owners if those are few. Calls `sent`, if given, once the changes so
+  // far have been sent.
   void send_directly(Done sent);
-  // Call it before sending messages to the peer.
+  // Call it before sending messages to the peer, so that the changes of a head start arrive first.
   void send_ahead(PeerRef to) {
     if (!in_flight_.empty() && host_.env.now() < sends_directly_until_) send_in_flight(to);
   }
@@ -61,10 +62,12 @@ class Changes {
   // Whether this peer had stopped waiting for the change while a publisher was still without it.
   bool is_loss(std::uint64_t version, std::uint32_t publish_age_ms) const;
   void on_suspicion(const pb::Suspicion& suspicion);
-  // Tells all peers at once. Releases up to 0.3.0 understand only the marks in `skipped`.
+  // Multicasts the notices to all peers. Releases up to 0.3.0 understand only the boot marks in
+  // `skipped`.
   void report_overdue(const std::vector<pb::Overdue>& notices,
                       const std::set<std::uint64_t>& skipped);
-  // Sends this peer's version soon, if it has had entries. After a loss, it adds its ended filters.
+  // Sends a reminder soon, unless this peer has never had entries. After a loss in the table's
+  // group, the reminder also lists the filters that this peer has removed.
   void remind(bool after_loss = false);
   // Asks every owner to remind().
   void ask_owners();
@@ -78,32 +81,38 @@ class Changes {
   void tick();
 
  private:
+  // The changes that will form one update.
   struct Unsent {
     std::map<std::uint64_t, pb::Filter> filters;
-    std::set<std::uint64_t> requests;  // among the filters
+    std::set<std::uint64_t> requests;  // These are ids among `filters`.
     std::set<std::uint64_t> removed;
     std::map<std::uint64_t, std::uint32_t> names;
     std::size_t bytes = 0;
     bool needs_confirmation = false;
-    bool defines = false;
+    bool defines = false;  // See mark_definition().
   };
-  // What a publisher that misses a change would bypass.
-  struct Stakes {
-    bool definition = false;  // a creator waits for it
+  // What an update contains that a publisher must not miss.
+  struct Contents {
+    bool definition = false;  // A creator waits for this update.
     bool access_list = false;
     bool created_group = false;
+  };
+  struct InFlight {
+    pb::Update update;
+    int outcomes_left = 0;  // An update may wait for a confirmation, for answers, or for both.
   };
   // One update on its way. An empty body is a request without a change.
   struct Sending {
     std::string body;
-    std::uint64_t version = 0;  // 0 unless it is a change
+    std::uint64_t version = 0;  // It is 0 unless the update is a change.
     bool wants_confirmation = false;
     Done answered = {};
     unsigned attempts = 0;
   };
 
   Unsent& open(std::size_t bytes);
-  pb::Update heading() const;
+  void close_last_update();
+  pb::Update empty_update() const;
   void send_next();
   void transmit(Sending sending);
   bool retry(Sending sending);
@@ -124,30 +133,23 @@ class Changes {
 
   bool started_ = false;
   Restrictions restrictions_;
-  std::uint64_t version_ = 0;  // of the latest change that was sent
+  std::uint64_t version_ = 0;  // This is the version of the latest update that was sent.
   std::deque<Unsent> unsent_;
   Pace pace_;
-  std::map<std::uint64_t, Stakes> unconfirmed_;
+  std::map<std::uint64_t, Contents> unconfirmed_;
   std::multimap<MonoTime, Sending> retries_;
-  std::deque<std::pair<MonoTime, std::uint64_t>> delayed_;  // confirmations
-  std::deque<std::pair<std::uint64_t, Done>> waiters_;      // by the version that they wait for
+  // The versions whose round was incomplete, with the time at which they count as confirmed.
+  std::deque<std::pair<MonoTime, std::uint64_t>> delayed_;
+  // The callers of when_confirmed(), with the version that each waits for.
+  std::deque<std::pair<std::uint64_t, Done>> waiters_;
 
-  // The changes from the oldest that is unconfirmed or unanswered, and how many of those each
-  // still waits for.
-  std::map<std::uint64_t, std::pair<pb::Update, int>> in_flight_;
-  std::map<PeerRef, std::uint64_t> sent_ahead_;  // the latest version
+  // All updates from the oldest that is unconfirmed or unanswered, by version.
+  std::map<std::uint64_t, InFlight> in_flight_;
+  std::map<PeerRef, std::uint64_t> sent_ahead_;  // Each peer has been sent these versions directly.
   std::vector<Done> after_direct_send_;
   MonoTime sends_directly_until_ = {};
 
-  std::deque<std::pair<wire::GroupName, MonoTime>> ended_;
-  bool tells_ended_ = false;
-  MonoTime told_ended_at_ = {};
-  MonoTime remind_at_ = never;
-  MonoTime reminded_at_ = {};
-  unsigned quick_reminders_ = 0;
-  bool asks_doubts_ = false;                    // a suspicion has turned out to be serious
-  std::pair<std::uint64_t, MonoTime> doubted_;  // the latest version that not all have confirmed
-  std::map<std::uint64_t, MonoTime> given_up_;  // recent ones, and when the wait for each ended
+  Reminders reminders_;
 };
 
 }  // namespace canopy::interest

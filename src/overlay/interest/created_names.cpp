@@ -8,6 +8,7 @@
 namespace canopy::interest {
 namespace {
 
+// The unary plus copies a bit-field, to which the tuple's constructor could not bind a reference.
 std::tuple<std::uint32_t, std::uint32_t, std::uint32_t> record_rank(const NameRecord& record) {
   return {+record.revision, +record.mode, record.list_mark};
 }
@@ -33,7 +34,7 @@ NameRecord merged(const NameRecord& a, const NameRecord& b) noexcept {
   NameRecord both{a.key, std::max(a.generation, b.generation),
                   std::max(a.deleted_generation, b.deleted_generation)};
   for (const NameRecord* one : {&a, &b}) {
-    // What was said of a generation that has been deleted no longer counts.
+    // A record of a generation that has since been deleted no longer counts.
     const bool counts = both.exists() ? one->generation > both.deleted_generation : !one->exists();
     if (!counts) continue;
     both.restricted |= one->restricted;
@@ -51,6 +52,7 @@ std::span<const NameRecord> CreatedNames::records(std::size_t bucket) const {
 }
 
 std::uint64_t CreatedNames::checksum(std::size_t bucket) const {
+  // The bucket's number is in the leading bits, and the last bit keeps the checksum from being 0.
   if (records(bucket).empty()) return 0;
   return std::uint64_t{bucket} << (64 - bucket_bits) | buckets_[bucket].sum >> bucket_bits | 1U;
 }
@@ -69,6 +71,7 @@ bool CreatedNames::protects(std::uint64_t hash) const {
   return false;
 }
 
+// Adds the record to the sums if `sign` is 1, and removes it if `sign` is -1.
 void CreatedNames::count(Bucket& bucket, const NameRecord& record, int sign) noexcept {
   const auto step = static_cast<std::uint64_t>(sign);
   bucket.sum += step * record_hash(record);
@@ -96,7 +99,7 @@ bool CreatedNames::merge(const NameRecord& record) {
   return digest_ != digest_before;
 }
 
-// Every peer forgets the same one, so that the buckets stay equal.
+// Every peer forgets the same deletion, so that their buckets stay equal.
 void CreatedNames::forget_oldest_deletion(Bucket& bucket) {
   std::size_t deletions = 0;
   auto oldest = bucket.records.end();

@@ -14,26 +14,27 @@
 
 namespace canopy::interest {
 
-// Publishers look a name up by its hash alone, which is cheap but easy to make collide. Whatever
-// deletes or replaces a definition also compares the group's id.
+// Publishers look a name up by its hash alone, which is cheap, but collisions are easy to
+// construct. Code that deletes or replaces a definition therefore compares the group's id too.
 struct NameKey {
-  std::uint64_t hash = 0;  // hash_name()
-  std::uint64_t id = 0;    // the first bytes of the group's id
+  std::uint64_t hash = 0;  // This is hash_name() of the name.
+  std::uint64_t id = 0;    // These are the first bytes of the group's id.
 
   friend auto operator<=>(const NameKey&, const NameKey&) = default;
 };
 
 struct NameRecord {
   NameKey key;
-  // As in wire::GroupState. The name exists while the first is larger.
+  // Both are as in wire::GroupState. The name exists while the first is larger.
   std::uint32_t generation = 0;
   std::uint32_t deleted_generation = 0;
   // The part of the access list's mark by which a root recognises an earlier list.
   std::uint32_t list_mark = 0;
-  // Counts the changes of an existing name. For a deleted one, it is the minute of the deletion.
+  // For an existing name, this counts its changes. For a deleted one, it is the time of the
+  // deletion in minutes.
   std::uint32_t revision : 29 = 0;
-  std::uint32_t mode : 2 = 0;        // wire::GroupMode
-  std::uint32_t restricted : 1 = 0;  // now or earlier in this generation
+  std::uint32_t mode : 2 = 0;        // This is a wire::GroupMode.
+  std::uint32_t restricted : 1 = 0;  // The group is restricted, or has been in this generation.
 
   bool exists() const noexcept { return generation > deleted_generation; }
   // Whether the name must not be used without its definition.
@@ -44,7 +45,7 @@ struct NameRecord {
   friend bool operator==(const NameRecord&, const NameRecord&) = default;
 };
 
-// Whether `a` has the later mode and access list of two records of an existing name.
+// Compares two records of an existing name: whether `a` has the later mode and access list.
 bool is_later(const NameRecord& a, const NameRecord& b) noexcept;
 NameRecord merged(const NameRecord& a, const NameRecord& b) noexcept;
 
@@ -52,13 +53,15 @@ class CreatedNames {
  public:
   static constexpr unsigned bucket_bits = 10;
   static constexpr std::size_t bucket_count = std::size_t{1} << bucket_bits;
-  // Of one bucket. Older deletions are forgotten, and further creations are refused.
+  // These limits apply to each bucket. Beyond them, the oldest deletions are forgotten, and
+  // creations are refused.
   static constexpr std::size_t deletions_max = 256;
   static constexpr std::size_t records_max = 4096;
 
   static std::size_t bucket_of(std::uint64_t hash) noexcept { return hash >> (64 - bucket_bits); }
 
   const NameRecord* find(const NameKey& key) const;
+  // Whether any name with this hash is NameRecord::is_protected().
   bool protects(std::uint64_t hash) const;
   bool protects_any() const noexcept { return protected_ != 0; }
   // Returns whether the table has changed.
@@ -66,20 +69,20 @@ class CreatedNames {
 
   std::size_t size() const noexcept { return size_; }
   std::span<const NameRecord> records(std::size_t bucket) const;
-  // Its leading bits are the bucket's number. It is 0 for an empty bucket.
+  // The leading bits of a checksum are the bucket's number. An empty bucket has the checksum 0.
   std::uint64_t checksum(std::size_t bucket) const;
   std::uint64_t digest() const noexcept { return digest_; }
 
  private:
   struct Bucket {
-    std::vector<NameRecord> records;  // sorted by key
+    std::vector<NameRecord> records;  // They are sorted by key.
     std::uint64_t sum = 0;
   };
 
   void count(Bucket& bucket, const NameRecord& record, int sign) noexcept;
   void forget_oldest_deletion(Bucket& bucket);
 
-  std::vector<Bucket> buckets_;  // empty until the first record
+  std::vector<Bucket> buckets_;  // They are allocated with the first record.
   std::size_t size_ = 0;
   std::size_t protected_ = 0;
   std::uint64_t digest_ = 0;

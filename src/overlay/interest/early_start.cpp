@@ -5,7 +5,8 @@
 namespace canopy::interest {
 namespace {
 
-constexpr std::size_t questions_max = 1024;  // those that two peers leave unanswered remain
+// A question that two peers leave unanswered is never removed otherwise.
+constexpr std::size_t questions_max = 1024;
 
 }  // namespace
 
@@ -14,11 +15,16 @@ void EarlyStart::when_not_created(const wire::GroupName& name, Changes::Done don
   if ((counts && counts->created != 0) || index_.is_protected(name.creator, name.name)) return;
   Matches matches;
   index_.match(name.creator, name.name, matches);
-  if ((counts && counts->roots != 0) || std::ranges::any_of(matches, &Targets::skips_groups))
-    return done();
-  ask(name, std::move(done));
+  const bool table_would_know =
+      (counts && counts->roots != 0) || std::ranges::any_of(matches, &Targets::skips_groups);
+  if (table_would_know) {
+    done();
+  } else {
+    ask(name, std::move(done));
+  }
 }
 
+// This peer's own answer to a question. An empty name asks about all definitions.
 bool EarlyStart::objects(const wire::GroupName& name) const {
   if (index_.state() != Index::State::current) return true;
   if (name.name.empty()) return changes_.has_unconfirmed_definitions();
@@ -28,9 +34,14 @@ bool EarlyStart::objects(const wire::GroupName& name) const {
 
 void EarlyStart::ask(const wire::GroupName& name, Changes::Done done) {
   if (!host_.is_small_ring() || host_.config.root_replicas < 2 || objects(name)) return;
-  if (host_.pastry.leaf_set().size() < 2) return done();
+  if (host_.pastry.leaf_set().size() < 2) {
+    done();  // The only other peer, if there is one, need not answer.
+    return;
+  }
   if (asked_.size() == questions_max) asked_.erase(asked_.begin());
-  Asked& asked = asked_[++last_number_] = {{}, std::move(done)};
+  ++last_number_;
+  Asked& asked = asked_[last_number_];
+  asked = {{}, std::move(done)};
   pb::Frame frame;
   pb::Question& question = *frame.mutable_question();
   question.set_number(last_number_);

@@ -1,4 +1,4 @@
-// Finds out whether a subscription may start although a peer does not answer.
+// Finds out whether a subscription may start although a peer does not answer. No I/O.
 //
 // A publisher may send to a filter once the table has every created group that the filter matches,
 // because those may have access lists. Several peers hold each definition, so in a small ring it
@@ -14,9 +14,11 @@ class EarlyStart {
   EarlyStart(const Host& host, const Index& index, const Changes& changes)
       : host_(host), index_(index), changes_(changes) {}
 
-  // Calls `done`, possibly within the call, if it turns out that nobody has created the group.
+  // Calls `done`, possibly within this call, if it turns out that nobody has created the group.
+  // Otherwise `done` is never called.
   void when_not_created(const wire::GroupName& name, Changes::Done done);
-  // The same if no peer has a definition to announce for the changes that it was sent ahead.
+  // Calls `done` in the same way if no peer still has to announce a definition. Send the filter
+  // directly to all peers first, so that they have looked for its matching groups.
   void when_defined(Changes::Done done) { ask({}, std::move(done)); }
 
   void on_question(PeerRef from, const pb::Question& question);

@@ -9,16 +9,20 @@
 namespace canopy::interest {
 namespace {
 
-// `place` returns a reference to where an entry remembers its position in the list.
+// `place` returns a reference to the field in which an entry stores its position in the list.
 template <class List, class Place>
 void append_entry(List& list, const Entry& entry, Place place) {
   place(entry) = static_cast<std::uint32_t>(list.size());
   list.push_back(&entry);
 }
 
+// Moves the last entry into the gap, so that removal takes constant time.
 template <class List, class Place>
 void erase_entry(List& list, const Entry& entry, Place place) {
-  place(*(list[place(entry)] = list.back())) = place(entry);
+  const std::uint32_t gap = place(entry);
+  const Entry* const last = list.back();
+  list[gap] = last;
+  place(*last) = gap;
   list.pop_back();
 }
 
@@ -33,15 +37,11 @@ void Entry::assign(const Filter& filter) {
   id = filter.id;
   since = filter.since;
   owner = filter.owner;
-  direct = filter.direct;
+  kind = filter.kind;
+  stage = filter.stage;
   token_only = filter.token_only;
-  active = filter.active;
-  route = filter.route;
   shares_channel = filter.shares_channel;
-  provisional = filter.provisional && !filter.active;
-  treeless = filter.treeless && filter.route && !filter.literal;
   at_most_once = filter.at_most_once;
-  away = filter.away;
   details_.reset();
   if (!filter.queue.empty() || !filter.token_key.empty() || !filter.log.empty())
     get_or_make(details_) = {filter.queue, filter.token_key, filter.log, filter.identity};
@@ -50,22 +50,18 @@ void Entry::assign(const Filter& filter) {
 Filter Entry::describe() const {
   return {.name = targets_->name(),
           .literal = targets_->literal,
-          .direct = direct,
+          .kind = kind,
           .queue = queue(),
           .token_key = token_key(),
           .token_only = token_only,
-          .active = active,
+          .stage = stage,
           .owner = owner,
           .id = id,
           .since = since,
           .log = log(),
           .identity = details().identity,
-          .route = route,
           .shares_channel = shares_channel,
-          .provisional = provisional,
-          .treeless = treeless,
-          .at_most_once = at_most_once,
-          .away = away};
+          .at_most_once = at_most_once};
 }
 
 const wire::GroupName& Targets::tree() const {
@@ -75,35 +71,40 @@ const wire::GroupName& Targets::tree() const {
 }
 
 void Targets::list(const Entry& entry) {
-  const bool is_log = !entry.log().empty();
+  const bool is_log = entry.kind == FilterKind::log_subject;
   if (is_log) append_entry(get_or_make(rare_).logs, entry, place_of);
-  if (!entry.active && !entry.provisional) return;
-  const bool is_literal_route = entry.route && literal;
+  if (entry.stage == FilterStage::inactive) return;
   ++used_;
-  if (entry.active && !is_literal_route) ++covering_;
+  if (entry.is_active() && !entry.is_literal_route()) ++covering_;
   if (is_log) return;
-  if (entry.treeless) ++treeless;
-  if (entry.route) append_entry(routes, entry, route_place_of);
-  if (is_literal_route) return;
-  if (!entry.direct) return append_entry(subscribers, entry, place_of);
+  if (entry.kind == FilterKind::route_only) ++route_only_count;
+  if (entry.is_route()) append_entry(routes, entry, route_place_of);
+  if (entry.is_literal_route()) return;
+  if (entry.kind != FilterKind::direct) {
+    append_entry(subscribers, entry, place_of);
+    return;
+  }
   std::vector<Queue>& all = get_or_make(rare_).queues;
   auto queue = std::ranges::find(all, entry.queue(), &Queue::name);
   if (queue == all.end()) queue = all.insert(queue, {entry.queue(), {}});
   append_entry(queue->members, entry, place_of);
 }
 
+// Undoes list(), so the entry must not have changed since then.
 void Targets::unlist(const Entry& entry) {
-  const bool is_log = !entry.log().empty();
+  const bool is_log = entry.kind == FilterKind::log_subject;
   if (is_log) erase_entry(rare_->logs, entry, place_of);
-  if (!entry.active && !entry.provisional) return;
-  const bool is_literal_route = entry.route && literal;
+  if (entry.stage == FilterStage::inactive) return;
   --used_;
-  if (entry.active && !is_literal_route) --covering_;
+  if (entry.is_active() && !entry.is_literal_route()) --covering_;
   if (is_log) return;
-  if (entry.treeless) --treeless;
-  if (entry.route) erase_entry(routes, entry, route_place_of);
-  if (is_literal_route) return;
-  if (!entry.direct) return erase_entry(subscribers, entry, place_of);
+  if (entry.kind == FilterKind::route_only) --route_only_count;
+  if (entry.is_route()) erase_entry(routes, entry, route_place_of);
+  if (entry.is_literal_route()) return;
+  if (entry.kind != FilterKind::direct) {
+    erase_entry(subscribers, entry, place_of);
+    return;
+  }
   const auto queue = std::ranges::find(rare_->queues, entry.queue(), &Queue::name);
   erase_entry(queue->members, entry, place_of);
   if (queue->members.empty()) rare_->queues.erase(queue);

@@ -11,13 +11,17 @@
 namespace canopy::interest {
 namespace {
 
-// Visits the segments of a filter's text, except a final `>`. Returns whether it has that.
+// Visits the segments of a filter's text, except a final `>`, and returns whether the text ends
+// with `>`. A literal text is a single segment.
 template <class Visit>
 bool for_each_segment(std::string_view text, bool literal, const Visit& visit) {
-  for (std::size_t dot = 0; !literal && (dot = text.find('.')) != std::string_view::npos;
-       text.remove_prefix(dot + 1))
-    visit(text.substr(0, dot));
-  if (!literal && text == ">") return true;
+  if (!literal) {
+    for (std::size_t dot = text.find('.'); dot != std::string_view::npos; dot = text.find('.')) {
+      visit(text.substr(0, dot));
+      text.remove_prefix(dot + 1);
+    }
+    if (text == ">") return true;
+  }
   visit(text);
   return false;
 }
@@ -29,7 +33,7 @@ std::uint64_t hash_text(std::string_view text, std::uint64_t seed) noexcept {
   for (; text.size() > sizeof(hash); text.remove_prefix(sizeof(hash)))
     hash = mix64(hash) ^ wire::load_big_endian<std::uint64_t>(text.data());
   std::uint64_t tail = 0;
-  if (text.size() >= 4) {  // two loads that may overlap
+  if (text.size() >= 4) {  // Two loads, which may overlap, read the last 4 to 8 bytes.
     tail = std::uint64_t{wire::load_big_endian<std::uint32_t>(text.data())}
                << 8 * (text.size() - 4) |
            wire::load_big_endian<std::uint32_t>(text.data() + text.size() - 4);
@@ -60,7 +64,10 @@ TrieNode& Index::make_child(TrieNode& node, std::string_view segment, bool liter
   const bool is_wildcard = !literal && segment == "*";
   if (TrieNode* child = is_wildcard ? node.any_one.get() : child_of(node, segment)) return *child;
   auto child = std::make_unique<TrieNode>(TrieNode{&node, std::string(segment)});
-  if (is_wildcard) return *(node.any_one = std::move(child));
+  if (is_wildcard) {
+    node.any_one = std::move(child);
+    return *node.any_one;
+  }
   ++node.children;
   return **nodes_.insert(std::move(child)).first;
 }
@@ -75,7 +82,8 @@ bool Index::add(const Filter& filter, Entry& entry) {
     node = &make_child(*node, segment, filter.literal);
   });
   Targets& targets = get_or_make(has_rest ? node->rest : node->here);
-  if (++targets.size_ == 1) {
+  ++targets.size_;
+  if (targets.size_ == 1) {
     targets.node_ = node;
     targets.literal = filter.literal;
     targets.hash = hash_name(creator, text) + (filter.literal ? 0 : 1);
@@ -86,7 +94,7 @@ bool Index::add(const Filter& filter, Entry& entry) {
   entry.targets_ = &targets;
   targets.list(entry);
   ++filters_;
-  if (filter.route && filter.literal) ++literal_routes_;
+  if (filter.is_literal_route()) ++literal_routes_;
   ++generation_;
   return targets.size_ == 1;
 }
@@ -95,9 +103,9 @@ void Index::replace(const Filter& filter, Entry& entry) {
   const Change changing(*this);
   Targets& targets = *entry.targets_;
   targets.unlist(entry);
-  if (entry.route && targets.literal) --literal_routes_;
+  if (entry.is_literal_route()) --literal_routes_;
   entry.assign(filter);
-  if (entry.route && targets.literal) ++literal_routes_;
+  if (entry.is_literal_route()) ++literal_routes_;
   targets.list(entry);
   ++generation_;
 }
@@ -107,9 +115,11 @@ void Index::remove(const Entry& entry) {
   Targets& targets = *entry.targets_;
   targets.unlist(entry);
   --filters_;
-  if (entry.route && targets.literal) --literal_routes_;
+  if (entry.is_literal_route()) --literal_routes_;
   ++generation_;
-  if (--targets.size_ != 0) return;
+  --targets.size_;
+  if (targets.size_ != 0) return;
+  // That was the last entry with its text, so the nodes that led only to it are removed.
   TrieNode* node = targets.node_;
   (node->rest.get() == &targets ? node->rest : node->here).reset();
   while (node->parent && node->is_unused()) {
@@ -129,6 +139,7 @@ void Index::remove(const Entry& entry) {
 
 void Index::change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags,
                         MonoTime now) {
+  // Returns 1, 0 or -1. The unsigned counters wrap around, so adding -1 subtracts one.
   const auto change = [&](std::uint32_t mask) {
     return static_cast<std::uint32_t>((flags & mask) != 0) -
            static_cast<std::uint32_t>((old_flags & mask) != 0);
@@ -181,7 +192,7 @@ void Index::set_state(State state) {
   if (state_.exchange(state) != state) ++generation_;
 }
 
-// The recursion is as deep as the longest filter has segments: 2,048 at most.
+// The depth of the recursion is the number of segments in the longest filter: 2,048 at most.
 void Index::descend(const TrieNode& node, std::string_view rest, Matches& matches) const {
   if (node.rest) matches.push_back(node.rest.get());
   const std::size_t dot = rest.find('.');
@@ -201,6 +212,8 @@ void Index::match(std::string_view creator, std::string_view name, Matches& matc
   if (found == spaces_.end() || name.empty() || hides(creator, name)) return;
   const Space& space = *found->second;
   descend(space.patterns, name, matches);
+  // No pattern matches a name with an empty segment. Checking that last keeps it off the path of
+  // names without matches.
   if (!matches.empty() &&
       (name.front() == '.' || name.back() == '.' || name.find("..") != std::string_view::npos))
     matches.clear();

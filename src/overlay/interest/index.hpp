@@ -1,8 +1,8 @@
-// Answers who wants a name: a trie of the table's filters, and the hashes of the names that have
-// groups.
+// The lookup structure that tells a publisher who wants a name. It holds a trie of the table's
+// filters, the hashes of the names that have groups, and the records of created names.
 //
-// Only the overlay's thread changes it. A subclass may lock it during changes for other readers.
-// state(), uses_routes(), filters() and generation() need no lock.
+// Only the overlay's thread changes it. A subclass may lock it during changes, so that other
+// threads can read it. state(), uses_routes(), filters() and generation() need no lock.
 #pragma once
 
 #include <atomic>
@@ -20,19 +20,19 @@
 
 namespace canopy::interest {
 
-// The same on every machine.
+// These hashes are sent to other peers, so they must be the same on every machine and release.
 std::uint64_t hash_text(std::string_view text, std::uint64_t seed = 0) noexcept;
 inline std::uint64_t hash_name(std::string_view creator, std::string_view name) noexcept {
   return hash_text(name, hash_text(creator));
 }
-// 0 stands for no key.
+// Returns 0 only for the empty key, which stands for no key.
 inline std::uint64_t hash_key(std::string_view key) noexcept {
   return key.empty() ? 0 : hash_text(key) | 1U;
 }
 
 // Groups with such names are always in the table, so a new inbox needs no search for them.
 inline bool is_inbox(std::string_view name) noexcept { return name.starts_with("_INBOX."); }
-// Peers with routes do the same for inboxes with a prefix such as "_INBOX_shop".
+// The same holds for inboxes with a longer prefix, such as "_INBOX_shop", among peers with routes.
 inline bool is_any_inbox(std::string_view name) noexcept { return scribe::is_reply_name(name); }
 
 // A direct subscription with room for this many messages rarely refuses one, so it shares channels.
@@ -40,18 +40,19 @@ inline constexpr std::size_t ample_room = 65'536;
 // How long a root counts messages for a subscriber that has left, and may resume.
 inline constexpr Duration counting_time = std::chrono::minutes(10);
 
+// What an owner says about a name that has a group. The values are part of the wire format.
 namespace name_flag {
-inline constexpr std::uint32_t known = 1;       // its root has a group of this name
-inline constexpr std::uint32_t member = 2;      // the owner has a subscription to it
-inline constexpr std::uint32_t created = 4;     // or deleted
-inline constexpr std::uint32_t restricted = 8;  // not everybody may join
-inline constexpr std::uint32_t resumed = 16;    // a subscription continues an earlier one
-inline constexpr std::uint32_t overtaken = 32;  // a matching filter was active before this entry
-inline constexpr std::uint32_t uncounted = 64;  // the member's subscriptions need no positions
-inline constexpr std::uint32_t waived = 128;    // the root has retired all positions
-inline constexpr std::uint32_t counting = 256;  // the root counts for a subscriber that has left
-inline constexpr std::uint32_t no_inbox = 512;  // owners up to 0.3.0 never say so
-inline constexpr std::uint32_t deleted = 1024;  // owners up to 0.4.0 never say so
+inline constexpr std::uint32_t known = 1;       // The owner is the group's root or a replica.
+inline constexpr std::uint32_t member = 2;      // The owner has a subscription to the group.
+inline constexpr std::uint32_t created = 4;     // The group was created, or has been deleted.
+inline constexpr std::uint32_t restricted = 8;  // Not everybody may join the group.
+inline constexpr std::uint32_t resumed = 16;    // A subscription continues an earlier one.
+inline constexpr std::uint32_t overtaken = 32;  // A matching filter was active before this entry.
+inline constexpr std::uint32_t uncounted = 64;  // The member's subscriptions need no positions.
+inline constexpr std::uint32_t waived = 128;    // The root has retired all positions.
+inline constexpr std::uint32_t counting = 256;  // The root counts for a subscriber that has left.
+inline constexpr std::uint32_t no_inbox = 512;  // The name is no inbox. New in 0.4.0.
+inline constexpr std::uint32_t deleted = 1024;  // The group has been deleted. New in 0.5.0.
 
 constexpr bool needs_positions(std::uint32_t flags) noexcept {
   return (flags & (member | uncounted)) == member;
@@ -65,29 +66,31 @@ struct NameCounts {
   std::uint32_t deleted = 0;
   std::uint32_t restricted = 0;
   MonoTime restricted_since = {};
-  std::uint32_t counted = 0;  // members that need positions
-  std::uint32_t roots = 0;
+  std::uint32_t counted = 0;  // This counts the members that need positions.
+  std::uint32_t roots = 0;    // This counts the owners with name_flag::known.
   std::uint32_t waived = 0;
-  MonoTime waived_until = MonoTime::min();  // `never` while a root has a waiver
+  // This is when the last waiver ended. It is `never` during a waiver, and min() if there was none.
+  MonoTime waived_until = MonoTime::min();
   bool may_be_inbox = true;
-  PeerRef root = {};  // the latest
-  MonoTime counted_until = {};
+  PeerRef root = {};            // This owner was the latest to set name_flag::known.
+  MonoTime counted_until = {};  // Until then, a member that has left may resume.
 
   bool needs_count(MonoTime now) const noexcept { return counted != 0 || now < counted_until; }
-  // Whether the routes reach all of the group's subscribers, and nobody needs its numbers.
+  // Whether the routes reach all of the group's subscribers, and nobody needs the root's positions.
   bool may_bypass_root(MonoTime now) const noexcept {
     return root && waived == roots && created == 0 && !needs_count(now);
   }
 };
 
-// A segment of some texts. The children other than `*` are in one table for the whole Index.
+// One segment of the texts in the trie. Its children other than `*` are in Index::nodes_, which
+// saves a map in each node.
 struct TrieNode {
   TrieNode* parent = nullptr;
-  std::string segment = {};  // at a root, the creator
-  std::unique_ptr<TrieNode> any_one = {};
-  std::unique_ptr<Targets> here = {};  // the text that ends with this segment
-  std::unique_ptr<Targets> rest = {};  // the one that goes on with `>`
-  std::uint32_t children = 0;
+  std::string segment = {};                // A node without a parent has the creator here.
+  std::unique_ptr<TrieNode> any_one = {};  // This is the child for `*`.
+  std::unique_ptr<Targets> here = {};      // Their text ends with this segment.
+  std::unique_ptr<Targets> rest = {};      // Their text continues with a final `>`.
+  std::uint32_t children = 0;              // This does not count `any_one`.
 
   bool is_unused() const noexcept { return children == 0 && !any_one && !here && !rest; }
 };
@@ -98,13 +101,14 @@ class Index {
 
   // Stores the filter in `entry`. Returns whether its text is new.
   bool add(const Filter& filter, Entry& entry);
-  // The text must be the same.
+  // Overwrites an entry that is in the index. The filter must have the same text.
   void replace(const Filter& filter, Entry& entry);
   void remove(const Entry& entry);
+  // Replaces one owner's flags for a name. Flags of 0 mean that the owner has no entry for it.
   void change_name(std::uint64_t hash, std::uint32_t old_flags, std::uint32_t flags, MonoTime now);
   void set_root(std::uint64_t hash, PeerRef root);
 
-  // Returns whether the record was news.
+  // Returns whether the record has changed anything.
   bool merge_record(const NameRecord& record);
   const CreatedNames& created_names() const noexcept { return records_; }
   // Names that match these patterns need a definition. Call it before another thread uses the
@@ -115,25 +119,26 @@ class Index {
   bool is_protected(std::string_view creator, std::string_view name) const;
 
   enum class State : std::uint8_t {
-    loading,   // publishes wait
-    bypassed,  // every message goes to its name's group, where patterns find it by announcement
-    current,
+    loading,   // The table has not arrived yet, and publishes wait.
+    bypassed,  // Every message goes to its name's group, which patterns find through directories.
+    current,   // Publishers rely on the table.
   };
   void set_state(State state);
   State state() const noexcept { return state_; }
   void set_uses_routes(bool uses) noexcept { uses_routes_ = uses; }
   bool uses_routes() const noexcept { return uses_routes_; }
 
-  // No filter matches this name. Call it before another thread uses the index.
+  // Makes this name match no filter. Call it before another thread uses the index.
   void hide(wire::GroupName name) { hidden_ = std::move(name); }
   bool hides(std::string_view creator, std::string_view name) const noexcept {
     return name == hidden_.name && creator == hidden_.creator;
   }
 
-  // Replaces the contents of `matches`, which are valid until the next change.
+  // Replaces the contents of `matches`, which stay valid until the next change. The Targets of the
+  // literal name, if there are any, come last.
   void match(std::string_view creator, std::string_view name, Matches& matches) const;
   bool has_log_for(const wire::GroupName& name) const;
-  // Null if no entry has this text.
+  // Returns null if no entry has this text.
   const Targets* find(const wire::GroupName& text, bool literal) const;
   const NameCounts* find_name(std::uint64_t hash) const;
   bool has_names() const noexcept { return !names_.empty(); }
@@ -141,13 +146,14 @@ class Index {
   bool has_restricted_names() const noexcept { return restricted_ != 0; }
   std::size_t filters() const noexcept { return filters_; }
   std::size_t literal_routes() const noexcept { return literal_routes_; }
-  // Changes with the filters and the state.
+  // This number increases whenever a filter or the state changes.
   std::uint64_t generation() const noexcept { return generation_; }
 
  private:
   virtual void begin_change() {}
   virtual void end_change() {}
 
+  // Calls begin_change() and end_change() around a scope.
   struct Change {
     explicit Change(Index& changed) : index(changed) { index.begin_change(); }
     ~Change() { index.end_change(); }
@@ -163,11 +169,13 @@ class Index {
   template <class Value>
   using ByText = boost::unordered_flat_map<std::string, Value, TextHash, std::equal_to<>>;
 
+  // The tries of one creator.
   struct Space {
     TrieNode patterns;
-    TrieNode literals;  // one level, keyed by the whole name
+    TrieNode literals;  // This trie has one level, whose segments are whole names.
   };
   using Edge = std::pair<const TrieNode*, std::string_view>;
+  // Hashes and compares nodes by their parent and segment.
   struct EdgeTraits {
     using is_transparent = void;
     static Edge edge(const Edge& given) noexcept { return given; }

@@ -5,24 +5,25 @@
 namespace canopy::interest {
 namespace {
 
-// In heartbeats.
-constexpr int sign_lead = 2;
-constexpr int age_interval = 5;
+constexpr int sign_lead = 2;     // Signs of life leave this many heartbeats before the digest.
+constexpr int age_interval = 5;  // Table::age() is called once in this many heartbeats.
 constexpr unsigned busy_mismatches_max = 3;
-constexpr std::size_t signs_max = 50'000;  // their marks fit in one digest
+constexpr std::size_t signs_max = 50'000;  // This many boot marks fit in one digest.
 
 }  // namespace
 
-// A peer with an empty table runs no timer.
+// The timers start here, because a peer with an empty table runs none.
 void Liveness::note_update() {
-  const MonoTime now = updated_at_ = host_.env.now();
+  const MonoTime now = host_.env.now();
+  updated_at_ = now;
   if (age_at_ == never) age_at_ = host_.env.wake_after(age_interval * host_.heartbeat());
   if (digest_at_ != never) return;
   digest_at_ = now + sign_interval * host_.heartbeat();
   sign_at_ = digest_at_ - sign_lead * host_.heartbeat();
 }
 
-// An owner's last sign of life may be a whole interval older than its outage.
+// An owner must outlast the retention time, so that publishers keep sending to it during an outage.
+// Its last sign of life may be a whole interval older than that outage.
 unsigned Liveness::silent_rounds_max() const {
   const auto heartbeats = static_cast<int>(host_.config.retention / host_.heartbeat());
   return static_cast<unsigned>(std::max(heartbeats + sign_interval, 3 * sign_interval) /
@@ -51,12 +52,18 @@ bool Liveness::on_digest(const pb::Digest& digest) {
   if (silent.contains(host_.own_mark())) changes_.remind();
   const bool agrees = table_.hash(silent) == digest.hash();
   const bool had_unlisted = table_.refresh(silent, agrees);
-  // Changes that are on their way explain a difference, but hardly several in a row.
+  // Changes that are on their way explain one difference, but hardly several in a row.
   const bool is_quiet = now >= updated_at_ + host_.heartbeat();
-  const bool compares =
-      !agrees && (is_quiet || had_unlisted || ++mismatches_ == busy_mismatches_max);
-  if (agrees || compares) mismatches_ = 0;
-  return compares;
+  if (agrees) {
+    mismatches_ = 0;
+    return false;
+  }
+  if (!is_quiet && !had_unlisted) {
+    ++mismatches_;
+    if (mismatches_ != busy_mismatches_max) return false;
+  }
+  mismatches_ = 0;
+  return true;
 }
 
 void Liveness::tick() {
@@ -76,6 +83,7 @@ void Liveness::tick() {
     sign_at_ = is_needed ? digest_at_ - sign_lead * host_.heartbeat() : never;
   }
   if (now >= age_at_) {
+    // The route of an owner that expires may have had a later last message than the group's root.
     const bool has_owners = table_.age(silent_rounds_max(), [this](const wire::GroupName& name) {
       host_.scribe.doubt_last(scribe::group_id(name, Id::bits));
     });

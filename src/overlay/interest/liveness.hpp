@@ -1,4 +1,4 @@
-// Keeps the owners in the table alive with one multicast for all of them.
+// Keeps the owners in the table alive with one multicast for all of them. No I/O. Not thread-safe.
 //
 // Every ten heartbeats the root sends a digest. Shortly before the next one, each owner sends a
 // sign of life up the tree. The digest names the owners whose sign was missing, which then age and
@@ -21,7 +21,7 @@ class Liveness {
   // Returns whether this peer should compare its table with its parent's.
   bool on_digest(const pb::Digest& digest);
   void tick();
-  // Table::age() forgets an owner after so many calls without a sign of life.
+  // Table::age() forgets an owner after this many calls without a sign of life.
   unsigned silent_rounds_max() const;
 
  private:
@@ -33,12 +33,13 @@ class Liveness {
   Changes& changes_;
   const SingleUpdates& singles_;
 
-  std::map<std::uint64_t, std::uint64_t> signs_;  // versions by boot mark, since the last digest
+  // The versions in the signs of life since the last digest, by boot mark.
+  std::map<std::uint64_t, std::uint64_t> signs_;
   MonoTime sign_at_ = never;
   MonoTime digest_at_ = never;
   MonoTime age_at_ = never;
   MonoTime updated_at_ = {};
-  unsigned mismatches_ = 0;  // in a row
+  unsigned mismatches_ = 0;  // This counts the consecutive digests that differed from the table.
 };
 
 }  // namespace canopy::interest

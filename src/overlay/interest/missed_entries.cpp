@@ -5,11 +5,13 @@
 namespace canopy::interest {
 namespace {
 
-constexpr std::size_t recent_max = table_filters_max;  // a daemon may bring all of them at once
-// In heartbeats. The first outlasts two series of an owner's quick reminders.
+constexpr std::size_t recent_max = table_filters_max;  // A daemon may add all filters at once.
+// A recent entry is kept for this many heartbeats, which outlasts two series of its owner's quick
+// reminders.
 constexpr int recent_lifetime = 12;
+// A loss in the table's group puts the changes of this many heartbeats before it in doubt.
 constexpr int second_root_time = 6;
-constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // as long as an empty group lasts
+constexpr Duration skipped_lifetime = std::chrono::minutes(10);  // An empty group lasts this long.
 constexpr std::size_t frame_entries_max = 1024;
 constexpr unsigned sends_max = 3;
 
@@ -20,17 +22,19 @@ std::uint64_t hash_of(const Filter& filter) {
 }  // namespace
 
 void MissedEntries::skipped_members(std::uint64_t name_hash, MonoTime published_at) {
-  // The entries of members that joined beyond a partition are still to come.
+  // The skip is also remembered, because the entries of members that joined beyond a partition are
+  // still to come.
   published_.note_skipped(name_hash, published_at);
   for (const PeerRef member : table_.members_of(name_hash, published_at))
     reports_[member].names[name_hash] = published_at;
 }
 
+// Notes the new entries that this peer may have published past just before they arrived.
 void MissedEntries::remember(const Table::News& news) {
   const MonoTime now = host_.env.now();
   if (!recent_.empty() && now >= swept_at_ + host_.heartbeat()) {
     swept_at_ = now;
-    // A full table makes room for the newest entries.
+    // A full list is swept with a shorter lifetime, to make room for the newest entries.
     const int lifetime = recent_count_ < recent_max ? recent_lifetime : 2;
     recent_count_ = 0;
     for (auto next = recent_.begin(); next != recent_.end();) {
@@ -42,13 +46,14 @@ void MissedEntries::remember(const Table::News& news) {
     }
   }
   const auto add = [&](bool is_filter, std::uint64_t id, std::optional<MonoTime> published) {
-    if (!published || *published < now - doubt_lifetime * host_.heartbeat() ||
-        ++recent_count_ > 2 * recent_max)
-      return;
+    if (!published || *published < now - doubt_lifetime * host_.heartbeat()) return;
+    ++recent_count_;
+    if (recent_count_ > 2 * recent_max) return;
     recent_[news.owner].push_back({news.version, is_filter, id, *published, now});
   };
   for (const Filter& filter : news.new_filters) {
-    // The owner has joined the pattern's tree before it announced the filter.
+    // An owner joins a pattern's tree before it announces the filter, so it has not missed a
+    // message that went into that tree for other subscribers.
     if (const auto published = published_.matching(filter);
         published && !table_.had_tree(filter, *published))
       add(true, filter.id, published);
@@ -56,12 +61,13 @@ void MissedEntries::remember(const Table::News& news) {
   for (const std::uint64_t hash : news.new_members) add(false, hash, skipped_at(hash));
 }
 
-// Its subscribers may have moved to another peer before a report could reach them, or be about to.
+// This peer has learned of a group late. Its subscribers may move to another peer before a report
+// reaches them, so the members that resume and the root are told as well.
 void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
   const MonoTime now = host_.env.now();
   if (skipped_at(name_hash) < now - skipped_lifetime) return;
-  // An older entry has kept publishes on the group's path, unless it came late too, or is
-  // that of a member without positions.
+  // If the group has an older entry, this peer has been sending to the group all along. That does
+  // not hold if the older entry came late too, or if a member needs no positions.
   if (since != MonoTime::min() && !may_have_skipped(name_hash) &&
       table_.members_of(name_hash, never, name_flag::uncounted).empty() &&
       !table_.members_of(name_hash, since - host_.heartbeat(), UINT32_MAX).empty())
@@ -73,20 +79,21 @@ void MissedEntries::note_late_group(std::uint64_t name_hash, MonoTime since) {
     reports_[root].bypassed_roots.insert(name_hash);
 }
 
-// Its subscriber may resume at another peer, under an entry that is newer than the message.
+// This peer has learned of a filter late. Its subscriber may resume at another peer, under an entry
+// that is newer than the missed message, so such entries are told as well.
 void MissedEntries::note_late_filter(const Filter& filter) {
   const std::span<const Entry* const> entries = table_.entries_like(filter);
   if (entries.empty()) return;
   MonoTime& until = skipped_until_[static_cast<std::uint16_t>(hash_of(filter))];
   until = std::max(until, host_.env.now() + host_.config.outage_max());
   for (const Entry* entry : entries)
-    if (entry->since + age_error_max >= filter.since && !entry->away) skipped(*entry);
+    if (entry->since + age_error_max >= filter.since && !entry->is_away()) skipped(*entry);
 }
 
 void MissedEntries::review_filters(const Table::News& news) {
   for (const auto* filters : {&news.new_filters, &news.late_filters}) {
     for (const Filter& filter : *filters)
-      if (!skipped_until_.empty() && !filter.route && may_have_skipped(hash_of(filter)))
+      if (!skipped_until_.empty() && !filter.is_route() && may_have_skipped(hash_of(filter)))
         reports_[filter.owner].filters.insert(filter.id);
   }
   for (const Filter& filter : news.late_filters) {
@@ -127,10 +134,12 @@ void MissedEntries::on_table_lost() {
   }
 }
 
-// The owner's ages leave out the time in transit, which hides a loss if its reminders are as late
-// as the change. An age in the other direction errs on the safe side.
+// Lets the owner judge whether the entry came too late. The ages that the owner sends leave out the
+// time in transit, which hides a loss if its reminders are as late as the change. An age that is
+// sent to the owner errs on the safe side.
 void MissedEntries::ask_owner(PeerRef owner, Recent& entry) {
-  if (std::exchange(entry.asked, true)) return;
+  if (entry.asked) return;
+  entry.asked = true;
   if (!entry.is_filter) note_late_group(entry.id, entry.arrived_at);
   pb::Doubt& doubt = *next_entry(owner).add_doubts();
   doubt.set_version(entry.version);
@@ -139,8 +148,9 @@ void MissedEntries::ask_owner(PeerRef owner, Recent& entry) {
   doubt.set_age_ms(age_ms(entry.published_at, host_.env.now()));
 }
 
-// In a large ring, nearly all publishers had the change in time. Their suspicions merge on the way
-// through the tree, so that they need no link to the owner.
+// The owner has given up waiting for some changes. Certain losses are reported, and the owner
+// judges the rest. In a large ring, nearly all publishers had the change in time. They first send
+// suspicions, which merge on their way through the tree, so that they need no link to the owner.
 void MissedEntries::question(const Table::News& news) {
   const auto [last_version, sent_at] = news.unconfirmed.value();
   report_recent(news.owner, [last = last_version, sent = sent_at](const Recent& entry) {
@@ -175,7 +185,8 @@ void MissedEntries::on_news(const Table::News& news, bool heard) {
   if (host_.env.now() >= pruned_at_ + host_.heartbeat()) prune_reports();
 }
 
-// An owner that has expired comes back with late entries.
+// The reports for an owner that has expired can go, because its entries count as late if it
+// returns.
 void MissedEntries::prune_reports() {
   pruned_at_ = host_.env.now();
   std::erase_if(reports_, [this](const auto& report) { return !table_.has_entries(report.first); });
@@ -211,14 +222,18 @@ void MissedEntries::send_report(PeerRef owner) {
     if (host_.env.now() < pending.due) continue;
     pending.frame.mutable_missed()->set_number(number);
     send_(owner, pending.frame, {});
-    pending.due = host_.env.now() + host_.heartbeat() * ++pending.sends;
+    ++pending.sends;
+    pending.due = host_.env.now() + host_.heartbeat() * pending.sends;
   }
   std::erase_if(report.frames, [](const auto& sent) { return sent.second.sends == sends_max; });
 }
 
+// Returns the frame to which the next item for this owner is to be added. A frame that has been
+// sent takes no more items.
 pb::Missed& MissedEntries::next_entry(PeerRef owner) {
   auto& frames = reports_[owner].frames;
-  if (++entries_ % frame_entries_max == 0 || frames.empty() || frames.rbegin()->second.sends != 0)
+  ++entries_;
+  if (entries_ % frame_entries_max == 0 || frames.empty() || frames.rbegin()->second.sends != 0)
     frames.try_emplace(entries_);
   return *frames.rbegin()->second.frame.mutable_missed();
 }

@@ -1,5 +1,6 @@
-// Tells owners that this peer may have published past their subscribers. A report waits until the
-// owner is heard from, because it was usually out of reach. Without a receipt it is repeated twice.
+// Tells owners that this peer may have published messages which their subscribers should have got,
+// because it lacked their entries. A report waits until the owner is heard from, because the owner
+// was usually out of reach. Without a receipt it is repeated twice. No I/O. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -21,14 +22,15 @@ class MissedEntries {
   // A message has not reached this filter's subscriber, or the members that a group had then.
   void skipped(const Entry& entry) { reports_[entry.owner].filters.insert(entry.id); }
   void skipped_members(std::uint64_t name_hash, MonoTime published_at);
-  // No root has numbered that message either, so subscribers that resume must be told as well.
+  // No root has numbered a message to this group, so subscribers that resume must be told as well.
   void skipped_root(std::uint64_t name_hash) { note_late_group(name_hash, MonoTime::min()); }
-  // Checks the entries that came late, and reports to their owner if it was `heard` itself.
+  // Checks the entries that came late. `heard` says that the update came from the owner itself,
+  // which is then sent its reports.
   void on_news(const Table::News& news, bool heard);
   // Reports to the owners that a digest has just called alive.
   void on_digest();
-  // The table's group may have had two roots, of which one confirmed a change for the other's
-  // peers.
+  // The table's group has reported a loss. It may have had two roots, one of which confirmed a
+  // change that the other's peers did not have.
   void on_table_lost();
   void on_receipt(PeerRef owner, std::uint64_t number) { reports_[owner].frames.erase(number); }
   // Sends the reports without waiting for their owners.
@@ -45,8 +47,9 @@ class MissedEntries {
   struct Report {
     std::set<std::uint64_t> filters;
     std::set<std::uint64_t> bypassed_roots;
-    std::map<std::uint64_t, MonoTime> names;  // for a member that had joined by then
-    std::map<std::uint64_t, PendingFrame> frames;
+    // Each name is reported only if the owner had joined its group by that time.
+    std::map<std::uint64_t, MonoTime> names;
+    std::map<std::uint64_t, PendingFrame> frames;  // The key is the number that a receipt repeats.
   };
 
   // An entry that came as a change after this peer had published a similar name. That is a loss
@@ -54,11 +57,11 @@ class MissedEntries {
   struct Recent {
     std::uint64_t version = 0;
     bool is_filter = false;
-    std::uint64_t id = 0;  // of the filter, or the hash of the name
+    std::uint64_t id = 0;  // This is the id of the filter, or the hash of the name.
     MonoTime published_at;
     MonoTime arrived_at;
-    bool asked = false;      // the owner has been asked to judge it
-    bool suspected = false;  // it has been sent a suspicion
+    bool asked = false;      // The owner has been sent a Doubt about it.
+    bool suspected = false;  // The owner has been sent a Suspicion about it.
   };
 
   PublishedNames::Time skipped_at(std::uint64_t name_hash) const {
@@ -84,9 +87,9 @@ class MissedEntries {
   // hash, which bounds the size.
   std::map<std::uint16_t, MonoTime> skipped_until_;
   std::map<PeerRef, Report> reports_;
-  std::uint64_t entries_ = 0;
+  std::uint64_t entries_ = 0;  // This counts the items of all reports, and numbers their frames.
   std::map<PeerRef, std::vector<Recent>> recent_;
-  std::size_t recent_count_ = 0;  // since the last sweep
+  std::size_t recent_count_ = 0;  // The last sweep's count, plus the entries offered since.
   MonoTime swept_at_ = {};
   MonoTime pruned_at_ = {};
   PublishedNames published_;

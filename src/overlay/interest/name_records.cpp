@@ -10,9 +10,9 @@
 namespace canopy::interest {
 namespace {
 
-// The disk is rewritten when it has twice the records, and so many more.
+// The file is rewritten when it holds twice as many records as there are names, plus this number.
 constexpr std::size_t replaced_records_min = 4096;
-// A wrong clock must leave room for later generations.
+// Even a clock that is far ahead must leave room for later generations.
 constexpr std::int64_t clock_seconds_max = 0xf000'0000;
 
 NameKey key_of(const Id& group, const wire::GroupName& name) {
@@ -59,7 +59,8 @@ scribe::NameHistory NameRecords::history_of(const wire::GroupState& state) const
     history.has_room =
         names().records(CreatedNames::bucket_of(key.hash)).size() < CreatedNames::records_max;
   }
-  // By the clock, a creation follows even a deletion that this peer has not heard of.
+  // Taking the generation from the clock puts a creation after even a deletion that this peer has
+  // not heard of.
   history.next_generation = std::max(seconds_of(hooks_.wall_now()), history.generation + 1);
   return history;
 }
@@ -68,7 +69,8 @@ scribe::Validity NameRecords::validity_of(const wire::GroupState& state) const {
   using enum scribe::Validity;
   const NameRecord* record = names().size() == 0 ? nullptr : names().find(key_of(state));
   if (!record) return valid;
-  // An older peer may have created or deleted the group without a record, so its word stands.
+  // A state without a generation comes from a peer of 0.5.0 or earlier. That peer may have created
+  // or deleted the group without writing a record, so its state is trusted.
   const bool has_generation = state.generation != 0;
   if (state.deleted())
     return has_generation && record->exists() && state.generation < record->generation ? obsolete
@@ -130,14 +132,15 @@ MonoTime NameRecords::sealed_at(const Id& group) const {
   return time == never ? MonoTime::min() : time;
 }
 
-// A publisher keeps its messages for at most twice the retention time.
+// Notes the time before which none of the group's messages may be replayed. Old times are
+// forgotten, because a publisher keeps its messages for at most twice the retention time.
 void NameRecords::seal(std::uint64_t id, MonoTime time) {
   if (const MonoTime known = sealed_.deadline_of(id); known == never || known < time)
     sealed_.schedule(id, time);
   sealed_.take_due(host_.env.now() - 3 * host_.config.retention);
 }
 
-// A peer that starts later has not seen the change, and learns its time from the record.
+// A peer that starts later has not seen the change, so the record tells it the time.
 void NameRecords::write_seal(pb::NameRecord& entry) const {
   const MonoTime time = sealed_.deadline_of(entry.id());
   if (time == never) return;
@@ -167,14 +170,16 @@ bool NameRecords::merge(const pb::NameRecord& entry, Source source) {
   const NameRecord* found = names().find(record.key);
   const NameRecord before = found ? *found : NameRecord{record.key};
   const bool has_changed = index_.merge_record(record);
-  // The subjects go with the record that gives the mode. Of two equal ones, any fixed rule will do.
   const NameRecord both = merged(before, record);
   const bool seals =
       before.exists() && (both.deleted_generation != before.deleted_generation ||
                           (before.restricted != 0 && both.list_mark != before.list_mark));
-  // The disk has a name's earlier records too, so its changes are not news.
+  // The disk also has a name's earlier records, so a change between two of those did not happen
+  // now.
   if (seals && source != Source::disk) seal(entry.id(), host_.env.now());
   if (has_changed) read_seal(entry);
+  // The subjects come from the record that gives the mode. Between two equal records, the
+  // comparison of their subjects makes every peer choose the same.
   const bool is_current = record.generation > both.deleted_generation;
   const bool was_current = before.generation > both.deleted_generation;
   const bool wins = !was_current || is_later(record, before) ||
@@ -198,13 +203,15 @@ void NameRecords::set_subjects(const NameKey& key, const wire::GroupName& name,
   if (subjects.empty() || !scribe::valid_name(name) || !durable::parse(subjects, parsed)) return;
   Log& log = logs_.emplace(key, Log{name, subjects}).first->second;
   for (const std::string& pattern : parsed.patterns()) {
-    // It is inactive, because the table may lack the groups that it matches.
+    // The filter stays inactive, because the table may lack the groups that it matches.
     const Filter filter{.name = {pattern, name.creator},
+                        .kind = FilterKind::log_subject,
                         .token_key = parsed.token_key(),
                         .owner = host_.self(),
                         .since = host_.env.now(),
                         .log = name.name};
-    if (index_.add(filter, log.entries.emplace_back())) new_texts_.push_back(filter);
+    const bool is_new_text = index_.add(filter, log.entries.emplace_back());
+    if (is_new_text) new_texts_.push_back(filter);
   }
   subjects_ += log.entries.size();
   host_.env.wake_after({});
@@ -290,7 +297,8 @@ void NameRecords::send_round(Unsent unsent) {
   pb::Update update;
   *update.mutable_created() = unsent.names;
   const auto confirmed = [this, unsent = std::move(unsent)](Rounds::Result result) {
-    // The leaves pass news on to their neighbours in the table's tree.
+    // If the round has missed some peers, the leaves get the records directly, and pass them on to
+    // their neighbours in the table's tree.
     if (result != pb::Outcome::COMPLETE) {
       pb::Frame frame;
       *frame.mutable_names() = unsent.names;
@@ -307,7 +315,7 @@ void NameRecords::describe(pb::NameBuckets& buckets) const {
 }
 
 void NameRecords::send_buckets(PeerRef to, const std::vector<std::size_t>& buckets) const {
-  // The answer to an earlier request is still on its way.
+  // Such a backlog means that the answer to an earlier request is still on its way.
   if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
   for_each_chunk(buckets, [&](const pb::Names& chunk) {
     pb::Frame frame;
@@ -341,8 +349,10 @@ bool NameRecords::on_frame(PeerRef from, const pb::Frame& frame) {
   } else if (frame.has_name_buckets()) {
     answer(from, frame.name_buckets());
   } else if (frame.has_names()) {
-    // What no round has brought may be new to the neighbours too. More of it may be arriving.
-    if (take(frame.names())) compare_at_ = host_.env.wake_after(host_.heartbeat() / 10);
+    // Records that no round has brought may be new to the neighbours too. The comparison with them
+    // waits a moment, because more records may be arriving.
+    const bool has_news = take(frame.names());
+    if (has_news) compare_at_ = host_.env.wake_after(host_.heartbeat() / 10);
     const auto& wanted = frame.names().wanted();
     if (!wanted.empty() && std::cmp_less_equal(wanted.size(), CreatedNames::bucket_count))
       send_buckets(from, std::vector<std::size_t>(wanted.begin(), wanted.end()));

@@ -1,8 +1,8 @@
-// Keeps this peer's CreatedNames equal to the ring's and on its disk, and judges a root's states by
-// them. README.md explains the protocol.
+// Keeps this peer's records of created names equal to those of the ring, saves them on disk, and
+// checks a root's states against them. README.md explains the protocol. No I/O. Not thread-safe.
 //
-// A record of a durable group also has its subjects. They stay in the Index while the group exists,
-// so that no publisher passes a log by when the owners of the table's entries are out of reach.
+// The record of a durable group also has its subjects. They stay in the Index while the group
+// exists, so that no publisher skips a log when the owners of the table's entries are out of reach.
 #pragma once
 
 #include <list>
@@ -18,7 +18,7 @@ class NameRecords {
  public:
   struct Hooks {
     std::function<WallTime()> wall_now;
-    // As peer::Host::keep_names().
+    // Saves chunks of records, as peer::Host::keep_names() does.
     std::function<void(const std::vector<std::string>&, bool replaces)> keep;
   };
   // Gets the subjects whose texts are new in the Index.
@@ -40,7 +40,7 @@ class NameRecords {
   // Replaces what the disk has, as after a failure to write.
   void save_all();
 
-  // --- As in scribe::NameMemory, without the names that an operator has closed ---
+  // --- These implement scribe::NameMemory, except for the names that an operator has closed ---
   scribe::NameHistory history_of(const wire::GroupState& state) const;
   scribe::Validity validity_of(const wire::GroupState& state) const;
   bool is_recorded(const wire::GroupState& state) const;
@@ -49,10 +49,11 @@ class NameRecords {
   bool is_durable(const Id& group, const wire::GroupName& name) const;
 
   // --- Other peers ---
+  // Adds the checksum of each bucket that is not empty.
   void describe(pb::NameBuckets& buckets) const;
   // Sends the records that differ from the peer's, and asks for its own.
   void answer(PeerRef to, const pb::NameBuckets& theirs);
-  // Returns whether any record was new.
+  // Merges and saves these records. Returns whether any of them was new.
   bool take(const pb::Names& names);
   // Returns whether the frame was for this class.
   bool on_frame(PeerRef from, const pb::Frame& frame);
@@ -64,8 +65,8 @@ class NameRecords {
  private:
   struct Log {
     wire::GroupName name;
-    std::string subjects;           // an encoded durable::Subjects
-    std::list<Entry> entries = {};  // in the Index
+    std::string subjects;           // This is an encoded durable::Subjects.
+    std::list<Entry> entries = {};  // They are in the Index, so they must not move.
   };
   enum class Source : std::uint8_t { disk, peer };
   struct Unsent {
@@ -93,12 +94,15 @@ class NameRecords {
   Rounds& rounds_;
   const Hooks hooks_;
   const OnTexts on_texts_;
-  std::map<NameKey, Log> logs_;  // those with subjects
+  std::map<NameKey, Log> logs_;  // Only the logs that have subjects are here.
   std::size_t subjects_ = 0;
-  scribe::DeadlineSet<std::uint64_t> sealed_;  // the times of sealed_at(), by NameKey::id
-  std::vector<Filter> new_texts_;  // for the next tick, by when the disk's groups are restored
+  // The times that sealed_at() returns, by NameKey::id.
+  scribe::DeadlineSet<std::uint64_t> sealed_;
+  // `on_texts_` gets these in the next tick, by when the groups on disk have been restored.
+  std::vector<Filter> new_texts_;
   std::vector<Unsent> unsent_;
-  std::size_t saved_ = 0;  // records on the disk, including those that later ones have replaced
+  // The number of records on disk, including those that later ones have replaced.
+  std::size_t saved_ = 0;
   MonoTime compare_at_ = never;
 };
 

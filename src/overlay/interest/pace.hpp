@@ -12,6 +12,7 @@ namespace canopy::interest {
 
 class Pace {
  public:
+  // Returns the earliest time at which the next batch may leave.
   MonoTime next(Duration interval, std::size_t outstanding) const noexcept {
     return std::max(sent_at_ + interval * static_cast<Duration::rep>(outstanding),
                     paid_until_ - burst * interval);
@@ -22,9 +23,10 @@ class Pace {
   }
 
  private:
-  static constexpr int burst = 4;  // a subject takes so many rounds
+  static constexpr int burst = 4;  // A subscription to a new subject takes this many rounds.
 
   MonoTime sent_at_ = {};
+  // This is when the batches so far would have ended if each had taken a whole interval.
   MonoTime paid_until_ = {};
 };
 

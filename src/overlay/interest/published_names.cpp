@@ -8,7 +8,8 @@ namespace canopy::interest {
 namespace {
 
 constexpr std::size_t published_names_max = 4096;
-// After an overflow. A publisher that puts identifiers into names then rarely pays for the map.
+// After an overflow, no names are kept for this long. A publisher that puts identifiers into its
+// names then rarely pays for the map.
 constexpr Duration overflow_pause = std::chrono::seconds(1);
 
 void raise_to(PublishedNames::Time& time, const PublishedNames::Time& at) {
@@ -23,6 +24,7 @@ std::size_t PublishedNames::prefix_of(std::string_view name) noexcept {
   return prefix % prefixes;
 }
 
+// Empties the map if it is full, and returns whether names are being kept now.
 bool PublishedNames::keeps_names(MonoTime now) {
   if (by_name_.size() == published_names_max) {
     for (const auto& [hash, times] : std::exchange(by_name_, {})) {

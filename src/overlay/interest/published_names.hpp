@@ -1,6 +1,8 @@
-// When this peer last published to each name. The answers may be too late, but never too early.
+// Remembers when this peer last published to each name, in bounded memory. An answer may be later
+// than the truth, but never earlier, so it can cause a needless loss report but never hide a loss.
 //
-// Exact names keep a late entry from causing a report by every publisher in the ring.
+// Names are kept exactly where possible, or a late entry would cause a report by every publisher in
+// the ring. No I/O. Not thread-safe.
 #pragma once
 
 #include <array>
@@ -18,7 +20,9 @@ class PublishedNames {
   void note(std::string_view creator, std::string_view name, MonoTime now, bool skips_group);
   void note_skipped(std::uint64_t name_hash, MonoTime now);
 
+  // When this peer last published to a name that the filter may match.
   Time matching(const Filter& filter) const;
+  // When a message to this name last skipped the name's group.
   Time skipped(std::uint64_t name_hash, bool may_be_inbox) const;
 
  private:
@@ -32,10 +36,10 @@ class PublishedNames {
   bool keeps_names(MonoTime now);
   Times times_of(std::uint64_t name_hash) const;
 
-  std::array<Time, prefixes> by_prefix_{};  // of the first two bytes
+  std::array<Time, prefixes> by_prefix_{};  // The index is a hash of a name's first two bytes.
   boost::unordered_flat_map<std::uint64_t, Times> by_name_;
-  Times inboxes_;  // each is used once, so they would crowd out all other names
-  Times others_;   // the latest of the names that are not kept
+  Times inboxes_;  // Inboxes share these, because each is used once and they would fill the map.
+  Times others_;   // These are the latest times of the names that are not kept.
   MonoTime paused_until_ = MonoTime::min();
 };
 

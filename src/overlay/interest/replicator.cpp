@@ -5,14 +5,16 @@
 namespace canopy::interest {
 namespace {
 
-constexpr std::size_t askers_max = 1024;
-constexpr std::size_t repairs_max = 64;  // owners asked at once
-// Neighbours are asked in turn. Then all owners are asked for their versions, and have as long.
+constexpr std::size_t deferred_fetches_max = 1024;
+constexpr std::size_t repairs_max = 64;  // This many owners are asked at once.
+// A fetch goes to this many neighbours in turn. If none answers, all owners are asked for their
+// versions, and get as many pauses to answer.
 constexpr unsigned fetch_attempts = 8;
+// Under overload, only one in this many differing digests leads to a comparison with the parent.
 constexpr unsigned skipped_digests_max = 3;
-// In heartbeats.
-constexpr int older_peer_memory = 10;
-constexpr int overtaken_patience = 2;
+// The following times are in heartbeats.
+constexpr int older_peer_memory = 10;  // An older peer counts for this long after its link closes.
+constexpr int overtaken_wait = 2;      // A missing change has this long to arrive by itself.
 
 template <class Message>
 bool parse(std::string_view bytes, Message& message) {
@@ -31,7 +33,10 @@ void Replicator::start() {
 void Replicator::join() {
   join_at_ = never;
   host_.scribe.join(table_group(), [this](boost::system::error_code error) {
-    if (error) return on_detached(group_);
+    if (error) {
+      on_detached(group_);
+      return;
+    }
     changes_.remind();
     fetches_ = 0;
     fetch_table();
@@ -44,16 +49,22 @@ void Replicator::on_detached(const Id& group) {
 
 void Replicator::depart() {
   departed_ = true;
-  join_at_ = fetch_at_ = repair_at_ = never;
+  join_at_ = never;
+  fetch_at_ = never;
+  repair_at_ = never;
   update_state();
 }
 
 void Replicator::when_loaded(std::function<void()> task) {
-  if (!is_loading() && held_.empty()) return task();
-  held_.push_back(std::move(task));
+  if (!is_loading() && held_.empty()) {
+    task();
+  } else {
+    held_.push_back(std::move(task));
+  }
 }
 
-bool Replicator::is_loading() {
+// A tick that is more than half a heartbeat late shows that this process has been paused.
+void Replicator::refresh_after_pause() {
   if (awake_at_ != never && !departed_ && host_.env.now() > awake_at_ + host_.heartbeat() / 2) {
     awake_at_ = never;
     refresh_until_ =
@@ -61,9 +72,15 @@ bool Replicator::is_loading() {
     fetches_ = 0;
     fetch_table();
   }
+}
+
+bool Replicator::is_loading() {
+  refresh_after_pause();
   return index_.state() == Index::State::loading || refresh_until_ != never;
 }
 
+// Advertises what this peer's links and limits rule out, and switches between shared rounds and
+// single updates.
 void Replicator::review_restrictions() {
   if (singles_.review(without_rounds_.any())) {
     rounds_.set_suspended(singles_.is_in_use());
@@ -72,17 +89,21 @@ void Replicator::review_restrictions() {
     hooks_.upkeep_changed();
   }
   changes_.set_restrictions({without_table_.any(), forbids_routes(), singles_.announces()});
+  // The last shared round has passed down the tree once this peer's announcement of an older peer
+  // is confirmed, or once another peer's announcement has arrived.
   if (singles_.announces() && !announces_older_peer_) {
     changes_.when_confirmed([this] {
       rounds_have_ended_ = singles_.is_in_use();
-      answer_askers();
+      answer_deferred_fetches();
     });
   }
   announces_older_peer_ = singles_.announces();
   const std::set<PeerRef>& announcers = table_.announcers_of_older_peers();
-  if (announcers.size() > announcers.count(host_.self()) &&
-      !std::exchange(rounds_have_ended_, true))
-    answer_askers();
+  const bool other_announces = announcers.size() > announcers.count(host_.self());
+  if (other_announces && !rounds_have_ended_) {
+    rounds_have_ended_ = true;
+    answer_deferred_fetches();
+  }
 }
 
 // Only a root can apply its limits on publish rates.
@@ -90,14 +111,18 @@ bool Replicator::forbids_routes() const {
   return without_routes_.any() || host_.scribe.access_control().limits_rates();
 }
 
+// Derives the state of the Index from the table and the links, and releases the waiting tasks.
 void Replicator::update_state() {
   using State = Index::State;
   const bool sees_older_peer = without_table_.any();
   review_restrictions();
-  if (!loaded_ && !departed_ && host_.env.now() < hold_until_ &&
-      !(sees_older_peer && hold_until_ != never))
-    return;
-  if (std::exchange(hold_until_, MonoTime{}) != MonoTime{} && !departed_) advertiser_.start();
+  // A peer that has started does not wait for the table if an older peer makes it unusable anyway.
+  const bool waits_for_table = !loaded_ && !departed_ && host_.env.now() < hold_until_ &&
+                               !(sees_older_peer && hold_until_ != never);
+  if (waits_for_table) return;
+  const bool was_holding = hold_until_ != MonoTime{};
+  hold_until_ = {};
+  if (was_holding && !departed_) advertiser_.start();
   // With a limit on creators, only the root can say whether a name may be used.
   const bool usable = loaded_ && table_.is_usable() && !sees_older_peer && !host_.config.creators;
   index_.set_state(usable ? State::current : State::bypassed);
@@ -115,13 +140,14 @@ void Replicator::update_state() {
 
 void Replicator::on_link(PeerRef peer, std::optional<std::uint64_t> features) {
   for (OlderPeers* older : {&without_table_, &without_routes_, &without_rounds_}) {
-    if (features && (*features & older->feature) == 0) {
-      older->linked.insert(peer);
-      older->until = never;
+    if (features && older->lacks_feature(*features)) {
+      older->add(peer);
       update_state();
-    } else if (older->linked.erase(peer) != 0 && older->linked.empty()) {
-      older->until = host_.env.wake_after(older_peer_memory * host_.heartbeat());
+      continue;
     }
+    const bool was_last = older->remove(peer);
+    if (was_last)
+      older->remember_until(host_.env.wake_after(older_peer_memory * host_.heartbeat()));
   }
 }
 
@@ -137,9 +163,12 @@ bool Replicator::on_multicast(const wire::Multicast& message) {
   if (message.group != group_) return false;
   pb::Round round;
   if (message.count == 1 && parse(message.body.view(), round)) {
-    if (round.updates().empty()) apply_serialized(message.body.view());  // a single update
+    // The same bytes may be a single Update, whose fields do not overlap with those of a Round.
+    if (round.updates().empty()) apply_serialized(message.body.view());
     on_round(message.id, round);
   }
+  // A request from SingleUpdates is answered like a request round: once this peer's own changes are
+  // confirmed.
   if (message.asking.asker) {
     host_.scribe.expect_replies(message, 1);
     changes_.when_confirmed([this, id = message.id] { host_.scribe.decline(id); });
@@ -154,16 +183,23 @@ void Replicator::on_round(const wire::MessageId& id, const pb::Round& round) {
     if (suspicion.owner() == own_mark) changes_.on_suspicion(suspicion);
   if (round.is_request()) changes_.when_confirmed([this, id] { host_.scribe.acknowledge(id); });
   if (round.has_digest()) {
-    // In an overloaded ring, most of the difference is still on its way.
-    if (liveness_.on_digest(round.digest()) && parent() && loaded_ && !departed_ &&
-        (rounds_.slowness() == 1 || ++skipped_digests_ % skipped_digests_max == 0)) {
-      pb::Frame frame;
-      (*frame.mutable_fetch() = table_.versions()).set_wants_unlisted(true);
-      host_.send(parent(), frame);
-    }
+    const bool differs = liveness_.on_digest(round.digest());
+    if (differs && parent() && loaded_ && !departed_) compare_with_parent();
     hooks_.digest();
   }
   update_state();
+}
+
+void Replicator::compare_with_parent() {
+  // In an overloaded ring, most of the difference is still on its way.
+  if (rounds_.slowness() != 1) {
+    ++skipped_digests_;
+    if (skipped_digests_ % skipped_digests_max != 0) return;
+  }
+  pb::Frame frame;
+  *frame.mutable_fetch() = table_.versions();
+  frame.mutable_fetch()->set_wants_unlisted(true);
+  host_.send(parent(), frame);
 }
 
 void Replicator::apply_serialized(std::string_view bytes) {
@@ -174,20 +210,22 @@ void Replicator::apply_serialized(std::string_view bytes) {
   if (update.asks_owners()) changes_.remind();
 }
 
+// `from` is empty for an update that came through the table's group.
 void Replicator::apply(const pb::Update& update, PeerRef from) {
   const PeerRef owner = table_.owner_of(update);
-  // An earlier process with this peer's name is an owner like any other.
   if (!owner) return;
   liveness_.note_update();
+  // An earlier process with this peer's name has another ref, and is an owner like any other.
   if (owner == host_.self()) return;
+  // A release without routes drops their fields from the pages that it passes on.
   const bool is_partial = update.pages() != 0 && !update.has_routes() && from != owner;
   const Table::News news = table_.apply(owner, update, host_.env.now(), is_partial);
   advertiser_.on_news(news);
-  for (const pb::Filter& ended : update.ended()) advertiser_.cover_ended(ended);
+  for (const pb::Filter& ended : update.ended()) advertiser_.report_ended(ended);
   hooks_.news(news, !from || from == owner);
   if (table_.behind().empty() || (update.pages() == 0 && table_.behind().contains(owner)))
     repairs_ = 0;
-  // A change that was overtaken arrives in a moment.
+  // The repair waits a moment, because a change that was only overtaken is about to arrive.
   if (!table_.behind().empty() && repair_at_ == never)
     repair_at_ = host_.env.wake_after(host_.heartbeat() / 20);
 }
@@ -204,27 +242,34 @@ void Replicator::on_lost(const Id& group) {
 
 // --- Fetching ---
 
-// The parent comes first, because it has every update that this peer's membership came too late
-// for.
+// Asks the next candidate for what this table lacks. The parent comes first, because it has every
+// update that was multicast before this peer joined.
 void Replicator::fetch_table() {
   fetch_at_ = never;
   wire::Peers candidates;
   if (parent()) candidates.push_back(parent());
   for (const PeerRef leaf : host_.pastry.closest(group_, fetch_attempts))
     if (leaf != host_.self()) candidates.push_back(leaf);
-  if (candidates.empty()) return set_loaded();
-  // When many peers start together, most of a root's neighbours are waiting for it.
+  if (candidates.empty()) {
+    set_loaded();
+    return;
+  }
+  // When many peers start together, most of a root's neighbours are waiting for its table. It
+  // therefore prefers the peers that have neither asked it nor been asked.
   if (is_awaited_root()) {
     const wire::Peers children = host_.scribe.view(group_).value_or(scribe::GroupView{}).children;
     candidates.insert(candidates.end(), children.begin(), children.end());
     std::stable_partition(candidates.begin(), candidates.end(), [this](PeerRef peer) {
-      return !askers_.contains(peer) && !sources_.contains(peer);
+      return !deferred_fetches_.contains(peer) && !sources_.contains(peer);
     });
   }
-  std::erase_if(candidates, [this](PeerRef peer) { return without_table_.linked.contains(peer); });
+  std::erase_if(candidates, [this](PeerRef peer) { return without_table_.is_linked(peer); });
 
   if (candidates.empty()) fetches_ = std::max(fetches_, fetch_attempts);
-  if (fetches_ >= 2 * fetch_attempts && table_.behind().empty()) return set_loaded();
+  if (fetches_ >= 2 * fetch_attempts && table_.behind().empty()) {
+    set_loaded();
+    return;
+  }
   if (fetches_ == fetch_attempts) changes_.ask_owners();
   if (fetches_ < fetch_attempts) {
     const PeerRef source = candidates[is_awaited_root() ? 0 : fetches_ % candidates.size()];
@@ -246,52 +291,59 @@ Duration Replicator::fetch_pause() const {
   return usual * (1 << std::min(fetches_ + (rounds_.slowness() > 1 ? 2 : 0), 3U));
 }
 
+// Whether this peer is the root of a large ring's table group, and has no table for its children.
 bool Replicator::is_awaited_root() const {
   return !loaded_ && !host_.is_small_ring() && host_.scribe.is_root(group_);
 }
 
 PeerRef Replicator::parent() const { return host_.scribe.parent(group_); }
 
-// In a large ring, only the root needs links to the owners. The others ask their parents, which
-// are catching up at the same time. A root without a table does not wait, because all wait for it.
+// Fetches the changes that the table has missed. In a large ring, only the root opens links to the
+// owners. The others ask their parents, which are catching up at the same time. A root without a
+// table does not wait for overtaken changes, because all peers wait for it.
 void Replicator::repair() {
-  const bool is_urgent = std::exchange(repairs_from_owners_, false) || host_.is_small_ring() ||
-                         singles_.is_in_use() || is_awaited_root();
+  const bool is_urgent =
+      repairs_from_owners_ || host_.is_small_ring() || singles_.is_in_use() || is_awaited_root();
+  repairs_from_owners_ = false;
   const bool asks_owners = is_urgent || host_.scribe.is_root(group_);
   // Under load, an overtaken change takes long. Fetching it would cost every peer a copy of all
   // entries of its owner.
   const std::set<PeerRef> behind = table_.behind_since(
       is_urgent ? never
-                : host_.env.now() - overtaken_patience * rounds_.slowness() * host_.heartbeat());
+                : host_.env.now() - overtaken_wait * rounds_.slowness() * host_.heartbeat());
   repair_at_ = table_.behind().empty() ? never : host_.env.now() + host_.heartbeat() / 2;
   if (behind.empty()) return;
   pb::Frame frame;
   if (!asks_owners) {
     *frame.mutable_fetch() = table_.versions(behind);
     if (parent()) host_.send(parent(), frame);
-    const Duration pause = host_.heartbeat() / 8 * (1 << std::min(repairs_++, 4U));
+    const Duration pause = host_.heartbeat() / 8 * (1 << std::min(repairs_, 4U));
+    ++repairs_;
     repair_at_ = host_.env.now() + host_.env.random().jittered(pause, 0.25);
     return;
   }
-  // They take turns, so that owners that have died do not keep the others waiting.
+  // The owners take turns, so that those that have died do not keep the others waiting.
   frame.mutable_fetch()->set_own_only(true);
   auto next = behind.upper_bound(last_repaired_);
   for (std::size_t left = std::min(behind.size(), repairs_max); left > 0; --left) {
     if (next == behind.end()) next = behind.begin();
-    host_.send(last_repaired_ = *next++, frame);
+    last_repaired_ = *next;
+    ++next;
+    host_.send(last_repaired_, frame);
   }
   repair_at_ = host_.env.now() + host_.heartbeat() / (behind.size() > repairs_max ? 4 : 1);
 }
 
 void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
   const auto source = sources_.find(from);
+  // Many records or a large table take time, so each part that arrives postpones the next attempt.
   if (names_.on_frame(from, frame)) {
     if (source != sources_.end() && frame.has_names())
-      fetch_at_ = host_.env.wake_after(host_.heartbeat());  // many records take their time
+      fetch_at_ = host_.env.wake_after(host_.heartbeat());
   } else if (frame.has_page() && frame.page().pages() != 0) {
     if (source != sources_.end()) {
       ++source->second;
-      fetch_at_ = host_.env.wake_after(host_.heartbeat());  // a large table takes its time
+      fetch_at_ = host_.env.wake_after(host_.heartbeat());
     }
     apply(frame.page(), from);
   } else if (frame.has_change()) {
@@ -300,18 +352,24 @@ void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
     apply(frame.gossip(), from);
     if (table_.note_gossip(frame.gossip())) {
       host_.gossip(frame);
-      repairs_from_owners_ = !table_.behind().empty() && !departed_;  // the parent may have failed
+      // Gossip means that a round was incomplete, so this peer's parent may have failed.
+      repairs_from_owners_ = !table_.behind().empty() && !departed_;
       if (repairs_from_owners_) repair_at_ = host_.env.wake_after({});
     }
   } else if (frame.has_unlisted()) {
     if (from == parent()) table_.set_unlisted(frame.unlisted());
   } else if (frame.has_fetched() && source != sources_.end()) {
-    if (std::exchange(source->second, 0) >= frame.fetched()) set_loaded();
+    const std::uint32_t pages_received = std::exchange(source->second, 0);
+    if (pages_received >= frame.fetched()) set_loaded();
   } else if (frame.has_fetch()) {
     const pb::Fetch& fetch = frame.fetch();
-    if (may_answer(from) || fetch.own_only() || fetch.known_only()) return answer(from, fetch);
-    if (askers_.size() < askers_max) askers_[from] = fetch;
-    // It may have become the root during a long pause, and not because pages are arriving.
+    if (may_answer(from) || fetch.own_only() || fetch.known_only()) {
+      answer(from, fetch);
+      return;
+    }
+    if (deferred_fetches_.size() < deferred_fetches_max) deferred_fetches_[from] = fetch;
+    // This peer may have become the root during a long pause between its own attempts. It cuts that
+    // pause short, unless pages are arriving.
     if (is_awaited_root() && fetch_at_ != never &&
         std::ranges::all_of(sources_, [](const auto& one) { return one.second == 0; }))
       fetch_at_ = std::min(fetch_at_, host_.env.wake_after(fetch_pause()));
@@ -320,18 +378,18 @@ void Replicator::on_frame(PeerRef from, const pb::Frame& frame) {
 }
 
 bool Replicator::may_answer(PeerRef asker) const {
-  return loaded_ && (rounds_have_ended_ || !without_rounds_.linked.contains(asker));
+  return loaded_ && (rounds_have_ended_ || !without_rounds_.is_linked(asker));
 }
 
-void Replicator::answer_askers() {
-  std::erase_if(askers_, [this](const auto& asker) {
+void Replicator::answer_deferred_fetches() {
+  std::erase_if(deferred_fetches_, [this](const auto& asker) {
     if (may_answer(asker.first)) answer(asker.first, asker.second);
     return may_answer(asker.first);
   });
 }
 
 void Replicator::answer(PeerRef to, const pb::Fetch& fetch) {
-  // The answer to an earlier request is still on its way.
+  // Such a backlog means that the answer to an earlier request is still on its way.
   if (host_.pastry.group_backlog(to, Id{}) > 2 * host_.config.window_usual) return;
   if (fetch.has_names()) names_.answer(to, fetch.names());
   std::vector<pb::Update> pages =
@@ -352,16 +410,17 @@ void Replicator::answer(PeerRef to, const pb::Fetch& fetch) {
 
 void Replicator::set_loaded() {
   loaded_ = true;
-  fetch_at_ = refresh_until_ = never;
+  fetch_at_ = never;
+  refresh_until_ = never;
   sources_.clear();
-  answer_askers();
+  answer_deferred_fetches();
   update_state();
 }
 
 void Replicator::tick() {
   const MonoTime now = host_.env.now();
   if (now >= awake_at_) {
-    is_loading();
+    refresh_after_pause();
     awake_at_ = never;
   }
   if (now >= join_at_) join();
@@ -369,11 +428,11 @@ void Replicator::tick() {
   if (now >= repair_at_) repair();
   if (!departed_) liveness_.tick();
   for (OlderPeers* older : {&without_table_, &without_routes_, &without_rounds_})
-    if (now >= older->until) older->until = never;
+    older->expire(now);
   update_state();
   host_.env.wake_at(std::min({join_at_, fetch_at_, repair_at_, awake_at_, refresh_until_,
-                              without_table_.until, without_routes_.until, without_rounds_.until,
-                              hold_until_ > now ? hold_until_ : never}));
+                              without_table_.until(), without_routes_.until(),
+                              without_rounds_.until(), hold_until_ > now ? hold_until_ : never}));
 }
 
 }  // namespace canopy::interest

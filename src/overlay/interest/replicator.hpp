@@ -1,10 +1,12 @@
 // Keeps this peer's table up to date. It joins the table's group, copies the table from a
-// neighbour, applies the updates that follow, and fetches what it has missed.
+// neighbour, applies the updates that follow, and fetches what it has missed. It also decides
+// whether publishers may use the table and its routes. No I/O. Not thread-safe.
 #pragma once
 
 #include "overlay/interest/advertiser.hpp"
 #include "overlay/interest/liveness.hpp"
 #include "overlay/interest/name_records.hpp"
+#include "overlay/interest/older_peers.hpp"
 #include "overlay/wire/hello.hpp"
 
 namespace canopy::interest {
@@ -14,8 +16,9 @@ class Replicator {
   struct Hooks {
     // `heard` says that the update came from its owner, rather than from a third peer.
     std::function<void(const Table::News&, bool heard)> news;
+    // The root's digest has arrived.
     std::function<void()> digest;
-    // Routes, or shared rounds, have begun or ended.
+    // Routes have been enabled or disabled, or shared rounds have been suspended or resumed.
     std::function<void()> upkeep_changed;
   };
 
@@ -34,8 +37,9 @@ class Replicator {
   void start();
   // Calls `task` when the table is loaded, or after a heartbeat at most; possibly within the call.
   void when_loaded(std::function<void()> task);
-  // Whether publishes must wait for that. They do again after this process has been paused, because
-  // routes would otherwise bypass a group that was created meanwhile.
+  // Whether publishes must wait for the table. They also wait after this process has been paused,
+  // because routes would otherwise bypass a group that was created meanwhile. This call may start
+  // the fetch that ends that wait.
   bool is_loading();
   // Whether it has a neighbour's table and records of created names, or has found no neighbour.
   bool is_loaded() const noexcept { return loaded_; }
@@ -62,12 +66,14 @@ class Replicator {
   void apply(const pb::Update& update, PeerRef from = {});
   void apply_serialized(std::string_view bytes);
   void on_round(const wire::MessageId& id, const pb::Round& round);
+  void compare_with_parent();
+  void refresh_after_pause();
   void fetch_table();
   Duration fetch_pause() const;
   bool is_awaited_root() const;
   void repair();
   PeerRef parent() const;
-  void answer_askers();
+  void answer_deferred_fetches();
   void review_restrictions();
   bool forbids_routes() const;
   bool may_answer(PeerRef asker) const;
@@ -89,21 +95,16 @@ class Replicator {
 
   bool loaded_ = false;
   bool departed_ = false;
+  // Publishes and this peer's own entries wait for the table until then. It is `never` before
+  // start(), and zero once that first wait has ended.
   MonoTime hold_until_ = never;
-  std::deque<std::function<void()>> held_;
-  std::map<PeerRef, pb::Fetch> askers_;  // waiting until this peer can answer
+  std::deque<std::function<void()>> held_;         // These are the tasks of when_loaded().
+  std::map<PeerRef, pb::Fetch> deferred_fetches_;  // These wait until may_answer() is true.
 
-  unsigned fetches_ = 0;                      // since the last one that was answered
-  std::map<PeerRef, std::uint32_t> sources_;  // the peers asked, and their pages so far
+  unsigned fetches_ = 0;  // This counts the attempts of the current fetch.
+  // The peers that were asked, and the number of pages that each has sent so far.
+  std::map<PeerRef, std::uint32_t> sources_;
 
-  // The linked peers that lack a feature. They are remembered for a while after the last has gone.
-  struct OlderPeers {
-    std::uint64_t feature = 0;
-    std::set<PeerRef> linked = {};
-    MonoTime until = never;
-
-    bool any() const noexcept { return !linked.empty() || until != never; }
-  };
   OlderPeers without_table_{wire::feature::interest_table};
   OlderPeers without_routes_{wire::feature::routes};
   OlderPeers without_rounds_{wire::feature::shared_rounds};
@@ -111,15 +112,16 @@ class Replicator {
   // No shared round is on its way any more, so a peer that ignores them can copy the table.
   bool rounds_have_ended_ = false;
 
+  // While the table has routes of single names, a tick is due then. Its delay reveals a pause.
   MonoTime awake_at_ = never;
-  MonoTime refresh_until_ = never;
+  MonoTime refresh_until_ = never;  // After a pause, publishes wait for a fetch until then.
   MonoTime join_at_ = never;
   MonoTime fetch_at_ = never;
   MonoTime repair_at_ = never;
   unsigned skipped_digests_ = 0;
-  unsigned repairs_ = 0;  // in a row
-  bool repairs_from_owners_ = false;
-  PeerRef last_repaired_;  // only compared
+  unsigned repairs_ = 0;  // This counts the consecutive requests to the parent, for their backoff.
+  bool repairs_from_owners_ = false;  // The next repair asks the owners at once.
+  PeerRef last_repaired_;             // The next repair continues after this owner.
 };
 
 }  // namespace canopy::interest

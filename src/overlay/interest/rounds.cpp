@@ -13,16 +13,17 @@ constexpr std::size_t waiting_bytes_max = std::size_t{8} << 20;
 constexpr std::size_t running_bytes_max = std::size_t{256} << 10;
 constexpr std::size_t request_bytes_max = std::size_t{16} << 10;
 constexpr std::size_t repeated_bytes_max = std::size_t{16} << 10;
-constexpr std::size_t item_bytes = 32;  // of a sign, a suspicion or a waiter
-constexpr std::uint32_t hops_max = 64;  // stale paths may form a loop
-constexpr int hops_per_round = 4;       // submissions go this much faster than rounds
-// A round that misses so many subtrees has met overload rather than a hung peer.
+constexpr std::size_t item_bytes = 32;  // A sign, a suspicion or a waiter counts as this size.
+constexpr std::uint32_t hops_max = 64;  // Stale paths to the root may form a loop.
+constexpr int hops_per_round = 4;       // Submissions are paced this much faster than rounds.
+// A round that misses this many subtrees has met overload rather than a hung peer.
 constexpr std::size_t overload_misses = 4;
-// In heartbeats.
-constexpr int avoid_time = 3;
-constexpr int taken_memory = 40;
-constexpr int outcome_patience = 30;
-constexpr int slow_time = 8;
+constexpr int overload_slowness = 4;
+// The following times are in heartbeats.
+constexpr int avoid_time = 3;  // An ancestor that has not taken a batch is bypassed for this long.
+constexpr int taken_memory = 40;      // A child's repeated submission is recognised for this long.
+constexpr int outcome_wait_max = 30;  // This is the longest wait for an ancestor that is alive.
+constexpr int slow_time = 8;          // One sign of overload slows this peer down for this long.
 
 pb::Frame outcome_frame(std::uint64_t number, Rounds::Result result, bool is_answer = false) {
   pb::Frame frame;
@@ -44,10 +45,11 @@ Rounds::Batch& Rounds::open_batch(std::size_t bytes) {
   return waiting_.back();
 }
 
-// An owner that has given up waiting submits the same bytes again.
+// An owner that has timed out submits the same bytes again, so duplicates are left out.
 void Rounds::add_update(Batch& batch, std::string update) {
-  if (!update.empty() && batch.hashes.insert(hash_text(update)).second)
-    batch.updates.push_back(std::move(update));
+  if (update.empty()) return;
+  const bool is_new = batch.hashes.insert(hash_text(update)).second;
+  if (is_new) batch.updates.push_back(std::move(update));
 }
 
 void Rounds::submit(std::string update, Done confirmed, Done answered) {
@@ -81,7 +83,8 @@ void Rounds::on_submission(PeerRef from, const pb::Submission& submission) {
     for (; !taken_until_.empty() && taken_until_.front().first < now; taken_until_.pop_front())
       taken_.erase(taken_until_.front().second);
     host_.send(from, outcome_frame(key.second, pb::Outcome::TAKEN));
-    if (!taken_.insert(key).second) return;
+    const bool is_new = taken_.insert(key).second;
+    if (!is_new) return;
     taken_until_.emplace_back(now + taken_memory * host_.heartbeat(), key);
   }
   for (const pb::Sign& sign : submission.signs()) add_sign(sign.owner(), sign.version());
@@ -100,7 +103,8 @@ void Rounds::on_submission(PeerRef from, const pb::Submission& submission) {
 
 // --- Sending ---
 
-// Empty if this peer is to publish the batch itself.
+// Returns the nearest ancestor that is not being avoided, or an empty ref if this peer is to
+// publish the batch itself.
 PeerRef Rounds::choose_ancestor(const Batch& batch) const {
   if (departed_ || host_.is_small_ring() || batch.hops > hops_max) return {};
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
@@ -121,11 +125,15 @@ void Rounds::flush() {
     const PeerRef ancestor = choose_ancestor(waiting_.front());
     const Duration interval = slowness() * host_.round_interval() / (ancestor ? hops_per_round : 1);
     const MonoTime next = pace_.next(interval, ancestor ? untaken() : running_.size());
+    // Signs of life alone start no round, so they need not wait for the pace.
     const bool stays_here = !ancestor && waiting_.front().has_only_signs();
-    if (next > host_.env.now() && !departed_ && !suspended_ && !stays_here)
-      return host_.env.wake_at(next);
-    if (!ancestor && !host_.is_small_ring() && running_bytes_ >= running_bytes_max && !departed_ &&
-        !suspended_)
+    const bool is_paced = !departed_ && !suspended_;
+    if (next > host_.env.now() && is_paced && !stays_here) {
+      host_.env.wake_at(next);
+      return;
+    }
+    // The end of a running round calls flush() again.
+    if (is_paced && !ancestor && !host_.is_small_ring() && running_bytes_ >= running_bytes_max)
       return;
     Batch batch = std::move(waiting_.front());
     waiting_.pop_front();
@@ -139,8 +147,9 @@ void Rounds::flush() {
       const int heartbeats = batch.answered.empty() ? 2 : 3;
       const MonoTime deadline = host_.env.now() + heartbeats * host_.heartbeat() +
                                 3 * host_.pastry.round_trips().for_answer();
-      submitted_[++last_number_] = {std::move(batch), ancestor, deadline,
-                                    host_.env.now() + outcome_patience * host_.heartbeat()};
+      ++last_number_;
+      submitted_[last_number_] = {std::move(batch), ancestor, deadline,
+                                  host_.env.now() + outcome_wait_max * host_.heartbeat()};
       send_up(last_number_);
     }
   }
@@ -172,10 +181,11 @@ void Rounds::send_up(std::uint64_t number) {
   submission.set_wants_answers(!sent.batch.answered.empty());
   submission.set_hops(sent.batch.hops);
   host_.send(sent.to, frame);
-  const Duration patience =
+  const Duration timeout =
       slowness() * host_.heartbeat() / 4 + host_.pastry.round_trips().for_answer(sent.to);
-  sent.retry_at = host_.env.wake_after(
-      host_.env.random().jittered(patience * (1 << std::min(sent.sends++, 3U)), 0.1));
+  const int backoff = 1 << std::min(sent.sends, 3U);
+  ++sent.sends;
+  sent.retry_at = host_.env.wake_after(host_.env.random().jittered(timeout * backoff, 0.1));
 }
 
 void Rounds::send_signs(Batch& batch, PeerRef to) {
@@ -201,19 +211,21 @@ void Rounds::publish(Batch batch) {
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
   send_signs(batch, path.empty() ? PeerRef{} : path.front());
   if (batch.has_only_signs()) return;
-  // Requests do not count towards running_bytes_max, because they wait for other rounds.
+  // Requests do not count towards running_bytes_max, because they wait for other rounds. The
+  // updates of a large request therefore get an ordinary round, which does count.
   if (batch.confirmed.empty() && batch.bytes > request_bytes_max && !host_.is_small_ring())
     batch.confirmed.emplace_back();
-  // A request may take long, and a round without waiters has no result.
-  const auto fate =
+  // Only an ordinary round with waiters has a result that later rounds can rely on. A request may
+  // take long, and a round without waiters is not tracked.
+  const auto shared_result =
       batch.confirmed.empty() ? nullptr : std::make_shared<Result>(pb::Outcome::TAKEN);
-  SentUpdates::Fates earlier;
+  SentUpdates::SharedResults earlier;
   if (!host_.is_small_ring() && host_.scribe.is_root(table_group_id()))
-    earlier = sent_.remove_repeats(batch.updates, fate, host_.env.now());
+    earlier = sent_.remove_repeats(batch.updates, shared_result, host_.env.now());
   pb::Round round;
   write(batch, round);
   if (!batch.confirmed.empty() || batch.answered.empty()) {
-    start_round(round, std::move(batch.confirmed), fate, earlier);
+    start_round(round, std::move(batch.confirmed), shared_result, earlier);
     round.Clear();
   }
   if (batch.answered.empty()) return;
@@ -221,8 +233,9 @@ void Rounds::publish(Batch batch) {
   start_round(round, std::move(batch.answered), {}, std::move(earlier));
 }
 
-void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::Fate fate,
-                         SentUpdates::Fates earlier) {
+void Rounds::start_round(const pb::Round& round, Waiters waiters,
+                         SentUpdates::SharedResult shared_result,
+                         SentUpdates::SharedResults earlier) {
   ++started_;
   pace_.note_sent(host_.env.now(), host_.round_interval());
   const bool is_request = round.is_request();
@@ -241,20 +254,23 @@ void Rounds::start_round(const pb::Round& round, Waiters waiters, SentUpdates::F
   if (slowness() == 1 && !host_.is_small_ring() && ack == wire::AckMode::members &&
       body.size() <= repeated_bytes_max)
     repeat = round;
-  const auto finished = [=, this, repeat = std::move(repeat), fate = std::move(fate),
+  const auto finished = [=, this, repeat = std::move(repeat),
+                         shared_result = std::move(shared_result),
                          earlier = std::move(earlier)](const scribe::PublishOutcome& outcome) {
     running_bytes_ -= bytes;
     const Waiters all = std::move(running_.extract(number).mapped());
     const bool timed_out = !outcome.reach.complete && host_.env.now() > started_at + within / 2;
-    if (repeat && timed_out && host_.pastry.is_overloaded() && !departed_ && !suspended_)
-      return start_round(*repeat, all, fate, earlier);
+    if (repeat && timed_out && host_.pastry.is_overloaded() && !departed_ && !suspended_) {
+      start_round(*repeat, all, shared_result, earlier);
+      return;
+    }
     if (!is_request && host_.env.now() > started_at + host_.heartbeat() && outcome.reach.complete)
       note_slow();
     Result result = outcome.reach.complete ? pb::Outcome::COMPLETE : pb::Outcome::INCOMPLETE;
     if (outcome.error) result = pb::Outcome::FAILED;
     if (result != pb::Outcome::COMPLETE && !all.empty()) ++incomplete_;
     if (outcome.reach.unreachable.size() + outcome.reach.more >= overload_misses) note_slow();
-    if (fate) *fate = result;
+    if (shared_result) *shared_result = result;
     tell(all, is_request, SentUpdates::combine(result, earlier));
     flush();
   };
@@ -288,8 +304,14 @@ void Rounds::fail(Batch& batch) {
 void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
   const Result result = outcome.result();
   // An ancestor that answers after it was bypassed is only slow, and others probably are too.
-  if (result == pb::Outcome::TAKEN && avoided_.erase(from) != 0) note_slow();
-  if (result == pb::Outcome::REFUSED) return unreachable(from);
+  if (result == pb::Outcome::TAKEN) {
+    const bool was_avoided = avoided_.erase(from) != 0;
+    if (was_avoided) note_slow();
+  }
+  if (result == pb::Outcome::REFUSED) {
+    unreachable(from);
+    return;
+  }
   const auto found = submitted_.find(outcome.number());
   if (found == submitted_.end()) return;
   Submitted& sent = found->second;
@@ -297,9 +319,10 @@ void Rounds::on_outcome(PeerRef from, const pb::Outcome& outcome) {
   if (result == pb::Outcome::FAILED && from != sent.to) return;
   if (result == pb::Outcome::FAILED) fail(sent.batch);
   if (result == pb::Outcome::TAKEN) sent.to = from;
-  // A round that waits for a hung peer is not complete.
-  const MonoTime sent_at = sent.patient_until - outcome_patience * host_.heartbeat();
-  if (result == pb::Outcome::COMPLETE && sent.patient_until != MonoTime{} &&
+  // A late outcome shows overload only if it is complete, because a round that has waited for a
+  // hung peer is incomplete.
+  const MonoTime sent_at = sent.extend_until - outcome_wait_max * host_.heartbeat();
+  if (result == pb::Outcome::COMPLETE && sent.extend_until != MonoTime{} &&
       host_.env.now() > sent_at + 2 * host_.heartbeat())
     note_slow();
   Waiters finished;
@@ -319,7 +342,7 @@ void Rounds::note_slow() {
 }
 
 int Rounds::slowness() const {
-  return host_.env.now() < slow_until_ || host_.pastry.is_overloaded() ? 4 : 1;
+  return host_.env.now() < slow_until_ || host_.pastry.is_overloaded() ? overload_slowness : 1;
 }
 
 void Rounds::avoid(PeerRef peer) {
@@ -331,31 +354,37 @@ void Rounds::unreachable(PeerRef peer) {
   for (auto& [number, sent] : submitted_) {
     if (sent.to != peer) continue;
     avoid(peer);
-    sent.patient_until = {};  // its outcome may have been lost
+    sent.extend_until = {};  // The outcome may have been lost with the link.
     sent.retry_at = host_.env.wake_after({});
   }
 }
 
 void Rounds::retry(std::uint64_t number) {
   Submitted& sent = submitted_.at(number);
-  // The overload may have become clear only after the batch was sent.
-  if (slowness() > 1 && !departed_ && !avoided_.contains(sent.to) &&
-      !std::exchange(sent.is_prolonged, true)) {
+  // The overload may have become clear only after the batch was sent, so the wait is extended once.
+  if (slowness() > 1 && !departed_ && !avoided_.contains(sent.to) && !sent.is_prolonged) {
+    sent.is_prolonged = true;
     sent.retry_at = host_.env.wake_after(host_.heartbeat());
     return;
   }
-  // Publishing would only add rounds to the load of a slow root. Its failure changes the path.
+  // A slow root is not bypassed, because publishing here would only add rounds to its load. If it
+  // has failed, the path changes anyway.
   const wire::Peers& path = host_.scribe.root_path(table_group_id());
   if (path.empty() || sent.to != path.front()) avoid(sent.to);
   sent.to = choose_ancestor(sent.batch);
-  if (sent.to) return send_up(number);
+  if (sent.to) {
+    send_up(number);
+    return;
+  }
   Batch batch = std::move(submitted_.extract(number).mapped().batch);
   waiting_bytes_ += batch.bytes;
   waiting_.push_front(std::move(batch));
 }
 
 void Rounds::set_suspended(bool suspended) {
-  if (std::exchange(suspended_, suspended) || !suspended) return;
+  const bool begins = suspended && !suspended_;
+  suspended_ = suspended;
+  if (!begins) return;
   for (auto& [number, sent] : std::exchange(submitted_, {})) fail(sent.batch);
   flush();
 }
@@ -364,7 +393,7 @@ void Rounds::depart() {
   departed_ = true;
   while (!submitted_.empty()) retry(submitted_.rbegin()->first);
   flush();
-  // This peer may be gone before their outcomes are known.
+  // This peer may be gone before its running rounds end, so its children must submit elsewhere.
   for (const auto& [number, waiters] : running_) {
     for (const Waiter& waiter : waiters)
       if (waiter.child)
@@ -376,9 +405,9 @@ void Rounds::tick() {
   const MonoTime now = host_.env.now();
   for (auto next = submitted_.begin(); next != submitted_.end();) {
     const auto entry = next++;
-    // The tree replaces an ancestor that has failed, so this one is only slow.
+    // The tree replaces an ancestor that has failed, so one that is still on the path is only slow.
     if (Submitted& sent = entry->second;
-        sent.deadline <= now && now < sent.patient_until &&
+        sent.deadline <= now && now < sent.extend_until &&
         std::ranges::count(host_.scribe.root_path(table_group_id()), sent.to) != 0)
       sent.deadline = now + host_.heartbeat() / 4;
     if (entry->second.deadline <= now) {

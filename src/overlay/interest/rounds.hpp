@@ -6,7 +6,7 @@
 // rounds, at a limited pace, and outcomes return the way that the batches came. An ancestor that
 // does not take a batch is bypassed.
 //
-// Updates are opaque here, and may reach a peer twice or out of order.
+// Updates are opaque here, and may reach a peer twice or out of order. No I/O. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -28,17 +28,17 @@ class Rounds {
   // `on_sign` gets the signs of life that arrive while this peer is the root.
   Rounds(const Host& host, OnSign on_sign) : host_(host), on_sign_(std::move(on_sign)) {}
 
-  // `confirmed` is called when all peers have the update. `answered` is called when all peers also
-  // have the changes that each had made by then. Either may be empty, and neither is called within
-  // this call or flush().
+  // `confirmed` is called when all peers have the update. `answered` makes it a request, and is
+  // called when all peers also have the changes that each of them had made by then. Either may be
+  // empty, and neither is called within this call or flush().
   void submit(std::string update, Done confirmed, Done answered);
-  // These need no outcome. They are lost if the batch that carries them is.
+  // Signs and suspicions get no outcome. They are lost if the batch that carries them is lost.
   void add_sign(std::uint64_t owner, std::uint64_t version);
   void add_suspicion(std::uint64_t owner, std::uint64_t version, MonoTime published_at);
   // Sends what is waiting, as far as the pace allows.
   void flush();
   void publish_digest(pb::Digest digest);
-  // While set, all that is submitted fails.
+  // While rounds are suspended, everything that is submitted fails.
   void set_suspended(bool suspended);
 
   void on_submission(PeerRef from, const pb::Submission& submission);
@@ -48,14 +48,15 @@ class Rounds {
   void depart();
   void tick();
 
-  // The factor by which waits are longer, because late answers have shown the ring to be
-  // overloaded.
+  // The factor by which waits are lengthened. It is 1 unless late answers have shown the ring to be
+  // overloaded. A hung peer never answers, so it does not count.
   int slowness() const;
   std::uint64_t started() const noexcept { return started_; }
   std::uint64_t incomplete() const noexcept { return incomplete_; }
 
  private:
-  // This peer itself, or a child with the number of its submission.
+  // Somebody who waits for an outcome: a caller on this peer, or a child with the number of its
+  // submission.
   struct Waiter {
     Done done = {};
     PeerRef child = {};
@@ -64,8 +65,9 @@ class Rounds {
   using Waiters = std::vector<Waiter>;
   struct Batch {
     std::vector<std::string> updates = {};
-    std::set<std::uint64_t> hashes = {};  // of the updates
-    std::map<std::uint64_t, std::uint64_t> signs = {};
+    std::set<std::uint64_t> hashes = {};                // These are the hashes of `updates`.
+    std::map<std::uint64_t, std::uint64_t> signs = {};  // This maps boot marks to versions.
+    // For each owner and version, this has the latest time at which a peer published without it.
     std::map<std::pair<std::uint64_t, std::uint64_t>, MonoTime> suspicions = {};
     Waiters confirmed = {};
     Waiters answered = {};
@@ -76,14 +78,15 @@ class Rounds {
       return updates.empty() && suspicions.empty() && confirmed.empty() && answered.empty();
     }
   };
+  // A batch that has been sent to an ancestor, and waits for its outcomes.
   struct Submitted {
     Batch batch;
     PeerRef to;
-    MonoTime deadline;          // for its outcomes
-    MonoTime patient_until;     // the deadline is extended while `to` remains an ancestor
-    MonoTime retry_at = never;  // until it has been taken
+    MonoTime deadline;          // The batch fails if its outcomes have not come by then.
+    MonoTime extend_until;      // Until then, the deadline is extended while `to` is an ancestor.
+    MonoTime retry_at = never;  // It is `never` once an ancestor has taken the batch.
     unsigned sends = 0;
-    bool is_prolonged = false;
+    bool is_prolonged = false;  // The wait has been extended because of overload.
   };
 
   Batch& open_batch(std::size_t bytes);
@@ -92,11 +95,12 @@ class Rounds {
   template <class Message>
   void write(const Batch& batch, Message& to) const;
   void send_up(std::uint64_t number);
-  // Without a peer, they are for this one.
+  // If `to` is empty, the signs go to `on_sign_`.
   void send_signs(Batch& batch, PeerRef to);
   void publish(Batch batch);
-  void start_round(const pb::Round& round, Waiters waiters, SentUpdates::Fate fate = {},
-                   SentUpdates::Fates earlier = {});
+  void start_round(const pb::Round& round, Waiters waiters,
+                   SentUpdates::SharedResult shared_result = {},
+                   SentUpdates::SharedResults earlier = {});
   void tell(const Waiters& waiters, bool is_answer, Result result);
   void fail(Batch& batch);
   void avoid(PeerRef peer);
@@ -111,13 +115,13 @@ class Rounds {
   std::size_t waiting_bytes_ = 0;
   std::map<std::uint64_t, Submitted> submitted_;
   std::uint64_t last_number_ = 0;
-  std::map<std::uint64_t, Waiters> running_;  // the rounds that this peer has started
+  std::map<std::uint64_t, Waiters> running_;  // This peer has started these rounds.
   std::size_t running_bytes_ = 0;
-  std::map<PeerRef, MonoTime> avoided_;
+  std::map<PeerRef, MonoTime> avoided_;  // These ancestors are bypassed until that time.
   // Recent submissions of children, which repeat one if it is not taken in time.
   std::set<std::pair<PeerRef, std::uint64_t>> taken_;
   std::deque<std::pair<MonoTime, std::pair<PeerRef, std::uint64_t>>> taken_until_;
-  std::vector<Batch> failed_;
+  std::vector<Batch> failed_;  // The next tick tells their waiters.
   Pace pace_;
   SentUpdates sent_{60 * host_.heartbeat()};
   MonoTime slow_until_ = {};

@@ -1,5 +1,5 @@
-// The changes in a root's recent rounds. An overloaded ring submits many of them again, and sending
-// those to all peers once more would add to the load.
+// Remembers the changes in a root's recent rounds. An overloaded ring submits many of them again,
+// and sending those to all peers once more would add to the load. No I/O. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -14,20 +14,23 @@ namespace canopy::interest {
 class SentUpdates {
  public:
   // The result of a round. It is TAKEN while the round is running.
-  using Fate = std::shared_ptr<pb::Outcome::Result>;
-  using Fates = std::set<Fate>;
+  using SharedResult = std::shared_ptr<pb::Outcome::Result>;
+  using SharedResults = std::set<SharedResult>;
 
   explicit SentUpdates(Duration lifetime) : lifetime_(lifetime) {}
 
-  // Removes the changes that earlier rounds have carried, and returns the fates of those rounds.
-  // The others are noted with `fate`, unless that is null.
-  Fates remove_repeats(std::vector<std::string>& updates, const Fate& fate, MonoTime now);
+  // Removes the changes that earlier rounds have carried, unless those rounds failed, and returns
+  // the results of those rounds. The other updates are remembered with `shared_result`, unless that
+  // is null.
+  SharedResults remove_repeats(std::vector<std::string>& updates, const SharedResult& shared_result,
+                               MonoTime now);
   // What a round's waiters are told if some of their changes were in the `earlier` rounds.
-  static pb::Outcome::Result combine(pb::Outcome::Result result, const Fates& earlier);
+  static pb::Outcome::Result combine(pb::Outcome::Result result, const SharedResults& earlier);
 
  private:
   const Duration lifetime_;
-  boost::unordered_flat_map<std::uint64_t, Fate> fates_;  // by the hash of the update
+  // The key is the hash of the update.
+  boost::unordered_flat_map<std::uint64_t, SharedResult> results_;
   std::deque<std::pair<MonoTime, std::uint64_t>> noted_;
 };
 

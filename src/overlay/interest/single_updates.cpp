@@ -5,7 +5,8 @@
 namespace canopy::interest {
 namespace {
 
-// In heartbeats. When an announcement ends, another peer has this long to take it over.
+// When an announcement of an older peer ends, another peer has this many heartbeats to take it
+// over.
 constexpr int announcement_gap_max = 10;
 
 }  // namespace
@@ -13,7 +14,8 @@ constexpr int announcement_gap_max = 10;
 bool SingleUpdates::review(bool sees_older_peer) {
   const PeerTable& peers = host_.env.peers();
   const std::set<PeerRef>& announcers = table_.announcers_of_older_peers();
-  // Each announcer sends reminders, so only the one with the lowest id goes on.
+  // Each announcer must send reminders, so a peer starts only if nobody else announces. Of several
+  // that have started, the one with the lowest id goes on.
   announces_ =
       sees_older_peer && std::ranges::none_of(announcers, [&](PeerRef other) {
         return other != host_.self() && (!announces_ || peers.id(other) < peers.id(host_.self()));
@@ -21,7 +23,9 @@ bool SingleUpdates::review(bool sees_older_peer) {
   const bool is_needed = sees_older_peer || !announcers.empty();
   if (is_needed || !in_use_) {
     ends_at_ = never;
-    return std::exchange(in_use_, is_needed) != is_needed;
+    const bool has_changed = in_use_ != is_needed;
+    in_use_ = is_needed;
+    return has_changed;
   }
   if (ends_at_ == never) ends_at_ = host_.env.now() + announcement_gap_max * host_.heartbeat();
   in_use_ = host_.env.now() < ends_at_;

@@ -1,3 +1,4 @@
+// Implements <canopy/pattern.hpp>: the syntax of patterns, and the definition of matching.
 #include <canopy/pattern.hpp>
 
 #include "base/text.hpp"

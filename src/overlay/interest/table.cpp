@@ -12,15 +12,10 @@
 namespace canopy::interest {
 namespace {
 
-constexpr std::size_t early_updates_max = 256;  // of one owner
+constexpr std::size_t early_updates_max = 256;  // This limit and the next apply to each owner.
 constexpr std::uint32_t owner_pages_max = 16'384;
 constexpr int owner_addresses_max = 16;
 constexpr std::size_t few_owners_max = 32;
-
-std::string id_text(const Id& id) {
-  const Id::Bytes bytes = id.to_bytes();
-  return {bytes.begin(), bytes.end()};
-}
 
 Id id_from(const std::string& text) {
   Id::Bytes bytes{};
@@ -40,51 +35,6 @@ std::map<std::uint64_t, std::uint64_t> versions_by_mark(const pb::Fetch& fetch) 
 std::string_view first_segment(std::string_view name) { return name.substr(0, name.find('.')); }
 
 }  // namespace
-
-std::uint32_t age_ms(MonoTime since, MonoTime now) {
-  const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
-  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
-}
-
-void write_restrictions(const Restrictions& restrictions, pb::Update& to) {
-  to.set_sees_older_peer(restrictions.sees_older_peer);
-  to.set_forbids_routes(restrictions.forbids_routes);
-  to.set_needs_single_updates(restrictions.needs_single_updates);
-}
-
-void write_owner(const PeerDescriptor& peer, pb::Owner& to) {
-  to.set_id(id_text(peer.id));
-  to.set_incarnation(peer.incarnation);
-  to.set_name(peer.name);
-  to.set_roles(peer.roles);
-  to.set_zone(peer.zone);
-  for (const Endpoint& endpoint : peer.addresses) {
-    pb::Address& address = *to.add_addresses();
-    address.set_host(endpoint.host);
-    address.set_port(endpoint.port);
-  }
-}
-
-void write_filter(const Filter& filter, pb::Filter& to) {
-  to.set_id(filter.id);
-  to.set_creator(filter.name.creator);
-  to.set_text(filter.name.name);
-  to.set_literal(filter.literal);
-  to.set_direct(filter.direct);
-  to.set_queue(filter.queue);
-  filter.route&& filter.literal ? to.set_route_active(filter.active) : to.set_active(filter.active);
-  to.set_route(filter.route);
-  to.set_shares_channel(filter.shares_channel);
-  to.set_token_key(filter.token_key);
-  to.set_token_only(filter.token_only);
-  to.set_log(filter.log);
-  to.set_identity(filter.identity);
-  to.set_provisional(filter.provisional);
-  to.set_treeless(filter.treeless);
-  to.set_at_most_once(filter.at_most_once);
-  to.set_away(filter.away);
-  if (filter.away && filter.direct) to.set_active(false);
-}
 
 Table::~Table() {
   for (auto& [ref, owner] : owners_)
@@ -107,21 +57,27 @@ PeerRef Table::owner_of(const pb::Update& update) {
   return peers_.intern(std::move(peer));
 }
 
-Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bool is_partial) {
-  News news{ref, update.version()};
-  applied_at_ = now;
+// Copies the notices that an update carries besides its entries.
+void Table::read_notices(const pb::Update& update, MonoTime now, News& news) const {
   for (const std::uint64_t peer : update.skipped())
     news.skipped_routes |= peer == boot_mark(peers_[self_].id, peers_[self_].incarnation);
   news.overdue.assign(update.overdue().begin(), update.overdue().end());
-  if (update.unconfirmed() != 0) {
-    news.unconfirmed.emplace(update.unconfirmed(),
-                             now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
-    news.first_unconfirmed = update.first_unconfirmed();
-    news.wants_suspicions = update.wants_suspicions();
-  }
+  if (update.unconfirmed() == 0) return;
+  news.unconfirmed.emplace(update.unconfirmed(),
+                           now - std::chrono::milliseconds(update.unconfirmed_age_ms()));
+  news.first_unconfirmed = update.first_unconfirmed();
+  news.wants_suspicions = update.wants_suspicions();
+}
+
+Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bool is_partial) {
+  News news{ref, update.version()};
+  applied_at_ = now;
+  read_notices(update, now, news);
   const auto [entry, is_new] = owners_.try_emplace(ref);
   Owner& owner = entry->second;
   const std::uint64_t before = owner.version;
+  // Only the latest update counts for the restrictions. A page that an older release has passed on
+  // lacks the fields which that release does not know.
   if (update.version() >= owner.latest && !is_partial)
     forbid_routes(owner, update.forbids_routes());
   if (update.version() >= owner.latest && (update.pages() == 0 || update.has_rounds())) {
@@ -134,34 +90,39 @@ Table::News Table::apply(PeerRef ref, const pb::Update& update, MonoTime now, bo
     owner.mark = boot_mark(peers_[ref].id, peers_[ref].incarnation);
     expired_.erase(owner.mark);
   }
+  // A page may come from any peer, so it is no sign of life of an owner that is known already.
   if (update.pages() == 0 || is_new) {
     owner.silent_rounds = update.silent_rounds();
     owner.unlisted = false;
   }
 
   if (update.version() <= owner.version) {
-    // It is known already.
+    // The table has this version already.
   } else if (update.pages() != 0) {
     take_page(owner, update, now, news);
+    // The version stays one behind, so that the missing routes are fetched.
     if (is_partial && owner.version != before && !owner.filters.empty()) --owner.version;
   } else if (update.from_empty() || update.previous() == owner.version) {
     if (update.previous() != owner.version) keep_only(owner, {});
     change(owner, update, now, news);
     owner.version = update.version();
   } else if (update.previous() != update.version()) {
-    // Its sender takes the acknowledgement to mean that it is in force.
+    // An earlier change is missing. This one takes effect anyway, because its owner takes the
+    // acknowledgement to mean that it is in force.
     change(owner, update, now, news);
     if (owner.early.size() < early_updates_max) owner.early.emplace(update.version(), update);
   }
 
   if (owner.version != before) {
+    // The changes that came early are applied again, because older ones may have overwritten them.
     owner.early.erase(owner.early.begin(), owner.early.upper_bound(owner.version));
     for (const auto& [version, early] : owner.early) {
       change(owner, early, now, news);
       if (early.previous() == owner.version) owner.version = version;
     }
   }
-  if (behind_.erase(ref) == 0 || owner.version != before) owner.behind_since = now;
+  const bool was_behind = behind_.erase(ref) != 0;
+  if (!was_behind || owner.version != before) owner.behind_since = now;
   if (owner.version < owner.latest) behind_.insert(ref);
   return news;
 }
@@ -174,6 +135,7 @@ bool Table::note_gossip(const pb::Update& update) {
   return true;
 }
 
+// Collects the pages of one version in order, and replaces the owner's entries after the last one.
 void Table::take_page(Owner& owner, const pb::Update& page, MonoTime now, News& news) {
   if (page.page() == 0) owner.pages.clear();
   if (page.page() != owner.pages.size() || page.pages() > owner_pages_max ||
@@ -187,6 +149,7 @@ void Table::take_page(Owner& owner, const pb::Update& page, MonoTime now, News& 
   owner.version = page.version();
 }
 
+// Removes the owner's entries that these pages do not have.
 void Table::keep_only(Owner& owner, const std::vector<pb::Update>& pages) {
   boost::unordered_flat_set<std::uint64_t> filters;
   boost::unordered_flat_set<std::uint64_t> names;
@@ -195,7 +158,9 @@ void Table::keep_only(Owner& owner, const std::vector<pb::Update>& pages) {
     for (const pb::Name& name : page.names()) names.insert(name.hash());
   }
   for (auto next = owner.filters.begin(); next != owner.filters.end();) {
-    if (const std::uint64_t id = (next++)->first; !filters.contains(id)) remove_filter(owner, id);
+    const std::uint64_t id = next->first;
+    ++next;
+    if (!filters.contains(id)) remove_filter(owner, id);
   }
   std::vector<std::uint64_t> rooted;
   names_ -= boost::unordered::erase_if(owner.names, [&](const auto& name) {
@@ -205,54 +170,48 @@ void Table::keep_only(Owner& owner, const std::vector<pb::Update>& pages) {
     return true;
   });
   for (const std::uint64_t hash : rooted) replace_root(hash);
-  mark(owner.truncated, false);
-  mark(owner.sees_older_peer, false);
+  set_unusable_flag(owner.truncated, false);
+  set_unusable_flag(owner.sees_older_peer, false);
 }
 
 void Table::change(Owner& owner, const pb::Update& update, MonoTime now, News& news) {
   for (const pb::Filter& filter : update.filters()) set_filter(owner, filter, now, news);
   for (const std::uint64_t id : update.removed()) remove_filter(owner, id);
   for (const pb::Name& name : update.names()) set_name(owner, name, now, news);
-  mark(owner.sees_older_peer, update.sees_older_peer());
+  set_unusable_flag(owner.sees_older_peer, update.sees_older_peer());
 }
 
 void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News& news) {
   if (entry.text().empty() || entry.text().size() > wire::long_name_bytes_max) return;
   const auto known = owner.filters.find(entry.id());
   const bool is_new = known == owner.filters.end();
-  const bool active = entry.active() || entry.route_active() || entry.away();
-  // Updates may come in any order, and a filter only ever gains these properties. A member with an
-  // identity returns under the same id, possibly with another token.
   const Entry* const old = is_new ? nullptr : &known->second;
-  const bool advances = !old || (active && !old->active) || (entry.route() && !old->route) ||
-                        old->token_key() != entry.token_key() ||
-                        old->token_only != entry.token_only();
-  if (!advances && !(entry.provisional() && !old->provisional && !old->active) &&
-      !(old->treeless && !entry.treeless()))
+  const FilterKind kind = kind_of(entry);
+  const FilterStage stage = stage_of(entry);
+  const bool active = is_active_stage(stage);
+  // Updates may come in any order, so only one that takes the filter forward replaces it. The token
+  // may change too, because a member with an identity returns under the same id.
+  const bool advances =
+      !old || (active && !old->is_active()) || (is_route_kind(kind) && !old->is_route()) ||
+      old->token_key() != entry.token_key() || old->token_only != entry.token_only();
+  // These two steps also replace the filter, but it keeps its age.
+  const bool becomes_provisional =
+      old && old->stage == FilterStage::inactive && stage == FilterStage::provisional;
+  const bool joins_tree =
+      old && old->kind == FilterKind::route_only && kind != FilterKind::route_only;
+  if (!advances && !becomes_provisional && !joins_tree) return;
+  if (is_new && !has_room_for(kind)) {
+    set_unusable_flag(owner.truncated, true);
     return;
-  // Bypassing the table finds patterns, but not the subjects of logs, so those get further room.
-  if (is_new && index_.filters() - std::min(index_.literal_routes(), 2 * literal_routes_max) >=
-                    (entry.log().empty() ? 1 : 2) * table_filters_max)
-    return mark(owner.truncated, true);
-  const Filter filter{
-      .name = {entry.text(), entry.creator()},
-      .literal = entry.literal(),
-      .direct = entry.direct(),
-      .queue = entry.queue(),
-      .token_key = entry.token_key(),
-      .token_only = entry.token_only(),
-      .active = active || (!advances && old->active),
-      .owner = news.owner,
-      .id = entry.id(),
-      .since = advances ? now - std::chrono::milliseconds(entry.age_ms()) : old->since,
-      .log = entry.log(),
-      .identity = entry.identity(),
-      .route = entry.route(),
-      .shares_channel = entry.shares_channel(),
-      .provisional = entry.provisional(),
-      .treeless = entry.treeless() && (!old || old->treeless),
-      .at_most_once = entry.at_most_once(),
-      .away = entry.away()};
+  }
+
+  Filter filter = read_filter(entry);
+  filter.owner = news.owner;
+  filter.since = advances ? now - std::chrono::milliseconds(entry.age_ms()) : old->since;
+  // An update that is ahead in one respect must not take the filter back in another.
+  if (!advances && !active && old->is_active()) filter.stage = FilterStage::active;
+  if (old && old->kind != FilterKind::route_only && kind == FilterKind::route_only)
+    filter.kind = FilterKind::route;
   Entry& stored = owner.filters[filter.id];
   if (!is_new) {
     index_.replace(filter, stored);
@@ -262,21 +221,29 @@ void Table::set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News
   const PeerDescriptor& peer = peers_[news.owner];
   stored.rank = filter.identity != 0 ? filter.identity : rank_of(peer, filter.id);
   stored.near = peer.zone == peers_[self_].zone;
-  if (active && advances && !filter.away)
+  if (stage == FilterStage::active && advances)
     (entry.age_ms() == 0 ? news.new_filters : news.late_filters).push_back(filter);
   const auto is_earlier = [&](const Entry* other) {
     return other != &stored &&
            (other->owner == news.owner || other->since + age_error_max < filter.since);
   };
-  if (filter.away && is_new && std::ranges::none_of(entries_like(filter), is_earlier))
+  if (filter.is_away() && is_new && std::ranges::none_of(entries_like(filter), is_earlier))
     news.unseen_filters.push_back(filter);
+}
+
+// A publisher that bypasses the table still finds patterns, but not the subjects of logs, so those
+// get twice the room. Routes of single names have room of their own.
+bool Table::has_room_for(FilterKind kind) const noexcept {
+  const std::size_t used =
+      index_.filters() - std::min(index_.literal_routes(), 2 * literal_routes_max);
+  return used < (kind == FilterKind::log_subject ? 2 : 1) * table_filters_max;
 }
 
 void Table::remove_filter(Owner& owner, std::uint64_t id) {
   const auto found = owner.filters.find(id);
   if (found == owner.filters.end()) return;
   const Entry& entry = found->second;
-  if (const auto [text, creator] = entry.targets().name(); entry.active && !is_inbox(text)) {
+  if (const auto [text, creator] = entry.targets().name(); entry.is_active() && !is_inbox(text)) {
     const std::string_view key =
         entry.targets().literal ? std::string_view(text) : first_segment(text);
     ended_at_[static_cast<std::uint16_t>(hash_name(creator, key))] = applied_at_;
@@ -295,18 +262,18 @@ bool Table::had_filter(const wire::GroupName& name, MonoTime since) const {
 
 std::span<const Entry* const> Table::entries_like(const Filter& filter) const {
   const Targets* same = index_.find(filter.name, filter.literal);
-  if (!same || filter.route || !filter.log.empty()) return {};
-  if (!filter.direct) return {same->subscribers.data(), same->subscribers.size()};
+  if (!same || filter.is_route() || filter.kind == FilterKind::log_subject) return {};
+  if (filter.kind == FilterKind::tree) return {same->subscribers.data(), same->subscribers.size()};
   const auto queue = std::ranges::find(same->queues(), filter.queue, &Targets::Queue::name);
   if (filter.queue.empty() || queue == same->queues().end()) return {};
   return queue->members;
 }
 
 bool Table::had_tree(const Filter& filter, MonoTime time) const {
-  if (filter.literal || filter.direct || filter.route || !filter.log.empty()) return false;
+  if (filter.literal || filter.kind != FilterKind::tree) return false;
   const Targets* same = index_.find(filter.name, false);
   return same && std::ranges::any_of(same->subscribers, [&](const Entry* other) {
-           return !other->route && other->since + age_error_max < time;
+           return !other->is_route() && other->since + age_error_max < time;
          });
 }
 
@@ -315,9 +282,9 @@ bool Table::awaits_pattern(MonoTime since) const {
     if (!peers_.is_superseded(peer)) continue;
     for (const auto& [id, filter] : owner.filters) {
       const auto succeeds = [&away = filter](const Entry* other) {
-        return other->active && !other->away && other->since > away.since;
+        return other->stage == FilterStage::active && other->since > away.since;
       };
-      if (filter.away && !filter.direct && filter.since >= since &&
+      if (filter.is_away() && filter.kind != FilterKind::direct && filter.since >= since &&
           std::ranges::none_of(filter.targets().subscribers, succeeds))
         return true;
     }
@@ -329,9 +296,13 @@ void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& ne
   const auto known = owner.names.find(entry.hash());
   const std::uint32_t old_flags = known == owner.names.end() ? 0 : known->second.flags;
   if (old_flags == 0 && entry.flags() == 0) return;
-  if (old_flags == 0 && names_ >= table_names_max) return mark(owner.truncated, true);
+  if (old_flags == 0 && names_ >= table_names_max) {
+    set_unusable_flag(owner.truncated, true);
+    return;
+  }
   const MonoTime since = now - std::chrono::milliseconds(entry.age_ms());
-  // An update after a gap may have made an old membership look new.
+  // A membership also begins anew when it starts to need positions. Its age is corrected if an
+  // update after a gap has made it look younger than it is.
   const bool begins = (old_flags & name_flag::member) == 0 ||
                       (old_flags & ~entry.flags() & name_flag::uncounted) != 0 ||
                       since + age_error_max < known->second.since;
@@ -343,7 +314,8 @@ void Table::set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& ne
     }
   }
   const std::uint32_t added = entry.flags() & ~old_flags;
-  // A waiver ends for a member with positions, whose own entry may have come and gone unseen.
+  // A waiver ends because of a member with positions. If this peer learns of the end late, that
+  // member's entry may have come and gone unseen.
   const bool missed_waivers_end =
       entry.age_ms() != 0 && (old_flags & ~entry.flags() & name_flag::waived) != 0;
   if ((added & name_flag::overtaken) != 0 || missed_waivers_end)
@@ -373,25 +345,38 @@ void Table::replace_root(std::uint64_t name_hash) {
 }
 
 void Table::forbid_routes(Owner& owner, bool forbids) noexcept {
-  if (std::exchange(owner.forbids_routes, forbids) != forbids)
-    forbids ? ++forbidding_ : --forbidding_;
+  if (owner.forbids_routes == forbids) return;
+  owner.forbids_routes = forbids;
+  if (forbids) {
+    ++forbidding_;
+  } else {
+    --forbidding_;
+  }
 }
 
-void Table::mark(bool& flag, bool value) noexcept {
-  if (std::exchange(flag, value) != value) value ? ++unusable_ : --unusable_;
+void Table::set_unusable_flag(bool& flag, bool value) noexcept {
+  if (flag == value) return;
+  flag = value;
+  if (value) {
+    ++unusable_;
+  } else {
+    --unusable_;
+  }
 }
 
 // --- Signs of life ---
 
 bool Table::age(unsigned rounds, const std::function<void(const wire::GroupName&)>& abandoned) {
-  for (auto next = expired_.begin(); next != expired_.end();)
-    next = ++next->second > rounds ? expired_.erase(next) : std::next(next);
+  for (auto& [mark, calls] : expired_) ++calls;
+  std::erase_if(expired_, [rounds](const auto& expired) { return expired.second > rounds; });
   for (auto next = owners_.begin(); next != owners_.end();) {
     const auto owner = next++;
-    if (owner->first == self_ || ++owner->second.silent_rounds <= rounds) continue;
+    if (owner->first == self_) continue;
+    ++owner->second.silent_rounds;
+    if (owner->second.silent_rounds <= rounds) continue;
     if (owner->second.has_entries()) expired_[owner->second.mark] = 0;
     for (const auto& [id, filter] : owner->second.filters)
-      if (abandoned && filter.route && filter.targets().literal) abandoned(filter.targets().name());
+      if (abandoned && filter.is_literal_route()) abandoned(filter.targets().name());
     keep_only(owner->second, {});
     forbid_routes(owner->second, false);
     behind_.erase(owner->first);
@@ -427,7 +412,7 @@ bool Table::refresh(const std::set<std::uint64_t>& silent, bool agrees) {
   bool has_unlisted = false;
   for (auto& [ref, owner] : owners_) {
     if (!owner.has_entries() || silent.contains(owner.mark)) continue;
-    owner.unlisted &= !agrees;
+    if (agrees) owner.unlisted = false;
     has_unlisted |= owner.unlisted;
     if (!owner.unlisted) owner.silent_rounds = 0;
   }
@@ -456,7 +441,7 @@ void Table::set_unlisted(const pb::Unlisted& unlisted) {
 // --- Copies ---
 
 void Table::add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const {
-  // They must fit in one frame. Further owners cost a copy of their entries.
+  // The versions must fit in one frame. For an owner that is left out, the answer has all entries.
   constexpr int versions_max = 6000;
   if (fetch.known_size() == versions_max) return;
   pb::Version& known = *fetch.add_known();
@@ -492,9 +477,9 @@ std::vector<pb::Update> Table::pages_for(const pb::Fetch& fetch, MonoTime now,
     // An owner that is about to expire is not passed on, or peers could keep it alive in turn.
     if (ref != self_ && (fetch.own_only() || owner.silent_rounds > rounds_max - 2)) continue;
     const auto had = known.find(owner.mark);
-    if (had == known.end() ? owner.version != 0 && !fetch.known_only()
-                           : owner.version > had->second)
-      write_pages(ref, owner, now, pages);
+    const bool is_wanted = had == known.end() ? owner.version != 0 && !fetch.known_only()
+                                              : owner.version > had->second;
+    if (is_wanted) write_pages(ref, owner, now, pages);
   }
   return pages;
 }
@@ -506,9 +491,12 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
   pages.emplace_back();
   std::size_t bytes = 0;
   const auto page_for = [&](std::size_t size) -> pb::Update& {
-    if (bytes < update_bytes_max) return bytes += size, pages.back();
-    bytes = size;
-    return pages.emplace_back();
+    if (bytes >= update_bytes_max) {
+      pages.emplace_back();
+      bytes = 0;
+    }
+    bytes += size;
+    return pages.back();
   };
   for (const auto& [id, filter] : owner.filters) {
     pb::Filter entry;
@@ -527,6 +515,7 @@ void Table::write_pages(PeerRef ref, const Owner& owner, MonoTime now,
     write_owner(peers_[ref], *page.mutable_owner());
     page.set_version(owner.version);
     page.set_silent_rounds(owner.silent_rounds);
+    // A truncated copy must make the receiver's table unusable too, which `sees_older_peer` does.
     write_restrictions({owner.sees_older_peer || owner.truncated, owner.forbids_routes,
                         owner.needs_single_updates},
                        page);
@@ -548,8 +537,10 @@ bool Table::has_entries() const {
 
 bool Table::has_few_owners() const {
   std::size_t count = 0;
-  for (const auto& [ref, owner] : owners_)
-    if (ref != self_ && owner.has_entries() && ++count > few_owners_max) return false;
+  for (const auto& [ref, owner] : owners_) {
+    if (ref != self_ && owner.has_entries()) ++count;
+    if (count > few_owners_max) return false;
+  }
   return true;
 }
 

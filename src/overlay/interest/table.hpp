@@ -1,5 +1,5 @@
-// This peer's copy of every owner's entries. It applies updates in any order, notices which owners
-// it is behind with, and keeps the Index in step. A data structure: it sends nothing.
+// This peer's copy of every owner's entries. It applies updates in any order, notices whose changes
+// it has missed, and keeps the Index in step. It sends nothing, and is not thread-safe.
 #pragma once
 
 #include <functional>
@@ -7,66 +7,57 @@
 #include <set>
 
 #include "overlay/interest/index.hpp"
-#include "overlay/wire/interest_messages.hpp"
+#include "overlay/interest/update_codec.hpp"
 
 namespace canopy::interest {
 
-// Beyond either, the table is bypassed.
+// Publishers bypass the table while it would exceed either limit.
 inline constexpr std::size_t table_filters_max = 400'000;
 inline constexpr std::size_t table_names_max = 2'000'000;
 // Routes of single names have room of their own. Further subscriptions use their groups' trees.
 inline constexpr std::size_t literal_routes_max = 100'000;
 inline constexpr std::size_t update_bytes_max = std::size_t{48} << 10;
 
-// Half of the table is for anybody. Most of the rest is a reserve for inboxes and for peers with
-// few filters, so that some clients cannot lock out all others.
+// Whether a peer with `own` filters may add another to a table with `all`. Half of the table is
+// open to anybody. Most of the rest is reserved for inboxes and for peers with few filters, so that
+// a few clients cannot lock out all others.
 constexpr bool has_room_for_filter(std::size_t all, std::size_t own, bool inbox) noexcept {
   constexpr std::size_t own_reserve = 4096;
   return all < (inbox || own < own_reserve ? table_filters_max / 8 * 7 : table_filters_max / 2);
 }
 
-// What an owner says about the ring, beside its entries. See Update in interest.proto.
-struct Restrictions {
-  bool sees_older_peer = false;
-  bool forbids_routes = false;
-  bool needs_single_updates = false;
-
-  friend bool operator==(const Restrictions&, const Restrictions&) = default;
-};
-
-void write_restrictions(const Restrictions& restrictions, pb::Update& to);
-void write_owner(const PeerDescriptor& peer, pb::Owner& to);
-void write_filter(const Filter& filter, pb::Filter& to);
-
-// An age does not include the time in transit.
+// The error that is allowed for an age in a message, which does not include the time in transit.
 inline constexpr Duration age_error_max = std::chrono::milliseconds(250);
-inline constexpr int doubt_lifetime = 60;  // in heartbeats: how late a change is still judged
-std::uint32_t age_ms(MonoTime since, MonoTime now);
+// For this many heartbeats after a change, its owner can still judge whether it came too late.
+inline constexpr int doubt_lifetime = 60;
 
 class Table {
  public:
-  // What an update has added.
+  // What an update has changed. Groups are identified by the hashes of their names.
   struct News {
     PeerRef owner;
     std::uint64_t version = 0;
-    std::vector<Filter> texts = {};  // filters whose text no other had
-    // Entries that came as a change, which their owner waits for.
+    std::vector<Filter> texts = {};  // No other filter had the text of these.
+    // These entries came as a change, whose confirmation their owner waits for.
     std::vector<Filter> new_filters = {};
-    std::vector<std::uint64_t> new_members = {};  // name hashes
-    // Entries that have been in force for some time without this peer's knowledge.
+    std::vector<std::uint64_t> new_members = {};
+    // These filters had been in force for some time before this peer learned of them.
     std::vector<Filter> late_filters = {};
-    std::vector<Filter> unseen_filters = {};  // whose subscriber is away already
-    std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};  // name hash, and since when
-    // The owner has stopped waiting for this version, which it sent at that time.
+    // The subscribers of these are away already, and this peer never saw their active filters.
+    std::vector<Filter> unseen_filters = {};
+    // These memberships came late too. Each has the time at which it began.
+    std::vector<std::pair<std::uint64_t, MonoTime>> late_members = {};
+    // The owner has stopped waiting for this version, which it sent at that time. The two fields
+    // after it are as in pb::Update.
     std::optional<std::pair<std::uint64_t, MonoTime>> unconfirmed = {};
     std::uint64_t first_unconfirmed = 0;
     bool wants_suspicions = false;
-    // Groups that publishers may have passed by from that time on; MonoTime::min() if unknown.
+    // Publishers may have skipped these groups from that time on. MonoTime::min() means unknown.
     std::vector<std::pair<std::uint64_t, MonoTime>> late_groups = {};
-    std::vector<std::uint64_t> resumed = {};  // name hashes
+    std::vector<std::uint64_t> resumed = {};  // A subscriber has resumed these groups at the owner.
     std::vector<std::uint64_t> changed_names = {};
     std::vector<pb::Overdue> overdue = {};
-    bool skipped_routes = false;  // the owner has passed over routes of this peer
+    bool skipped_routes = false;  // The owner has dropped messages for routes of this peer.
   };
 
   Table(PeerTable& peers, PeerRef self, Index& index) : peers_(peers), self_(self), index_(index) {}
@@ -76,38 +67,49 @@ class Table {
 
   // Returns an empty ref if the update is malformed.
   PeerRef owner_of(const pb::Update& update);
-  // A change, a sign of life, or a page. Pages take effect with the last one.
-  // With `is_partial`, they lack the routes, so the table stays behind with their owner.
+  // Applies a change, a reminder, or a page of a full copy. Pages take effect with the last one.
+  // `is_partial` says that they lack the routes, so the table stays behind their owner's version.
   News apply(PeerRef owner, const pb::Update& update, MonoTime now, bool is_partial = false);
   // Returns whether this is the latest gossip about a known owner, and comes for the first time.
   bool note_gossip(const pb::Update& update);
 
   // --- Signs of life. Sets of owners hold their boot marks. ---
 
-  // Forgets other owners that have been silent for more than `rounds` calls. Returns whether any
-  // are left. `abandoned` gets the names of their routes.
+  // Ages the other owners by one step, and forgets those that have been silent for more than
+  // `rounds` steps. `abandoned` gets the names of their routes. Returns whether to call it again.
   bool age(unsigned rounds, const std::function<void(const wire::GroupName&)>& abandoned = {});
-  // The owners that lack a sign among these versions, or have one that this table is behind.
+  // Takes the versions in the owners' signs of life. Returns the owners that gave no sign, or whose
+  // sign has a version that this table lacks.
   std::set<std::uint64_t> silent_owners(std::map<std::uint64_t, std::uint64_t> signs) const;
+  // A hash of the versions of all owners that have entries, except the silent ones.
   std::uint64_t hash(const std::set<std::uint64_t>& silent) const;
-  // Notes a sign of life of the other owners that have entries. Unless the root's table `agrees`,
-  // that leaves out the unlisted ones. Returns whether there were such.
+  // Notes a sign of life of every owner that has entries and is not silent. Unless the root's table
+  // `agrees` with this one, the unlisted owners are left out. Returns whether any were left out.
   bool refresh(const std::set<std::uint64_t>& silent, bool agrees);
+  // Whether the owner has given a sign of life since the last call of age().
   bool is_fresh(PeerRef owner) const;
-  // The owners of a child's Fetch that the root probably does not list, and the child's step.
+  // Returns the owners in a child's Fetch that the root probably does not know. The child passes
+  // them to set_unlisted(), and then lets them expire.
   pb::Unlisted unlisted_among(const pb::Fetch& fetch) const;
   void set_unlisted(const pb::Unlisted& unlisted);
 
+  // --- Copies ---
+
+  // The request for what this table lacks, of all owners or of the given ones.
   pb::Fetch versions() const;
   pb::Fetch versions(const std::set<PeerRef>& owners) const;
   // The pages that a peer with these versions lacks.
   std::vector<pb::Update> pages_for(const pb::Fetch& fetch, MonoTime now,
                                     unsigned rounds_max = UINT32_MAX) const;
 
+  // The owners of which this table has missed a change.
   const std::set<PeerRef>& behind() const noexcept { return behind_; }
-  // Those of which it has lacked the same change since that time.
+  // Those of them whose version here has not advanced since that time.
   std::set<PeerRef> behind_since(MonoTime time) const;
-  // False while an older peer is in the ring, or entries were dropped for lack of room.
+
+  // --- Queries ---
+
+  // False while a peer of 0.1.1 or earlier is in the ring, or entries did not fit into the table.
   bool is_usable() const noexcept { return unusable_ == 0; }
   bool allows_routes() const noexcept { return forbidding_ == 0; }
   // The owners that have Restrictions::needs_single_updates.
@@ -126,8 +128,8 @@ class Table {
   std::span<const Entry* const> entries_like(const Filter& filter) const;
   // Whether a message of that time has gone into the tree from which this pattern reads.
   bool had_tree(const Filter& filter, MonoTime time) const;
-  // Whether a pattern has been away since then or later, and has not yet become active again
-  // although its peer has restarted.
+  // Whether a pattern went away at `since` or later, and has not become active again although its
+  // peer has restarted.
   bool awaits_pattern(MonoTime since) const;
   // The peers that have had an entry with one of these flags since that time or longer.
   std::vector<PeerRef> members_of(std::uint64_t name_hash, MonoTime since = never,
@@ -144,21 +146,21 @@ class Table {
     MonoTime since = {};
   };
   struct Owner {
-    std::uint64_t version = 0;  // no change up to this one is missing
-    std::uint64_t latest = 0;   // the highest that was heard of
-    std::uint64_t gossiped = 0;
-    std::uint64_t mark = 0;
+    std::uint64_t version = 0;   // No change up to this version is missing.
+    std::uint64_t latest = 0;    // This is the highest version that any update has named.
+    std::uint64_t gossiped = 0;  // This is the highest version that came by gossip.
+    std::uint64_t mark = 0;      // This is the owner's boot mark.
     MonoTime behind_since = {};
     std::map<std::uint64_t, Entry> filters;
     boost::unordered_flat_map<std::uint64_t, Name> names;
     bool sees_older_peer = false;
-    bool truncated = false;
+    bool truncated = false;  // Some of its entries did not fit into the table.
     bool forbids_routes = false;
     bool needs_single_updates = false;
-    bool unlisted = false;  // this peer's parent does not know it
-    unsigned silent_rounds = 0;
-    std::map<std::uint64_t, pb::Update> early;  // applied, but after a gap
-    std::vector<pb::Update> pages;
+    bool unlisted = false;       // This peer's parent does not know the owner.
+    unsigned silent_rounds = 0;  // This counts the calls of age() since its last sign of life.
+    std::map<std::uint64_t, pb::Update> early;  // These were applied ahead of a missing change.
+    std::vector<pb::Update> pages;  // These are the pages so far of a copy that is arriving.
 
     bool has_entries() const noexcept {
       return !filters.empty() || !names.empty() || sees_older_peer || forbids_routes ||
@@ -166,13 +168,16 @@ class Table {
     }
   };
 
+  void read_notices(const pb::Update& update, MonoTime now, News& news) const;
+  bool has_room_for(FilterKind kind) const noexcept;
   void take_page(Owner& owner, const pb::Update& page, MonoTime now, News& news);
   void change(Owner& owner, const pb::Update& update, MonoTime now, News& news);
   void set_filter(Owner& owner, const pb::Filter& entry, MonoTime now, News& news);
   void remove_filter(Owner& owner, std::uint64_t id);
   void set_name(Owner& owner, const pb::Name& entry, MonoTime now, News& news);
   void keep_only(Owner& owner, const std::vector<pb::Update>& pages);
-  void mark(bool& flag, bool value) noexcept;
+  // Sets an owner's `sees_older_peer` or `truncated`, and keeps `unusable_` in step.
+  void set_unusable_flag(bool& flag, bool value) noexcept;
   void forbid_routes(Owner& owner, bool forbids) noexcept;
   void add_version(PeerRef ref, const Owner& owner, pb::Fetch& fetch) const;
   void replace_root(std::uint64_t name_hash);
@@ -183,15 +188,17 @@ class Table {
   const PeerRef self_;
   Index& index_;
   std::map<PeerRef, Owner> owners_;
-  std::map<std::uint64_t, unsigned> expired_;  // owners that age() has removed, and the calls since
+  // The boot marks of the owners that age() has removed, each with the number of calls since then.
+  std::map<std::uint64_t, unsigned> expired_;
   std::set<PeerRef> behind_;
   std::set<PeerRef> announcers_;
-  // When filters have ended, by a hash of a literal name or of a pattern's first segment.
+  // When filters have ended, by a hash of the literal name or of the pattern's first segment. The
+  // hash has only 16 bits, which bounds the size.
   std::map<std::uint16_t, MonoTime> ended_at_;
   MonoTime applied_at_ = {};
   std::size_t names_ = 0;
-  std::size_t forbidding_ = 0;
-  std::size_t unusable_ = 0;  // the owners' flags that are set
+  std::size_t forbidding_ = 0;  // This counts the owners that forbid routes.
+  std::size_t unusable_ = 0;    // This counts the `sees_older_peer` and `truncated` that are set.
 };
 
 }  // namespace canopy::interest

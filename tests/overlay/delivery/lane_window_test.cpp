@@ -23,9 +23,9 @@ std::size_t lane_mib_with_budget(std::size_t budget_mib) {
   const interest::Host host{net.config.scribe, box.peer->pastry(), box.scribe(), box};
   const interest::Filter member{.name = {"jobs", "ann"},
                                 .literal = true,
-                                .direct = true,
+                                .kind = interest::FilterKind::direct,
                                 .queue = "workers",
-                                .active = true,
+                                .stage = interest::FilterStage::active,
                                 .owner = net.live()[1]->ref,
                                 .id = 1};
   interest::Index index;

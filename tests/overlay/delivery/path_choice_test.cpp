@@ -69,10 +69,15 @@ TEST(PathChoice, GivesEachKindOfNameItsPathAndReason) {
     index.set_state(one.state);
     index.set_uses_routes(one.uses_routes);
     for (std::size_t id = 1; id <= one.routes; ++id)
-      index.add({.name = {one.name, "c"}, .literal = true, .active = true, .id = id, .route = true},
+      index.add({.name = {one.name, "c"},
+                 .literal = true,
+                 .kind = interest::FilterKind::route,
+                 .stage = interest::FilterStage::active,
+                 .id = id},
                 entries.emplace_back());
     if (one.has_pattern)
-      index.add({.name = {"orders.*", "c"}, .active = true}, entries.emplace_back());
+      index.add({.name = {"orders.*", "c"}, .stage = interest::FilterStage::active},
+                entries.emplace_back());
     if (one.flags != 0) {
       index.change_name(interest::hash_name("c", one.name), 0, one.flags, {});
       index.set_root(interest::hash_name("c", one.name), PeerRef(7));

@@ -31,14 +31,15 @@ TEST(InterestIndex, FindsExactlyTheFiltersThatMatch) {
     }
     const std::string text =
         random_name(random, {"a", "b", "*"}) + (random.chance(0.3) ? ".>" : "");
-    Filter& added = filters[round] = {.name = {text, random.chance(0.9) ? "c" : "other"},
-                                      .literal = random.chance(0.2),
-                                      .direct = random.chance(0.3),
-                                      .id = round};
-    if (added.direct) added.queue = random.chance(0.5) ? "q" : "r";
-    added.route = !added.direct && random.chance(0.5);
+    Filter& added =
+        filters[round] = {.name = {text, random.chance(0.9) ? "c" : "other"},
+                          .literal = random.chance(0.2),
+                          .kind = random.chance(0.3) ? FilterKind::direct : FilterKind::tree,
+                          .id = round};
+    if (added.kind == FilterKind::direct) added.queue = random.chance(0.5) ? "q" : "r";
+    if (added.kind == FilterKind::tree && random.chance(0.5)) added.kind = FilterKind::route;
     index.add(added, entries[round]);
-    added.active = random.chance(0.9);
+    if (random.chance(0.9)) added.stage = FilterStage::active;
     index.replace(added, entries[round]);
     ASSERT_EQ(entries[round].describe().name, added.name);
     ASSERT_EQ(index.find(added.name, added.literal), &entries[round].targets());
@@ -46,7 +47,7 @@ TEST(InterestIndex, FindsExactlyTheFiltersThatMatch) {
     const std::string name = random_name(random, {"a", "b", "a", "b", "*", ">", ""});
     std::multiset<std::uint64_t> expected;
     for (const auto& [id, filter] : filters) {
-      if (filter.active && filter.name.creator == "c" &&
+      if (filter.is_active() && filter.name.creator == "c" &&
           (filter.literal ? filter.name.name == name : pattern_matches(filter.name.name, name)))
         expected.insert(id);
     }
@@ -55,7 +56,7 @@ TEST(InterestIndex, FindsExactlyTheFiltersThatMatch) {
     std::multiset<std::uint64_t> found;
     for (const Targets* targets : matches) {
       for (const Entry* entry : targets->subscribers)
-        if (!entry->route) found.insert(entry->id);
+        if (!entry->is_route()) found.insert(entry->id);
       for (const Entry* entry : targets->routes) found.insert(entry->id);
       for (const Targets::Queue& queue : targets->queues())
         for (const Entry* entry : queue.members) found.insert(entry->id);
@@ -83,7 +84,8 @@ TEST(InterestTable, ConvergesAfterReorderedRepeatedAndLostUpdates) {
       update.set_version(version);
       update.set_from_empty(!source.has_entries(owner));
       if (random.chance(0.4))
-        write_filter({.name = {"a.*", "c"}, .active = true, .id = version}, *update.add_filters());
+        write_filter({.name = {"a.*", "c"}, .stage = FilterStage::active, .id = version},
+                     *update.add_filters());
       update.add_removed(random.below(version));
       pb::Name& name = *update.add_names();
       name.set_hash(random.below(5));

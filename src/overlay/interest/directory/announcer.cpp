@@ -42,7 +42,8 @@ bool Announcer::ready_to_publish(const Id& id, const wire::GroupName& name) {
   return true;
 }
 
-// The root tells a pattern that resumes of the group even if the publisher has ended.
+// Notes that the group is in use, so that its root can announce it to a pattern that resumes even
+// if the publisher has ended.
 void Announcer::published_at_root(const Id& id, const wire::GroupName& name) {
   if (!has_directory(name.name, scope_)) return;
   const auto known = groups_.find(id);
@@ -83,6 +84,7 @@ void Announcer::enqueue(const Id& id, Group& group) {
   schedule(*group.directory, env_.now());
 }
 
+// Lets the group's publishes go on.
 void Announcer::release(const Id& id, Group& group, MonoTime announced_at) {
   group.waiting_since.reset();
   group.request = 0;
@@ -92,6 +94,7 @@ void Announcer::release(const Id& id, Group& group, MonoTime announced_at) {
 
 // --- Learning of new patterns ---
 
+// Joins the group in which the directory's subscribers send their new patterns.
 void Announcer::watch(Directory& directory) {
   ++watches_;
   directory.watch = Watch::joining;
@@ -118,7 +121,8 @@ bool Announcer::on_multicast(const wire::Multicast& message) {
     directory.no_subscribers = false;
     ++directory.generation;
   }
-  // The pattern may resume an earlier one, so it needs the recent groups before their next message.
+  // The pattern may resume an earlier one, so the groups in use are announced to it now, and not
+  // only with their next message.
   std::set<Id> due(directory.to_refresh.begin(), directory.to_refresh.end());
   for (const Id& id : directory.groups) {
     if (!pattern_matches(pattern, groups_.at(id).name)) continue;
@@ -135,7 +139,8 @@ void Announcer::announce_again(const Id& id, bool was_redefined) {
   if (found == groups_.end()) return;
   Group& group = found->second;
   group.valid_until = {};
-  if (was_redefined) group.sent.reset();  // a subscriber has not lost what it had no right to
+  // A subscriber has not lost the earlier messages if it had no right to them.
+  if (was_redefined) group.sent.reset();
   // The announcement in flight may predate the change.
   if (group.request != 0 && env_.now() < *group.waiting_since + timing_.answer_timeout)
     enqueue(id, group);
@@ -154,7 +159,8 @@ void Announcer::on_detached(const Id& group) {
   resynchronize(found->second);
 }
 
-// A pattern may have been missed. Groups in use do not pause for that, as they are refreshed soon.
+// This peer may have missed a new pattern. Groups in use do not pause for that, because they are
+// refreshed soon anyway.
 void Announcer::resynchronize(Directory& directory) {
   directory.no_subscribers = false;
   ++directory.generation;
@@ -166,8 +172,10 @@ void Announcer::resynchronize(Directory& directory) {
 // --- Announcing ---
 
 void Announcer::announce(Directory& directory) {
-  if (directory.watch == Watch::joining && env_.now() < directory.watch_deadline)
-    return schedule(directory, directory.watch_deadline);
+  if (directory.watch == Watch::joining && env_.now() < directory.watch_deadline) {
+    schedule(directory, directory.watch_deadline);
+    return;
+  }
   while (!directory.waiting.empty() && directory.load < load_max) {
     std::vector<Id> ids;
     for (; !directory.waiting.empty() && ids.size() < announcements_max;
@@ -175,6 +183,7 @@ void Announcer::announce(Directory& directory) {
       ids.push_back(directory.waiting.front());
     send(directory, std::move(ids));
   }
+  // Refreshes leave half of the load to the announcements that publishes are waiting for.
   while (!directory.to_refresh.empty() && directory.load < load_max / 2) {
     std::vector<Id> ids;
     for (; !directory.to_refresh.empty() && ids.size() < announcements_max;
@@ -229,7 +238,8 @@ void Announcer::on_answer(Directory& directory, const Request& request,
   }
   const bool timed_out = now >= request.sent_at + timing_.answer_timeout;
   if (timed_out) ++timeouts_;
-  // Otherwise a long queue would wait for one timeout after another.
+  // After a timeout, all waiting groups are released, or a long queue would wait for one timeout
+  // after another.
   if (timed_out || directory.no_subscribers) {
     for (const Id& id : std::exchange(directory.waiting, {})) release(id, groups_.at(id), now);
   }
@@ -238,6 +248,8 @@ void Announcer::on_answer(Directory& directory, const Request& request,
 
 // --- Time ---
 
+// Refreshes the groups in use, and forgets idle groups and directories. With `evict`, it forgets
+// every group that is not waiting.
 void Announcer::sweep(bool evict) {
   const MonoTime now = env_.now();
   for (auto entry = directories_.begin(); entry != directories_.end();) {
@@ -247,8 +259,10 @@ void Announcer::sweep(bool evict) {
       Group& group = groups_.at(id);
       if (group.waiting_since) return false;
       if (group.sent && now >= group.sent->last + timing_.validity) group.sent.reset();
-      if (evict || (!group.sent && !is_in_use(group) && now >= group.valid_until))
-        return groups_.erase(id) != 0;
+      if (evict || (!group.sent && !is_in_use(group) && now >= group.valid_until)) {
+        groups_.erase(id);
+        return true;
+      }
       if (refresh && group.sent) directory.to_refresh.push_back(id);
       return false;
     });

@@ -1,4 +1,5 @@
-// The publisher's side of pattern subscriptions, for messages that bypass the patterns' own trees.
+// The publisher's side of a directory (directory.hpp), for messages that do not go into the
+// patterns' own trees. No I/O. Not thread-safe.
 //
 // Before a node first publishes to a group, it announces the name to the directory's subscribers,
 // and waits until those with a matching pattern have joined. It caches the result. A new pattern
@@ -24,7 +25,7 @@ class Announcer {
  public:
   Announcer(const scribe::Config& config, scribe::Scribe& scribe, wire::Env& env, Scope scope);
 
-  // See Directories.
+  // Directories documents these functions.
   bool ready_to_publish(const Id& group, const wire::GroupName& name);
   void published_at_root(const Id& group, const wire::GroupName& name);
   void announce_again(const Id& id, bool was_redefined);
@@ -41,18 +42,19 @@ class Announcer {
   enum class Watch { none, joining, joined };
 
   struct Directory {
-    Id id;  // of `publishers`
+    Id id;  // This is the id of `publishers`.
     wire::GroupName publishers;
     wire::GroupName subscribers;
     Watch watch = Watch::none;
-    MonoTime watch_deadline{};  // the first announcement waits this long for the watch
+    MonoTime watch_deadline{};  // The first announcement waits until then for the watch to begin.
     MonoTime used_at{};
-    bool no_subscribers = false;   // so new groups need not wait
-    std::uint64_t generation = 0;  // counts the events that may have added a subscriber
+    // The directory is known to have no subscribers, so new groups need not wait.
+    bool no_subscribers = false;
+    std::uint64_t generation = 0;  // This counts the events that may have added a subscriber.
     std::set<Id> groups;
-    std::deque<Id> waiting;
+    std::deque<Id> waiting;  // The publishes of these groups wait for an announcement to be sent.
     std::vector<Id> to_refresh;
-    std::size_t load = 0;  // of its unanswered requests
+    std::size_t load = 0;  // This measures its unanswered requests, and is limited by load_max.
   };
 
   struct Group {
@@ -60,7 +62,8 @@ class Announcer {
     Directory* directory = nullptr;
     MonoTime valid_until{};
     std::optional<MonoTime> waiting_since;
-    std::uint64_t request = 0;  // whose answer ends the wait; 0 until that is sent
+    // The answer to this request ends the wait. It is 0 until the request is sent.
+    std::uint64_t request = 0;
     std::optional<Interval> sent;
     MonoTime used_at = MonoTime::min();
   };
@@ -91,9 +94,9 @@ class Announcer {
   wire::Env& env_;
   std::map<Id, Directory> directories_;
   scribe::IdMap<Group> groups_;
-  scribe::DeadlineSet<Id> due_;  // directories that have something to announce
+  scribe::DeadlineSet<Id> due_;  // These directories have something to announce.
   MonoTime sweep_at_ = never;
-  std::size_t evict_at_;  // a size of groups_
+  std::size_t evict_at_;  // Groups are evicted when there are this many.
   std::size_t watches_ = 0;
   std::uint64_t requests_ = 0;
   std::uint64_t timeouts_ = 0;

@@ -21,6 +21,7 @@ class Directories {
   bool ready_to_publish(const Id& group, const wire::GroupName& name, Scope scope) {
     return (scope == Scope::all_names ? wide_ : narrow_).ready_to_publish(group, name);
   }
+  // This peer, as the group's root, has admitted a message that patterns of this scope match.
   void published_at_root(const Id& group, const wire::GroupName& name, Scope scope) {
     (scope == Scope::all_names ? wide_ : narrow_).published_at_root(group, name);
   }

@@ -30,7 +30,7 @@ inline bool has_directory(std::string_view name, Scope scope) noexcept {
   return dot != 0 && (scope == Scope::all_names || dot != std::string_view::npos);
 }
 
-// The directory of a group or pattern.
+// The two groups that form the directory of a name or pattern.
 wire::GroupName subscribers_group(const wire::GroupName& name, Scope scope = Scope::first_segment);
 wire::GroupName publishers_group(const wire::GroupName& name, Scope scope = Scope::first_segment);
 

@@ -11,19 +11,20 @@
 namespace canopy::interest {
 namespace {
 
-constexpr std::size_t matches_max = 200'000;  // of all patterns together
-constexpr unsigned activation_attempts = 4;   // enough to outlast the failure of a directory's root
-constexpr std::size_t activations_max =
-    512;  // at once; a publisher's and a root's queues take more
-// Further patterns of a directory wait, and then share one message to its root.
+constexpr std::size_t matches_max = 200'000;  // This limit is for all patterns together.
+constexpr unsigned activation_attempts = 4;   // These outlast the failure of a directory's root.
+// This many activations run at once, which is less than the queues of a publisher and a root hold.
+constexpr std::size_t activations_max = 512;
+// Beyond this number, further patterns of a directory wait, and then share one message to its root.
 constexpr unsigned directory_activations_max = 32;
 
+// The segments before the first wildcard, with their final dot.
 std::string literal_prefix(const std::string& pattern) {
   const std::size_t dot = pattern.rfind('.', pattern.find_first_of("*>"));
   return dot == std::string::npos ? "" : pattern.substr(0, dot + 1);
 }
 
-// A pattern that stands for all in the same directory.
+// Returns the pattern that matches every name in this pattern's directory.
 wire::GroupName widened(wire::GroupName pattern) {
   const bool matches_any = scope_of(pattern.name) == Scope::all_names;
   pattern.name = matches_any ? ">" : pattern.name.substr(0, pattern.name.find('.')) + ".>";
@@ -40,10 +41,15 @@ Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscri
   directories_[id].emplace(literal_prefix(pattern.name), handle);
   scribe_.join(directory, [this, handle](boost::system::error_code error) {
     if (!patterns_.contains(handle)) return;
-    if (error) return patterns_.at(handle).subscriber->failed(error);
+    if (error) {
+      patterns_.at(handle).subscriber->failed(error);
+      return;
+    }
     const Id& joined = patterns_.at(handle).directory;
-    if (activations_ < activations_max && !activating_.contains(joined))
-      return activate(joined, {handle}, activation_attempts);
+    if (activations_ < activations_max && !activating_.contains(joined)) {
+      activate(joined, {handle}, activation_attempts);
+      return;
+    }
     inactive_[joined].push_back(handle);
     env_.wake_after({});
   });
@@ -52,6 +58,7 @@ Matcher::Handle Matcher::add(const wire::GroupName& pattern, Subscriber& subscri
   return handle;
 }
 
+// Makes the directory's publishers announce again the groups that this name or pattern matches.
 void Matcher::invalidate(const wire::GroupName& name, Scope scope, scribe::PublishCompletion done) {
   scribe_.publish(publishers_group(name, scope), wire::AckMode::members, Buffer::copy_of(name.name),
                   std::move(done), {.within = timing_.answer_timeout});
@@ -76,10 +83,14 @@ void Matcher::activate(Id directory, std::vector<Handle> handles, unsigned attem
   ++activating_[directory];
   const auto done = [=, this](const scribe::PublishOutcome& outcome) {
     --activations_;
-    if (--activating_.at(directory) == 0) activating_.erase(directory);
+    --activating_.at(directory);
+    if (activating_.at(directory) == 0) activating_.erase(directory);
     if (!inactive_.empty()) env_.wake_after({});
     const bool has_failed = outcome.error && outcome.error != errc::no_such_group;
-    if (has_failed && attempts > 1) return activate(directory, handles, attempts - 1);
+    if (has_failed && attempts > 1) {
+      activate(directory, handles, attempts - 1);
+      return;
+    }
     for (const Handle handle : handles) {
       Pattern* pattern = find_mapped(patterns_, handle);
       if (pattern && has_failed) pattern->subscriber->failed(outcome.error);
@@ -98,10 +109,16 @@ void Matcher::activate(Id directory, std::vector<Handle> handles, unsigned attem
 void Matcher::group_changed(const wire::GroupName& name, std::function<void()> done) {
   const auto left = std::make_shared<int>(2);
   const auto count_down = [left, done = std::move(done)](const scribe::PublishOutcome&) {
-    if (--*left == 0) done();
+    --*left;
+    if (*left == 0) done();
   };
-  for (const Scope scope : {Scope::first_segment, Scope::all_names})
-    has_directory(name.name, scope) ? invalidate(name, scope, count_down) : count_down({});
+  for (const Scope scope : {Scope::first_segment, Scope::all_names}) {
+    if (has_directory(name.name, scope)) {
+      invalidate(name, scope, count_down);
+    } else {
+      count_down({});
+    }
+  }
 }
 
 void Matcher::remove(Handle handle) {
@@ -139,9 +156,9 @@ bool Matcher::on_multicast(const wire::Multicast& message) {
       for (auto entry = by_prefix.lower_bound({prefix, 0});
            entry != by_prefix.end() && entry->first == prefix; ++entry) {
         Pattern& pattern = patterns_.at(entry->second);
-        if (pattern_matches(pattern.name.name, announcement.name) &&
-            !follow(pattern, announcement, answer))
-          over_limit.insert(entry->second);
+        if (!pattern_matches(pattern.name.name, announcement.name)) continue;
+        const bool had_room = follow(pattern, announcement, answer);
+        if (!had_room) over_limit.insert(entry->second);
       }
     }
   }
@@ -178,7 +195,9 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
   }
   ++answer->outstanding;
   match.answers.push_back(answer);
-  if (std::exchange(match.state, Match::State::joining) == Match::State::outside) {
+  const bool was_outside = match.state == Match::State::outside;
+  match.state = Match::State::joining;
+  if (was_outside) {
     match.asked_for = match.answers.size();
     pattern.subscriber->follow(id, name);
   } else {
@@ -187,7 +206,8 @@ bool Matcher::follow(Pattern& pattern, const Announcement& announcement,
   return true;
 }
 
-// Returns whether it is new. Those that come long after the join need not be told apart.
+// Returns whether the publisher is new to this match. Publishers that appear long after the join
+// need not be told apart, so they are not stored.
 bool Matcher::note_publisher(Match& match, const Id& publisher) {
   const auto place = std::ranges::lower_bound(match.publishers, publisher);
   if (place != match.publishers.end() && *place == publisher) return false;
@@ -207,12 +227,16 @@ void Matcher::on_joined(Handle handle, const Id& group, boost::system::error_cod
       std::ranges::any_of(match.answers, [](const auto& one) { return one->is_late; });
   const MonoTime owed_since =
       std::max({pattern.activated_at, match.left_at, env_.now() - scribe_.config().retention});
-  if (error == errc::denied || error == errc::no_such_group) {
+  const bool is_refused = error == errc::denied || error == errc::no_such_group;
+  // A late join can still get the messages that their publishers have kept.
+  const bool may_backdate = !error && !match.was_denied && is_late &&
+                            owed_since <= std::min(match.first_sent, env_.now());
+  bool is_backdated = false;
+  if (may_backdate) is_backdated = scribe_.backdate_join(group, owed_since);
+  if (is_refused) {
     match.first_sent = never;
     match.was_denied |= error == errc::denied;
-  } else if (!error && !match.was_denied && is_late &&
-             owed_since <= std::min(match.first_sent, env_.now()) &&
-             scribe_.backdate_join(group, owed_since)) {
+  } else if (is_backdated) {
     match.joined_at = owed_since;
   } else if (error || match.first_sent != never) {
     report_loss(pattern, match);
@@ -242,14 +266,19 @@ void Matcher::join_again() {
 }
 
 void Matcher::report_loss(const Pattern& pattern, Match& match) {
-  if (pattern.expects_from == never || std::exchange(match.loss_reported, true)) return;
+  if (pattern.expects_from == never || match.loss_reported) return;
+  match.loss_reported = true;
   ++missed_reports_;
-  if (match.state == Match::State::joined) return pattern.subscriber->joined_late();
-  pattern.subscriber->missed(LossCause::not_subscribed);
+  if (match.state == Match::State::joined) {
+    pattern.subscriber->joined_late();
+  } else {
+    pattern.subscriber->missed(LossCause::not_subscribed);
+  }
 }
 
 void Matcher::count_down(Answer& answer) {
-  if (--answer.outstanding == 0) scribe_.decline(answer.request);
+  --answer.outstanding;
+  if (answer.outstanding == 0) scribe_.decline(answer.request);
 }
 
 void Matcher::on_message(Handle handle, const Id& group) {
@@ -266,7 +295,8 @@ void Matcher::on_left(Handle handle, const Id& group) {
   Match* match = find_mapped(patterns_.at(handle).matches, group);
   if (!match) return;
   *match = {};
-  match->active_at = match->left_at = env_.now();
+  match->left_at = env_.now();
+  match->active_at = match->left_at;
 }
 
 // --- Failures and time ---
@@ -297,7 +327,8 @@ void Matcher::tick() {
   if (const MonoTime now = env_.now(); now >= sweep_at_) {
     for (auto& entry : patterns_) {
       std::erase_if(entry.second.matches, [&](const auto& match) {
-        // Measured from the planned time, so that a suspended process does not leave busy groups.
+        // Idleness is measured at the planned time of the sweep, so that a process that was
+        // suspended does not leave busy groups.
         const bool idle = sweep_at_ >= match.second.active_at + 2 * timing_.validity;
         if (idle) drop(entry.second, match.first, match.second);
         return idle;

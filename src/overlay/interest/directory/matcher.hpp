@@ -1,4 +1,5 @@
-// The subscriber's side of pattern subscriptions: decides which groups each pattern follows.
+// The subscriber's side of a directory (directory.hpp). It decides which groups each pattern joins.
+// No I/O. Not thread-safe.
 //
 // A pattern joins its directory and tells the publishers to announce matching groups again. It
 // answers an announcement once the host has joined the matching groups, and leaves a group that has
@@ -57,7 +58,7 @@ class Matcher {
   // After a group was created or its access list changed, lets patterns that it refused try again.
   void group_changed(const wire::GroupName& name, std::function<void()> done);
 
-  // See Directories.
+  // Directories documents these functions.
   bool on_multicast(const wire::Multicast& message);
   void on_lost(const Id& group, LossCause cause, bool reports);
   void on_detached(const Id& group, boost::system::error_code reason);
@@ -69,23 +70,26 @@ class Matcher {
   // The answer to an announcement, which is sent when nothing is outstanding.
   struct Answer {
     wire::MessageId request;
-    bool is_late = false;  // its publisher has not waited for it
+    bool is_late = false;  // The publisher has not waited for this answer.
     std::size_t outstanding = 1;
   };
 
+  // One pattern's membership of one group.
   struct Match {
     enum class State { outside, joining, joined };
     State state = State::outside;
     MonoTime joined_at{};
     MonoTime active_at{};
-    MonoTime left_at = MonoTime::min();  // an earlier membership has had the messages until then
-    MonoTime first_sent = never;  // the earliest announced message that the pattern should have had
+    MonoTime left_at = MonoTime::min();  // An earlier membership received the messages until then.
+    // The time of the earliest announced message that the pattern should have received.
+    MonoTime first_sent = never;
     bool loss_reported = false;
-    bool was_denied = false;     // so it has no right to the messages from before its join
-    std::vector<Id> publishers;  // sorted; those that announced it before or soon after the join
-    std::vector<std::shared_ptr<Answer>> answers;
-    std::size_t asked_for = 0;  // how many of those were there when the join began
-    std::string name;           // set only if there are more
+    bool was_denied = false;  // The pattern has no right to the messages from before its join.
+    // The publishers that announced the group before or soon after the join, in sorted order.
+    std::vector<Id> publishers;
+    std::vector<std::shared_ptr<Answer>> answers;  // These wait for the join.
+    std::size_t asked_for = 0;  // This many of those were there when the join began.
+    std::string name;  // The group's name is kept only if more have come, for join_again().
   };
 
   struct Pattern {
@@ -93,7 +97,7 @@ class Matcher {
     Subscriber* subscriber = nullptr;
     Id directory;
     MonoTime activated_at = never;
-    MonoTime expects_from = never;  // messages sent before this time are no loss
+    MonoTime expects_from = never;  // Missing a message from before this time is no loss.
     std::map<Id, Match> matches = {};
   };
 
@@ -112,12 +116,13 @@ class Matcher {
   scribe::Scribe& scribe_;
   wire::Env& env_;
   std::map<Handle, Pattern> patterns_;
-  // By the id of their subscribers' group, and then by the text before the first wildcard.
+  // The patterns by the id of their subscribers' group, and then by their literal prefix.
   std::map<Id, std::set<std::pair<std::string, Handle>>> directories_;
-  // By directory: the patterns that wait for their turn, and the messages that are on their way.
+  // For each directory, these hold the patterns that wait to be activated, and the number of
+  // activations that are running.
   std::map<Id, std::vector<Handle>> inactive_;
   std::map<Id, unsigned> activating_;
-  std::vector<std::pair<Handle, Id>> refused_;  // joins to repeat
+  std::vector<std::pair<Handle, Id>> refused_;  // The next tick repeats these joins.
   std::size_t activations_ = 0;
   std::uint64_t missed_reports_ = 0;
   Handle last_handle_ = 0;

@@ -199,8 +199,9 @@ class PatternSubscriptions::Entry final : public std::enable_shared_from_this<En
   }
 
   void add_route(bool treeless) {
+    const auto kind = treeless ? interest::FilterKind::route_only : interest::FilterKind::route;
     route_.emplace(owner_.memberships_, owner_.interest_, followers_,
-                   interest::Filter{.name = name_, .treeless = treeless}, [this] { activated(); });
+                   interest::Filter{.name = name_, .kind = kind}, [this] { activated(); });
   }
 
   // A head start needs a route. If the join of the tree is what takes long, that is a treeless one.

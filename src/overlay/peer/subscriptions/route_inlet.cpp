@@ -19,7 +19,7 @@ RouteInlet::RouteInlet(Memberships& memberships, delivery::Parts& interest,
       memberships_(memberships),
       followers_(followers),
       creator_(filter.name.creator) {
-  filter.route = true;
+  if (!filter.is_route()) filter.kind = interest::FilterKind::route;
   id_ = interest_.add_filter(std::move(filter), this, [this, active = std::move(active)] {
     active_ = true;
     active();

@@ -1,0 +1,93 @@
+#include "overlay/interest/update_codec.hpp"
+
+#include <algorithm>
+
+namespace canopy::interest {
+
+std::string id_text(const Id& id) {
+  const Id::Bytes bytes = id.to_bytes();
+  return {bytes.begin(), bytes.end()};
+}
+
+std::uint32_t age_ms(MonoTime since, MonoTime now) {
+  const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - since).count();
+  return static_cast<std::uint32_t>(std::clamp<std::int64_t>(age, 1, UINT32_MAX));
+}
+
+void write_restrictions(const Restrictions& restrictions, pb::Update& to) {
+  to.set_sees_older_peer(restrictions.sees_older_peer);
+  to.set_forbids_routes(restrictions.forbids_routes);
+  to.set_needs_single_updates(restrictions.needs_single_updates);
+}
+
+void write_owner(const PeerDescriptor& peer, pb::Owner& to) {
+  to.set_id(id_text(peer.id));
+  to.set_incarnation(peer.incarnation);
+  to.set_name(peer.name);
+  to.set_roles(peer.roles);
+  to.set_zone(peer.zone);
+  for (const Endpoint& endpoint : peer.addresses) {
+    pb::Address& address = *to.add_addresses();
+    address.set_host(endpoint.host);
+    address.set_port(endpoint.port);
+  }
+}
+
+void write_filter(const Filter& filter, pb::Filter& to) {
+  to.set_id(filter.id);
+  to.set_creator(filter.name.creator);
+  to.set_text(filter.name.name);
+  to.set_literal(filter.literal);
+  to.set_queue(filter.queue);
+  to.set_shares_channel(filter.shares_channel);
+  to.set_token_key(filter.token_key);
+  to.set_token_only(filter.token_only);
+  to.set_log(filter.log);
+  to.set_identity(filter.identity);
+  to.set_at_most_once(filter.at_most_once);
+
+  to.set_direct(filter.kind == FilterKind::direct);
+  to.set_route(filter.is_route());
+  to.set_treeless(filter.kind == FilterKind::route_only);
+
+  to.set_provisional(filter.stage == FilterStage::provisional);
+  to.set_away(filter.is_away());
+  // Older releases would misuse two kinds of filter, so those must look inactive to them. Up to
+  // 0.2.0 they know no routes, and up to 0.5.0 they would send to a member that is away.
+  if (filter.is_literal_route()) {
+    to.set_route_active(filter.is_active());
+  } else {
+    const bool is_away_member = filter.is_away() && filter.kind == FilterKind::direct;
+    to.set_active(filter.is_active() && !is_away_member);
+  }
+}
+
+FilterKind kind_of(const pb::Filter& entry) noexcept {
+  if (!entry.log().empty()) return FilterKind::log_subject;
+  if (entry.route())
+    return entry.treeless() && !entry.literal() ? FilterKind::route_only : FilterKind::route;
+  return entry.direct() ? FilterKind::direct : FilterKind::tree;
+}
+
+FilterStage stage_of(const pb::Filter& entry) noexcept {
+  if (entry.away()) return FilterStage::away;
+  if (entry.active() || entry.route_active()) return FilterStage::active;
+  return entry.provisional() ? FilterStage::provisional : FilterStage::inactive;
+}
+
+Filter read_filter(const pb::Filter& entry) {
+  return {.name = {entry.text(), entry.creator()},
+          .literal = entry.literal(),
+          .kind = kind_of(entry),
+          .queue = entry.queue(),
+          .token_key = entry.token_key(),
+          .token_only = entry.token_only(),
+          .stage = stage_of(entry),
+          .id = entry.id(),
+          .log = entry.log(),
+          .identity = entry.identity(),
+          .shares_channel = entry.shares_channel(),
+          .at_most_once = entry.at_most_once()};
+}
+
+}  // namespace canopy::interest
