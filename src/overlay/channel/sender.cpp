@@ -7,11 +7,15 @@
 namespace canopy::channel {
 namespace {
 
+// A destination's turn in the common channel ends after this many bytes.
 constexpr std::size_t turn_bytes = std::size_t{16} << 10;
-constexpr std::size_t frame_copies_max = 4096;        // bounds the header
-constexpr std::size_t cached_destinations_max = 256;  // more are prefetched
+// This bounds the size of a frame's header.
+constexpr std::size_t frame_copies_max = 4096;
+// With more destinations than this, loops prefetch that of the copy `lookahead` places ahead.
+constexpr std::size_t cached_destinations_max = 256;
 constexpr std::size_t lookahead = 8;
 
+// On the wire, an entry's number is the sequence of its id, so its key goes into the header.
 void append(const Sender::Copy& copy, wire::BatchWriter& writer, interest::pb::Delivery& delivery) {
   wire::NamedEntry entry = copy.entry();
   if (entry.number != 0 || !delivery.keys().empty()) {
@@ -35,12 +39,17 @@ Sender::Destination& Sender::destination_of(const interest::Entry& filter) {
   destination->route = filter.is_route();
   receiver.has_new_routes |= filter.is_route();
   destination->shared = filter.is_route() || filter.shares_channel;
-  destination->room = filter.is_route()     ? UINT32_MAX
-                      : destination->shared ? interest::ample_room
-                                            : wire::batch_count_max;
+  // The room is a guess until a receipt tells it.
+  if (filter.is_route()) {
+    destination->room = UINT32_MAX;
+  } else {
+    destination->room = destination->shared ? interest::ample_room : wire::batch_count_max;
+  }
   destination->queue = filter.queue();
-  destination->worker = !filter.queue().empty();
-  destination->repeats = destination->worker && !filter.at_most_once;
+  if (!filter.queue().empty()) {
+    destination->work =
+        filter.at_most_once ? Destination::Work::at_most_once : Destination::Work::repeatable;
+  }
   start_ticks();
   return *destination;
 }
@@ -49,12 +58,13 @@ Sender::Channel& Sender::channel_of(Remote& receiver, bool shared, std::uint64_t
   const std::pair key(shared, id);
   const auto found = receiver.channels.find(key);
   if (found != receiver.channels.end()) return found->second;
-  return receiver.channels.emplace(key, Channel{receiver, shared, id, ++last_attempt_})
-      .first->second;
+  const std::uint64_t attempt = ++last_attempt_;
+  return receiver.channels.emplace(key, Channel{receiver, shared, id, attempt}).first->second;
 }
 
 void Sender::add(Destination& destination, Copy copy) {
-  const std::size_t size = copy.size = copy.entry().size();
+  const std::size_t size = copy.entry().size();
+  copy.size = size;
   copy.destination = &destination;
   destination.idle_ticks = 0;
   ++destination.unconfirmed;
@@ -62,7 +72,8 @@ void Sender::add(Destination& destination, Copy copy) {
   destination.receiver.bytes += size;
   bytes_ += size;
   if (copy.kept) ++destination.receiver.kept;
-  if (destination.receiver.overdue || destination.is_passed_over()) keep(copy);
+  const bool is_overdue = destination.is_overdue() && &destination.receiver != falling_silent_;
+  if (is_overdue || destination.is_passed_over()) keep(copy);
   Channel& channel =
       channel_of(destination.receiver, destination.shared,
                  destination.shared ? copy.pending->terms.sender : destination.member);
@@ -70,7 +81,8 @@ void Sender::add(Destination& destination, Copy copy) {
     if (!destination.waiting.empty() || !channel.turns.empty() ||
         !may_admit(channel, destination)) {
       destination.waiting.push(copy);
-      return give_turn(destination);
+      give_turn(destination);
+      return;
     }
     ++destination.charged;
   }
@@ -79,6 +91,7 @@ void Sender::add(Destination& destination, Copy copy) {
   schedule(channel);
 }
 
+// Undoes what add() has counted for the destination and its peer, except for `charged`.
 void Sender::release(const Copy& copy) noexcept {
   const std::size_t size = copy.size;
   --copy.destination->unconfirmed;
@@ -88,13 +101,16 @@ void Sender::release(const Copy& copy) noexcept {
   if (copy.kept) --copy.destination->receiver.kept;
 }
 
-// A publish that counts the members waits for as long as a peer may only be slow.
+// Lets the copy's publish complete without a receipt. A job that may run twice is not kept, because
+// another member can take it.
 void Sender::keep(Copy& copy) {
   Remote& receiver = copy.destination->receiver;
-  if (!copy.pending || copy.kept || copy.destination->repeats || !owner_.may_keep() ||
-      (!copy.pending->tallies.empty() && !receiver.silent))
-    return;
-  copy.kept = receiver.unsettled = true;
+  if (!copy.pending || copy.kept || copy.destination->repeats() || !owner_.may_keep()) return;
+  // A publish that counts the members waits for as long as the peer may only be slow.
+  const bool counts_members = !copy.pending->tallies.empty();
+  if (counts_members && !receiver.health.is_silent()) return;
+  copy.kept = true;
+  receiver.require_report(DueReport::settlement);
   ++receiver.kept;
   owner_.on_kept(copy);
 }
@@ -110,9 +126,10 @@ bool Sender::find_movable_job(const std::function<bool(const Copy&)>& visit) con
     for (const auto& [key, channel] : receiver.channels) {
       for (std::size_t index = 0; index < channel.copies.size(); ++index) {
         const Copy& copy = channel.copies[index];
-        if (copy.pending && copy.pending->terms.sender != 0 && copy.destination->worker &&
-            (index >= channel.sent || copy.destination->repeats) && visit(copy))
-          return true;
+        if (!copy.pending || copy.pending->terms.sender == 0) continue;
+        const Destination& to = *copy.destination;
+        const bool may_move = to.is_worker() && (index >= channel.sent || to.repeats());
+        if (may_move && visit(copy)) return true;
       }
     }
   }
@@ -120,45 +137,33 @@ bool Sender::find_movable_job(const std::function<bool(const Copy&)>& visit) con
 }
 
 void Sender::note_loss(Destination& destination, bool is_certain) {
-  destination.missed = destination.receiver.has_losses = destination.receiver.unsettled = true;
-  destination.dropped += is_certain ? 1 : 0;
+  destination.losses.note_missed(is_certain);
+  destination.receiver.require_report(DueReport::losses);
 }
 
 void Sender::note_overrun(Destination& destination) {
-  ++destination.overrun;
-  destination.receiver.has_losses = true;
-  destination.receiver.unsettled = true;
+  destination.losses.note_overrun();
+  destination.receiver.require_report(DueReport::losses);
 }
 
-// Releases up to 0.3.0 know only Missed::filters.
+// Tells a peer that has answered what it has lost, and whether all of its kept copies are done.
 void Sender::settle(Remote& receiver) {
   interest::pb::Frame frame;
-  if (std::exchange(receiver.has_losses, false)) {
-    for (auto& [id, destination] : receiver.destinations) {
-      if (destination.overrun != 0) {
-        interest::pb::Dropped& overrun = *frame.mutable_missed()->add_dropped();
-        overrun.set_filter(id);
-        overrun.set_count(std::exchange(destination.overrun, 0));
-        overrun.set_congestion(true);
-      }
-      const std::uint64_t count = std::exchange(destination.dropped, 0);
-      if (!std::exchange(destination.missed, false) || destination.gone) continue;
-      frame.mutable_missed()->add_filters(id);
-      if (count == 0) continue;
-      interest::pb::Dropped& dropped = *frame.mutable_missed()->add_dropped();
-      dropped.set_filter(id);
-      dropped.set_count(count);
-    }
+  if (receiver.due_report == DueReport::losses) {
+    receiver.due_report = DueReport::settlement;
+    for (auto& [id, destination] : receiver.destinations)
+      destination.losses.report(id, destination.is_gone(), frame);
   }
   if (receiver.kept == 0) {
-    receiver.unsettled = false;
+    receiver.due_report = DueReport::nothing;
     if (const std::uint64_t number = owner_.on_settled(receiver.peer))
       frame.mutable_missed()->set_settled(number);
   }
   if (frame.has_missed()) send_(receiver.peer, frame, {});
 }
 
-// A peer that does not answer has an outage, and not a slow link.
+// A peer that does not answer has an outage, and not a slow link. The limit therefore applies
+// neither to a suspected peer nor to the backlog that its outage has left.
 bool Sender::is_overrun(const Destination& destination) const {
   if (!destination.is_passed_over() || destination.is_suspected()) return false;
   const Remote& receiver = destination.receiver;
@@ -174,13 +179,17 @@ bool Sender::has_copies(PeerRef peer, std::uint64_t member) const {
 // --- Sending ---
 
 void Sender::schedule(Channel& channel) {
-  if (!std::exchange(channel.due, true)) due_.push_back(&channel);
+  if (channel.due) return;
+  channel.due = true;
+  due_.push_back(&channel);
 }
 
+// Queues the destination for a turn in the common channel, if it has copies and room for them.
 void Sender::give_turn(Destination& destination) {
   if (destination.waiting.empty() || destination.charged >= destination.room ||
-      std::exchange(destination.has_turn, true))
+      destination.has_turn)
     return;
+  destination.has_turn = true;
   Channel& common = channel_of(destination.receiver, true, 0);
   common.turns.push(&destination);
   schedule(common);
@@ -191,21 +200,25 @@ bool Sender::may_admit(const Channel& common, const Destination& destination) co
          common.bytes < within_budget(common.window.size());
 }
 
+// Admits waiting copies to the common channel until its window is full.
 void Sender::take_turns(Channel& common) {
   while (!common.turns.empty() && common.bytes < within_budget(common.window.size())) {
     Destination& destination = *common.turns.pop();
     destination.has_turn = false;
-    for (const std::size_t end = common.bytes + turn_bytes;
-         common.bytes < end && !destination.waiting.empty() &&
-         destination.charged < destination.room;
-         ++destination.charged)
-      common.bytes += common.copies.emplace_back(destination.waiting.pop()).cost();
+    const std::size_t end = common.bytes + turn_bytes;
+    while (common.bytes < end && !destination.waiting.empty() &&
+           destination.charged < destination.room) {
+      common.copies.push_back(destination.waiting.pop());
+      common.bytes += common.copies.back().cost();
+      ++destination.charged;
+    }
     give_turn(destination);
   }
 }
 
 void Sender::flush() {
-  if (carrier_.flush())
+  const bool has_sent_loads = carrier_.flush();
+  if (has_sent_loads)
     for (auto& [peer, receiver] : receivers_) unblock(receiver);
   // NOLINTNEXTLINE(modernize-loop-convert): copies that are taken back make other channels due
   for (std::size_t index = 0; index < due_.size(); ++index) send(*due_[index]);
@@ -216,24 +229,28 @@ bool Sender::may_send(const Channel& channel) const {
   return channel.sent < channel.copies.size() && may_send(channel, channel.copies[channel.sent]);
 }
 
+// The common channel has checked the room when it admitted the copy. A frame must not leave before
+// the load that it refers to.
 inline bool Sender::may_send(const Channel& channel, const Copy& next) const {
   return (channel.is_common() || next.destination->charged < next.destination->room) &&
          (next.place.load == 0 || carrier_.has_left(next.place.load));
 }
 
 void Sender::send(Channel& channel) {
-  if (channel.sent == 0 && !channel.copies.empty() && channel.copies.front().destination->gone)
+  if (channel.sent == 0 && !channel.copies.empty() && channel.copies.front().destination->is_gone())
     take_back(channel);
   take_turns(channel);
   while (may_send(channel) && channel.sent_bytes < within_budget(channel.window.size()))
     send_frame(channel);
   channel.due = false;
   channel.idle_ticks = 0;
-  if (channel.sent < channel.copies.size() && !may_send(channel) &&
-      !std::exchange(channel.blocked, true))
+  if (channel.sent < channel.copies.size() && !may_send(channel) && !channel.blocked) {
+    channel.blocked = true;
     channel.receiver.blocked.push_back(&channel);
+  }
 }
 
+// Without messages, the frame is a *probe*, which only asks for a receipt.
 interest::pb::Frame Sender::frame_of(const Channel& channel) {
   interest::pb::Frame frame;
   interest::pb::Delivery& delivery = *frame.mutable_delivery();
@@ -245,13 +262,16 @@ interest::pb::Frame Sender::frame_of(const Channel& channel) {
   return frame;
 }
 
-// The peer may have failed to join the carrier, or may have left it, since the copy was added.
+// Turns a carried copy into a direct one if its load will not reach the peer. The peer may have
+// failed to join the carrier, or may have left it, since the copy was added.
 void Sender::check_place(Channel& channel, Copy& copy) const {
   if (copy.place.load == 0 || carrier_.reaches(channel.receiver.peer, copy.place.load)) return;
   channel.bytes += copy.size - copy.cost();
   copy.place = {};
 }
 
+// Sends as many of the next copies as fit one frame. A frame either contains its messages, or
+// refers to messages of one load, in the order of that load.
 void Sender::send_frame(Channel& channel) {
   check_place(channel, channel.copies[channel.sent]);
   interest::pb::Frame frame = frame_of(channel);
@@ -276,19 +296,22 @@ void Sender::send_frame(Channel& channel) {
     if (destinations_.size() > cached_destinations_max && end > channel.sent + lookahead)
       __builtin_prefetch(next[lookahead].destination);
     if (copy.place.load != first.load) break;
-    if (!channel.shared || !previous || previous->pending != copy.pending ||
-        previous->item != copy.item || previous->place.index != copy.place.index) {
+    // Consecutive copies of one message share it in the frame.
+    const bool shares_message = channel.shared && previous && previous->pending == copy.pending &&
+                                previous->item == copy.item &&
+                                previous->place.index == copy.place.index;
+    if (!shares_message) {
       const int distance = previous ? copy.place.index - previous->place.index : 1;
-      if (first.load == 0 ? !writer.has_room_for(copy.size)
-                          : distance < 1 || (distance > 1 && !may_skip))
-        break;
+      const bool fits = first.load == 0 ? writer.has_room_for(copy.size)
+                                        : distance == 1 || (distance > 1 && may_skip);
+      if (!fits) break;
       if (copy.pending->terms.handed_back != delivery.handed_back()) break;
       if (first.load == 0) append(copy, writer, delivery);
       if (may_skip) add_to_mask(mask, copy.place.index - first.index);
       ++count;
       runs.end_message();
     }
-    if (channel.shared) runs.add_member(copy.destination->member, copy.destination->worker);
+    if (channel.shared) runs.add_member(copy.destination->member, copy.destination->is_worker());
     if (!channel.is_common()) ++copy.destination->charged;
     channel.sent_bytes += copy.cost();
     sent_bytes_ += copy.cost();
@@ -297,14 +320,15 @@ void Sender::send_frame(Channel& channel) {
     previous = &copy;
   }
   runs.end_message();
+  // A receipt may be delayed only while neither the window nor any destination is nearly full.
   delivery.set_unhurried(unhurried && channel.sent_bytes < window_min / 16);
   delivery.set_count(count);
-  if (may_skip && previous->place.index >= first.index + count)
-    delivery.set_load_mask(std::move(mask));
+  const bool has_skipped = may_skip && previous->place.index >= first.index + count;
+  if (has_skipped) delivery.set_load_mask(std::move(mask));
   send_(channel.receiver.peer, frame, first.load == 0 ? writer.finish().body : Buffer());
   const MonoTime now = host_.env.now();
   channel.frames.push({channel.oldest + channel.sent, {now, channel.sent_bytes}});
-  channel.probe.sent(channel.oldest + channel.sent, now);
+  channel.delay.sent(channel.oldest + channel.sent, now);
   if (check_at_ == never && channel.receiver.peer != host_.self())
     check_at_ = host_.env.wake_after(check_interval);
 }
@@ -317,26 +341,28 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
   Remote& receiver = known->second;
   const auto found = receiver.channels.find({receipt.shared(), receipt.member()});
   Channel* const channel = found == receiver.channels.end() ? nullptr : &found->second;
-  // With nothing in flight, the receipt for an earlier attempt still tells a member's room.
   const bool is_current = channel && receipt.attempt() == channel->attempt;
-  if (is_current
-          ? receipt.next() < channel->oldest || receipt.next() > channel->oldest + channel->sent
-          : channel && !channel->shared && channel->sent != 0)
+  if (is_current) {
+    if (receipt.next() < channel->oldest || receipt.next() > channel->oldest + channel->sent)
+      return;
+  } else if (channel && !channel->shared && channel->sent != 0) {
+    // The receipt for an earlier attempt tells a member's room only if nothing is in flight.
     return;
+  }
+  // A receipt describes the member of its channel, or any number of members if that is shared.
   const auto for_each_state = [&](const auto& visit) {
     const auto visit_known = [&](const interest::pb::Receipt& state) {
       const auto destination = destinations_.find({from.index(), state.member()});
       if (destination != destinations_.end()) visit(*destination->second, state);
     };
-    if (!receipt.shared()) return visit_known(receipt);
-    std::ranges::for_each(receipt.members(), visit_known);
+    if (receipt.shared()) {
+      std::ranges::for_each(receipt.members(), visit_known);
+    } else {
+      visit_known(receipt);
+    }
   };
 
-  if (!std::exchange(receiver.has_answered, true)) measure(receiver);  // the link may be new
-  receiver.outage_bytes =
-      receiver.suspected ? receiver.bytes : std::min(receiver.outage_bytes, receiver.bytes);
-  receiver.silent_ticks = receiver.link_failures = receiver.late_checks = 0;
-  receiver.overdue = receiver.suspected = receiver.silent = receiver.down = false;
+  note_answer(receiver);
   bool begins_to_drop = false;
   for_each_state([&](Destination& destination, const auto& state) {
     begins_to_drop |= state.drops() && !destination.drops;
@@ -347,13 +373,34 @@ void Sender::on_receipt(PeerRef from, const interest::pb::Receipt& receipt) {
   if (is_current && receipt.refused()) take_back(*channel);
   for_each_state([this](Destination& destination, const auto& /*state*/) {
     destination.discards = false;
-    if (!destination.gone || destination.charged != 0) return give_turn(destination);
+    if (!destination.is_gone() || destination.charged != 0) {
+      give_turn(destination);
+      return;
+    }
     std::vector<Copy> returned;
-    while (!destination.waiting.empty()) release(returned.emplace_back(destination.waiting.pop()));
+    while (!destination.waiting.empty()) {
+      returned.push_back(destination.waiting.pop());
+      release(returned.back());
+    }
     owner_.on_returned(std::move(returned));
   });
   unblock(receiver);
-  if (receiver.unsettled) settle(receiver);
+  if (receiver.due_report != DueReport::nothing) settle(receiver);
+}
+
+void Sender::note_answer(Remote& receiver) {
+  if (!receiver.has_answered) {
+    receiver.has_answered = true;
+    measure(receiver);  // There may have been no link at the first measurement.
+  }
+  receiver.outage_bytes = receiver.health.is_suspected()
+                              ? receiver.bytes
+                              : std::min(receiver.outage_bytes, receiver.bytes);
+  receiver.link_failures = 0;
+  receiver.unanswered_checks = 0;
+  // Even a receipt that confirms nothing counts as progress, so publishes wait for a full member.
+  receiver.health.note_answer();
+  receiver.health.note_progress();
 }
 
 void Sender::unblock(Remote& receiver) {
@@ -364,52 +411,61 @@ void Sender::unblock(Remote& receiver) {
 }
 
 void Sender::update(Destination& destination, const interest::pb::Receipt& state) {
-  destination.lagging = state.lagging();
+  using State = Destination::State;
+  if (state.gone()) {
+    destination.state = State::gone;
+  } else {
+    destination.state = state.lagging() ? State::lagging : State::active;
+  }
   destination.drops = state.drops();
   destination.receiver.may_drop |= state.drops();
-  destination.gone = state.gone();
   destination.discards = state.discarded();
-  // Its peer discards what is left for it, so the channel need not stop.
-  destination.room = destination.gone && destination.shared && destination.queue.empty()
-                         ? UINT32_MAX
-                         : state.room();
+  // The peer discards what is left for a former subscription, so the channel need not stop.
+  const bool is_discarding = state.gone() && destination.shared && !destination.is_worker();
+  destination.room = is_discarding ? UINT32_MAX : state.room();
 }
 
 void Sender::confirm(Channel& channel, const interest::pb::Receipt& receipt) {
   std::size_t bytes = 0;
   const std::size_t count = receipt.next() - channel.oldest;
-  for (; channel.oldest < receipt.next(); ++channel.oldest, channel.copies.pop_front()) {
+  while (channel.oldest < receipt.next()) {
     const Copy& copy = channel.copies.front();
     if (destinations_.size() > cached_destinations_max && channel.copies.size() > lookahead)
       __builtin_prefetch(channel.copies[lookahead].destination);
     bytes += copy.cost();
-    channel.receiver.confirmed_bytes += wire::flow_bytes(copy.size, 1);
+    channel.receiver.health.count_confirmed(wire::flow_bytes(copy.size, 1));
     --copy.destination->charged;
     release(copy);
     if (copy.pending) owner_.on_confirmed(copy);
+    ++channel.oldest;
+    channel.copies.pop_front();
   }
   channel.sent -= count;
   channel.bytes -= bytes;
   channel.sent_bytes -= bytes;
   sent_bytes_ -= bytes;
-  channel.silent_ticks = 0;
+  channel.quiet_ticks = 0;
   std::optional<TransferWindow::Mark> mark;
   while (!channel.frames.empty() && channel.frames.front().first <= channel.oldest)
     mark = channel.frames.pop().second;
-  channel.probe.confirmed(channel.oldest, host_.env.now());
+  channel.delay.confirmed(channel.oldest, host_.env.now());
   if (mark && !receipt.refused()) channel.window.acknowledged(*mark, bytes, host_.env.now());
   channel.receiver.window = channel.window.size();
   if (channel.sent < channel.copies.size() || !channel.turns.empty()) schedule(channel);
 }
 
-// Starts a new attempt.
+// Starts a new attempt. The channel's copies are added again in their order, except for those that
+// go back to the owner.
 void Sender::take_back(Channel& channel) {
   std::deque<Copy> copies = std::exchange(channel.copies, {});
   const std::size_t charged = channel.is_common() ? copies.size() : channel.sent;
   for (std::size_t index = 0; index < charged; ++index) --copies[index].destination->charged;
+  // The load may be what the peer lacks, so the copies that were sent go directly next time.
   bool was_carried = false;
-  for (std::size_t index = 0; index < channel.sent; ++index)
-    was_carried |= std::exchange(copies[index].place, {}).load != 0;
+  for (std::size_t index = 0; index < channel.sent; ++index) {
+    was_carried |= copies[index].place.load != 0;
+    copies[index].place = {};
+  }
   if (was_carried) carrier_.doubt(channel.receiver.peer);
   if (channel.is_common()) {
     channel.turns = {};
@@ -421,17 +477,20 @@ void Sender::take_back(Channel& channel) {
   channel.attempt = ++last_attempt_;
   channel.window.reset();
   channel.frames = {};
-  channel.probe = {};
+  channel.delay = {};
   sent_bytes_ -= channel.sent_bytes;
-  channel.oldest = channel.sent = channel.bytes = channel.sent_bytes = 0;
+  channel.oldest = 0;
+  channel.sent = 0;
+  channel.bytes = 0;
+  channel.sent_bytes = 0;
   std::vector<Copy> returned;
   for (const Copy& copy : copies) {
     release(copy);
     if (!copy.pending) continue;
     Destination& destination = *copy.destination;
-    const bool may_move = !destination.queue.empty() && copy.entry().number == 0;
-    if (destination.gone || destination.is_down() ||
-        (may_move && (!destination.shared || destination.room == 0)))
+    const bool may_move = destination.is_worker() && !copy.has_key();
+    const bool may_be_full = !destination.shared || destination.room == 0;
+    if (destination.is_gone() || destination.is_down() || (may_move && may_be_full))
       returned.push_back(copy);
     else
       add(destination, copy);
@@ -452,7 +511,8 @@ std::vector<Sender::Copy> Sender::clear() {
   receivers_.clear();
   destinations_.clear();
   due_.clear();
-  bytes_ = sent_bytes_ = 0;
+  bytes_ = 0;
+  sent_bytes_ = 0;
   return all;
 }
 

@@ -218,7 +218,7 @@ void Dispatcher::keep_if_members_are_away(Copy& copy) {
   const scribe::PublishTerms& terms = copy.pending->terms;
   if (terms.sender == 0 || terms.handed_back || is_request(*copy.pending, copy.item)) return;
   const auto is_away = [this](const interest::Entry* member) -> bool {
-    return member->is_away() || channels_.destination_of(*member).gone;
+    return member->is_away() || channels_.destination_of(*member).is_gone();
   };
   if (std::ranges::any_of(members_, is_away) && lacks_members(copy)) keep_for_absent_members(copy);
 }
@@ -238,7 +238,7 @@ void Dispatcher::fan_out(channel::PendingBatch& pending, std::uint32_t item, con
 }
 
 void Dispatcher::send_copy(Destination& destination, const Copy& copy) {
-  if (destination.gone) return;
+  if (destination.is_gone()) return;
   if (destination.is_down()) {
     skip(copy, destination);
     return;
@@ -310,10 +310,10 @@ Dispatcher::QueueGroup& Dispatcher::queue_group_again(Copy& copy, const std::str
 std::uint64_t Dispatcher::turn_score(const channel::PendingBatch& pending,
                                      const interest::Entry& member,
                                      const Destination& destination) const {
-  if (destination.lagging) return score::lagging;
+  if (destination.is_lagging()) return score::lagging;
   // An at-most-once member keeps what it is sent. While its peer is in doubt, it therefore gets
   // work only if nobody else can take it.
-  if (!destination.repeats && (destination.is_overdue() || destination.is_suspected()))
+  if (!destination.repeats() && (destination.is_overdue() || destination.is_suspected()))
     return score::lagging;
   if (!destination.has_room() || destination.is_overdue()) return score::full;
   // A copy with a sender queues in the channel, because that sender's later messages would overtake
@@ -342,7 +342,7 @@ bool Dispatcher::assign(Copy& copy, QueueGroup& queue_group) {
       continue;
     if (!destinations_[turn]) destinations_[turn] = &channels_.destination_of(member);
     Destination& destination = *destinations_[turn];
-    if (destination.is_down() || destination.gone) continue;
+    if (destination.is_down() || destination.is_gone()) continue;
     if (key == 0) {
       points = turn_score(*copy.pending, member, destination);
       if (points <= best_score) continue;
@@ -428,7 +428,7 @@ void Dispatcher::note_loss_for_members(Copy& copy) {
       continue;
     }
     Destination& destination = channels_.destination_of(*member);
-    if (!destination.is_down() || destination.gone) continue;
+    if (!destination.is_down() || destination.is_gone()) continue;
     copy.owed = true;
     note_loss(copy, destination);
   }
@@ -489,11 +489,11 @@ void Dispatcher::on_returned(std::vector<Copy> copies) {
   for (Copy& copy : copies) {
     Destination& destination = *copy.destination;
     if (destination.queue.empty()) {
-      if (!destination.gone) skip(copy, destination);
+      if (!destination.is_gone()) skip(copy, destination);
       finish(copy, errc::no_such_group);
       continue;
     }
-    if (copy.in_doubt && !destination.repeats) {
+    if (copy.in_doubt && !destination.repeats()) {
       skip(copy, destination);
       finish(copy, errc::timed_out);
       continue;

@@ -12,9 +12,9 @@
 
 namespace canopy::scribe {
 
-// Times one item at a time, from its sending to its confirmation, and then the newest one that is
-// outstanding. The first item of a burst alone would make a receiver seem quick. Positions only
-// grow.
+// Measures a receiver's delay. It times one item from its sending to its confirmation, and then the
+// newest item that is outstanding, because the first item of a burst alone would make a receiver
+// seem quick. The caller numbers the items with positions that only grow.
 class DelayProbe {
  public:
   void sent(std::uint64_t position, MonoTime now) noexcept {
@@ -29,9 +29,11 @@ class DelayProbe {
   }
 
   bool is_waiting() const noexcept { return timed_.sent_at != never; }
+  // The age of the item that is being timed.
   Duration waited(MonoTime now) const noexcept {
     return is_waiting() ? now - timed_.sent_at : Duration::zero();
   }
+  // The latest measurement, or the present wait if that is longer.
   Duration delay(MonoTime now) const noexcept { return std::max(latest_, waited(now)); }
 
  private:
@@ -56,13 +58,13 @@ class ReceiverPace {
 
   void add(const DelayProbe& probe, bool remote) noexcept {
     const Duration delay = probe.delay(now_);
-    if (delay == Duration::zero()) return;  // nothing is known of it yet
+    if (delay == Duration::zero()) return;  // The receiver has not been measured yet.
     Quickest& quickest = remote ? remote_ : local_;
     quickest.second = std::min(quickest.second, std::max(quickest.first, delay));
     quickest.first = std::min(quickest.first, delay);
   }
 
-  // The receiver must have been added.
+  // Compares the receiver with the quickest other one. The receiver must have been added.
   bool is_late(const DelayProbe& probe, bool remote, Duration round_trip) const noexcept {
     const Quickest& quickest = remote ? remote_ : local_;
     const Duration other = probe.delay(now_) == quickest.first ? quickest.second : quickest.first;
@@ -71,6 +73,7 @@ class ReceiverPace {
   }
 
  private:
+  // The two shortest delays. The quickest receiver is itself compared with the second.
   struct Quickest {
     Duration first = Duration::max();
     Duration second = Duration::max();

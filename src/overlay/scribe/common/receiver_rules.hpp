@@ -1,4 +1,5 @@
-// How channels, loans and relay plans judge a peer that they send to.
+// Pure functions that channels, loans, trees and relay plans share about a peer that they send to:
+// whether it is on another machine, and how long its receipts may take.
 #pragma once
 
 #include "overlay/scribe/common/config.hpp"

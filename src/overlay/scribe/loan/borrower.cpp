@@ -110,7 +110,7 @@ void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
     sender_.add_member(loan, from, call.drops);
   }
   review_audience(loan);
-  if (loan.feeds.size() > core_.config.loan_members_max ||
+  if (loan.members.size() > core_.config.loan_members_max ||
       loan.reported.size() + loan.awaited.size() > tree_peers_max)
     return end(loan);
   if (loan.phase != Phase::asking) return;
@@ -129,7 +129,7 @@ void Borrower::on_root_found(Loan& loan, PeerRef root) {
 
 void Borrower::take_if_complete(Loan& loan) {
   if (!loan.root || !loan.awaited.empty()) return;
-  if (loan.feeds.empty() || (loan.is_wide && needs_plan(loan, tree_.backlog(loan.group))))
+  if (loan.members.empty() || (loan.is_wide && needs_plan(loan, tree_.backlog(loan.group))))
     return end(loan);
   enter(loan, Phase::taking);
   take(loan);
@@ -144,7 +144,7 @@ void Borrower::take(Loan& loan) {
 
 void Borrower::on_grant(Loan& loan, const wire::LoanCall& call) {
   // A member that was moving to another parent may not have reported yet.
-  if (call.count > loan.feeds.size()) return end(loan);
+  if (call.count > loan.members.size()) return end(loan);
   ++core_.counters.loans_taken;
   loan.number = call.number;
   loan.reign = call.reign;
@@ -158,10 +158,10 @@ void Borrower::review_audience(Loan& loan) {
   const PeerTable& peers = core_.env.peers();
   GroupLoad::Audience audience;
   std::set<std::string_view> zones;
-  for (const Sender::Feed& feed : loan.feeds) {
-    if (!feed.contact->remote) continue;
+  for (const Sender::Member& member : loan.members) {
+    if (!member.contact->remote) continue;
     ++audience.receivers;
-    const std::string& zone = peers[feed.contact->peer].zone;
+    const std::string& zone = peers[member.contact->peer].zone;
     if (zone != peers[core_.self].zone) audience.share_zones |= !zones.insert(zone).second;
   }
   loan.is_wide = audience.receivers > 1;
@@ -197,9 +197,10 @@ bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
 // The root may revoke such a loan and admit new members. If this node then failed, no peer could
 // tell them of the messages that it had acknowledged.
 bool Borrower::is_cut_off(const Loan& loan) const {
-  return loan.claiming && std::ranges::all_of(loan.feeds, [&](const Sender::Feed& feed) {
-           return feed.contact->peer != core_.self &&
-                  feed.contact->quiet_reviews > post_.reviews_in(core_.config.heartbeat_interval);
+  return loan.claiming && std::ranges::all_of(loan.members, [&](const Sender::Member& member) {
+           return member.contact->peer != core_.self &&
+                  member.contact->health.quiet_ticks() >
+                      post_.reviews_in(core_.config.heartbeat_interval);
          });
 }
 
@@ -260,7 +261,8 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
       return is_from_root(call) ? erase(*loan) : erase_unsettled(*loan);
     case step::want_last:
       // Otherwise a later message is on its way to that member.
-      if (const Sender::Feed* feed = loan->find(from); feed && feed->confirmed == loan->end()) {
+      if (const Sender::Member* member = loan->find(from);
+          member && member->confirmed == loan->end()) {
         wire::LoanCall answer = call_of(*loan, step::last);
         add_last_message(*loan, answer);
         post_.send(from, std::move(answer));
@@ -310,7 +312,7 @@ void Borrower::remove_member(Loan& loan, PeerRef peer) {
   if (!loan.find(peer)) return;
   sender_.remove_member(loan, peer);
   review_audience(loan);
-  loan.feeds.empty() ? end(loan) : proceed(loan);
+  loan.members.empty() ? end(loan) : proceed(loan);
 }
 
 // Publishing goes on while the root is being looked for.
@@ -491,13 +493,13 @@ void Borrower::review(Loan& loan) {
     if (has_lasted(patience)) erase_unsettled(loan);
     return;
   }
-  if (sender_.contact(loan.root).quiet_reviews > post_.reviews_in(config.heartbeat_interval))
+  if (sender_.contact(loan.root).health.quiet_ticks() > post_.reviews_in(config.heartbeat_interval))
     claim(loan);
-  const auto gone = std::ranges::find_if(loan.feeds, [&](const Sender::Feed& feed) {
-    return feed.contact->silent &&
-           feed.contact->quiet_reviews > post_.reviews_in(config.child_refresh_interval);
+  const auto gone = std::ranges::find_if(loan.members, [&](const Sender::Member& member) {
+    return member.contact->health.is_silent() &&
+           member.contact->health.quiet_ticks() > post_.reviews_in(config.child_refresh_interval);
   });
-  if (gone != loan.feeds.end()) return remove_member(loan, gone->contact->peer);
+  if (gone != loan.members.end()) return remove_member(loan, gone->contact->peer);
   sender_.review(loan);
   if ((reviews_ + loan.serial) % post_.reviews_in(config.heartbeat_interval) == 0)
     deposit_last(loan);
@@ -514,7 +516,7 @@ void Borrower::review(Loan& loan) {
 }
 
 void Borrower::deposit_last(Loan& loan) {
-  if (loan.feeds.size() != 1 || !loan.find(core_.self) || loan.root == core_.self ||
+  if (loan.members.size() != 1 || !loan.find(core_.self) || loan.root == core_.self ||
       std::exchange(loan.deposited_id, loan.last_id) == loan.last_id)
     return;
   wire::LoanCall call = call_of(loan, step::deposit);
@@ -532,7 +534,8 @@ void Borrower::send_beats() {
   };
   for (const auto& [serial, loan] : loans_) {
     if (loan.root) add(loan.root, &Beat::as_root, serial);
-    for (const Sender::Feed& feed : loan.feeds) add(feed.contact->peer, &Beat::as_member, serial);
+    for (const Sender::Member& member : loan.members)
+      add(member.contact->peer, &Beat::as_member, serial);
   }
   for (const auto& [peer, beat] : beats) post_.add(peer, beat.first);
 }

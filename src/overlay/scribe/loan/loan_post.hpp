@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "overlay/scribe/common/receiver_health.hpp"
 #include "overlay/scribe/loan/loan_records.hpp"
 #include "overlay/scribe/state/group_table.hpp"
 
@@ -53,7 +54,9 @@ class Post {
 
   // Every part reviews its loans this often. Silence is counted in reviews, so that a node does not
   // blame others for its own pause.
-  Duration review_interval() const { return core_.config.heartbeat_interval / 4; }
+  Duration review_interval() const {
+    return core_.config.heartbeat_interval / ReceiverHealth::ticks_per_heartbeat;
+  }
   unsigned reviews_in(Duration span) const {
     return static_cast<unsigned>(core_.answer_time(span) / review_interval());
   }

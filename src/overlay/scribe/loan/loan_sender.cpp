@@ -10,101 +10,112 @@
 namespace canopy::scribe::loan {
 namespace {
 
-// Small batches share frames while many groups have some on their way.
+// Small batches share a frame, called a bundle, while many groups have some on their way.
 constexpr std::size_t bundled_body_max = 4096;
 constexpr std::size_t bundled_from_streams = 16;
 constexpr std::size_t bundle_bytes = std::size_t{48} << 10;
-constexpr std::size_t window_bytes_per_microsecond = 125;  // 1 Gbit/s
+// A large window is what a link of 1 Gbit/s carries in one round trip.
+constexpr std::size_t window_bytes_per_microsecond = 125;
+// LoanCarrier::will_bring() takes this for the loads that do not exist yet.
+constexpr std::uint64_t future_loads = UINT64_MAX;
+// These bound the memory that stays allocated after a burst.
+constexpr std::size_t spare_finished_max = 64;
+constexpr std::size_t spare_kept_max = 3;
 
 }  // namespace
 
-Sender::Feed* Sender::Stream::find(PeerRef peer) {
-  return find_by(feeds, peer, [](const Feed& feed) { return feed.contact->peer; });
+Sender::Member* Sender::Stream::find(PeerRef peer) {
+  return find_by(members, peer, [](const Member& member) { return member.contact->peer; });
 }
 
 // --- Members ---
 
 void Sender::add_member(Stream& stream, PeerRef peer, bool drops) {
-  Feed* feed = stream.find(peer);
-  const bool is_new = !feed;
+  Member* member = stream.find(peer);
+  const bool is_new = !member;
   if (is_new) {
-    feed = &stream.feeds.emplace_back(Feed{&contact(peer), stream.end(), stream.end()});
-    ++feed->contact->feeds;
+    member = &stream.members.emplace_back(Member{&contact(peer), stream.end(), stream.end()});
+    ++member->contact->memberships;
   }
   // A Sync would overtake what was sent to a lagging member, and so discard it.
   const bool may_overtake =
-      feed->contact->may_drop && !is_new && core_.pastry.group_backlog(peer, stream.group) != 0;
-  feed->contact->may_drop |= drops;
-  if (feed->pacing != Pacing::lagging) {
-    feed->pacing = drops ? Pacing::dropping : Pacing::awaited;
+      member->contact->may_drop && !is_new && core_.pastry.group_backlog(peer, stream.group) != 0;
+  member->contact->may_drop |= drops;
+  if (member->pacing != Pacing::lagging) {
+    member->pacing = drops ? Pacing::dropping : Pacing::awaited;
   } else if (!drops) {
-    send_skipped(stream, *feed);
-    feed->pacing = Pacing::awaited;
+    send_skipped(stream, *member);
+    member->pacing = Pacing::awaited;
   }
-  if (!may_overtake) sync(stream, *feed, false);
+  if (!may_overtake) sync(stream, *member, false);
 }
 
 void Sender::remove_member(Stream& stream, PeerRef peer) {
-  Feed* feed = stream.find(peer);
-  if (!feed) return;
-  advance(stream, *feed, stream.end());
-  if (--feed->contact->feeds == 0) feed->contact->may_drop = false;
-  stream.feeds.erase(stream.feeds.begin() + (feed - stream.feeds.data()));
+  Member* member = stream.find(peer);
+  if (!member) return;
+  advance(stream, *member, stream.end());
+  --member->contact->memberships;
+  if (member->contact->memberships == 0) member->contact->may_drop = false;
+  stream.members.erase(stream.members.begin() + (member - stream.members.data()));
   settle(stream);
 }
 
-void Sender::sync(const Stream& stream, const Feed& feed, bool probe) {
+// Tells the member where it stands. With `probe`, it is also to say whether it lacks a batch.
+void Sender::sync(const Stream& stream, const Member& member, bool probe) {
   std::uint64_t number = stream.number;
-  if (feed.confirmed != stream.end()) {
-    const Kept& next = stream.kept[feed.confirmed - stream.first];
+  if (member.confirmed != stream.end()) {
+    const Kept& next = stream.kept[member.confirmed - stream.first];
     number = next.number - next.message.count;
   }
   // A probe asks only about the batches that cannot be on their way through the carrier.
-  std::uint64_t end = probe ? feed.confirmed : feed.sent;
-  while (end < feed.sent && !is_on_carrier(stream.kept[end - stream.first].load, *feed.contact))
+  std::uint64_t end = probe ? member.confirmed : member.sent;
+  while (end < member.sent && !is_on_carrier(stream.kept[end - stream.first].load, *member.contact))
     ++end;
-  if (probe && end == feed.confirmed && !feed.full && !feed.skipped) return;
-  post_.add(feed.contact->peer, Sync{stream.serial, feed.confirmed, end, number,
-                                     probe ? feed.probe : 0, stream.closed});
+  if (probe && end == member.confirmed && !member.full && !member.skipped) return;
+  post_.add(member.contact->peer, Sync{stream.serial, member.confirmed, end, number,
+                                       probe ? member.probe_number : 0, stream.closed});
 }
 
 // --- Sending ---
 
 bool Sender::has_room(const Stream& stream) const {
   const Config& config = core_.config;
-  const auto has_room_for = [&](const Feed& feed) {
-    const Contact& member = *feed.contact;
-    if (member.silent || feed.pacing == Pacing::lagging) return true;
-    const std::size_t in_flight = stream.cost_from(feed.confirmed);
-    if (feed.full || in_flight * busy_streams_ >= config.window_budget / 2) return false;
+  const auto has_room_for = [&](const Member& member) {
+    const Contact& to = *member.contact;
+    if (to.health.is_silent() || member.pacing == Pacing::lagging) return true;
+    const std::size_t in_flight = stream.cost_from(member.confirmed);
+    // The busy streams share half of the node's budget.
+    if (member.full || in_flight * busy_streams_ >= config.window_budget / 2) return false;
     // While the carrier is the limit, its groups take turns.
     if (in_flight != 0 && stream.kept.back().load != 0 && core_.events.carrier()->is_backlogged())
       return false;
     if (in_flight < config.window_usual / 2) return true;
-    const auto trip = static_cast<std::size_t>(member.round_trip.count());
+    const auto trip = static_cast<std::size_t>(to.round_trip.count());
     return in_flight < std::min(trip * window_bytes_per_microsecond, config.window_max) &&
-           core_.pastry.backlog(member.peer) < link_queue_max(config, in_flight);
+           core_.pastry.backlog(to.peer) < link_queue_max(config, in_flight);
   };
-  return kept_cost_ < config.pending_bytes_max && std::ranges::all_of(stream.feeds, has_room_for);
+  return kept_cost_ < config.pending_bytes_max && std::ranges::all_of(stream.members, has_room_for);
 }
 
 // On one machine, a message that has been written is in its receiver's socket. The receipt of the
-// member that was written to last is then enough, and the others need not wake this node.
-PeerRef Sender::choose_witness(const Stream& stream) const {
-  PeerRef witness;
-  for (const Feed& feed : stream.feeds) {
-    const Contact& member = *feed.contact;
-    if (member.remote || member.peer == core_.self || member.overdue) continue;
-    if (feed.pacing == Pacing::lagging) continue;
-    if (member.bytes > bundle_bytes) return {};
-    witness = member.peer;
+// member that was written to last is then enough, and the others need not wake this node. Returns
+// that member, or no peer if there is none or if one of them has a backlog.
+PeerRef Sender::choose_local_confirmer(const Stream& stream) const {
+  PeerRef confirmer;
+  for (const Member& member : stream.members) {
+    const Contact& to = *member.contact;
+    if (to.remote || to.peer == core_.self || to.health.is_overdue()) continue;
+    if (member.pacing == Pacing::lagging) continue;
+    if (to.bytes > bundle_bytes) return {};
+    confirmer = to.peer;
   }
-  return witness;
+  return confirmer;
 }
 
+// Whether the batch's publish needs this peer's receipt, provided that the peer is not overdue.
 bool Sender::awaits(const Kept& batch, const Contact& contact) const noexcept {
   return (batch.message.flags & Batch::unhurried) == 0 && contact.peer != core_.self &&
-         (contact.remote || !batch.witness || batch.witness == contact.peer);
+         (contact.remote || !batch.local_confirmer || batch.local_confirmer == contact.peer);
 }
 
 void Sender::send(Stream& stream, Outgoing&& message) {
@@ -121,22 +132,24 @@ void Sender::send(Stream& stream, Outgoing&& message) {
 
   if (stream.kept.empty()) ++busy_streams_;
   if (stream.kept.full()) stream.kept.set_capacity(2 * stream.kept.size() + 1);
-  stream.kept.push_back(
-      {std::move(message), stream.number, stream.reign, stream.cost,
-       size <= bundled_body_max && bundled_.empty() ? choose_witness(stream) : PeerRef{}});
+  const PeerRef confirmer =
+      size <= bundled_body_max && bundled_.empty() ? choose_local_confirmer(stream) : PeerRef{};
+  stream.kept.push_back({std::move(message), stream.number, stream.reign, stream.cost, confirmer});
   stream.cost += cost;
   kept_cost_ += cost;
   if (stream.is_wide) offer_to_carrier(stream);
   const MonoTime now = core_.now();
-  for (Feed& feed : stream.feeds) {
-    if (feed.contact->batches++ == 0) feed.contact->advanced_at = now;
-    feed.contact->bytes += size;
-    if (feed.pacing == Pacing::lagging) {
-      transmit_to_lagging(stream, feed);
+  for (Member& member : stream.members) {
+    Contact& to = *member.contact;
+    if (to.batches == 0) to.advanced_at = now;
+    ++to.batches;
+    to.bytes += size;
+    if (member.pacing == Pacing::lagging) {
+      transmit_to_lagging(stream, member);
       continue;
     }
-    feed.contact->probe.sent(feed.contact->passed + feed.contact->batches, now);
-    if (!feed.contact->silent) transmit(stream, feed);
+    to.delay.sent(to.passed + to.batches, now);
+    if (!to.health.is_silent()) transmit(stream, member);
   }
   if (check_at_ == never) check_at_ = core_.start_timer(now + receipt_time_min);
   settle(stream);
@@ -156,79 +169,90 @@ Batch Sender::batch_of(const Stream& stream, std::uint64_t index, std::uint32_t 
           .chain = message.chain};
 }
 
-// For the newest batch.
+// Puts the newest batch on the carrier, if that takes it.
 void Sender::offer_to_carrier(Stream& stream) {
   boost::container::small_vector<PeerRef, 32> peers;
-  for (const Feed& feed : stream.feeds) {
-    if (!feed.contact->remote || feed.pacing == Pacing::lagging) continue;
-    if (feed.pacing == Pacing::dropping) crowding_of(core_).note_dropping(feed.contact->peer);
-    peers.push_back(feed.contact->peer);
+  for (const Member& member : stream.members) {
+    if (!member.contact->remote || member.pacing == Pacing::lagging) continue;
+    if (member.pacing == Pacing::dropping) crowding_of(core_).note_dropping(member.contact->peer);
+    peers.push_back(member.contact->peer);
   }
   Kept& kept = stream.kept.back();
   LoanCarrier* carrier = core_.events.carrier();
-  if (!carrier || !carrier->takes({peers.data(), peers.size()}, kept.message.body.size())) return;
+  if (!carrier) return;
+  const bool is_taken = carrier->takes({peers.data(), peers.size()}, kept.message.body.size());
+  if (!is_taken) return;
   const Buffer& record = encoder_.encode(batch_of(stream, stream.end() - 1, Batch::chained));
   kept.load = carrier->add_record(record.view(), kept.message.body.view());
 }
 
-bool Sender::is_on_carrier(std::uint64_t load, const Contact& member) const {
-  const LoanCarrier* carrier = load != 0 && member.takes_chains ? core_.events.carrier() : nullptr;
-  return carrier && carrier->will_bring(member.peer, load);
+// Whether the carrier is still to bring this load to the peer.
+bool Sender::is_on_carrier(std::uint64_t load, const Contact& to) const {
+  const LoanCarrier* carrier = load != 0 && to.takes_chains ? core_.events.carrier() : nullptr;
+  return carrier && carrier->will_bring(to.peer, load);
 }
 
-void Sender::transmit(const Stream& stream, Feed& feed) {
-  Contact& member = *feed.contact;
-  if (feed.carried && !is_on_carrier(UINT64_MAX, member)) {
-    feed.carried = false;
-    feed.sent = feed.confirmed;
+// Sends the member all batches that it has not been sent, unless the carrier brings them.
+void Sender::transmit(const Stream& stream, Member& member) {
+  Contact& to = *member.contact;
+  // A member that has left the carrier may never get the batches that were left to it.
+  if (member.carried && !is_on_carrier(future_loads, to)) {
+    member.carried = false;
+    member.sent = member.confirmed;
   }
-  for (; feed.sent < stream.end(); ++feed.sent) {
-    const Kept& kept = stream.kept[feed.sent - stream.first];
+  for (; member.sent < stream.end(); ++member.sent) {
+    const Kept& kept = stream.kept[member.sent - stream.first];
     const Outgoing& message = kept.message;
-    if (is_on_carrier(kept.load, member)) {
-      feed.carried = true;
+    if (is_on_carrier(kept.load, to)) {
+      member.carried = true;
       continue;
     }
     const Batch batch = batch_of(
-        stream, feed.sent,
-        (awaits(kept, member) ? 0 : Batch::unhurried) | (member.takes_chains ? Batch::chained : 0));
+        stream, member.sent,
+        (awaits(kept, to) ? 0 : Batch::unhurried) | (to.takes_chains ? Batch::chained : 0));
     const Buffer& record = encoder_.encode(batch);
-    if (member.peer != core_.self) core_.counters.multicasts_sent += message.count;
+    if (to.peer != core_.self) core_.counters.multicasts_sent += message.count;
     // A full link takes turns among groups, and all bundles together would get one group's share.
-    if (batch.size > bundled_body_max ||
-        (bundled_.empty() && busy_streams_ < bundled_from_streams) ||
-        (member.remote && core_.pastry.backlog(member.peer) > bundle_bytes)) {
-      post_.send(member.peer, wire::LoanData{record, message.body, stream.group});
+    const bool goes_alone = batch.size > bundled_body_max ||
+                            (bundled_.empty() && busy_streams_ < bundled_from_streams) ||
+                            (to.remote && core_.pastry.backlog(to.peer) > bundle_bytes);
+    if (goes_alone) {
+      post_.send(to.peer, wire::LoanData{record, message.body, stream.group});
       continue;
     }
-    member.bundle.add_encoded(record.view(), message.body.view());
-    if (member.bundle.size() >= bundle_bytes) send_bundle(member);
+    to.bundle.add_encoded(record.view(), message.body.view());
+    if (to.bundle.size() >= bundle_bytes) send_bundle(to);
     if (bundled_.empty()) core_.events.request_end_of_turn();
-    if (!std::exchange(member.bundled, true)) bundled_.push_back(&member);
+    if (!to.bundled) bundled_.push_back(&to);
+    to.bundled = true;
   }
 }
 
-// For the newest batch. As in a tree, the link's backlog has a limit.
-void Sender::transmit_to_lagging(Stream& stream, Feed& feed) {
+// Sends the newest batch to a lagging member, and counts it as confirmed at once. As in a tree, the
+// link's backlog has a limit. Above that, the batch waits until the next one replaces it.
+void Sender::transmit_to_lagging(Stream& stream, Member& member) {
   const Outgoing& message = stream.kept.back().message;
   const Batch batch =
       batch_of(stream, stream.end() - 1, Batch::unhurried | Batch::chained | Batch::skips);
-  if (feed.skipped) core_.counters.congestion_drops += message.count;
-  feed.has_omitted |= feed.skipped;
+  if (member.skipped) core_.counters.congestion_drops += message.count;
+  member.has_omitted |= member.skipped;
   get_or_make(stream.newest) = {batch, message.body};
-  advance(stream, feed, stream.end());
-  feed.skipped = true;
-  if (core_.pastry.backlog(feed.contact->peer) > core_.config.lagging_backlog_max) return;
+  advance(stream, member, stream.end());
+  member.skipped = true;
+  if (core_.pastry.backlog(member.contact->peer) > core_.config.lagging_backlog_max) return;
   core_.counters.multicasts_sent += message.count;
-  send_skipped(stream, feed);
+  send_skipped(stream, member);
 }
 
-// The newest batch reveals the loss of those that were left out before it.
-void Sender::send_skipped(const Stream& stream, Feed& feed) {
-  if (!std::exchange(feed.skipped, false)) return;
+// Sends a lagging member the newest batch, if it has not had it. That batch reveals the loss of
+// those that were left out before it.
+void Sender::send_skipped(const Stream& stream, Member& member) {
+  if (!member.skipped) return;
+  member.skipped = false;
   auto [batch, body] = *stream.newest;
-  if (std::exchange(feed.has_omitted, false)) batch.flags |= Batch::after_congestion;
-  post_.send(feed.contact->peer, wire::LoanData{encoder_.encode(batch), body, stream.group});
+  if (member.has_omitted) batch.flags |= Batch::after_congestion;
+  member.has_omitted = false;
+  post_.send(member.contact->peer, wire::LoanData{encoder_.encode(batch), body, stream.group});
 }
 
 void Sender::send_bundle(Contact& contact) {
@@ -245,65 +269,72 @@ void Sender::send_bundles() {
 
 // --- Receipts ---
 
-// Returns the bytes of the batches that it has passed.
-std::size_t Sender::advance(const Stream& stream, Feed& feed, std::uint64_t next) {
+// The member has confirmed the batches before `next`, or is no longer to get them. Returns the
+// bytes of the batches that it has thereby passed.
+std::size_t Sender::advance(const Stream& stream, Member& member, std::uint64_t next) {
   std::size_t bytes = 0;
-  feed.contact->passed += next - feed.confirmed;
-  if (feed.pacing != Pacing::lagging)
-    feed.contact->probe.confirmed(feed.contact->passed, core_.now());
-  for (; feed.confirmed < next; ++feed.confirmed, --feed.contact->batches)
-    bytes += stream.kept[feed.confirmed - stream.first].message.body.size();
-  feed.contact->bytes -= bytes;
-  feed.sent = std::max(feed.sent, feed.confirmed);
+  member.contact->passed += next - member.confirmed;
+  if (member.pacing != Pacing::lagging)
+    member.contact->delay.confirmed(member.contact->passed, core_.now());
+  for (; member.confirmed < next; ++member.confirmed) {
+    bytes += stream.kept[member.confirmed - stream.first].message.body.size();
+    --member.contact->batches;
+  }
+  member.contact->bytes -= bytes;
+  member.sent = std::max(member.sent, member.confirmed);
   return bytes;
 }
 
 void Sender::on_receipt(Stream& stream, PeerRef from, const Receipt& receipt) {
-  Feed* feed = stream.find(from);
-  if (!feed || receipt.next > stream.end() || receipt.next < feed->confirmed) return;
-  if (receipt.next > feed->confirmed) {
-    feed->contact->confirmed_bytes += advance(stream, *feed, receipt.next);
-    feed->contact->advanced_at = core_.now();
-    feed->contact->overdue = false;
+  Member* member = stream.find(from);
+  if (!member || receipt.next > stream.end() || receipt.next < member->confirmed) return;
+  if (receipt.next > member->confirmed) {
+    const std::size_t bytes = advance(stream, *member, receipt.next);
+    member->contact->health.count_confirmed(bytes);
+    member->contact->advanced_at = core_.now();
+    member->contact->health.note_progress();
   }
-  feed->full = receipt.full;
-  if (feed->pacing != Pacing::lagging) feed->skipped = false;
-  if (receipt.failed_probe == feed->probe) {
+  member->full = receipt.full;
+  if (member->pacing != Pacing::lagging) member->skipped = false;
+  // The member lacks a batch. A new number keeps the answers to earlier probes from causing the
+  // same batches to be sent once more.
+  if (receipt.failed_probe == member->probe_number) {
     ++core_.counters.publish_retries;
-    ++feed->probe;
-    feed->sent = feed->confirmed;
+    ++member->probe_number;
+    member->sent = member->confirmed;
   }
-  transmit(stream, *feed);
+  transmit(stream, *member);
   settle(stream);
 }
 
 void Sender::settle(Stream& stream) {
   for (; stream.completed < stream.end(); ++stream.completed) {
     Kept& batch = stream.kept[stream.completed - stream.first];
-    const auto is_awaited = [&](const Feed& feed) {
-      return feed.confirmed <= stream.completed && !feed.contact->overdue &&
-             awaits(batch, *feed.contact);
+    const auto is_awaited = [&](const Member& member) {
+      return member.confirmed <= stream.completed && !member.contact->health.is_overdue() &&
+             awaits(batch, *member.contact);
     };
-    if (std::ranges::any_of(stream.feeds, is_awaited)) break;
+    if (std::ranges::any_of(stream.members, is_awaited)) break;
     complete(stream, batch.message, {});
   }
-  const auto needs_oldest = [&](const Feed& feed) {
-    return feed.confirmed == stream.first &&
-           (!feed.contact->silent ||
+  // Batches are kept for a silent member only up to the limit of a lagging link.
+  const auto needs_oldest = [&](const Member& member) {
+    return member.confirmed == stream.first &&
+           (!member.contact->health.is_silent() ||
             (stream.cost_from(stream.first) < core_.config.lagging_backlog_max &&
              kept_cost_ < core_.config.window_budget));
   };
-  while (stream.first < stream.completed && std::ranges::none_of(stream.feeds, needs_oldest))
+  while (stream.first < stream.completed && std::ranges::none_of(stream.members, needs_oldest))
     drop_oldest(stream);
 }
 
 void Sender::drop_oldest(Stream& stream) {
   const Outgoing& oldest = stream.kept.front().message;
-  for (Feed& feed : stream.feeds) {
-    if (feed.confirmed != stream.first) continue;
-    if (feed.sent == stream.first) core_.counters.congestion_drops += oldest.count;
-    advance(stream, feed, stream.first + 1);
-    feed.skipped = true;
+  for (Member& member : stream.members) {
+    if (member.confirmed != stream.first) continue;
+    if (member.sent == stream.first) core_.counters.congestion_drops += oldest.count;
+    advance(stream, member, stream.first + 1);
+    member.skipped = true;
   }
   kept_cost_ -= credit_cost(oldest);
   stream.kept.pop_front();
@@ -311,9 +342,10 @@ void Sender::drop_oldest(Stream& stream) {
   if (stream.kept.empty()) --busy_streams_;
 }
 
+// The publish is reported in a later upcall, together with the others that complete until then.
 void Sender::complete(const Stream& stream, Outgoing& message, errc result) {
   prefetch_target(message.done);
-  prefetch_target(message.on_wait, 192);  // it refers to the observer that `done` reports to
+  prefetch_target(message.on_wait, 192);  // It refers to the observer that `done` reports to.
   message.on_wait = nullptr;
   if (finished_.empty()) core_.upcalls.call([this] { report(); });
   finished_.push_back({std::exchange(message.done, nullptr), message.last_id - message.count + 1,
@@ -334,43 +366,44 @@ void Sender::report() {
     finished.done(outcome);
   }
   reported.clear();
-  if (finished_.empty() && reported.capacity() <= 64) finished_.swap(reported);
+  if (finished_.empty() && reported.capacity() <= spare_finished_max) finished_.swap(reported);
 }
 
 // --- The end ---
 
 void Sender::hurry(const Stream& stream) {
-  for (const Feed& feed : stream.feeds)
-    if (feed.confirmed != stream.end()) sync(stream, feed, false);
+  for (const Member& member : stream.members)
+    if (member.confirmed != stream.end()) sync(stream, member, false);
 }
 
 bool Sender::has_slow_minority(const Stream& stream) {
-  const auto slow = static_cast<std::size_t>(
-      std::ranges::count_if(stream.feeds, [](const Feed& feed) { return feed.contact->slow; }));
-  return slow != 0 && 2 * slow <= stream.feeds.size();
+  const auto slow = static_cast<std::size_t>(std::ranges::count_if(
+      stream.members, [](const Member& member) { return member.contact->health.is_slow(); }));
+  return slow != 0 && 2 * slow <= stream.members.size();
 }
 
 bool Sender::is_drained(const Stream& stream) {
   const bool passes_slow = has_slow_minority(stream);
-  return std::ranges::all_of(stream.feeds, [&](const Feed& feed) {
-    return feed.confirmed == stream.end() || feed.contact->silent ||
-           (passes_slow && feed.contact->slow);
+  return std::ranges::all_of(stream.members, [&](const Member& member) {
+    return member.confirmed == stream.end() || member.contact->health.is_silent() ||
+           (passes_slow && member.contact->health.is_slow());
   });
 }
 
 void Sender::close(Stream& stream, errc result) {
   stream.closed = true;
-  for (Feed& feed : stream.feeds) {
-    transmit(stream, feed);
-    sync(stream, feed, false);
+  for (Member& member : stream.members) {
+    transmit(stream, member);
+    sync(stream, member, false);
   }
   for (; stream.completed < stream.end(); ++stream.completed)
     complete(stream, stream.kept[stream.completed - stream.first].message, result);
 }
 
 void Sender::release(Stream& stream) {
-  while (!stream.feeds.empty()) remove_member(stream, stream.feeds.back().contact->peer);
-  last_bytes_ -= std::exchange(stream.last, {}).body.size();
+  while (!stream.members.empty()) remove_member(stream, stream.members.back().contact->peer);
+  last_bytes_ -= stream.last.body.size();
+  stream.last = {};
 }
 
 // --- Time ---
@@ -391,91 +424,103 @@ void Sender::measure(Contact& contact) {
 }
 
 void Sender::heard_from(PeerRef peer) {
-  if (Contact* known = find_mapped(contacts_, peer)) {
-    known->quiet_reviews = 0;
-    known->silent = false;
-  }
+  if (Contact* known = find_mapped(contacts_, peer)) known->health.note_answer();
 }
 
 bool Sender::check_receipts() {
   const MonoTime now = core_.now();
-  bool any = false;
+  const MonoTime next = now + receipt_time_min / 2;
+  bool has_news = false;
   check_at_ = never;
   for (auto& [peer, contact] : contacts_) {
-    const bool may_be_late = contact.may_drop && contact.batches != 0 && !contact.silent;
-    if (may_be_late) check_at_ = now + receipt_time_min / 2;
-    any |= may_be_late && contact.probe.waited(now) > ReceiverPace::grace;
-    if (contact.batches == 0 || contact.overdue) continue;
+    if (contact.batches == 0) continue;
+    if (contact.may_drop && !contact.health.is_silent()) {
+      check_at_ = next;
+      if (contact.delay.waited(now) > ReceiverPace::grace) has_news = true;
+    }
+    if (contact.health.is_overdue()) continue;
     const MonoTime due = contact.advanced_at + receipt_time(contact.round_trip, contact.bytes);
     // Carried batches may not even have left this node.
-    any |= contact.overdue = now >= due && !is_on_carrier(UINT64_MAX, contact);
-    if (!contact.overdue) check_at_ = now + receipt_time_min / 2;
+    if (now >= due && !is_on_carrier(future_loads, contact)) {
+      contact.health.worsen_to(ReceiverHealth::Stage::overdue);
+      has_news = true;
+    } else {
+      check_at_ = next;
+    }
   }
-  return any;
+  return has_news;
 }
 
 wire::Peers Sender::pass_over_late_members(Stream& stream) {
   wire::Peers lagging;
   ReceiverPace pace(core_.now());
-  for (const Feed& feed : stream.feeds) {
-    if (feed.contact->peer != core_.self) pace.add(feed.contact->probe, feed.contact->remote);
+  for (const Member& member : stream.members) {
+    if (member.contact->peer != core_.self) pace.add(member.contact->delay, member.contact->remote);
   }
-  for (Feed& feed : stream.feeds) {
-    const Contact& member = *feed.contact;
-    const bool is_behind = feed.pacing == Pacing::dropping && feed.confirmed != stream.end();
-    if (!is_behind || member.peer == core_.self || member.silent ||
-        !pace.is_late(member.probe, member.remote, member.round_trip))
+  for (Member& member : stream.members) {
+    const Contact& to = *member.contact;
+    const bool is_behind = member.pacing == Pacing::dropping && member.confirmed != stream.end();
+    if (!is_behind || to.peer == core_.self || to.health.is_silent() ||
+        !pace.is_late(to.delay, to.remote, to.round_trip))
       continue;
     ++core_.counters.children_lagging;
-    lagging.push_back(member.peer);
-    if (LoanCarrier* carrier = core_.events.carrier()) carrier->exclude(member.peer);
-    transmit(stream, feed);
-    feed.pacing = Pacing::lagging;
-    feed.calm_reviews = 0;
-    feed.full = false;
-    feed.skipped = false;
-    advance(stream, feed, stream.end());
+    lagging.push_back(to.peer);
+    if (LoanCarrier* carrier = core_.events.carrier()) carrier->exclude(to.peer);
+    transmit(stream, member);
+    member.pacing = Pacing::lagging;
+    member.calm_reviews = 0;
+    member.full = false;
+    member.skipped = false;
+    advance(stream, member, stream.end());
   }
   settle(stream);
   return lagging;
 }
 
 bool Sender::has_lagging_backlog(const Stream& stream) const {
-  return std::ranges::any_of(stream.feeds, [&](const Feed& feed) {
-    return feed.pacing == Pacing::lagging && feed.calm_reviews == 0 && !feed.contact->silent;
+  return std::ranges::any_of(stream.members, [&](const Member& member) {
+    return member.pacing == Pacing::lagging && member.calm_reviews == 0 &&
+           !member.contact->health.is_silent();
   });
 }
 
-void Sender::review_lagging(const Stream& stream, Feed& feed) {
-  const PeerRef peer = feed.contact->peer;
-  if (core_.pastry.backlog(peer) <= core_.config.lagging_backlog_max) send_skipped(stream, feed);
-  if (feed.skipped || core_.pastry.group_backlog(peer, stream.group) != 0) {
-    feed.calm_reviews = 0;
+// A lagging member is awaited again once its link has had no backlog for the recovery time.
+void Sender::review_lagging(const Stream& stream, Member& member) {
+  const PeerRef peer = member.contact->peer;
+  if (core_.pastry.backlog(peer) <= core_.config.lagging_backlog_max) send_skipped(stream, member);
+  if (member.skipped || core_.pastry.group_backlog(peer, stream.group) != 0) {
+    member.calm_reviews = 0;
     return;
   }
   // A connection that broke may have lost the last batches.
-  sync(stream, feed, false);
+  sync(stream, member, false);
   const unsigned recovery = post_.reviews_in(core_.config.flow.recovery_time);
-  if (++feed.calm_reviews < std::min<unsigned>(recovery, UINT8_MAX)) return;
-  feed.pacing = Pacing::dropping;
-  feed.contact->probe = {};
+  ++member.calm_reviews;
+  if (member.calm_reviews < std::min<unsigned>(recovery, UINT8_MAX)) return;
+  member.pacing = Pacing::dropping;
+  member.contact->delay = {};
 }
 
 bool Sender::review_contacts() {
   send_bundles();
   const unsigned silent_after =
       post_.reviews_in(std::max(core_.config.flow.period, core_.config.heartbeat_interval));
-  for (auto& [peer, contact] : contacts_) {
-    // Answers can queue behind data on a slow link.
-    if (++contact.quiet_reviews > silent_after && !contact.silent &&
-        (contact.quiet_reviews > 4 * silent_after || !core_.pastry.link_is_alive(peer)))
-      contact.silent = contact.overdue = true;
-    if (contact.batches == 0 && !contact.silent) contact.overdue = false;
-    measure(contact);
-    review_rate(contact);
+  const ReceiverHealth::SilenceLimits limits{.usual = silent_after,
+                                             .on_live_link = 4 * silent_after};
+  for (auto& entry : contacts_) {
+    Contact& known = entry.second;
+    ReceiverHealth& health = known.health;
+    const auto link_is_alive = [&] { return core_.pastry.link_is_alive(known.peer); };
+    // Roots and members answer beats, so each review without an answer counts.
+    health.count_quiet_tick();
+    if (!health.is_silent() && health.is_quiet_for_too_long(limits, link_is_alive))
+      health.worsen_to(ReceiverHealth::Stage::silent);
+    if (known.batches == 0) health.note_progress();
+    measure(known);
+    review_rate(known);
   }
   std::erase_if(contacts_, [&](const auto& entry) {
-    return entry.second.feeds == 0 && entry.second.quiet_reviews > silent_after;
+    return entry.second.memberships == 0 && entry.second.health.quiet_ticks() > silent_after;
   });
   return !contacts_.empty();
 }
@@ -483,39 +528,41 @@ bool Sender::review_contacts() {
 void Sender::review_rate(Contact& contact) {
   const FlowOptions& flow = core_.config.flow;
   const LoanCarrier* carrier = core_.events.carrier();
-  if (contact.bytes < flow.min_bytes / 2 || contact.silent ||
-      (carrier && carrier->paces(contact.peer)) || crowding_of(core_).excuses(contact.peer)) {
-    contact.congested_reviews = 0;
-    contact.slow = false;
+  ReceiverHealth& health = contact.health;
+  const bool is_congested = contact.bytes >= flow.min_bytes / 2 && !health.is_silent();
+  if (!is_congested || (carrier && carrier->paces(contact.peer)) ||
+      crowding_of(core_).excuses(contact.peer)) {
+    health.end_congestion();
     return;
   }
-  if (contact.congested_reviews++ % std::max(post_.reviews_in(flow.period), 1U) != 0) return;
+  health.count_congested_tick();
+  if (!health.begins_period(post_.reviews_in(flow.period))) return;
   const std::uint64_t sent = core_.pastry.link_status(contact.peer).bytes_sent;
-  const std::uint64_t moved = std::max(std::exchange(contact.confirmed_bytes, 0),
-                                       sent - std::exchange(contact.sent_before, sent));
-  // A peer that has stopped answering is not slow, but about to be silent.
-  contact.slow = contact.congested_reviews > 1 && moved < flow.min_bytes && moved != 0 &&
-                 contact.quiet_reviews <= post_.reviews_in(3 * core_.config.heartbeat_interval / 2);
+  health.judge_past_period(flow, sent - contact.sent_before,
+                           post_.reviews_in(3 * core_.config.heartbeat_interval / 2));
+  contact.sent_before = sent;
 }
 
 void Sender::review(Stream& stream) {
-  for (Feed& feed : stream.feeds) {
-    if (feed.contact->silent) continue;
-    if (feed.pacing == Pacing::lagging) {
-      review_lagging(stream, feed);
+  for (Member& member : stream.members) {
+    if (member.contact->health.is_silent()) continue;
+    if (member.pacing == Pacing::lagging) {
+      review_lagging(stream, member);
       continue;
     }
-    const PeerRef peer = feed.contact->peer;
+    const PeerRef peer = member.contact->peer;
+    const bool has_waited_a_review = member.confirmed < member.reviewed;
+    member.reviewed = member.sent;
     // A probe is control traffic, and must not overtake the batches that it asks about.
-    const bool probes = feed.confirmed < std::exchange(feed.reviewed, feed.sent) &&
-                        !feed.contact->bundled &&
+    const bool probes = has_waited_a_review && !member.contact->bundled &&
                         core_.pastry.group_backlog(peer, stream.group) == 0 &&
                         core_.pastry.group_backlog(peer, {}) == 0;
-    if (probes || feed.full || feed.skipped) sync(stream, feed, probes);
-    transmit(stream, feed);
+    if (probes || member.full || member.skipped) sync(stream, member, probes);
+    transmit(stream, member);
   }
   settle(stream);
-  if (stream.kept.empty() && stream.kept.capacity() > 3) stream.kept.set_capacity(3);
+  if (stream.kept.empty() && stream.kept.capacity() > spare_kept_max)
+    stream.kept.set_capacity(spare_kept_max);
   for (const Kept& batch : stream.kept)
     if (batch.message.on_wait) batch.message.on_wait();
 }

@@ -1,11 +1,16 @@
 // A borrower's data path: numbers its batches, sends them to the members, and keeps them until
-// those have confirmed them. Not thread-safe.
+// those have confirmed them. Borrower owns the streams, and decides when they begin and end.
+//
+// A member that stops answering becomes overdue and then silent (../common/receiver_health.hpp),
+// and Borrower finally removes it. A late member whose subscribers drop becomes lagging instead.
+// Not thread-safe.
 #pragma once
 
 #include <boost/circular_buffer.hpp>
 #include <boost/container/small_vector.hpp>
 
 #include "overlay/scribe/common/operations.hpp"
+#include "overlay/scribe/common/receiver_health.hpp"
 #include "overlay/scribe/common/receiver_pace.hpp"
 #include "overlay/scribe/loan/loan_post.hpp"
 
@@ -16,14 +21,14 @@ struct Outgoing {
   Buffer body;
   std::uint64_t last_id = 0;
   std::uint32_t count = 0;
-  std::uint32_t offset = 0;  // as in PublishOutcome
-  std::uint32_t flags = 0;   // of Batch; unhurried for AckMode::none
+  std::uint32_t offset = 0;  // See PublishOutcome::offset.
+  std::uint32_t flags = 0;   // See flags_of().
   PublishCompletion done;
   std::function<void()> on_wait;
   wire::Chain chain = {};
 };
 
-// For a PublishTerms or a wire::Publish.
+// The flags of a Batch for `publish`, which is a PublishTerms or a wire::Publish.
 std::uint32_t flags_of(const auto& publish, wire::AckMode ack) noexcept {
   return (publish.in_filters ? Batch::in_filters : 0) | (publish.in_routes ? Batch::in_routes : 0) |
          (ack == wire::AckMode::none ? Batch::unhurried : 0);
@@ -31,94 +36,99 @@ std::uint32_t flags_of(const auto& publish, wire::AckMode ack) noexcept {
 
 class Sender {
  public:
-  // A root or member, in all of this node's loans.
+  // A peer that is a root or member in any of this node's loans.
   struct Contact {
     PeerRef peer;
-    std::size_t feeds = 0;
-    bool may_drop = false;    // one of its feeds has dropped since it last had none
-    std::size_t batches = 0;  // unconfirmed
-    std::size_t bytes = 0;    // of those
-    MonoTime advanced_at = {};
-    Duration round_trip = {};
-    unsigned quiet_reviews = 0;
-    bool remote = false;
+    bool may_drop = false;  // One of its memberships has dropped since it last had none.
+    bool remote = false;    // It is on another machine.
+    // It has version 0.5.0 or later, and so takes chained batches and those of a carrier.
     bool takes_chains = false;
-    bool overdue = false;  // publishes complete without its receipts
-    bool silent = false;   // nor does it hold up the window
-    bool slow = false;     // its link is below the minimum rate
-    bool bundled = false;  // it is in `bundled_`
-    unsigned congested_reviews = 0;
-    std::uint64_t confirmed_bytes = 0;  // during those
-    std::uint64_t sent_before = 0;      // LinkStatus::bytes_sent at their start
-    std::uint64_t passed = 0;           // batches that were confirmed or given up
-    DelayProbe probe = {};              // its positions are values of `passed`
+    bool bundled = false;         // It is in `bundled_`.
+    std::size_t memberships = 0;  // The number of Members that point to it.
+    std::size_t batches = 0;      // The number of its unconfirmed batches.
+    std::size_t bytes = 0;        // The size of those batches.
+    MonoTime advanced_at = {};    // The wait for its next receipt began at this time.
+    Duration round_trip = {};
+    ReceiverHealth health = {};     // Its ticks are the reviews.
+    std::uint64_t sent_before = 0;  // LinkStatus::bytes_sent when its rate was last judged.
+    std::uint64_t passed = 0;       // The number of batches that were confirmed or given up.
+    DelayProbe delay = {};          // Its positions are values of `passed`.
     RecordWriter bundle = {};
   };
 
   enum class Pacing : std::uint8_t {
-    awaited,   // publishes wait for its receipts and its window
-    dropping,  // the same, until it is late
-    lagging,   // it gets what its link can hold, and nothing is awaited, kept or sent again
+    awaited,   // Publishes wait for the member's receipts and its window.
+    dropping,  // The same holds until the member is late, because its subscribers all drop.
+    lagging,   // It gets what its link can hold, and nothing is awaited, kept or sent again.
   };
 
-  // One member's progress in one loan, as indexes of batches.
-  struct Feed {
+  // One member of one loan. Its progress is given as indexes of batches, with
+  // Stream::first <= confirmed <= sent <= Stream::end().
+  struct Member {
     Contact* contact = nullptr;
     std::uint64_t confirmed = 0;
     std::uint64_t sent = 0;
-    std::uint64_t reviewed = 0;  // `sent` at the last review
-    std::uint32_t probe = 1;
+    std::uint64_t reviewed = 0;  // The value of `sent` at the latest review.
+    std::uint32_t probe_number = 1;
     Pacing pacing = Pacing::awaited;
-    std::uint8_t calm_reviews = 0;  // while it is lagging: since its link last had a backlog
-    bool has_omitted = false;  // while it is lagging: batches since the latest one that was sent
-    bool full = false;
-    bool carried = false;  // batches have been left to the carrier
-    bool skipped = false;  // it may not know that the batches before `confirmed` have gone
+    // While it is lagging, this counts the reviews since its link last had a backlog.
+    std::uint8_t calm_reviews = 0;
+    // It is lagging, and batches have been left out since the latest one that it was sent.
+    bool has_omitted = false;
+    bool full = false;     // Its latest receipt has asked for a pause.
+    bool carried = false;  // Some of its batches have been left to the carrier.
+    // It may not know that the batches before `confirmed` have gone. If it is lagging, it has not
+    // been sent Stream::newest.
+    bool skipped = false;
   };
 
+  // A batch that its publish or a member still needs.
   struct Kept {
     Outgoing message;
-    std::uint64_t number = 0;
+    std::uint64_t number = 0;  // The number of its last message.
     std::uint64_t reign = 0;
-    std::uint64_t cost_before = 0;
+    std::uint64_t cost_before = 0;  // The value of Stream::cost before this batch.
     // If set, this member's receipt stands for those of all members on this machine.
-    PeerRef witness = {};
-    std::uint64_t load = 0;  // of the carrier, if that has taken it
+    PeerRef local_confirmer = {};
+    std::uint64_t load = 0;  // The carrier's load that has the batch, or 0.
   };
 
+  // The batches and members of one loan. Batches are indexed from 0, and
+  // first <= completed <= end().
   struct Stream {
     Id group;
     std::uint32_t serial = 0;
     PeerRef root;
-    std::uint64_t number = 0;
+    std::uint64_t number = 0;  // The number of the group's latest message.
     std::uint64_t reign = 0;
-    std::uint64_t first = 0;      // the index of kept.front()
-    std::uint64_t completed = 0;  // the publishes before it have been reported
-    std::uint64_t cost = 0;       // of all batches so far
+    std::uint64_t first = 0;      // The index of kept.front().
+    std::uint64_t completed = 0;  // The publishes before this index are complete.
+    std::uint64_t cost = 0;       // The cost of all batches so far.
     boost::circular_buffer<Kept> kept;
-    boost::container::small_vector<Feed, 4> feeds;
-    wire::Batch last;
+    boost::container::small_vector<Member, 4> members;
+    wire::Batch last;  // The latest batch. It has no body if Config::last_bytes_max is used up.
     std::uint64_t last_id = 0;
     wire::Chain last_chain;
-    std::unique_ptr<std::pair<Batch, Buffer>> newest;  // the latest batch for lagging members
-    std::uint32_t flags = 0;                           // of every Batch
+    std::unique_ptr<std::pair<Batch, Buffer>> newest;  // The latest batch for lagging members.
+    std::uint32_t flags = 0;                           // Every Batch gets these flags.
     bool closed = false;
-    bool is_wide = false;  // several members are on other machines
+    bool is_wide = false;  // Several members are on other machines.
 
     std::uint64_t end() const noexcept { return first + kept.size(); }
     std::uint64_t cost_from(std::uint64_t index) const {
       return index == end() ? 0 : cost - kept[index - first].cost_before;
     }
-    Feed* find(PeerRef peer);
+    Member* find(PeerRef peer);
   };
 
   Sender(Environment& core, Post& post) : core_(core), post_(post) {}
 
-  // A new member gets what is sent from now on. Either way, it is told where it starts.
-  // With `drops`, all of its subscribers have the flow policy `drop`.
+  // Adds or updates a member, and tells it where it starts. A new one gets what is sent from now
+  // on. With `drops`, all of its subscribers have the flow policy `drop`.
   void add_member(Stream& stream, PeerRef peer, bool drops);
   void remove_member(Stream& stream, PeerRef peer);
 
+  // Whether the windows admit another batch.
   bool has_room(const Stream& stream) const;
   void send(Stream& stream, Outgoing&& message);
   void send_bundles();
@@ -128,16 +138,20 @@ class Sender {
 
   // Asks for the receipts that members are holding back.
   void hurry(const Stream& stream);
+  // Whether some members' links are below the minimum rate, but at most half of them.
   static bool has_slow_minority(const Stream& stream);
+  // Whether all members have confirmed everything, apart from silent ones and a slow minority.
   static bool is_drained(const Stream& stream);
   // Sends what is left, and completes all publishes with this result.
   void close(Stream& stream, errc result);
-  // Before a closed stream is destroyed.
+  // The owner must call this before it destroys a closed stream.
   void release(Stream& stream);
 
+  // Creates the contact if there is none.
   Contact& contact(PeerRef peer);
+  // The owner calls this for each message from the peer, before it passes on any receipts.
   void heard_from(PeerRef peer);
-  // Returns whether any are left.
+  // Judges the contacts, and forgets unused ones. Returns whether any are left.
   bool review_contacts();
   void review(Stream& stream);
   // Returns whether a contact has become overdue, or may be late. Each stream then needs
@@ -150,6 +164,7 @@ class Sender {
   MonoTime next_check() const noexcept { return check_at_; }
 
  private:
+  // A publish that is complete, and waits for report().
   struct Finished {
     PublishCompletion done;
     std::uint64_t first_id = 0;
@@ -159,18 +174,18 @@ class Sender {
     errc result = {};
   };
 
-  PeerRef choose_witness(const Stream& stream) const;
+  PeerRef choose_local_confirmer(const Stream& stream) const;
   bool awaits(const Kept& batch, const Contact& contact) const noexcept;
   static Batch batch_of(const Stream& stream, std::uint64_t index, std::uint32_t flags);
   void offer_to_carrier(Stream& stream);
-  bool is_on_carrier(std::uint64_t load, const Contact& member) const;
-  void transmit(const Stream& stream, Feed& feed);
-  void transmit_to_lagging(Stream& stream, Feed& feed);
-  void send_skipped(const Stream& stream, Feed& feed);
-  void review_lagging(const Stream& stream, Feed& feed);
+  bool is_on_carrier(std::uint64_t load, const Contact& to) const;
+  void transmit(const Stream& stream, Member& member);
+  void transmit_to_lagging(Stream& stream, Member& member);
+  void send_skipped(const Stream& stream, Member& member);
+  void review_lagging(const Stream& stream, Member& member);
   void send_bundle(Contact& contact);
-  void sync(const Stream& stream, const Feed& feed, bool probe);
-  std::size_t advance(const Stream& stream, Feed& feed, std::uint64_t next);
+  void sync(const Stream& stream, const Member& member, bool probe);
+  std::size_t advance(const Stream& stream, Member& member, std::uint64_t next);
   void complete(const Stream& stream, Outgoing& message, errc result);
   void report();
   void drop_oldest(Stream& stream);
@@ -183,9 +198,9 @@ class Sender {
   std::vector<Contact*> bundled_;
   BatchEncoder encoder_;
   std::vector<Finished> finished_;
-  std::size_t kept_cost_ = 0;
-  std::size_t last_bytes_ = 0;
-  std::size_t busy_streams_ = 0;  // that keep a batch
+  std::size_t kept_cost_ = 0;     // The cost of the kept batches of all streams.
+  std::size_t last_bytes_ = 0;    // The size of Stream::last in all streams.
+  std::size_t busy_streams_ = 0;  // The number of streams that keep a batch.
   MonoTime check_at_ = never;
 };
 
