@@ -8,12 +8,14 @@ namespace canopy::channel {
 namespace {
 
 constexpr std::size_t memberships_max = 1024;
-constexpr std::size_t held_frames_max = 65'536;  // of one channel
+constexpr std::size_t held_frames_max = 65'536;  // For one channel.
 // A relay plan takes three heartbeats to replace a silent relay.
 constexpr unsigned stalled_ticks_max = 5 * carrier_reviews_per_heartbeat;
 constexpr unsigned load_ticks_max = 60 * carrier_reviews_per_heartbeat;
+// A member leaves a silent carrier by itself, in case it has missed its dismissal.
+constexpr unsigned membership_ticks_max = 3 * carrier_lifetime * carrier_reviews_per_heartbeat;
 
-// For a planted bug.
+// Only PlantedBug::frame_overtakes uses this.
 void exchange_loads(interest::pb::Delivery& one, interest::pb::Delivery& other) {
   if (one.count() != other.count() || one.load_index() != other.load_index() || other.load() == 0)
     return;
@@ -52,7 +54,8 @@ void CarriedFrames::report(Membership& membership) {
   interest::pb::Frame frame;
   frame.set_carrying(membership.carrier);
   frame.set_next_load(membership.next_load);
-  frame.set_missed_loads(std::exchange(membership.missed_loads, false));
+  frame.set_missed_loads(membership.missed_loads);
+  membership.missed_loads = false;
   host_.send(membership.publisher, frame);
 }
 
@@ -67,24 +70,34 @@ bool CarriedFrames::on_multicast(const wire::Multicast& message) {
   found->second.next_load = std::max(found->second.next_load, load->number + 1);
   if (load->batch.count == 0) {
     const auto end = loads_.lower_bound({publisher, load->oldest});
-    for (auto next = loads_.lower_bound({publisher, 0}); next != end; next = loads_.erase(next))
-      load_bytes_ -= next->second.batch.body.size();
+    for (auto next = loads_.lower_bound({publisher, 0}); next != end;) next = drop_load(next);
     if (!load->loans.header.empty()) host_.scribe.receive(publisher, load->loans);
     return true;
   }
-  if (!loads_.try_emplace({publisher, load->number}, KeptLoad{load->batch}).second) return true;
+  const bool is_new = loads_.try_emplace({publisher, load->number}, KeptLoad{load->batch}).second;
+  if (!is_new) return true;
   load_bytes_ += load->batch.body.size();
+  pass_held_frames(publisher);
+  while (load_bytes_ > host_.config.pending_bytes_max) drop_load(loads_.begin());
+  return true;
+}
+
+CarriedFrames::KeptLoads::iterator CarriedFrames::drop_load(KeptLoads::iterator load) {
+  load_bytes_ -= load->second.batch.body.size();
+  return loads_.erase(load);
+}
+
+void CarriedFrames::pass_held_frames(PeerRef publisher) {
   for (auto next = held_.lower_bound({publisher, 0});
        next != held_.end() && next->first.first == publisher;) {
     auto& [frames, stalled_ticks] = next->second;
-    for (; !frames.empty() && pass(publisher, frames.front().first, frames.front().second);
-         frames.pop())
+    while (!frames.empty()) {
+      if (!pass(publisher, frames.front().first, frames.front().second)) break;
+      frames.pop();
       stalled_ticks = 0;
+    }
     next = frames.empty() ? held_.erase(next) : std::next(next);
   }
-  while (load_bytes_ > host_.config.pending_bytes_max)
-    load_bytes_ -= loads_.extract(loads_.begin()).mapped().batch.body.size();
-  return true;
 }
 
 void CarriedFrames::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
@@ -102,10 +115,11 @@ void CarriedFrames::on_delivery(PeerRef from, const interest::pb::Delivery& deli
       if (frames.size() < held_frames_max) frames.push({std::move(later), body});
       return;
     }
-    // A probe is answered at once, and must not look like the end of a gap.
+    // A probe is answered at once, and must not make the held frames look lost.
     interest::pb::Delivery probe = delivery;
     probe.set_first(delivery.oldest());
-    return receiver_.on_delivery(from, probe, {});
+    receiver_.on_delivery(from, probe, {});
+    return;
   }
   if (pass(from, delivery, body)) return;
   held_[key].frames.push({delivery, body});
@@ -124,13 +138,13 @@ bool CarriedFrames::pass(PeerRef from, const interest::pb::Delivery& delivery, c
   const auto selected = select_messages(batch, delivery.load_index(), count, delivery.load_mask());
   if (!selected) return true;
   receiver_.on_delivery(from, delivery, *selected);
-  if ((used += count) >= batch.count)
-    load_bytes_ -= loads_.extract(found).mapped().batch.body.size();
+  used += count;
+  if (used >= batch.count) drop_load(found);
   return true;
 }
 
 // A load that a later one has overtaken is lost. Otherwise the stream may merely be slow.
-bool CarriedFrames::has_stalled(PeerRef publisher, HeldFrames& held) {
+bool CarriedFrames::review_held(PeerRef publisher, HeldFrames& held) {
   const auto later = loads_.upper_bound({publisher, held.frames.front().first.load()});
   const bool is_overtaken = later != loads_.end() && later->first.first == publisher;
   const bool is_moving = std::ranges::any_of(memberships_, [&](const auto& entry) {
@@ -146,17 +160,24 @@ bool CarriedFrames::has_stalled(PeerRef publisher, HeldFrames& held) {
 
 // The publisher's next probe finds the gap that dropped frames leave.
 void CarriedFrames::tick() {
-  if (host_.env.now() < tick_at_) return host_.env.wake_at(tick_at_);
-  for (auto next = loads_.begin(); next != loads_.end();) {
-    if (const auto load = next++; ++load->second.age > load_ticks_max)
-      load_bytes_ -= loads_.extract(load).mapped().batch.body.size();
+  if (host_.env.now() < tick_at_) {
+    host_.env.wake_at(tick_at_);
+    return;
   }
-  for (auto next = held_.begin(); next != held_.end();)
-    next = has_stalled(next->first.first, next->second) ? held_.erase(next) : std::next(next);
+  for (auto next = loads_.begin(); next != loads_.end();) {
+    const auto load = next++;
+    ++load->second.age;
+    if (load->second.age > load_ticks_max) drop_load(load);
+  }
+  for (auto next = held_.begin(); next != held_.end();) {
+    const bool has_stalled = review_held(next->first.first, next->second);
+    next = has_stalled ? held_.erase(next) : std::next(next);
+  }
   for (auto next = memberships_.begin(); next != memberships_.end();) {
     const auto entry = next++;
     if (entry->second.idle_ticks == 0 && entry->second.next_load > 1) report(entry->second);
-    if (++entry->second.idle_ticks > 3 * carrier_lifetime * carrier_reviews_per_heartbeat)
+    ++entry->second.idle_ticks;
+    if (entry->second.idle_ticks > membership_ticks_max)
       host_.scribe.leave(memberships_.extract(entry).key());
   }
   tick_at_ = never;

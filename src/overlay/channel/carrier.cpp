@@ -9,14 +9,16 @@
 namespace canopy::channel {
 namespace {
 
-// A ring of N peers takes about N tries. With another root, a carrier still works.
+// Finding a name whose root is this peer takes about N tries in a ring of N peers. With another
+// root, a carrier still works.
 constexpr int name_tries_max = 4096;
-// A peer is invited if it wants one part in so many of the bytes, and dismissed below the other.
+// A peer is invited if it wants 1/invited_share of the bytes, and dismissed below
+// 1/dismissed_share.
 constexpr std::uint64_t invited_share = 16;
 constexpr std::uint64_t dismissed_share = 64;
 
 constexpr std::size_t small_message_bytes = 512;
-constexpr std::size_t frame_overhead = 150;  // on the network
+constexpr std::size_t frame_overhead = 150;  // The bytes that a frame adds on the network.
 constexpr std::size_t load_overhead_max = 256;
 constexpr Duration load_delay_min = std::chrono::milliseconds(5);
 constexpr Duration load_delay_max = std::chrono::milliseconds(50);
@@ -38,7 +40,13 @@ bool Carrier::takes(std::span<const PeerRef> peers, std::size_t bytes) {
   if (bytes <= small_message_bytes) small_copies_.add((bytes + frame_overhead) * peers.size(), now);
   if (review_at_ == never)
     review_at_ = host_.env.wake_after(host_.heartbeat() / carrier_reviews_per_heartbeat);
-  if (phase_ == Phase::idle && is_worthwhile(bytes)) would_overload() ? give_way() : start();
+  if (phase_ == Phase::idle && is_worthwhile(bytes)) {
+    if (would_overload()) {
+      give_way();
+    } else {
+      start();
+    }
+  }
   const bool is_wanted = is_active() && is_worthwhile(bytes);
   std::size_t reached = 0;
   for (const PeerRef peer : peers) {
@@ -61,7 +69,8 @@ bool Carrier::is_worthwhile(std::size_t bytes) const {
   if (bytes <= small_message_bytes && small < crowding.copy_rate() / 8 &&
       (small < crowding.link_rate() / 8 || !is_active()))
     return false;
-  // Otherwise the groups whose root this peer is are the load.
+  // If these copies are only a small share, the link is crowded by the groups whose root this peer
+  // is, and starting a carrier would not relieve it.
   return is_active() || copies_.rate(now) > crowding.copy_rate() / 16;
 }
 
@@ -114,7 +123,7 @@ bool Carrier::flush() {
     for (auto& one : recipients_)
       if (is_awaited(one)) one.second.first_load.reset();
     phase_ = Phase::running;
-    if (would_overload()) give_way();  // other peers have started at the same time
+    if (would_overload()) give_way();  // Other peers have started at the same time.
   }
   for (Buffer& load : writer_.take_sealed()) {
     ++sent_up_to_;
@@ -180,7 +189,10 @@ void Carrier::dismiss(PeerRef peer, Recipient& recipient) const {
 void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   if (!is_active() || frame.carrying() != id_) return;
   Recipient& recipient = recipients_[from];
-  if (recipient.standing == Standing::outside) return dismiss(from, recipient);
+  if (recipient.standing == Standing::outside) {
+    dismiss(from, recipient);
+    return;
+  }
   recipient.standing = Standing::member;
   if (phase_ == Phase::forming) limit_wait_for_members();
   if (!recipient.first_load) recipient.first_load = next_load();
@@ -188,9 +200,10 @@ void Carrier::on_report(PeerRef from, const interest::pb::Frame& frame) {
   recipient.next_load = std::max(recipient.next_load, std::min(frame.next_load(), next_load()));
   recipient.quiet_reviews = 0;
   recipient.missed_loads = frame.missed_loads();
-  for (; !unreported_.empty() && unreported_.front().number < recipient.next_load;
-       unreported_.pop_front())
+  while (!unreported_.empty() && unreported_.front().number < recipient.next_load) {
     delivered_.add(unreported_.front().bytes, host_.env.now());
+    unreported_.pop_front();
+  }
 }
 
 // Once most have joined, the loads do not wait for a peer that is late. It gets direct copies.
@@ -220,7 +233,7 @@ void Carrier::doubt(PeerRef peer) {
   invite(peer, *recipient);
 }
 
-// --- Its life ---
+// --- Starting and stopping ---
 
 void Carrier::start() {
   const auto is_own = [this] {
@@ -232,7 +245,8 @@ void Carrier::start() {
   forming_since_ = host_.env.now();
   starts_by_ = host_.env.now() + 2 * host_.heartbeat() + host_.pastry.round_trips().for_answer();
   members_ = 0;
-  idle_reviews_ = wasteful_reviews_ = 0;
+  idle_reviews_ = 0;
+  wasteful_reviews_ = 0;
   for (auto& [peer, recipient] : recipients_) invite(peer, recipient);
 }
 
@@ -245,7 +259,8 @@ void Carrier::stop() {
   phase_ = Phase::idle;
 }
 
-// Each new attempt costs all of its members something, so they are rare and not simultaneous.
+// Does without a carrier for a while. Each new attempt costs all of its members something, so the
+// wait grows, and jitter keeps several publishers from trying at the same time.
 void Carrier::give_way() {
   stop();
   const Duration longest = barred_heartbeats_max * host_.heartbeat();
@@ -254,7 +269,7 @@ void Carrier::give_way() {
   barred_until_ = host_.env.now() + host_.env.random().jittered(bar_, 0.5);
 }
 
-// Its members stay, because relays may still have loads for them.
+// The members are not dismissed, because relays may still have loads for them.
 void Carrier::close() {
   recipients_.clear();
   writer_.seal();
@@ -263,11 +278,12 @@ void Carrier::close() {
 
 void Carrier::on_invitation(PeerRef from, std::uint64_t rate) {
   const MonoTime now = host_.env.now();
-  std::erase_if(other_rates_, [&](const auto& one) { return one.second.second < now; });
+  std::erase_if(other_rates_, [&](const auto& one) { return one.second.expires_at < now; });
   other_rates_[from] = {rate, now + 2 * host_.heartbeat()};
 }
 
-// The receivers of an average message, if a third of the recipients or more do not want it.
+// The number of receivers of an average message, if more than a third of the recipients do not want
+// it.
 std::optional<double> Carrier::sparse_fan_out() const {
   const std::uint64_t copies = copies_.rate(host_.env.now());
   const std::uint64_t offered = offered_.rate(host_.env.now());
@@ -281,7 +297,8 @@ bool Carrier::would_overload() const {
   const MonoTime now = host_.env.now();
   const std::uint64_t own = offered_.current_rate(now);
   std::uint64_t all = own;
-  for (const auto& [peer, other] : other_rates_) all += now <= other.second ? other.first : 0;
+  for (const auto& [peer, other] : other_rates_)
+    if (now <= other.expires_at) all += other.rate;
   const scribe::Crowding& crowding = host_.scribe.crowding();
   return sparse_fan_out() && all > copies_.current_rate(now) &&
          all > std::max(crowding.link_rate(), crowding.send_rate()) * 5 / 4;
@@ -301,7 +318,7 @@ void Carrier::review() {
   reviews_ = (reviews_ + 1) % carrier_reviews_per_heartbeat;
   if (phase_ == Phase::running) {
     review_members();
-    if (is_drained()) unreported_.clear();  // older members never report
+    if (is_drained()) unreported_.clear();  // Members up to 0.4.0 never report loads.
     wasteful_reviews_ = is_wasteful() ? wasteful_reviews_ + 1 : 0;
     idle_reviews_ = !is_drained() || unadmitted_bytes_ != 0 ? 0 : idle_reviews_ + 1;
     if (wasteful_reviews_ > wasteful_reviews_max) {
@@ -327,8 +344,10 @@ void Carrier::review_members() {
   for (auto& [peer, recipient] : recipients_) {
     if (recipient.standing == Standing::outside) continue;
     ++members_;
-    const bool is_silent =
-        recipient.next_load != 0 && ++recipient.quiet_reviews > quiet_reviews_max;
+    // Members up to 0.4.0 never report loads, so their silence means nothing.
+    const bool reports_loads = recipient.next_load != 0;
+    if (reports_loads) ++recipient.quiet_reviews;
+    const bool is_silent = reports_loads && recipient.quiet_reviews > quiet_reviews_max;
     if (is_silent || (recipient.wanted.rate(now) < offered_.rate(now) / dismissed_share &&
                       unadmitted_bytes_ == 0)) {
       dismiss(peer, recipient);

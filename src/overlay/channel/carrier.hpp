@@ -3,7 +3,7 @@
 // The carrier is an internal group whose name is chosen so that this peer is its root, and its
 // relay plan starts here. It multicasts loads (loads.hpp) to the peers that want a fair part of
 // them. Channels and loans stay in charge of order, receipts and retries. carried_frames.hpp is the
-// receiving side, and ../README.md has the rules.
+// receiving side, and ../README.md has the rules. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -16,7 +16,8 @@
 
 namespace canopy::channel {
 
-inline constexpr int carrier_lifetime = 10;  // heartbeats without a message
+// A carrier stops after this many heartbeats without a message.
+inline constexpr int carrier_lifetime = 10;
 inline constexpr int carrier_reviews_per_heartbeat = 4;
 
 class Carrier final : public scribe::LoanCarrier {
@@ -34,7 +35,7 @@ class Carrier final : public scribe::LoanCarrier {
   LoadPlace add(const wire::NamedEntry& entry);
   // Whether the peer is among the receivers of the load.
   bool reaches(PeerRef peer, std::uint64_t load = UINT64_MAX) const;
-  // Whether it knows Delivery::load_mask.
+  // Whether the peer knows Delivery::load_mask. It must be a peer that the carrier reaches.
   bool takes_masks(PeerRef peer) const;
   bool has_left(std::uint64_t load) const noexcept { return load <= sent_up_to_; }
   std::uint64_t next_load() const noexcept { return writer_.sealed_up_to() + 1; }
@@ -50,28 +51,39 @@ class Carrier final : public scribe::LoanCarrier {
   bool flush();
   // Whether its members have reported all loads that have messages.
   bool is_drained() const;
-  // For good, because this peer departs.
+  // Ends the carrier for good, because this peer departs.
   void close();
 
   std::uint64_t carried() const noexcept { return carried_; }
 
  private:
   enum class Phase : std::uint8_t {
-    idle,
-    forming,  // loads wait until the invited peers have joined
-    running,
-    closed
+    idle,     // There is no carrier, but the traffic is being measured.
+    forming,  // Loads wait until the invited peers have joined.
+    running,  // Loads are multicast as soon as they are sealed.
+    closed    // This peer departs, and starts no other carrier.
   };
-  enum class Standing : std::uint8_t { outside, invited, member };
+  enum class Standing : std::uint8_t {
+    outside,  // The peer gets direct copies.
+    invited,  // It is to join, and has not reported since the invitation or doubt().
+    member    // It has reported that it has joined.
+  };
 
   // A peer that has lately had messages from this one.
   struct Recipient {
     scribe::RecentBytes wanted;
     Standing standing = Standing::outside;
-    std::optional<std::uint64_t> first_load;
-    std::uint64_t next_load = 0;  // as it has reported; always 0 up to version 0.4.0
-    int quiet_reviews = 0;
+    std::optional<std::uint64_t> first_load;  // The loads from this one on reach it.
+    // It has reported that earlier loads have arrived or are lost. Releases up to 0.4.0 report 0.
+    std::uint64_t next_load = 0;
+    int quiet_reviews = 0;  // The reviews since `next_load` last grew.
     bool missed_loads = false;
+  };
+
+  // What another peer has to send on its own carrier, in bytes per second.
+  struct OtherRate {
+    std::uint64_t rate = 0;
+    MonoTime expires_at = {};
   };
 
   struct SentLoad {
@@ -100,24 +112,24 @@ class Carrier final : public scribe::LoanCarrier {
   Phase phase_ = Phase::idle;
   std::uint64_t id_ = 0;
   std::map<PeerRef, Recipient> recipients_;
-  std::map<PeerRef, std::pair<std::uint64_t, MonoTime>> other_rates_;  // and when they expire
-  std::size_t members_ = 0;
-  scribe::RecentBytes offered_;
-  scribe::RecentBytes copies_;
-  scribe::RecentBytes small_copies_;
-  scribe::RecentBytes delivered_;
-  std::deque<SentLoad> unreported_;  // by any member
+  std::map<PeerRef, OtherRate> other_rates_;
+  std::size_t members_ = 0;           // This includes invited peers, and may lag until a review.
+  scribe::RecentBytes offered_;       // The messages given to takes(), each counted once.
+  scribe::RecentBytes copies_;        // The same messages, counted once for each receiver.
+  scribe::RecentBytes small_copies_;  // The small ones among those, with their frames' overhead.
+  scribe::RecentBytes delivered_;     // The loads that a member has reported.
+  std::deque<SentLoad> unreported_;   // No member has reported these loads yet.
   LoadWriter writer_;
-  std::uint64_t used_up_to_ = 0;  // the latest load with a message
+  std::uint64_t used_up_to_ = 0;  // The latest load with a message.
   std::uint64_t sent_up_to_ = 0;
-  std::size_t unadmitted_bytes_ = 0;  // that wait for the group's window
+  std::size_t unadmitted_bytes_ = 0;  // The size of the loads that wait for the group's window.
   MonoTime seal_at_ = never;
   MonoTime review_at_ = never;
-  MonoTime barred_until_ = MonoTime::min();
-  Duration bar_ = {};
+  MonoTime barred_until_ = MonoTime::min();  // After give_way(), no carrier starts before this.
+  Duration bar_ = {};                        // The length of that wait, before jitter.
   MonoTime forming_since_{};
-  MonoTime starts_by_ = never;
-  int reviews_ = 0;  // in the current heartbeat
+  MonoTime starts_by_ = never;  // The phase `forming` ends then at the latest.
+  int reviews_ = 0;             // The reviews in the current heartbeat.
   int idle_reviews_ = 0;
   int wasteful_reviews_ = 0;
   std::uint64_t carried_ = 0;

@@ -12,6 +12,8 @@
 
 namespace canopy::channel {
 
+// Call add_member() for each member that gets a message, and then end_message(). Consecutive
+// messages with the same members form one run.
 class RunWriter {
  public:
   explicit RunWriter(interest::pb::Delivery& delivery) : delivery_(delivery) {}
@@ -41,7 +43,7 @@ class RunWriter {
  private:
   interest::pb::Delivery& delivery_;
   boost::container::small_vector<std::uint64_t, 8> members_;
-  int last_ = 0;  // where the latest run starts
+  int last_ = 0;  // The latest run starts at this index.
 };
 
 // Calls `visit(messages, members)` for each run while that returns true. Returns whether the runs
@@ -49,9 +51,13 @@ class RunWriter {
 template <class Visit>
 bool for_each_run(const interest::pb::Delivery& delivery, const Visit& visit) {
   std::uint32_t left = delivery.count();
-  if (const std::uint64_t only = delivery.member(); !delivery.shared())
-    return left == 0 || visit(left, std::span(&only, 1));
+  if (!delivery.shared()) {
+    if (left == 0) return true;
+    const std::uint64_t only = delivery.member();
+    return visit(left, std::span(&only, 1));
+  }
   std::span rest(delivery.runs().data(), static_cast<std::size_t>(delivery.runs_size()));
+  // Both numbers of a run must be at least 1. Subtracting 1 makes a zero fail the comparison.
   while (rest.size() > 2 && rest[0] - 1 < left && rest[1] - 1 < rest.size() - 2) {
     const auto messages = static_cast<std::uint32_t>(rest[0]);
     if (!visit(messages, rest.subspan(2, rest[1]))) return false;

@@ -3,7 +3,7 @@
 namespace canopy::channel {
 namespace {
 
-// Of a u64 and a u32.
+// A prefix is a u64 and a u32. A load for channels starts with one, and a load for loans with two.
 constexpr std::size_t load_prefix_size = sizeof(std::uint64_t) + sizeof(std::uint32_t);
 
 char* write_prefix(char* to, std::uint64_t number, std::size_t size) {
@@ -77,14 +77,17 @@ std::uint64_t LoadWriter::add_record(std::string_view record, std::string_view b
 void LoadWriter::seal() {
   while (is_open()) {
     wire::BatchWriter load;
-    if (++sealed_up_to_ == entries_load_) {
+    ++sealed_up_to_;
+    if (sealed_up_to_ == entries_load_) {
       const auto [body, count] = entries_.finish();
       char* const to = load.append(load_prefix_size + body.size());
       wire::copy_bytes(body.view(), write_prefix(to, sealed_up_to_, count));
     } else {
       char* to = load.append(2 * load_prefix_size + records_.size() + bodies_.size());
-      to = write_prefix(write_prefix(to, sealed_up_to_, 0), oldest_, records_.size());
-      wire::copy_bytes(bodies_, wire::copy_bytes(records_, to));
+      to = write_prefix(to, sealed_up_to_, 0);
+      to = write_prefix(to, oldest_, records_.size());
+      to = wire::copy_bytes(records_, to);
+      wire::copy_bytes(bodies_, to);
       records_.clear();
       bodies_.clear();
     }

@@ -14,11 +14,13 @@
 
 namespace canopy::channel {
 
+// Where a channel's message is in the loads.
 struct LoadPlace {
-  std::uint64_t load = 0;  // 0 if the message is not carried
+  std::uint64_t load = 0;  // This is 0 if the message is not carried.
   std::uint16_t index = 0;
 };
 
+// A load for channels has a batch. One for loans has `oldest` and `loans` instead.
 struct Load {
   std::uint64_t number = 0;
   wire::Batch batch = {};
@@ -26,18 +28,22 @@ struct Load {
   wire::LoanData loans = {};
 };
 
-// Returns nothing if it is malformed.
+// Returns nothing if the body is malformed.
 std::optional<Load> parse_load(const Buffer& body);
 
-// A mask has a bit for each message of a load from some first one on. Add them in order.
+// A mask has a bit for each message of a load from some first one on. Offsets must be added in
+// ascending order.
 void add_to_mask(std::string& mask, std::size_t offset);
 // An empty mask selects consecutive messages. Returns nothing unless there are `count` of them.
 std::optional<Buffer> select_messages(const wire::Batch& load, std::uint32_t first,
                                       std::uint32_t count, std::string_view mask);
 
+// At most one load of each form is open at a time. When one is full, both are sealed, so that loads
+// leave in the order of their numbers.
 class LoadWriter {
  public:
   LoadPlace add(const wire::NamedEntry& entry);
+  // Adds a record of a loan, and returns the number of its load.
   std::uint64_t add_record(std::string_view record, std::string_view body);
   void set_oldest(std::uint64_t load) noexcept { oldest_ = load; }
 
@@ -52,9 +58,10 @@ class LoadWriter {
   wire::BatchWriter entries_;
   std::string records_;
   std::string bodies_;
+  // The latest load of each form. It is open if its number is above `sealed_up_to_`.
   std::uint64_t entries_load_ = 0;
   std::uint64_t records_load_ = 0;
-  std::uint64_t last_ = 0;
+  std::uint64_t last_ = 0;  // The highest number that has been assigned.
   std::uint64_t sealed_up_to_ = 0;
   std::uint64_t oldest_ = 0;
   std::vector<Buffer> sealed_;

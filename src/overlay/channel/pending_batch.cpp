@@ -25,7 +25,8 @@ void PendingBatch::finish(std::uint32_t index, errc error, bool wanted) {
   item.accepted |= error == errc{};
   item.wanted |= wanted;
   if (item.error == errc{} && error != errc::no_such_group) item.error = error;
-  if (--item.copies == 0) --incomplete;
+  --item.copies;
+  if (item.copies == 0) --incomplete;
 }
 
 errc PendingBatch::error_of(const Item& item) const noexcept {
@@ -46,7 +47,7 @@ std::uint64_t PendingBatch::unreported_misses() const noexcept {
       items, [this](const Item& item) { return item.unassigned && error_of(item) == errc{}; }));
 }
 
-// A lower bound, also if the table lists peers that have gone.
+// The result is a lower bound, even if the table lists peers that have gone.
 std::uint64_t PendingBatch::members_reached(std::uint32_t index) const {
   const Tally& tally = tallies[index];
   const std::uint64_t distinct = tally.sum - std::min(tally.sum, tally.overlap);
@@ -56,6 +57,7 @@ std::uint64_t PendingBatch::members_reached(std::uint32_t index) const {
          static_cast<std::uint64_t>(others);
 }
 
+// Whether one outcome can report this item together with the previous one.
 bool PendingBatch::continues(std::uint32_t index) const {
   const Item& item = items[index];
   const Item& previous = items[index - 1];
@@ -76,10 +78,14 @@ void PendingBatch::report(PeerRef self, const wire::MessageId& publisher) {
     scribe::PublishOutcome outcome;
     if (item.outcome != no_outcome) outcome = outcomes[item.outcome];
     if (item.outcome == no_outcome && item.accepted) outcome.root = self;
-    if (!item.in_group && outcome.stored_in.empty()) outcome.epoch = outcome.sequence = 0;
+    if (!item.in_group && outcome.stored_in.empty()) {
+      outcome.epoch = 0;
+      outcome.sequence = 0;
+    }
     if (outcome.epoch != 0) outcome.sequence += item.offset;
     const errc error = error_of(item);
-    if (outcome.error != error) outcome.error = error;  // an equal one may have a cause
+    // An equal error is left as it is, because it may carry a cause.
+    if (outcome.error != error) outcome.error = error;
     if (error == errc{}) outcome.error = {};
     outcome.id = {};
     if (item.sequence != 0)

@@ -9,9 +9,12 @@ namespace canopy::channel {
 namespace {
 
 constexpr Duration route_poll_interval = std::chrono::milliseconds(20);
+// The receipt for an unhurried frame waits this long for further frames.
 constexpr Duration receipt_delay = std::chrono::milliseconds(5);
+// Delivery::runs has this size if it is one run for one member.
+constexpr int single_run_size = 3;
 
-// By then a publisher has given up on an unanswered batch.
+// An unused stream is remembered until its publisher has given up on any unanswered batch.
 Duration stream_memory(const interest::Host& host) {
   return host.config.retention + 40 * host.heartbeat();
 }
@@ -29,6 +32,7 @@ bool is_worker(const interest::pb::Delivery& delivery, std::uint64_t id) {
   return !delivery.shared() || std::ranges::count(delivery.workers(), id) != 0;
 }
 
+// The reader's next `count` messages, as a slice of the body. A batch of one has no size prefix.
 wire::Batch next_part(wire::BatchReader& reader, const Buffer& body, std::uint32_t count) {
   std::string_view last = reader.next();
   const char* const begin = last.data() - (count > 1 ? wire::batch_prefix_size : 0);
@@ -78,7 +82,7 @@ void Receiver::report_missed(std::uint64_t id, std::uint64_t count, LossCause ca
 }
 
 void Receiver::report_missed_to_all(bool routes, bool direct) {
-  std::set<std::uint64_t> ids;  // in the same order on every machine
+  std::set<std::uint64_t> ids;  // Sorting makes the order the same on every machine.
   for (const auto& [id, inlet] : members_)
     if (inlet.is_route ? routes : direct) ids.insert(id);
   for (const std::uint64_t id : ids) report_missed(id);
@@ -103,6 +107,7 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
 
   touched_.clear();
   absent_.clear();
+  // A gap means that a frame was lost. A frame from before `next` only gets a receipt.
   stream.refused |= delivery.first() > stream.next;
   if (!stream.refused && delivery.first() == stream.next) take(from, stream, delivery, body);
 
@@ -111,14 +116,16 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
     return room.messages >= interest::ample_room / 2 && !room.lagging && !room.drops &&
            !one.second->has_dropped;
   };
-  if (delivery.unhurried() && !stream.refused && absent_.empty() &&
-      std::ranges::all_of(touched_, has_ample_room)) {
+  const bool may_delay_receipt = delivery.unhurried() && !stream.refused && absent_.empty() &&
+                                 std::ranges::all_of(touched_, has_ample_room);
+  if (may_delay_receipt) {
     if (answer_at_ == never) answer_at_ = host_.env.wake_after(receipt_delay);
     unanswered_.insert(channel);
     return;
   }
-  // What this receipt calls discarded must not include the earlier frames.
-  if (unanswered_.erase(channel) != 0 && !absent_.empty()) {
+  const bool was_unanswered = unanswered_.erase(channel) != 0;
+  // What this receipt calls discarded must not include the earlier frames, so they get their own.
+  if (was_unanswered && !absent_.empty()) {
     interest::pb::Frame earlier = receipt_for(channel);
     earlier.mutable_receipt()->set_next(delivery.first());
     earlier.mutable_receipt()->set_refused(false);
@@ -127,7 +134,8 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
   interest::pb::Frame frame = receipt_for(channel);
   if (!channel.shared) {
     describe(channel, room_of(channel.id), frame);
-    return send_(from, frame, {});
+    send_(from, frame, {});
+    return;
   }
   // A route that a receipt does not name has room.
   for (const auto& [id, inlet] : touched_) {
@@ -141,7 +149,8 @@ void Receiver::on_delivery(PeerRef from, const interest::pb::Delivery& delivery,
   send_(from, frame, {});
 }
 
-// Work for a member that has left is refused. Other messages for one are discarded.
+// Returns how many more messages of the delivery the member takes, and enters it in `touched_` or
+// `absent_`. Work for a member that has left is refused. Other messages for one are discarded.
 std::uint32_t Receiver::room_in(const interest::pb::Delivery& delivery, std::uint64_t id) {
   if (const auto found = members_.find(id); found != members_.end()) {
     Inlet& inlet = found->second;
@@ -149,19 +158,21 @@ std::uint32_t Receiver::room_in(const interest::pb::Delivery& delivery, std::uin
     if (const Room room = inlet.member->room(); !room.gone) {
       inlet.touched = true;
       touched_.emplace_back(id, &inlet);
-      return inlet.left = room.overshoots ? UINT32_MAX : room.messages;
+      inlet.left = room.overshoots ? UINT32_MAX : room.messages;
+      return inlet.left;
     }
   }
   absent_.insert(id);
   return is_worker(delivery, id) ? 0 : UINT32_MAX;
 }
 
+// Gives the members the longest prefix of the delivery that all of them have room for.
 void Receiver::take(PeerRef from, Stream& stream, const interest::pb::Delivery& delivery,
                     const Buffer& body) {
   const PeerDescriptor& publisher = host_.env.peers()[from];
   Share share{.publisher = {publisher.id, publisher.incarnation, 0},
               .handed_back = delivery.handed_back(),
-              .refusable = !delivery.shared() || delivery.runs_size() == 3};
+              .refusable = !delivery.shared() || delivery.runs_size() == single_run_size};
   wire::BatchReader reader(body.view(), delivery.count());
   const std::uint64_t* keys = delivery.keys().empty() ? nullptr : delivery.keys().data();
   // With thousands of members, they are not in the cache.
@@ -172,25 +183,29 @@ void Receiver::take(PeerRef from, Stream& stream, const interest::pb::Delivery& 
     }
     return true;
   });
-  stream.refused =
-      !for_each_run(delivery, [&](std::uint32_t count, std::span<const std::uint64_t> ids) {
-        std::uint32_t taken = count;
-        for (const std::uint64_t id : ids) taken = std::min(taken, room_in(delivery, id));
-        // Several members may serve one client, which must not get a later message first.
-        const std::uint32_t step = ids.size() == 1 ? taken : 1;
-        for (std::uint32_t done = 0; done < taken; done += step) {
-          share.batch = next_part(reader, body, step);
-          if (keys) share.keys = {std::exchange(keys, keys + step), step};
-          for (const std::uint64_t id : ids) {
-            const auto found = members_.find(id);
-            if (found == members_.end() || !found->second.touched) continue;
-            found->second.left -= std::min(step, found->second.left);
-            found->second.member->add(share);
-          }
-        }
-        stream.next += taken * ids.size();
-        return taken == count;
-      });
+  const auto take_run = [&](std::uint32_t count, std::span<const std::uint64_t> ids) {
+    std::uint32_t taken = count;
+    for (const std::uint64_t id : ids) taken = std::min(taken, room_in(delivery, id));
+    // Several members may serve one client, which must not get a later message first.
+    const std::uint32_t step = ids.size() == 1 ? taken : 1;
+    for (std::uint32_t done = 0; done < taken; done += step) {
+      share.batch = next_part(reader, body, step);
+      if (keys) {
+        share.keys = {keys, step};
+        keys += step;
+      }
+      for (const std::uint64_t id : ids) {
+        const auto found = members_.find(id);
+        if (found == members_.end() || !found->second.touched) continue;
+        found->second.left -= std::min(step, found->second.left);
+        found->second.member->add(share);
+      }
+    }
+    stream.next += taken * ids.size();  // The stream numbers copies, and not messages.
+    return taken == count;
+  };
+  const bool has_taken_all = for_each_run(delivery, take_run);
+  stream.refused = !has_taken_all;
   for (const auto& [id, inlet] : touched_) {
     inlet->touched = false;
     if (inlet->member->commit()) continue;
@@ -219,6 +234,7 @@ interest::pb::Frame Receiver::receipt_for(const Address& channel) {
   return frame;
 }
 
+// Adds the member's state to the receipt in the frame, and remembers what the publisher was told.
 interest::pb::Receipt& Receiver::describe(const Address& member, const Room& room,
                                           interest::pb::Frame& frame) {
   if (room.gone) {
@@ -252,9 +268,8 @@ void Receiver::tick() {
     poll_at_ = routes.empty() ? never : now + route_poll_interval;
   }
   if (now >= sweep_at_) {
-    for (auto stream = streams_.begin(); stream != streams_.end();)
-      stream =
-          std::exchange(stream->second.used, false) ? std::next(stream) : streams_.erase(stream);
+    std::erase_if(streams_, [](const auto& entry) { return !entry.second.used; });
+    for (auto& [channel, stream] : streams_) stream.used = false;
     std::erase_if(gone_at_, [&](const auto& told) {
       return told.second + host_.heartbeat() < now && !contains(told.first);
     });

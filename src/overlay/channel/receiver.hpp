@@ -1,5 +1,6 @@
 // The receiving side of channels (sender.hpp). It gives each publisher's messages to this peer's
 // queue members, direct subscriptions and routes: once, in order, and as far as they have room.
+// All three kinds are called members here. Not thread-safe.
 #pragma once
 
 #include <map>
@@ -15,31 +16,33 @@ namespace canopy::channel {
 
 class Receiver {
  public:
+  // What a member would take now.
   struct Room {
     std::uint32_t messages = 0;
-    bool lagging = false;     // it takes messages only by dropping others
-    bool gone = false;        // it will never take another
-    bool overshoots = false;  // it takes what is in flight even without room
-    bool drops = false;       // it is a route, and all its subscribers have the policy `drop`
+    bool lagging = false;     // It takes messages only by dropping others.
+    bool gone = false;        // It will never take another message.
+    bool overshoots = false;  // It takes what is in flight even without room.
+    bool drops = false;       // It is a route, and all its subscribers have the policy `drop`.
   };
 
   // Consecutive messages of one delivery, all well-formed.
   struct Share {
     wire::MessageId publisher;
-    wire::Batch batch = {};                    // a named one
-    std::span<const std::uint64_t> keys = {};  // empty if no message of the delivery has one
+    wire::Batch batch = {};                    // A named batch.
+    std::span<const std::uint64_t> keys = {};  // Empty if no message of the delivery has a key.
     bool handed_back = false;
-    bool refusable = false;  // the delivery has no other share
+    bool refusable = false;  // The delivery has no other share.
   };
 
-  // No function may call Receiver.
+  // None of these functions may call the Receiver.
   class Member {
    public:
     virtual Room room() = 0;
     virtual void add(const Share& share) = 0;
-    // Follows a delivery's shares. It may return false for a refusable one, if it has just left.
+    // This follows the shares of a delivery. A member that has just left may return false to refuse
+    // a refusable share.
     virtual bool commit() = 0;
-    // A publisher has dropped so many messages for it. With 0, it may have.
+    // A publisher has dropped this many messages for it. A count of 0 means a possible loss.
     virtual void missed(std::uint64_t /*count*/, LossCause /*cause*/) {}
     // A publisher sends the messages of its route through the tree.
     virtual void diverted() {}
@@ -56,13 +59,14 @@ class Receiver {
   void remove(std::uint64_t id);
   void remove_all();
   bool contains(std::uint64_t id) const { return members_.contains(id); }
-  // When the id of a former member may be announced again. A publisher of ae117b8c that was told of
-  // its end passes it over until one of its ticks has found the id missing from the table.
+  // When the id of a former member may be announced again. A publisher of 0.2.0 that was told of
+  // its end ignores it until one of its ticks has found the id missing from the table.
   MonoTime reusable_at(std::uint64_t id) const;
   // Tells the publishers that are waiting for this member.
   void room_changed(std::uint64_t id);
   void report_missed(std::uint64_t id, std::uint64_t count = 0,
                      LossCause cause = LossCause::peer_failure);
+  // Reports a possible loss to all routes, to all other members, or to both.
   void report_missed_to_all(bool routes, bool direct);
   void report_diverted(std::uint64_t id);
 
@@ -73,18 +77,21 @@ class Receiver {
   struct Inlet {
     Member* member = nullptr;
     bool is_route = false;
-    bool has_dropped = false;  // from then on, every receipt says whether it drops
-    bool touched = false;      // by the current delivery
-    std::uint32_t left = 0;    // what it would still take of that
+    // A receipt has said that it drops. From then on, every receipt says whether it still does.
+    bool has_dropped = false;
+    bool touched = false;    // The current delivery has messages for it.
+    std::uint32_t left = 0;  // It would take this many more messages of that delivery.
   };
+  // How far one channel has got in its latest attempt.
   struct Stream {
     std::uint64_t attempt = 0;
     std::uint64_t next = 0;
-    bool refused = false;
-    bool used = false;  // since the last sweep
+    bool refused = false;  // Nothing more is taken in this attempt.
+    bool used = false;     // A frame has come since the last sweep.
   };
+  // Names a channel, or a member as one publisher sees it.
   struct Address {
-    std::uint64_t id = 0;  // of a member, or of the sender of a shared channel
+    std::uint64_t id = 0;  // The id of the member, or of the sender of a shared channel.
     PeerRef publisher = PeerRef(0);
     bool shared = false;
 
@@ -103,13 +110,13 @@ class Receiver {
   const interest::Host& host_;
   const interest::SendFrame send_;
   boost::unordered_flat_map<std::uint64_t, Inlet> members_;
-  std::map<Address, Stream> streams_;  // they outlive their members, to say how far they got
-  std::set<Address> waiting_;          // members whose last receipt offered no room
-  std::map<std::uint64_t, MonoTime> gone_at_;  // when a receipt last said so
-  // The members that the current delivery names.
+  std::map<Address, Stream> streams_;  // Streams outlive their members, to say how far they got.
+  std::set<Address> waiting_;          // The last receipt for these members offered no room.
+  std::map<std::uint64_t, MonoTime> gone_at_;  // When a receipt last said that a member had gone.
+  // The members that the current delivery names: those that are here, and those that have gone.
   std::vector<std::pair<std::uint64_t, Inlet*>> touched_;
   std::set<std::uint64_t> absent_;
-  std::set<Address> unanswered_;  // channels
+  std::set<Address> unanswered_;  // The receipts of these channels are being delayed.
   MonoTime answer_at_ = never;
   MonoTime sweep_at_ = never;
   MonoTime poll_at_ = never;
