@@ -7,19 +7,27 @@
 namespace canopy::scribe::loan {
 namespace {
 
+// At most this many loans start at a time. The limit is lower with a root on another machine,
+// because the reports must pass a slow link in time.
 constexpr std::size_t starting_max = 4096;
-constexpr std::size_t starting_remote_max = 1024;  // their reports must pass a slow link in time
+constexpr std::size_t starting_remote_max = 1024;
 constexpr std::size_t routed_calls_per_review = 2048;
+// A loan is not taken if its tree has more peers than this.
 constexpr std::size_t tree_peers_max = 256;
+// With this many groups, a borrower prefers its carrier to relay plans.
 constexpr std::size_t carried_groups_min = 8;
-// In heartbeat intervals:
+constexpr unsigned reviews_per_beat = 2;
+constexpr unsigned reviews_per_delay_sweep = 16;
+
+// A loan ends if it has not started, or has had no publish, for this many heartbeats.
 constexpr int start_heartbeats = 2;
 constexpr int slow_start_heartbeats = 60;
 constexpr int idle_heartbeats = 10;
 constexpr int crowded_idle_heartbeats = 60;
-constexpr int claim_heartbeats = 10;  // longer than a failed root takes to be replaced
-constexpr int pause_heartbeats_max = 16;
-constexpr unsigned merge_heartbeats = 8;  // until routes lead to the other side of a partition
+// A claim is repeated for longer than a failed root takes to be replaced.
+constexpr int claim_heartbeats = 10;
+// An unsettled return is repeated until routing reaches the other side of a healed partition.
+constexpr unsigned merge_heartbeats = 8;
 
 std::size_t name_hash(const wire::GroupName& name) { return std::hash<std::string>{}(name.name); }
 
@@ -72,40 +80,58 @@ void Borrower::enter(Loan& loan, Phase phase) {
   loan.reviews = 0;
   loan.awaited.clear();
   loan.reported.clear();
-  if (std::exchange(loan.waited_for, false)) tree_.resume(loan.group);
+  resume_publishes(loan);
+}
+
+void Borrower::resume_publishes(Loan& loan) {
+  if (!loan.waited_for) return;
+  loan.waited_for = false;
+  tree_.resume(loan.group);
+}
+
+void Borrower::send_to_root(const Loan& loan, wire::LoanCall call) {
+  if (loan.root) {
+    post_.send(loan.root, std::move(call));
+  } else {
+    post_.route(loan.group, std::move(call));
+  }
 }
 
 // --- The start ---
 
 void Borrower::ask(const Id& group, const wire::GroupName& name, PeerRef root) {
   const std::size_t most = core_.config.loans_max;
-  if (starting_ >= starting_max || loans_.size() >= most || pauses_.size() >= 4 * most ||
+  if (starting_ >= starting_max || loans_.size() >= most || delays_.size() >= 4 * most ||
       by_group_.contains(group))
     return;
   if (starting_ >= starting_remote_max &&
       (!root || root == core_.self || core_.pastry.link_status(root).remote))
     return;
-  if (const Pause* pause = find_mapped(pauses_, group); pause && core_.now() < pause->until) return;
+  if (delays_.is_delayed(group, core_.now())) return;
   if (loans_.empty()) reviewed_at_ = core_.now();
   while (last_serial_ == 0 || loans_.contains(last_serial_)) ++last_serial_;
   Loan& loan = loans_[last_serial_];
-  loan.serial = last_serial_++;
+  loan.serial = last_serial_;
+  ++last_serial_;
   loan.group = group;
   loan.name = name;
   loan.root = root;
   if (root) loan.awaited = {root};
-  by_serial_[loan.serial] = by_name_[name_hash(name)] = by_group_[group] = &loan;
+  by_group_[group] = &loan;
+  by_name_[name_hash(name)] = &loan;
+  by_serial_[loan.serial] = &loan;
   ++starting_;
   wire::LoanCall call = call_of(loan, step::ask);
   call.count =
       (prefers_carrier() ? ask_flag::replaces_plan : 0) | (root ? 0 : ask_flag::seeks_root);
-  root ? post_.send(root, std::move(call)) : post_.route(group, std::move(call));
+  send_to_root(loan, std::move(call));
 }
 
 void Borrower::on_report(Loan& loan, PeerRef from, const wire::LoanCall& call) {
   loan.has_older_peer |= !call.takes_chains;
   if (from == loan.root) loan.spares_root = call.drops;
-  if (call.count != 0) {
+  const bool is_member = call.count != 0;
+  if (is_member) {
     sender_.contact(from).takes_chains = call.takes_chains;
     sender_.add_member(loan, from, call.drops);
   }
@@ -127,6 +153,7 @@ void Borrower::on_root_found(Loan& loan, PeerRef root) {
   take_if_complete(loan);
 }
 
+// Goes on to take the numbering once every peer of the tree has reported.
 void Borrower::take_if_complete(Loan& loan) {
   if (!loan.root || !loan.awaited.empty()) return;
   if (loan.members.empty() || (loan.is_wide && needs_plan(loan, tree_.backlog(loan.group))))
@@ -135,6 +162,7 @@ void Borrower::take_if_complete(Loan& loan) {
   take(loan);
 }
 
+// The root answers only when it has seen the publishes that this node has sent it so far.
 void Borrower::take(Loan& loan) {
   wire::LoanCall call = call_of(loan, step::take);
   call.last_id = tree_.last_in_flight(loan.group);
@@ -154,6 +182,8 @@ void Borrower::on_grant(Loan& loan, const wire::LoanCall& call) {
 
 // --- Publishing ---
 
+// Must follow each change of the members. Only a group with several members on other machines can
+// need a relay plan, so only its load is measured.
 void Borrower::review_audience(Loan& loan) {
   const PeerTable& peers = core_.env.peers();
   GroupLoad::Audience audience;
@@ -162,7 +192,9 @@ void Borrower::review_audience(Loan& loan) {
     if (!member.contact->remote) continue;
     ++audience.receivers;
     const std::string& zone = peers[member.contact->peer].zone;
-    if (zone != peers[core_.self].zone) audience.share_zones |= !zones.insert(zone).second;
+    if (zone == peers[core_.self].zone) continue;
+    const bool is_first_in_zone = zones.insert(zone).second;
+    if (!is_first_in_zone) audience.share_zones = true;
   }
   loan.is_wide = audience.receivers > 1;
   if (!loan.is_wide) {
@@ -175,7 +207,7 @@ void Borrower::review_audience(Loan& loan) {
 
 bool Borrower::prefers_carrier() const {
   const LoanCarrier* carrier = core_.events.carrier();
-  return carrier && (carrier->is_active() || loans_.size() + pauses_.size() >= carried_groups_min);
+  return carrier && (carrier->is_active() || loans_.size() + delays_.size() >= carried_groups_min);
 }
 
 bool Borrower::is_eager() const {
@@ -194,8 +226,9 @@ bool Borrower::needs_plan(Loan& loan, std::size_t bytes) {
   return !(is_crowded(core_) && may_carry) && loan.load->is_busy(core_.config, bytes, core_.now());
 }
 
-// The root may revoke such a loan and admit new members. If this node then failed, no peer could
-// tell them of the messages that it had acknowledged.
+// Whether this node hears neither the root nor any member. The root may revoke such a loan and
+// admit new members. If this node then failed, no peer could tell them of the messages that it had
+// acknowledged.
 bool Borrower::is_cut_off(const Loan& loan) const {
   return loan.claiming && std::ranges::all_of(loan.members, [&](const Sender::Member& member) {
            return member.contact->peer != core_.self &&
@@ -204,19 +237,23 @@ bool Borrower::is_cut_off(const Loan& loan) const {
          });
 }
 
+// After a pause of this process, the roots may have revoked its loans.
+bool Borrower::was_paused(MonoTime now) const {
+  return now > reviewed_at_ + post_.review_interval() + core_.config.heartbeat_interval;
+}
+
 Borrower::Way Borrower::way_of(Loan& loan, std::size_t bytes, bool needs_root) {
   if (loan.phase == Phase::asking) {
-    const bool waits = loan.waited_for = !needs_root && (is_eager() || loan.spares_root);
+    const bool waits = !needs_root && (is_eager() || loan.spares_root);
+    loan.waited_for = waits;
     if (needs_root) end(loan);
     return waits ? Way::wait : Way::tree;
   }
+  // The first direct batch waits until the root has acknowledged this node's earlier publishes.
   const bool follows_tree = loan.end() == 0 && tree_.last_in_flight(loan.group) != 0;
   if (loan.phase == Phase::taking && loan.takes_early && !follows_tree) take(loan);
   if (loan.phase == Phase::numbering) {
-    // After a pause of this process, the root may have revoked the loan.
-    const bool was_paused =
-        core_.now() > reviewed_at_ + post_.review_interval() + core_.config.heartbeat_interval;
-    if (needs_root || was_paused || !core_.events.allows_loans() ||
+    if (was_paused(core_.now()) || needs_root || !core_.events.allows_loans() ||
         (loan.load && needs_plan(loan, bytes))) {
       end(loan);
     } else if (!follows_tree && !is_cut_off(loan) && sender_.has_room(loan)) {
@@ -244,34 +281,46 @@ void Borrower::on_call(PeerRef from, const wire::LoanCall& call) {
     case step::grant:
       if (loan->phase == Phase::taking && from == loan->root) on_grant(*loan, call);
       return;
-    case step::adopt:
-      if (!loan->root) return on_root_found(*loan, from);
-      if (!loan->claiming || call.count != loan->claims) return;
-      loan->claiming = false;
-      loan->call_at = never;
-      loan->root = from;
-      if (!same_reign(loan->number, call.number)) loan->number = call.number;
-      loan->reign = call.reign;
-      return;
+    case step::adopt: return on_adopt(*loan, from, call);
     case step::recall:
       if (loan->phase >= Phase::numbering || !loan->root) loan->root = from;
       return end(*loan);
     case step::settled:
       if (loan->phase != Phase::returning) return;
-      return is_from_root(call) ? erase(*loan) : erase_unsettled(*loan);
-    case step::want_last:
-      // Otherwise a later message is on its way to that member.
-      if (const Sender::Member* member = loan->find(from);
-          member && member->confirmed == loan->end()) {
-        wire::LoanCall answer = call_of(*loan, step::last);
-        add_last_message(*loan, answer);
-        post_.send(from, std::move(answer));
+      if (is_from_root(call)) {
+        erase(*loan);
+      } else {
+        erase_unsettled(*loan);
       }
       return;
+    case step::want_last: return on_want_last(*loan, from);
     default: return;
   }
 }
 
+// The call answers a routed `ask`, or a claim.
+void Borrower::on_adopt(Loan& loan, PeerRef from, const wire::LoanCall& call) {
+  if (!loan.root) return on_root_found(loan, from);
+  if (!loan.claiming || call.count != loan.claims) return;
+  loan.claiming = false;
+  loan.call_at = never;
+  loan.root = from;
+  // If the root continues the reign, this node's own number is the later one.
+  if (!same_reign(loan.number, call.number)) loan.number = call.number;
+  loan.reign = call.reign;
+}
+
+void Borrower::on_want_last(Loan& loan, PeerRef from) {
+  const Sender::Member* member = loan.find(from);
+  // A member with unconfirmed batches needs no answer, because a later message is on its way to it.
+  if (!member || member->confirmed != loan.end()) return;
+  wire::LoanCall answer = call_of(loan, step::last);
+  add_last_message(loan, answer);
+  post_.send(from, std::move(answer));
+}
+
+// Handles a call about a loan that this node does not have. A grant without a serial is a crowded
+// root's offer (Lender::offer()).
 void Borrower::on_unknown(PeerRef from, const wire::LoanCall& call) {
   if (call.step == step::report || call.step == step::adopt)
     post_.send(from, loan::call_of(call.group, call.loan(), step::withdraw));
@@ -286,6 +335,7 @@ void Borrower::on_receipt(PeerRef from, const Receipt& receipt) {
   proceed(*loan);
 }
 
+// Each step reads only what the step before it has prefetched in an earlier call.
 void Borrower::prefetch(std::span<const std::uint32_t> serials) {
   const auto at = [&](std::size_t i) { return i < serials.size() ? find(serials[i]) : nullptr; };
   if (const Loan* loan = at(5)) prefetch_objects<Sender::Stream>(*loan, loan->phase);
@@ -312,18 +362,25 @@ void Borrower::remove_member(Loan& loan, PeerRef peer) {
   if (!loan.find(peer)) return;
   sender_.remove_member(loan, peer);
   review_audience(loan);
-  loan.members.empty() ? end(loan) : proceed(loan);
+  if (loan.members.empty()) {
+    end(loan);
+  } else {
+    proceed(loan);
+  }
 }
 
-// Publishing goes on while the root is being looked for.
+// Asks whichever peer is now the root to adopt the loan. Publishing goes on meanwhile.
 void Borrower::claim(Loan& loan) {
   if (loan.phase < Phase::numbering) return end(loan);
-  if (loan.phase == Phase::returning || std::exchange(loan.claiming, true)) return;
+  if (loan.phase == Phase::returning || loan.claiming) return;
+  loan.claiming = true;
   ++loan.claims;
-  loan.claimed_at = loan.call_at = core_.now();
+  loan.claimed_at = core_.now();
+  loan.call_at = loan.claimed_at;
   repeat_call(loan);
 }
 
+// Routes the claim, or else the return, if it is due.
 void Borrower::repeat_call(Loan& loan) {
   if (core_.now() < loan.call_at || calls_left_ == 0) return;
   --calls_left_;
@@ -354,32 +411,26 @@ void Borrower::peer_returned() {
 
 // --- The end ---
 
-void Borrower::pause(const Id& group) {
-  const Duration heartbeat = core_.config.heartbeat_interval;
-  Pause& pause = pauses_[group];
-  pause.length = std::clamp(2 * pause.length, heartbeat / 2, pause_heartbeats_max * heartbeat);
-  pause.until = core_.now() + pause.length;
-}
-
-// Erases the loan only while it is being asked for.
+// Begins to end the loan. A loan that is still asking is erased at once, and any other drains
+// first.
 void Borrower::end(Loan& loan) {
   if (loan.phase >= Phase::draining) return proceed(loan);
-  pause(loan.group);
+  delays_.start(loan.group, core_.now(), core_.config.heartbeat_interval);
   if (loan.phase == Phase::asking) {
     sender_.close(loan, {});
-    const wire::LoanCall call = call_of(loan, step::withdraw);
-    loan.root ? post_.send(loan.root, call) : post_.route(loan.group, call);
-    return erase(loan);
+    send_to_root(loan, call_of(loan, step::withdraw));
+    erase(loan);
+    return;
   }
   enter(loan, Phase::draining);
   sender_.hurry(loan);
   proceed(loan);
 }
 
+// Acts on progress of the members: it may complete the draining, or make room for publishes.
 void Borrower::proceed(Loan& loan) {
   if (loan.phase == Phase::draining && Sender::is_drained(loan)) return give_back(loan, {});
-  if (loan.phase == Phase::numbering && std::exchange(loan.waited_for, false))
-    tree_.resume(loan.group);
+  if (loan.phase == Phase::numbering) resume_publishes(loan);
 }
 
 void Borrower::give_back(Loan& loan, errc result) {
@@ -391,8 +442,12 @@ void Borrower::give_back(Loan& loan, errc result) {
   add_last_message(loan, call);
   enter(loan, Phase::returning);
   loan.call_at = core_.now() + core_.retry_interval() / 2;
-  if (std::exchange(loan.claiming, false)) return post_.route(loan.group, std::move(call));
-  post_.send(loan.root, std::move(call));
+  if (loan.claiming) {
+    loan.claiming = false;
+    post_.route(loan.group, std::move(call));
+  } else {
+    post_.send(loan.root, std::move(call));
+  }
 }
 
 void Borrower::erase(Loan& loan) {
@@ -415,7 +470,7 @@ void Borrower::erase_unsettled(Loan& loan) {
   erase(loan);
 }
 
-// Returns whether repeats are left.
+// Routes each unsettled return once per heartbeat. Returns whether repeats are left.
 bool Borrower::repeat_unsettled() {
   const unsigned period = post_.reviews_in(core_.config.heartbeat_interval);
   bool any = false;
@@ -456,21 +511,18 @@ void Borrower::check_receipts() {
 
 bool Borrower::review() {
   const MonoTime now = core_.now();
-  const Duration heartbeat = core_.config.heartbeat_interval;
-  if (now > std::exchange(reviewed_at_, now) + post_.review_interval() + heartbeat ||
-      !core_.events.allows_loans())
-    end_all();
+  const bool follows_pause = was_paused(now);
+  reviewed_at_ = now;
+  if (follows_pause || !core_.events.allows_loans()) end_all();
   calls_left_ = routed_calls_per_review;
   const bool has_contacts = sender_.review_contacts();
   for_each([this](Loan& loan) { review(loan); });
   const bool has_repeats = repeat_unsettled();
-  if (++reviews_ % 2 == 0) send_beats();
-  if (reviews_ % 16 == 0) {
-    boost::unordered::erase_if(pauses_, [&](const auto& entry) {
-      return now > entry.second.until + idle_heartbeats * heartbeat;
-    });
-  }
-  return has_contacts || has_repeats || !loans_.empty() || !pauses_.empty();
+  ++reviews_;
+  if (reviews_ % reviews_per_beat == 0) send_beats();
+  if (reviews_ % reviews_per_delay_sweep == 0)
+    delays_.forget_old(now, core_.config.heartbeat_interval);
+  return has_contacts || has_repeats || !loans_.empty() || !delays_.empty();
 }
 
 void Borrower::review(Loan& loan) {
@@ -504,23 +556,26 @@ void Borrower::review(Loan& loan) {
   if ((reviews_ + loan.serial) % post_.reviews_in(config.heartbeat_interval) == 0)
     deposit_last(loan);
   if (loan.waited_for || sender_.has_lagging_backlog(loan)) loan.reviews = 0;
-  if (loan.claiming &&
+  const bool has_claim_expired =
+      loan.claiming &&
       core_.now() >
-          loan.claimed_at + core_.operation_time(claim_heartbeats * config.heartbeat_interval))
-    return end(loan);
+          loan.claimed_at + core_.operation_time(claim_heartbeats * config.heartbeat_interval);
+  if (has_claim_expired) return end(loan);
   const int idle = is_crowded(core_) ? crowded_idle_heartbeats : idle_heartbeats;
-  // The tree knows how to leave a slow link behind.
+  // Slow members end the loan, because the tree knows how to leave a slow link behind.
   if (has_lasted(idle * config.heartbeat_interval) || Sender::has_slow_minority(loan))
     return end(loan);
   proceed(loan);
 }
 
+// If this node is the only member, no other peer has the last message. A copy goes up the tree, so
+// that the message survives this node.
 void Borrower::deposit_last(Loan& loan) {
-  if (loan.members.size() != 1 || !loan.find(core_.self) || loan.root == core_.self ||
-      std::exchange(loan.deposited_id, loan.last_id) == loan.last_id)
-    return;
+  const bool is_only_member = loan.members.size() == 1 && loan.find(core_.self);
+  if (!is_only_member || loan.root == core_.self || loan.deposited_id == loan.last_id) return;
+  loan.deposited_id = loan.last_id;
   wire::LoanCall call = call_of(loan, step::deposit);
-  call.count = 0;  // hops
+  call.count = 0;  // In a deposit, this counts the hops.
   add_last_message(loan, call);
   post_.send(core_.self, std::move(call));
 }
@@ -530,7 +585,8 @@ void Borrower::send_beats() {
   const auto add = [&](PeerRef peer, Serials Beat::*role, std::uint32_t serial) {
     auto& [beat, count] = beats[peer];
     add_serial(beat.*role, serial);
-    if (++count % serials_per_beat_max == 0) post_.add(peer, std::exchange(beat, {}));
+    ++count;
+    if (count % serials_per_beat_max == 0) post_.add(peer, std::exchange(beat, {}));
   };
   for (const auto& [serial, loan] : loans_) {
     if (loan.root) add(loan.root, &Beat::as_root, serial);

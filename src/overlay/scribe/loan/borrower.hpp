@@ -1,8 +1,10 @@
-// A publisher's side of loans: when it asks for one, and when it gives one back. Not thread-safe.
+// A publisher's side of loans: when it asks for one, and when it gives one back. loan_sender.hpp
+// sends the batches in between, and README.md explains the protocol. Not thread-safe.
 #pragma once
 
 #include <set>
 
+#include "overlay/scribe/loan/ask_delays.hpp"
 #include "overlay/scribe/loan/loan_sender.hpp"
 #include "overlay/scribe/plan/group_load.hpp"
 
@@ -11,10 +13,11 @@ namespace canopy::scribe::loan {
 // The publishes that this node sends through roots.
 class TreePublishes {
  public:
-  // The id of the group's latest one that the root has not acknowledged, or 0.
+  // The id of the group's latest publish that the root has not acknowledged, or 0.
   virtual std::uint64_t last_in_flight(const Id& group) const = 0;
+  // The bytes of the group's publishes that are in flight, and of the next one that waits.
   virtual std::size_t backlog(const Id& group) const = 0;
-  // Borrower::way_of() may have changed. Must not call back.
+  // Borrower::way_of() may have changed. This function must not call back.
   virtual void resume(const Id& group) = 0;
 
  protected:
@@ -23,37 +26,41 @@ class TreePublishes {
 
 class Borrower {
  public:
+  // A loan only moves forwards through these, and only enter() moves it.
   enum class Phase : std::uint8_t {
-    asking,     // the tree's peers report; publishes still go to the root
-    taking,     // publishes wait for the root's latest number
-    numbering,  // publishes go to the members
-    draining,   // publishes wait for the members' receipts
-    returning   // publishes go to the root, which holds them until it has the numbering back
+    asking,     // The tree's peers report. Publishes normally still go to the root.
+    taking,     // Publishes wait for the root's latest number.
+    numbering,  // Publishes go to the members.
+    draining,   // Publishes wait for the members' receipts.
+    returning   // Publishes go to the root, which holds them until it has the numbering back.
   };
+  // Where a publish goes: to the root, nowhere until TreePublishes::resume(), or to the members.
   enum class Way : std::uint8_t { tree, wait, direct };
 
   struct Loan : Sender::Stream {
     wire::GroupName name;
     Phase phase = Phase::asking;
-    bool waited_for = false;      // by a publish
-    bool claiming = false;        // the root that knows of it may have gone
-    bool has_older_peer = false;  // in its tree, of version 0.4.0 or earlier
-    bool spares_root = false;     // it is never given back for a relay plan (spares_link())
-    bool takes_early = false;     // the latest `take` followed unacknowledged publishes
-    std::uint32_t claims = 0;
-    unsigned reviews = 0;  // in this phase, or since the latest publish
+    bool waited_for = false;      // A publish has been told Way::wait, and must be resumed.
+    bool claiming = false;        // The root may have gone, and none has adopted the loan yet.
+    bool has_older_peer = false;  // Its tree has a peer of version 0.4.0 or earlier.
+    bool spares_root = false;     // The root has reported spares_link().
+    bool takes_early = false;     // The latest `take` followed unacknowledged publishes.
+    std::uint32_t claims = 0;     // This numbers the claims, so that old answers are ignored.
+    unsigned reviews = 0;         // The reviews in this phase, or since the latest publish.
     MonoTime claimed_at = {};
-    MonoTime call_at = never;
+    MonoTime call_at = never;  // The claim or the return is routed again at this time.
     std::uint64_t deposited_id = 0;
+    // While asking, these are the peers of the tree that have yet to report, and those that have.
     std::set<PeerRef> awaited;
     std::set<PeerRef> reported;
-    std::unique_ptr<GroupLoad> load;  // with several members on other machines
+    std::unique_ptr<GroupLoad> load;  // This exists exactly while the stream is wide.
   };
 
   Borrower(Environment& core, Post& post, TreePublishes& tree)
       : core_(core), post_(post), tree_(tree) {}
 
-  // This node keeps publishing to the group. Without a `root`, the request is routed.
+  // Asks for the group's loan, unless a limit or delay forbids that. Without a `root`, the request
+  // is routed.
   void ask(const Id& group, const wire::GroupName& name, PeerRef root);
   std::size_t size() const noexcept { return loans_.size(); }
 
@@ -62,10 +69,11 @@ class Borrower {
   // Whether even a group's first message is to wait for a loan, because trees would overload links.
   bool is_eager() const;
 
-  // A loan stays valid across the next two functions, unless the way is the tree.
   Loan* find(const Id& group);
-  Loan* find(const wire::GroupName& name);  // may miss one
-  // For the group's next batch. One that `needs_root` ends the loan.
+  // This misses a loan if another name has the same hash.
+  Loan* find(const wire::GroupName& name);
+  // Decides on the group's next batch. A batch that `needs_root` ends the loan. The loan may have
+  // been erased if the result is Way::tree.
   Way way_of(Loan& loan, std::size_t bytes, bool needs_root);
   void send(Loan& loan, Outgoing&& message);
   void end_turn() { sender_.send_bundles(); }
@@ -74,7 +82,8 @@ class Borrower {
   void on_call(PeerRef from, const wire::LoanCall& call);
   // Call before each receipt of a run, with the serials of those that follow.
   void prefetch(std::span<const std::uint32_t> serials);
-  // Probably the loan of this name. It does not read the loan, which can then be prefetched.
+  // Returns what is probably the loan of this name, without reading it, so that the caller can
+  // prefetch it.
   const Loan* guess(std::string_view name) const;
   void on_receipt(PeerRef from, const Receipt& receipt);
   void on_echo(PeerRef from, const Echo& echo);
@@ -93,11 +102,6 @@ class Borrower {
   MonoTime next_check() const noexcept { return sender_.next_check(); }
 
  private:
-  struct Pause {
-    MonoTime until = {};
-    Duration length = {};
-  };
-
   // A loan that has ended without its root, whose members may be beyond a partition.
   struct Unsettled {
     wire::LoanCall give_back;
@@ -112,14 +116,18 @@ class Borrower {
   void take_if_complete(Loan& loan);
   void on_root_found(Loan& loan, PeerRef root);
   void on_grant(Loan& loan, const wire::LoanCall& call);
+  void on_adopt(Loan& loan, PeerRef from, const wire::LoanCall& call);
+  void on_want_last(Loan& loan, PeerRef from);
   void on_unknown(PeerRef from, const wire::LoanCall& call);
+  void send_to_root(const Loan& loan, wire::LoanCall call);
+  void resume_publishes(Loan& loan);
   void take(Loan& loan);
   void claim(Loan& loan);
   void remove_member(Loan& loan, PeerRef peer);
   void review_audience(Loan& loan);
   bool needs_plan(Loan& loan, std::size_t bytes);
-  void pause(const Id& group);
   bool is_cut_off(const Loan& loan) const;
+  bool was_paused(MonoTime now) const;
   void end(Loan& loan);
   void proceed(Loan& loan);
   void give_back(Loan& loan, errc result);
@@ -135,18 +143,18 @@ class Borrower {
   Post& post_;
   TreePublishes& tree_;
   Sender sender_{core_, post_};
-  std::map<std::uint32_t, Loan> loans_;
+  std::map<std::uint32_t, Loan> loans_;  // By serial. The next three maps are faster indexes.
   boost::unordered_flat_map<std::uint32_t, Loan*> by_serial_;
-  boost::unordered_flat_map<std::size_t, Loan*> by_name_;  // by its hash
+  boost::unordered_flat_map<std::size_t, Loan*> by_name_;  // By the hash of the name.
   IdHashMap<Loan*> by_group_;
-  IdHashMap<Pause> pauses_;
-  std::map<std::uint32_t, Unsettled> unsettled_;  // by serial
+  AskDelays delays_;
+  std::map<std::uint32_t, Unsettled> unsettled_;  // By serial.
   std::uint32_t last_serial_ = 0;
-  std::size_t starting_ = 0;    // loans that have no numbering yet
-  std::size_t calls_left_ = 0;  // to be routed before the next review
+  std::size_t starting_ = 0;    // The number of loans that are asking or taking.
+  std::size_t calls_left_ = 0;  // This many more repeated calls may be routed before a review.
   unsigned reviews_ = 0;
   MonoTime reviewed_at_ = {};
-  MonoTime offered_at_ = MonoTime::min();  // by a crowded root
+  MonoTime offered_at_ = MonoTime::min();  // A crowded root last offered loans at this time.
 };
 
 }  // namespace canopy::scribe::loan

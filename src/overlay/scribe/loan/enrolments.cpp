@@ -11,11 +11,18 @@ namespace {
 // Receipts that nobody waits for are collected up to these limits.
 constexpr Duration receipt_delay = std::chrono::milliseconds(20);
 constexpr std::size_t unconfirmed_cost_max = std::size_t{128} << 10;
-// In heartbeat intervals:
+// The first batch waits at most this many heartbeats for the tree's earlier messages.
 constexpr int tree_heartbeats = 2;
+// An enrolment whose loan the tree no longer knows ends after this much silence of the borrower.
 constexpr int expiry_heartbeats = 6;
+// An enrolment in a steady state needs no review until the borrower has been quiet for longer.
+constexpr unsigned unreviewed_quiet_max = 3;
+// A batch counts for this many bytes more than its messages do.
+constexpr std::size_t batch_overhead = 384;
 
-std::size_t cost_of(const Batch& batch) { return wire::flow_bytes(batch.size, batch.count) + 384; }
+std::size_t cost_of(const Batch& batch) {
+  return wire::flow_bytes(batch.size, batch.count) + batch_overhead;
+}
 
 }  // namespace
 
@@ -50,7 +57,8 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
     if (last && group.parent() && ended->next != 0 && !same_reign(ended->number, latest))
       core_.send(group.parent(), *last);
     for (LastFetch& fetch : fetches_) {
-      if (fetch.loan == before)  // the other members' offers come first
+      // The fetch leaves time for the last messages that other members offer to the tree.
+      if (fetch.loan == before)
         fetch.not_before = core_.now() + core_.operation_time(post_.review_interval());
     }
     finish_join(group, *ended);
@@ -71,7 +79,8 @@ void Enrolments::on_tree_news(Group& group, const Id& id, const wire::LoanRef& b
 void Enrolments::on_tree_multicast(const Id& id) {
   Group* group = held_bytes_ != 0 ? table_.find(id) : nullptr;
   Enrolment* enrolment = group && group->loan() ? find(group->loan()) : nullptr;
-  if (!enrolment || !enrolment->welcomed || !group_of(*enrolment)) return;
+  if (!enrolment || !enrolment->welcomed) return;
+  if (!group_or_erase(*enrolment)) return;
   enrolment->waiting_reviews = 0;
   deliver_held(*group, *enrolment);
 }
@@ -86,7 +95,7 @@ bool Enrolments::admits_join(const Group& group, const Id& id) {
 }
 
 // What the borrower sent before it knew of this member is no loss, unless the join did not wait.
-// Invalidates the enrolment.
+// The reference to the enrolment is invalid afterwards.
 void Enrolments::finish_join(Group& group, Enrolment& enrolment) {
   const Id id = enrolment.group;
   const Joining joining = std::exchange(enrolment.joining, Joining::no);
@@ -122,7 +131,7 @@ void Enrolments::fetch_last(const Group& group, const Id& id, std::function<void
   const Enrolment* enrolment = find(group.loan());
   if (!enrolment || !awaits_last(*enrolment)) return then(true);
   post_.send(group.loan().holder, call_of(id, group.loan(), step::want_last));
-  // That outlasts the root's patience with a borrower that has failed.
+  // This time outlasts the root's patience with a borrower that has failed.
   const Duration time = core_.operation_time(2 * core_.config.last_timeout);
   fetches_.push_back({group.loan(), core_.now() + time, std::move(then)});
 }
@@ -133,11 +142,14 @@ bool Enrolments::awaits_last(const Enrolment& enrolment) {
 
 void Enrolments::on_last(const wire::LoanCall& call) {
   Enrolment* enrolment = find(call.loan());
-  if (!enrolment || enrolment->group != call.group || !std::exchange(enrolment->lacks_last, false))
-    return;
+  if (!enrolment || enrolment->group != call.group || !enrolment->lacks_last) return;
+  enrolment->lacks_last = false;
   const wire::Multicast last = last_message_of(call, table_.peers());
-  if (last.body.empty()) table_.last.heard_of(call.group, stamp_of(last));
-  if (!last.body.empty()) table_.passed_on_loan(last);
+  if (last.body.empty()) {
+    table_.last.heard_of(call.group, stamp_of(last));
+  } else {
+    table_.passed_on_loan(last);
+  }
   if (Group* group = table_.find(call.group); group && call.number == enrolment->number) {
     losses_.recovery()->receiver().on_loan_start(
         *group, {.group = call.group, .id = last.id, .chain = call.chain});
@@ -165,6 +177,7 @@ void Enrolments::leave_all() {
 }
 
 void Enrolments::erase(Enrolment& enrolment) {
+  // A borrower that has closed the loan need not be told.
   if (enrolment.end == UINT64_MAX)
     post_.send(enrolment.loan.holder, call_of(enrolment.group, enrolment.loan, step::leave));
   for (const auto& [index, batch] : enrolment.held) held_bytes_ -= cost_of(batch.first);
@@ -172,7 +185,7 @@ void Enrolments::erase(Enrolment& enrolment) {
 }
 
 // Erases the enrolment and returns null if this node no longer takes the borrower's messages.
-Group* Enrolments::group_of(Enrolment& enrolment) {
+Group* Enrolments::group_or_erase(Enrolment& enrolment) {
   const Id id = enrolment.group;
   Group* group = table_.find(id);
   if (group && group->is_member() && is_lendable(*group)) return group;
@@ -184,6 +197,7 @@ Group* Enrolments::group_of(Enrolment& enrolment) {
 
 // --- Batches ---
 
+// Whether messages that the root has numbered before this batch have yet to come through the tree.
 bool Enrolments::is_ahead_of_tree(const Group& group, const Enrolment& enrolment,
                                   const Batch& batch) {
   if (!enrolment.follows_tree) return false;
@@ -198,6 +212,7 @@ Id Enrolments::prefetch(const wire::LoanRef& loan) {
   return enrolment->group;
 }
 
+// Three steps run ahead of the batch: a group's slots in the tables, its entries, and its parts.
 void Enrolments::prefetch(std::span<const Id> groups, std::ptrdiff_t next) const {
   const auto ahead = [&](std::ptrdiff_t distance) {
     const auto index = static_cast<std::size_t>(next + distance);
@@ -219,23 +234,33 @@ void Enrolments::prefetch(std::span<const Id> groups, std::ptrdiff_t next) const
 
 void Enrolments::on_batch(PeerRef from, const Batch& batch, Buffer body) {
   Enrolment* enrolment = find({from, batch.serial});
-  Group* group = enrolment ? group_of(*enrolment) : nullptr;
+  Group* group = enrolment ? group_or_erase(*enrolment) : nullptr;
   if (!group || batch.index < enrolment->next || body.size() > core_.config.body_max) return;
   enrolment->quiet_reviews = 0;
   if ((batch.flags & Batch::skips) != 0 && enrolment->welcomed) skip_to(*group, *enrolment, batch);
   if (!enrolment->welcomed || batch.index != enrolment->next ||
       is_ahead_of_tree(*group, *enrolment, batch)) {
-    if (held_bytes_ < core_.config.held_bytes_max &&
-        enrolment->held.try_emplace(batch.index, batch, std::move(body)).second)
-      held_bytes_ += cost_of(batch);
+    // A batch that finds no room is dropped, and the borrower's probe will find it missing.
+    if (held_bytes_ >= core_.config.held_bytes_max) return;
+    const bool is_new = enrolment->held.try_emplace(batch.index, batch, std::move(body)).second;
+    if (is_new) held_bytes_ += cost_of(batch);
     return;
   }
   deliver(*group, *enrolment, batch, std::move(body));
   if (!enrolment->held.empty()) deliver_held(*group, *enrolment);
-  if ((batch.flags & Batch::unhurried) == 0) return confirm(*group, *enrolment);
-  if (!std::exchange(enrolment->unconfirmed, true)) unconfirmed_.push_back(enrolment->loan);
+  if ((batch.flags & Batch::unhurried) == 0) {
+    confirm(*group, *enrolment);
+  } else {
+    confirm_later(*enrolment, batch);
+  }
+}
+
+void Enrolments::confirm_later(Enrolment& enrolment, const Batch& batch) {
+  if (!enrolment.unconfirmed) unconfirmed_.push_back(enrolment.loan);
+  enrolment.unconfirmed = true;
   if (receipts_at_ == never) receipts_at_ = core_.start_timer(core_.now() + receipt_delay);
-  if ((unconfirmed_cost_ += cost_of(batch)) < unconfirmed_cost_max) return;
+  unconfirmed_cost_ += cost_of(batch);
+  if (unconfirmed_cost_ < unconfirmed_cost_max) return;
   // The subscribers come first, so that the receipt says whether they are full.
   unconfirmed_cost_ = 0;
   core_.upcalls.call([this] { send_receipts(); });
@@ -278,10 +303,14 @@ void Enrolments::deliver(Group& group, Enrolment& enrolment, const Batch& batch,
   group.orders.ignore_subscribers = (batch.flags & Batch::ignores_subscribers) != 0;
   table_.passed(message, &group);
   losses_.recovery()->receiver().offer(group, std::move(message));
-  if (std::exchange(enrolment.lacks_last, false)) finish_fetches();
+  if (enrolment.lacks_last) {
+    enrolment.lacks_last = false;
+    finish_fetches();
+  }
 }
 
-// The meter would take a reign that it does not know for the latest one.
+// Tells the LossMeter of the delivered messages. That waits until the meter knows their reign,
+// because it would take an unknown reign for the latest one.
 void Enrolments::note(Group& group, Enrolment& enrolment, LossCause cause) {
   if (enrolment.unnoted == 0 || !group.losses || !group.losses->knows_reign_of(enrolment.number))
     return;
@@ -301,39 +330,44 @@ void Enrolments::deliver_held(Group& group, Enrolment& enrolment) {
   if (enrolment.next != before) confirm(group, enrolment);
 }
 
+// The borrower will not send the batches before `sync.first`.
+void Enrolments::skip_to(Group& group, Enrolment& enrolment, const Sync& sync) {
+  enrolment.next = sync.first;
+  enrolment.number = sync.number;
+  enrolment.unnoted = 0;
+  enrolment.follows_tree = false;
+  enrolment.lacks_last = true;
+  if (find_by(fetches_, enrolment.loan, &LastFetch::loan))
+    post_.send(enrolment.loan.holder, call_of(enrolment.group, enrolment.loan, step::want_last));
+  // A loan ends without waiting for a lagging member. Fetching would add to its congestion.
+  const bool is_congested = sync.closed && group.local.drops;
+  if (is_congested) losses_.recovery()->receiver().loosen(group, enrolment.group);
+  if (group.losses && group.losses->knows_reign_of(sync.number)) {
+    losses_.received(group, enrolment.group, sync.number, 0,
+                     is_congested ? LossCause::congestion : LossCause::peer_failure);
+  } else if (enrolment.joining == Joining::no) {
+    losses_.tell(group, enrolment.group, 0, LossCause::peer_failure);
+  }
+}
+
 void Enrolments::on_sync(PeerRef from, const Sync& sync) {
   Enrolment* enrolment = find({from, sync.serial});
-  Group* group = enrolment ? group_of(*enrolment) : nullptr;
+  Group* group = enrolment ? group_or_erase(*enrolment) : nullptr;
   if (!group) return;
   enrolment->quiet_reviews = 0;
   if (sync.closed) enrolment->end = sync.end;
-  const bool was_welcomed = std::exchange(enrolment->welcomed, true);
-  if (sync.first > enrolment->next) {
-    enrolment->next = sync.first;
-    enrolment->number = sync.number;
-    enrolment->unnoted = 0;
-    enrolment->follows_tree = false;
-    enrolment->lacks_last = true;
-    if (find_by(fetches_, enrolment->loan, &LastFetch::loan))
-      post_.send(from, call_of(enrolment->group, enrolment->loan, step::want_last));
-    // A loan ends without waiting for a lagging member. Fetching would add to its congestion.
-    const bool is_congested = sync.closed && group->local.drops;
-    if (is_congested) losses_.recovery()->receiver().loosen(*group, enrolment->group);
-    if (group->losses && group->losses->knows_reign_of(sync.number)) {
-      losses_.received(*group, enrolment->group, sync.number, 0,
-                       is_congested ? LossCause::congestion : LossCause::peer_failure);
-    } else if (enrolment->joining == Joining::no) {
-      losses_.tell(*group, enrolment->group, 0, LossCause::peer_failure);
-    }
-  }
+  const bool was_welcomed = enrolment->welcomed;
+  enrolment->welcomed = true;
+  if (sync.first > enrolment->next) skip_to(*group, *enrolment, sync);
   if (!was_welcomed) enrolment->waiting_reviews = 0;
   // A new subscription takes its position before it gets a message.
   if (enrolment->joining != Joining::no) return finish_join(*group, *enrolment);
   deliver_held(*group, *enrolment);
   const auto held = std::distance(enrolment->held.begin(), enrolment->held.lower_bound(sync.end));
   const bool lacks_some = enrolment->next + static_cast<std::uint64_t>(held) < sync.end;
-  if (!sync.closed && (was_welcomed || sync.end != 0 || group->local.is_full))
-    confirm(*group, *enrolment, lacks_some ? sync.probe : 0);
+  // The welcome to a loan without batches needs no receipt, unless this member is already full.
+  const bool needs_receipt = was_welcomed || sync.end != 0 || group->local.is_full;
+  if (needs_receipt && !sync.closed) confirm(*group, *enrolment, lacks_some ? sync.probe : 0);
 }
 
 void Enrolments::confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe) {
@@ -348,8 +382,8 @@ void Enrolments::send_receipts() {
   unconfirmed_cost_ = 0;
   for (const wire::LoanRef& loan : unconfirmed_) {
     Enrolment* enrolment = find(loan);
-    if (const Group* group = enrolment && enrolment->unconfirmed ? group_of(*enrolment) : nullptr)
-      confirm(*group, *enrolment);
+    if (!enrolment || !enrolment->unconfirmed) continue;
+    if (const Group* group = group_or_erase(*enrolment)) confirm(*group, *enrolment);
   }
   unconfirmed_.clear();
 }
@@ -371,18 +405,19 @@ std::vector<wire::LoanRef> Enrolments::all() const {
 bool Enrolments::review() {
   std::vector<std::uint64_t> due;
   for (auto& [key, enrolment] : enrolments_) {
-    if (++enrolment.quiet_reviews > 3 || !enrolment.welcomed || !enrolment.held.empty() ||
-        enrolment.tree_number != 0)
+    ++enrolment.quiet_reviews;
+    if (enrolment.quiet_reviews > unreviewed_quiet_max || !enrolment.welcomed ||
+        !enrolment.held.empty() || enrolment.tree_number != 0)
       due.push_back(key);
   }
-  std::ranges::sort(due);
+  std::ranges::sort(due);  // The order of the hash table must not affect what is sent.
   for (const std::uint64_t key : due) review(enrolments_.at(key));
   finish_fetches();
   return !enrolments_.empty();
 }
 
 void Enrolments::review(Enrolment& enrolment) {
-  Group* group = group_of(enrolment);
+  Group* group = group_or_erase(enrolment);
   if (!group) return;
   const Id id = enrolment.group;
   const Duration heartbeat = core_.config.heartbeat_interval;
@@ -392,6 +427,8 @@ void Enrolments::review(Enrolment& enrolment) {
     enrolment.follows_tree = false;
   if (enrolment.welcomed) deliver_held(*group, enrolment);
 
+  // Once the tree no longer knows the loan, the enrolment lasts until all batches have been
+  // delivered, or until the borrower falls silent.
   if (group->loan() != enrolment.loan) {
     enrolment.tree_number = 0;
     if (enrolment.next >= enrolment.end && !enrolment.orphaned) return erase(enrolment);
@@ -411,9 +448,9 @@ void Enrolments::review(Enrolment& enrolment) {
   losses_.expect(*group, id, {enrolment.tree_number});
   const unsigned unheard = enrolment.welcomed ? enrolment.quiet_reviews : enrolment.waiting_reviews;
   const bool is_overdue = unheard > post_.reviews_in(heartbeat);
-  if (unheard % 2 == 0 && (is_overdue || !enrolment.welcomed)) report(*group, id, enrolment.loan);
-  if (unheard % 2 == 0 && is_overdue)
-    post_.send(core_.self, call_of(id, enrolment.loan, step::complain));
+  const bool may_repeat = unheard % 2 == 0;
+  if (may_repeat && (is_overdue || !enrolment.welcomed)) report(*group, id, enrolment.loan);
+  if (may_repeat && is_overdue) post_.send(core_.self, call_of(id, enrolment.loan, step::complain));
   if (is_overdue && enrolment.joining == Joining::waiting) {
     enrolment.joining = Joining::late;
     tree_.complete_joins(id);

@@ -1,6 +1,6 @@
 // A member's side of loans: reports to their borrowers, and delivers their batches in order. An
-// enrolment outlasts the tree's knowledge of its loan, so that a root's failure delays nothing.
-// Not thread-safe.
+// *enrolment* is this node's part in one loan. It outlasts the tree's knowledge of that loan, so
+// that a root's failure delays nothing. Not thread-safe.
 #pragma once
 
 #include <list>
@@ -16,8 +16,9 @@ class Enrolments {
   Enrolments(Environment& core, Post& post, GroupTable& table, LossReports& losses, Tree& tree)
       : core_(core), post_(post), table_(table), losses_(losses), tree_(tree) {}
 
-  // The tree has given Group::loan, and its latest number. The loan was `before` until now.
+  // The tree has announced Group::loan() and its latest number. The loan was `before` until now.
   void on_tree_news(Group& group, const Id& id, const wire::LoanRef& before, std::uint64_t latest);
+  // A message has come through the tree, and may be the one that held batches wait for.
   void on_tree_multicast(const Id& id);
 
   // --- For a member of a group with a loan ---
@@ -26,19 +27,19 @@ class Enrolments {
   bool admits_join(const Group& group, const Id& id);
   // Whether the group's LossMeter follows the borrower's numbers.
   bool is_in_step(const Group& group);
-  // As Receiver::survey_start(), but asks the borrower if the root cannot know.
+  // Works like recovery's Receiver::survey_start(), but asks the borrower if the root cannot know.
   void survey_start(Group& group, const Id& id);
   void room_changed(const Group& group);
   // Tells the borrower of this node's children, and of its own subscribers.
   void report(const Group& group, const Id& id, const wire::LoanRef& loan);
-  // Calls `then` once this node or its tree has the last message; with false if that takes too
-  // long.
+  // Calls `then(true)` once this node or its tree has the last message, or `then(false)` if that
+  // takes too long.
   void fetch_last(const Group& group, const Id& id, std::function<void(bool)> then);
   void leave(const Group& group);
 
   // --- From borrowers ---
 
-  // The loan's group, or zero. It prefetches the enrolment.
+  // Prefetches the enrolment. Returns the loan's group, or zero if there is no enrolment.
   Id prefetch(const wire::LoanRef& loan);
   // Call before each batch of a run, with the groups of all. `next` starts at -prefetch_distance.
   static constexpr std::ptrdiff_t prefetch_distance = 6;
@@ -57,30 +58,34 @@ class Enrolments {
 
  private:
   enum class Joining : std::uint8_t {
-    no,
-    waiting,  // for the borrower
-    late      // the join has completed without the borrower
+    no,       // No join concerns this enrolment.
+    waiting,  // A join waits for the borrower's welcome.
+    late      // The join has completed without the welcome, so messages may have been missed.
   };
 
   struct Enrolment {
     Id group;
     wire::LoanRef loan;
-    std::uint64_t next = 0;
-    std::uint64_t number = 0;   // of the message before `next`
-    std::uint32_t unnoted = 0;  // messages up to it, of a reign that the tree has yet to announce
-    bool unconfirmed = false;   // it is in `unconfirmed_`
+    std::uint64_t next = 0;    // The index of the next batch to deliver.
+    std::uint64_t number = 0;  // The number of the message before that batch.
+    // The LossMeter has not been told of this many messages up to `number`, because the tree has
+    // yet to announce their reign.
+    std::uint32_t unnoted = 0;
+    bool unconfirmed = false;  // A receipt is due, and the loan is in `unconfirmed_`.
     Joining joining = Joining::no;
-    bool welcomed = false;
-    bool follows_tree = true;  // the first batch waits for the root's earlier messages
-    bool lacks_last = false;
-    bool orphaned = false;  // the latest batch is unknown to the present root
-    unsigned quiet_reviews = 0;
-    unsigned waiting_reviews = 0;  // for a welcome, or for the tree
-    std::uint64_t end = UINT64_MAX;
-    std::uint64_t tree_number =
-        0;  // of the reign that the tree has announced, until the meter follows
+    bool welcomed = false;       // The borrower's first Sync has said where this member starts.
+    bool follows_tree = true;    // The first batch waits for the root's earlier messages.
+    bool lacks_last = false;     // A Sync has skipped batches, so the last message must be fetched.
+    bool orphaned = false;       // The latest batch is unknown to the present root.
+    unsigned quiet_reviews = 0;  // The reviews since the borrower was last heard.
+    unsigned waiting_reviews = 0;  // The reviews spent waiting for the welcome, or holding batches.
+    std::uint64_t end = UINT64_MAX;  // The index after the last batch, once the loan is closed.
+    // The start of the reign that the tree has announced. It is 0 once the LossMeter follows that.
+    std::uint64_t tree_number = 0;
+    // The batches that cannot be delivered yet, by their indexes.
     std::map<std::uint64_t, std::pair<Batch, Buffer>> held = {};
   };
+  // A call of fetch_last() that is waiting.
   struct LastFetch {
     wire::LoanRef loan;
     MonoTime deadline;
@@ -90,13 +95,15 @@ class Enrolments {
 
   Enrolment* find(const wire::LoanRef& loan) { return find_mapped(enrolments_, key_of(loan)); }
   Enrolment& enrol(const Group& group, const Id& id);
-  Group* group_of(Enrolment& enrolment);
+  Group* group_or_erase(Enrolment& enrolment);
   void finish_join(Group& group, Enrolment& enrolment);
   static bool is_ahead_of_tree(const Group& group, const Enrolment& enrolment, const Batch& batch);
   void deliver(Group& group, Enrolment& enrolment, const Batch& batch, Buffer body);
   void deliver_held(Group& group, Enrolment& enrolment);
   void note(Group& group, Enrolment& enrolment, LossCause cause = LossCause::peer_failure);
+  void skip_to(Group& group, Enrolment& enrolment, const Sync& sync);
   void skip_to(Group& group, Enrolment& enrolment, const Batch& batch);
+  void confirm_later(Enrolment& enrolment, const Batch& batch);
   void confirm(const Group& group, Enrolment& enrolment, std::uint32_t failed_probe = 0);
   static bool awaits_last(const Enrolment& enrolment);
   void finish_fetches();
@@ -109,7 +116,7 @@ class Enrolments {
   GroupTable& table_;
   LossReports& losses_;
   Tree& tree_;
-  boost::unordered_flat_map<std::uint64_t, Enrolment> enrolments_;  // by key_of()
+  boost::unordered_flat_map<std::uint64_t, Enrolment> enrolments_;  // By key_of().
   std::size_t held_bytes_ = 0;
   std::vector<wire::LoanRef> unconfirmed_;
   std::size_t unconfirmed_cost_ = 0;

@@ -6,12 +6,20 @@
 namespace canopy::scribe::loan {
 namespace {
 
-constexpr std::size_t changes_max = 1024;  // their askers repeat further ones
+// Further changes are dropped, and their askers repeat them.
+constexpr std::size_t changes_max = 1024;
 constexpr int recalls_counted_max = 5;
-// In heartbeat intervals:
+// What a complaint adds to Lent::complaints, of which every review takes 1 away.
+constexpr unsigned complaint_weight = 4;
+constexpr unsigned reviews_per_recall = 2;
+constexpr unsigned reviews_per_contest_sweep = 16;
+
+// A loan is revoked after this many heartbeats without a beat, depending on whether it is recalled.
 constexpr int recall_heartbeats = 2;
 constexpr int silence_heartbeats = 5;
+// A loan is recalled once its members have complained for about this long.
 constexpr int complaint_heartbeats = 4;
+// An unused Contest is remembered for this long, in addition to its present delay.
 constexpr int contest_heartbeats = 20;
 
 // Whether the root's own numbers cover this one.
@@ -24,6 +32,7 @@ bool is_accounted_for(const Group& group, std::uint64_t number) {
 
 }  // namespace
 
+// Returns null if the loan has ended, or if this node is no longer the root.
 Group* Lender::group_of(const Lent& lent) {
   Group* group = table_.find(lent.group);
   return group && group->serves_as_root() && group->loan() == lent.loan ? group : nullptr;
@@ -33,6 +42,8 @@ void Lender::watch(const Group& group, const Id& id) {
   lent_[key_of(group.loan())] = {id, group.loan()};
 }
 
+// The caller must have been the only publisher for a while. The first call for a lendable group
+// starts to keep track of that.
 bool Lender::may_lend(const Group& group, const wire::LoanCall& call) {
   if (!is_lendable(group) || group.orders.draining || group.unannounced ||
       core_.access.limits_rates() || (group.loan() && group.loan() != call.loan()) ||
@@ -64,27 +75,8 @@ void Lender::answer(const Group& group, const wire::LoanCall& call, std::uint32_
 void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
   const bool is_current = group.loan() == call.loan();
   switch (call.step) {
-    case step::ask:
-      if ((!group.is_member() && group.children.empty()) ||
-          (group.has_plans && (call.count & ask_flag::replaces_plan) == 0 &&
-           !spares_link(core_.config, group)) ||
-          keeps_for_lagging_child(group, call.group) ||
-          tally_of(group, core_.now()).members > core_.config.loan_members_max ||
-          !may_lend(group, call))
-        return answer(group, call, step::recall);
-      if ((call.count & ask_flag::seeks_root) != 0) answer(group, call, step::adopt);
-      return losses_.set_loan(group, call.group, call.loan());
-    case step::take: {
-      const PeerDescriptor& borrower = table_.peers()[call.origin];
-      const bool is_refused = LossReports::state(group).latest != group.last_number ||
-                              keeps_for_lagging_child(group, call.group);
-      if (!is_current || (!group.is_lent() && is_refused)) return answer(group, call, step::recall);
-      if (is_busy ||
-          (call.last_id != 0 && !group.has_seen({borrower.id, borrower.incarnation, call.last_id})))
-        return;
-      group.grant_loan();
-      return answer(group, call, step::grant);
-    }
+    case step::ask: return on_ask(group, call);
+    case step::take: return on_take(group, call, is_busy);
     case step::withdraw:
       if (is_current && !group.is_lent()) losses_.set_loan(group, call.group, {});
       // This root has adopted a delayed claim to a loan that has ended.
@@ -99,14 +91,44 @@ void Lender::on_call(Group& group, const wire::LoanCall& call, bool is_busy) {
   }
 }
 
+// A `recall` also serves as the refusal of an `ask`, a `take` or a `claim`.
+void Lender::on_ask(Group& group, const wire::LoanCall& call) {
+  const bool has_no_members = !group.is_member() && group.children.empty();
+  const bool needs_its_plan = group.has_plans && (call.count & ask_flag::replaces_plan) == 0 &&
+                              !spares_link(core_.config, group);
+  const bool is_unsuitable = has_no_members || needs_its_plan ||
+                             keeps_for_lagging_child(group, call.group) ||
+                             tally_of(group, core_.now()).members > core_.config.loan_members_max;
+  if (is_unsuitable) return answer(group, call, step::recall);
+  if (!may_lend(group, call)) return answer(group, call, step::recall);
+  if ((call.count & ask_flag::seeks_root) != 0) answer(group, call, step::adopt);
+  losses_.set_loan(group, call.group, call.loan());
+}
+
+void Lender::on_take(Group& group, const wire::LoanCall& call, bool is_busy) {
+  const PeerDescriptor& borrower = table_.peers()[call.origin];
+  const bool is_current = group.loan() == call.loan();
+  const bool is_refused = LossReports::state(group).latest != group.last_number ||
+                          keeps_for_lagging_child(group, call.group);
+  if (!is_current || (!group.is_lent() && is_refused)) return answer(group, call, step::recall);
+  // Earlier publishes must get their numbers first. The borrower repeats its call.
+  if (is_busy) return;
+  if (call.last_id != 0 && !group.has_seen({borrower.id, borrower.incarnation, call.last_id}))
+    return;
+  group.grant_loan();
+  answer(group, call, step::grant);
+}
+
+// The borrower has lost its root, and asks this one to adopt the loan.
 void Lender::on_claim(Group& group, const wire::LoanCall& call) {
   if (group.is_lent() && group.loan() == call.loan()) {
     Lent& lent = lent_.at(key_of(group.loan()));
     if (call.count < lent.claim) return;
+    const bool is_repeat = call.count == lent.claim;
     // A repeated claim does not show that the borrower can hear this root.
-    if (call.count > lent.claim) lent.quiet_reviews = 0;
-    if (std::exchange(lent.claim, call.count) == call.count ||
-        same_reign(call.number, group.last_number))
+    if (!is_repeat) lent.quiet_reviews = 0;
+    lent.claim = call.count;
+    if (is_repeat || same_reign(call.number, group.last_number))
       return answer(group, call, step::adopt);
   }
   if (is_accounted_for(group, call.number) || !may_lend(group, call))
@@ -122,6 +144,8 @@ void Lender::on_claim(Group& group, const wire::LoanCall& call) {
   answer(group, call, step::adopt);
 }
 
+// Handles a `give_back`. One without a serial comes from a member that has lost the borrower, and
+// gets no answer.
 void Lender::take_back(Group& group, const wire::LoanCall& call) {
   const Id& id = call.group;
   const bool is_current = group.loan() == call.loan();
@@ -130,7 +154,8 @@ void Lender::take_back(Group& group, const wire::LoanCall& call) {
                          call.number >= group.last_number;
   Contest& contest = contests_.try_emplace(id, Contest{call.origin}).first->second;
   contest.used_at = core_.now();
-  const bool is_repeat = std::exchange(contest.given_back, call.number) == call.number;
+  const bool is_repeat = contest.given_back == call.number;
+  contest.given_back = call.number;
   const bool is_new = continues || (!is_repeat && !is_accounted_for(group, call.number));
   if (is_new && call.serial != 0 && is_lendable(group)) {
     const wire::Multicast last = last_message_of(call, table_.peers());
@@ -160,8 +185,10 @@ void Lender::start_anew(Group& group, const Id& id) {
 
 void Lender::on_publish(Group& group, const wire::Publish& publish) {
   if (Contest* contest = find_mapped(contests_, publish.group)) {
-    if (std::exchange(contest->latest, publish.origin) != publish.origin) {
-      contest->changed_at = contest->used_at = core_.now();
+    if (contest->latest != publish.origin) {
+      contest->latest = publish.origin;
+      contest->used_at = core_.now();
+      contest->changed_at = contest->used_at;
       if (group.is_lent() && !lent_.at(key_of(group.loan())).recalled)
         contest->recalls = std::min(contest->recalls + 1, recalls_counted_max);
     }
@@ -178,7 +205,10 @@ void Lender::offer(const Group& group, const wire::Publish& publish) {
 }
 
 void Lender::recall(Group& group, const Id& id) {
-  if (!group.loan() || std::exchange(lent_.at(key_of(group.loan())).recalled, true)) return;
+  if (!group.loan()) return;
+  Lent& lent = lent_.at(key_of(group.loan()));
+  if (lent.recalled) return;
+  lent.recalled = true;
   post_.send(group.loan().holder, call_of(id, group.loan(), step::recall));
   if (!group.is_lent()) losses_.set_loan(group, id, {});
 }
@@ -194,6 +224,8 @@ void Lender::postpone(Group& group, const Id& id, const wire::RoutedBody& change
   release_changes();
 }
 
+// Routes the changes whose groups are neither lent nor open to claims any more. A change whose time
+// limit has run out is dropped.
 void Lender::release_changes() {
   const MonoTime now = core_.now();
   changes_.remove_if([&](Change& change) {
@@ -228,19 +260,24 @@ void Lender::unreachable(PeerRef peer) {
   if (first != lent_.end() && first->second.loan.holder == peer) core_.pastry.suspect(peer);
 }
 
-// The borrower may have left, and the loans that it gave back may still be on their way.
+// The loans are not revoked at once. The borrower may have left in an orderly way, and the loans
+// that it gave back may still be on their way.
 void Lender::peer_failed(PeerRef peer) {
   for (auto& [key, lent] : lent_) {
-    if (lent.loan.holder == peer && !std::exchange(lent.borrower_failed, true))
-      lent.quiet_reviews = 0;
+    if (lent.loan.holder != peer || lent.borrower_failed) continue;
+    lent.borrower_failed = true;
+    lent.quiet_reviews = 0;
   }
 }
 
 bool Lender::review() {
-  for (auto next = lent_.begin(); next != lent_.end();)
-    next = review(next->second) ? std::next(next) : lent_.erase(next);
+  for (auto next = lent_.begin(); next != lent_.end();) {
+    const bool goes_on = review(next->second);
+    next = goes_on ? std::next(next) : lent_.erase(next);
+  }
   release_changes();
-  if (++reviews_ % 16 == 0) {
+  ++reviews_;
+  if (reviews_ % reviews_per_contest_sweep == 0) {
     const MonoTime now = core_.now();
     boost::unordered::erase_if(contests_, [&](auto& entry) {
       const Group* group = table_.find(entry.first);
@@ -259,7 +296,8 @@ bool Lender::review(Lent& lent) {
   const Duration heartbeat = core_.config.heartbeat_interval;
   Duration patience = (lent.recalled ? recall_heartbeats : silence_heartbeats) * heartbeat;
   if (lent.borrower_failed) patience = post_.review_interval();
-  if (++lent.quiet_reviews > post_.reviews_in(patience)) {
+  ++lent.quiet_reviews;
+  if (lent.quiet_reviews > post_.reviews_in(patience)) {
     if (group->is_lent()) {
       ++core_.counters.loans_revoked;
       start_anew(*group, lent.group);
@@ -269,9 +307,10 @@ bool Lender::review(Lent& lent) {
     }
     return group_of(lent) != nullptr;
   }
-  if (lent.recalled && reviews_ % 2 == 0)
+  if (lent.recalled && reviews_ % reviews_per_recall == 0)
     post_.send(lent.loan.holder, call_of(lent.group, lent.loan, step::recall));
-  if (std::exchange(lent.complained, false)) lent.complaints += 4;
+  if (lent.complained) lent.complaints += complaint_weight;
+  lent.complained = false;
   lent.complaints -= std::min(lent.complaints, 1U);
   if (!is_lendable(*group) || lent.complaints > post_.reviews_in(complaint_heartbeats * heartbeat))
     recall(*group, lent.group);

@@ -12,12 +12,15 @@ namespace canopy::scribe::loan {
 
 namespace step = wire::loan_step;
 
-// In the count of an `ask`. Roots of version 0.4.0 and earlier ignore them.
+// These flags are in the count of an `ask`. Roots of version 0.4.0 and earlier ignore them.
 namespace ask_flag {
-inline constexpr std::uint32_t replaces_plan = 1;  // the borrower's carrier does
-inline constexpr std::uint32_t seeks_root = 2;     // which is to answer with `adopt`
+// The borrower's carrier can replace the group's relay plan.
+inline constexpr std::uint32_t replaces_plan = 1;
+// The borrower does not know the root, which is to answer with `adopt`.
+inline constexpr std::uint32_t seeks_root = 2;
 }  // namespace ask_flag
 
+// The keys of one borrower's loans are adjacent.
 inline std::uint64_t key_of(const wire::LoanRef& loan) noexcept {
   return std::uint64_t{loan.holder.index()} << 32 | loan.serial;
 }
@@ -39,7 +42,7 @@ inline bool is_lendable(const Group& group) {
                             !restricts_joining(group.list())));
 }
 
-// The message in a call.
+// The borrower's last message, as a call carries it.
 inline wire::Multicast last_message_of(const wire::LoanCall& call, const PeerTable& peers) {
   return {.group = call.group,
           .id = {peers.id(call.origin), peers[call.origin].incarnation, call.last_id},
@@ -57,16 +60,18 @@ class Post {
   Duration review_interval() const {
     return core_.config.heartbeat_interval / ReceiverHealth::ticks_per_heartbeat;
   }
+  // The number of reviews in this time, plus the allowance for an answer in a wide ring.
   unsigned reviews_in(Duration span) const {
     return static_cast<unsigned>(core_.answer_time(span) / review_interval());
   }
 
   void send(PeerRef to, wire::Message message) {
-    if (!records_.empty()) flush();  // keeps the order
+    if (!records_.empty()) flush();  // The message must not overtake earlier records.
     pass_on(to, std::move(message));
   }
 
-  // Pastry may deliver it to this node within the call, so it waits for send_routed().
+  // The message waits for send_routed(), because Pastry may deliver it to this node within the
+  // call.
   void route(const Id& group, wire::RoutedBody body) {
     routed_.emplace_back(group, std::move(body));
   }
@@ -96,8 +101,11 @@ class Post {
 
  private:
   void pass_on(PeerRef to, wire::Message&& message) {
-    if (to != core_.self) return core_.send(to, std::move(message));
-    to_self_.push(std::move(message));
+    if (to == core_.self) {
+      to_self_.push(std::move(message));
+    } else {
+      core_.send(to, std::move(message));
+    }
   }
 
   Environment& core_;

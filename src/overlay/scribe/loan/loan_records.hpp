@@ -8,25 +8,29 @@
 
 namespace canopy::scribe::loan {
 
+// This tag selects the fields() functions below for the archive.
 struct Lists;
 
 // --- From a borrower ---
 
+// Consecutive messages of one loan.
 struct Batch {
-  static constexpr std::uint32_t in_filters = 1;  // as in wire::Multicast
+  // These two flags are as in wire::Multicast.
+  static constexpr std::uint32_t in_filters = 1;
   static constexpr std::uint32_t in_routes = 2;
-  static constexpr std::uint32_t unhurried = 4;            // nobody waits for the receipt
-  static constexpr std::uint32_t ignores_subscribers = 8;  // as in wire::GroupState
-  static constexpr std::uint32_t chained = 16;             // only for members since 0.5.0
-  static constexpr std::uint32_t skips = 32;  // the member is not to wait for earlier batches
+  static constexpr std::uint32_t unhurried = 4;            // Nobody waits for the receipt.
+  static constexpr std::uint32_t ignores_subscribers = 8;  // This is as in wire::GroupState.
+  // The record has a chain. Only members since 0.5.0 can read it.
+  static constexpr std::uint32_t chained = 16;
+  static constexpr std::uint32_t skips = 32;  // The member is not to wait for earlier batches.
   // Some of those were left out for want of room. Others that are missing can be recovered.
   static constexpr std::uint32_t after_congestion = 64;
 
-  std::uint32_t serial = 0;
-  std::uint64_t index = 0;  // counts the loan's batches from 0
-  std::uint64_t number = 0;
+  std::uint32_t serial = 0;  // This identifies the loan among those of its borrower.
+  std::uint64_t index = 0;   // This counts the loan's batches from 0.
+  std::uint64_t number = 0;  // The group's number for the last message.
   std::uint64_t reign = 0;
-  std::uint64_t last_id = 0;
+  std::uint64_t last_id = 0;  // The sequence of the last message's id.
   std::uint32_t count = 1;
   std::uint32_t flags = 0;
   std::size_t size = 0;
@@ -40,12 +44,13 @@ struct Sync {
   std::uint32_t serial = 0;
   std::uint64_t first = 0;
   std::uint64_t end = 0;
-  std::uint64_t number = 0;  // of the message before `first`
-  std::uint32_t probe = 0;   // if set, the member is to name it if it lacks any of them
-  bool closed = false;       // no batch follows
+  std::uint64_t number = 0;  // The number of the message before `first`.
+  std::uint32_t probe = 0;   // If this is set, a member that lacks one of the batches returns it.
+  bool closed = false;       // No batch follows.
 };
 
-using Serials = std::vector<std::pair<std::uint32_t, std::uint32_t>>;  // first and count
+// Ranges of serials, each given by its first one and its length.
+using Serials = std::vector<std::pair<std::uint32_t, std::uint32_t>>;
 
 // The loans in which the receiver takes part.
 struct Beat {
@@ -57,9 +62,9 @@ struct Beat {
 
 struct Receipt {
   std::uint32_t serial = 0;
-  std::uint64_t next = 0;
-  bool full = false;
-  std::uint32_t failed_probe = 0;
+  std::uint64_t next = 0;          // The member needs no batch before this index.
+  bool full = false;               // Its subscribers ask for a pause.
+  std::uint32_t failed_probe = 0;  // The Sync::probe that found a batch missing, or 0.
 };
 
 // Answers a Beat with the loans that the sender does not know in that role.
@@ -78,7 +83,7 @@ void fields(auto& codec, Echo& r) { codec(r.unknown); }
 
 using Record = std::variant<Batch, Sync, Beat, Receipt, Echo>;
 
-// Keeps a Beat within a frame's header.
+// This limit keeps a Beat within a frame's header.
 inline constexpr std::size_t serials_per_beat_max = 8192;
 
 inline void add_serial(Serials& serials, std::uint32_t serial) {
@@ -97,15 +102,21 @@ void for_each_serial(const Serials& serials, const auto& visit) {
 // Encodes consecutive records into one slab. Most members get the same record.
 class BatchEncoder {
  public:
+  // The reference is valid until the next call. A copy of the Buffer stays valid.
   const Buffer& encode(const Batch& batch) {
     if (batch == latest_) return encoded_;
     latest_ = batch;
     packer_.out.clear();
     packer_(Record(batch));
     const std::string_view bytes = packer_.out.view();
-    if (bytes.size() > left_) slab_ = std::make_shared_for_overwrite<char[]>(left_ = slab_bytes);
-    wire::copy_bytes(bytes, slab_.get() + (left_ -= bytes.size()));
-    return encoded_ = Buffer(slab_, left_, bytes.size());
+    if (bytes.size() > left_) {
+      slab_ = std::make_shared_for_overwrite<char[]>(slab_bytes);
+      left_ = slab_bytes;
+    }
+    left_ -= bytes.size();  // The slab is filled from its end.
+    wire::copy_bytes(bytes, slab_.get() + left_);
+    encoded_ = Buffer(slab_, left_, bytes.size());
+    return encoded_;
   }
 
  private:
@@ -117,6 +128,7 @@ class BatchEncoder {
   Buffer encoded_;
 };
 
+// Collects records for one wire::LoanData. It is empty again after finish().
 class RecordWriter {
  public:
   std::size_t size() const noexcept { return header_.out.size() + body_.size(); }
@@ -153,9 +165,10 @@ bool for_each_record(const wire::LoanData& data, const auto& visit) {
     Buffer body;
     if (const auto* batch = std::get_if<Batch>(&record)) {
       if (batch->size > data.body.size() - offset) return false;
-      body = data.body.slice(std::exchange(offset, offset + batch->size), batch->size);
-      if (batch->count - 1 >= wire::batch_count_max || batch->last_id < batch->count ||
-          !wire::is_batch(body.view(), batch->count))
+      body = data.body.slice(offset, batch->size);
+      offset += batch->size;
+      if (batch->count == 0 || batch->count > wire::batch_count_max ||
+          batch->last_id < batch->count || !wire::is_batch(body.view(), batch->count))
         return false;
     }
     visit(record, std::move(body));

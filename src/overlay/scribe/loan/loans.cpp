@@ -3,6 +3,7 @@
 namespace canopy::scribe {
 namespace {
 
+// The records of a frame are handled in slices of this size.
 constexpr std::size_t slice_records = 64;
 
 }  // namespace
@@ -32,6 +33,8 @@ void Loans::on(PeerRef from, const wire::LoanCall& call) {
   }
 }
 
+// A returned loan must reach whichever peer is the root now, because it has the latest number. A
+// root that is handing over passes it to its successor, behind the group's state.
 void Loans::on_call_to_root(PeerRef from, const wire::LoanCall& call) {
   const Group* group = host_.table.find(call.group);
   const bool is_root = group && group->standing() == Standing::root;
@@ -50,8 +53,9 @@ void Loans::serve(const wire::LoanCall& call, bool known) {
                       loan::call_of(call.group, call.loan(),
                                     has_ended ? loan::step::settled : loan::step::recall));
   }
-  if (call.body.size() > core_.config.body_max || host_.roots.hold_in_doubt(call.group, call))
-    return;
+  if (call.body.size() > core_.config.body_max) return;
+  const bool is_held = host_.roots.hold_in_doubt(call.group, call);
+  if (is_held) return;
   Group& group = *host_.table.find(call.group);
   if (group.standing() == Standing::root)
     lender_.on_call(group, call, host_.admission.holds(call.group));
@@ -83,9 +87,11 @@ void Loans::on_deposit(PeerRef from, const wire::LoanCall& call) {
     pass_up(*group, call);
 }
 
+// The call's count is the number of its hops, whose limit ends a loop in the tree.
 void Loans::pass_up(const Group& group, wire::LoanCall call) {
-  if (group.parent() && call.count++ < core_.config.root_path_max)
-    core_.send(group.parent(), std::move(call));
+  if (!group.parent() || call.count >= core_.config.root_path_max) return;
+  ++call.count;
+  core_.send(group.parent(), std::move(call));
 }
 
 void Loans::on(PeerRef from, const wire::LoanData& data) {
@@ -94,14 +100,16 @@ void Loans::on(PeerRef from, const wire::LoanData& data) {
     records_.emplace_back(record, std::move(body));
     if (records_.size() < slice_records) return;
     handle_records(from);
-    // The groups are still in the cache.
+    // The subscribers get this slice while its groups are still in the cache.
     if (from != core_.self) core_.upcalls.run(core_.events);
   };
-  if (!loan::for_each_record(data, collect)) ++core_.counters.malformed;
+  const bool is_well_formed = loan::for_each_record(data, collect);
+  if (!is_well_formed) ++core_.counters.malformed;
   handle_records(from);
 }
 
-// With thousands of groups, most of the time would go to cache misses, one after the other.
+// Prefetches for the records ahead. With thousands of groups, most of the time would otherwise go
+// to cache misses, one after the other.
 void Loans::handle_records(PeerRef from) {
   boost::container::small_vector<Id, slice_records> groups;
   boost::container::small_vector<std::uint32_t, slice_records> receipts;
@@ -116,13 +124,17 @@ void Loans::handle_records(PeerRef from) {
   const std::span<const Id> of_batches(groups.data(), groups.size());
   std::span<const std::uint32_t> receipts_left(receipts.data(), receipts.size());
   std::ptrdiff_t next_batch = groups.empty() ? 0 : -loan::Enrolments::prefetch_distance;
-  while (next_batch < 0) enrolments_.prefetch(of_batches, next_batch++);
+  for (; next_batch < 0; ++next_batch) enrolments_.prefetch(of_batches, next_batch);
   for (auto& [record, body] : records_) {
     if (const auto* batch = std::get_if<loan::Batch>(&record)) {
-      enrolments_.prefetch(of_batches, next_batch++);
+      enrolments_.prefetch(of_batches, next_batch);
+      ++next_batch;
       enrolments_.on_batch(from, *batch, std::move(body));
     } else if (const auto* receipt = std::get_if<loan::Receipt>(&record)) {
-      if (!receipts_left.empty()) borrower_.prefetch(receipts_left = receipts_left.subspan(1));
+      if (!receipts_left.empty()) {
+        receipts_left = receipts_left.subspan(1);
+        borrower_.prefetch(receipts_left);
+      }
       borrower_.on_receipt(from, *receipt);
     } else if (const auto* sync = std::get_if<loan::Sync>(&record)) {
       enrolments_.on_sync(from, *sync);
@@ -151,8 +163,11 @@ bool Loans::flush() {
   post_.flush();
   while (!post_.to_self().empty()) {
     const wire::Message message = post_.to_self().pop();
-    const auto* call = get_if<wire::LoanCall>(&message);
-    call ? on(core_.self, *call) : on(core_.self, get<wire::LoanData>(message));
+    if (const auto* call = get_if<wire::LoanCall>(&message)) {
+      on(core_.self, *call);
+    } else {
+      on(core_.self, get<wire::LoanData>(message));
+    }
   }
   post_.send_routed();
   return true;

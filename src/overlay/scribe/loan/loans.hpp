@@ -26,6 +26,7 @@ class Loans {
   // Gives other parts access to the node's Loans.
   class Owner {
    public:
+    // Creates the Loans if necessary, and starts their reviews.
     Loans& make_loans() {
       if (!loans) loans = std::make_unique<Loans>(loan_host());
       loans->start_reviews();
@@ -47,7 +48,7 @@ class Loans {
   loan::Lender& lender() noexcept { return lender_; }
   loan::Enrolments& enrolments() noexcept { return enrolments_; }
 
-  // As Enrolments::on_tree_news().
+  // The arguments are those of Enrolments::on_tree_news().
   void on_tree_news(Group& group, const Id& id, const wire::LoanRef& before, std::uint64_t latest);
   void on(PeerRef from, const wire::LoanCall& call);
   void on(PeerRef from, const wire::LoanData& data);
@@ -81,7 +82,7 @@ class Loans {
   loan::Borrower borrower_{core_, post_, host_.publisher};
   loan::Lender lender_{core_, post_, host_.table, host_.flow, host_.losses, host_.roots};
   loan::Enrolments enrolments_{core_, post_, host_.table, host_.losses, host_.tree};
-  std::vector<std::pair<loan::Record, Buffer>> records_;  // a slice of the current frame
+  std::vector<std::pair<loan::Record, Buffer>> records_;  // A slice of the current frame.
   MonoTime review_at_ = never;
 };
 
