@@ -12,10 +12,11 @@ constexpr Duration audit_answer_time = std::chrono::seconds(1);
 
 }  // namespace
 
-Auditor::Auditor(Env& env, std::shared_ptr<Destination> destination, Depth depth, Handlers handlers)
+Auditor::Auditor(Env& env, std::shared_ptr<Destination> destination, bool reads_contents,
+                 Handlers handlers)
     : env_(env),
       destination_(std::move(destination)),
-      depth_(depth),
+      reads_contents_(reads_contents),
       handlers_(std::move(handlers)),
       jobs_(env) {}
 
@@ -52,7 +53,7 @@ void Auditor::advance() {
       move_on(Stage::running, Stage::finished);
       if (!move_on(Stage::waiting, Stage::running)) break;
       items_ = handlers_.list();
-    } else if (!next_block_ || (depth_ != Depth::sizes && problem_.empty() &&
+    } else if (!next_block_ || (reads_contents_ && problem_.empty() &&
                                 *next_block_ < items_.back().manifest->listing().blocks)) {
       start_job();
     } else if (jobs_.is_idle()) {
@@ -71,8 +72,7 @@ void Auditor::start_job() {
   const std::optional<std::uint64_t> first = next_block_;
   next_block_ = first ? *first + blocks_per_audit_job : 0;
   jobs_.run(
-      [first, item = items_.back(), destination = destination_,
-       is_thorough = depth_ == Depth::modes] {
+      [first, item = items_.back(), destination = destination_, is_thorough = reads_contents_] {
         const Listing& listing = item.manifest->listing();
         if (!first) {
           const std::string text =

@@ -1,5 +1,5 @@
-// Compares a receiver's installed files with their manifests. One audit runs
-// at a time, and it answers the inquiries that came before its start.
+// Compares a receiver's installed files with their manifests. One audit runs at a time, and it
+// answers the inquiries that came before its start.
 #pragma once
 
 #include "files/pipeline.hpp"
@@ -20,10 +20,9 @@ class Auditor {
   };
   using Answer = std::function<void(bool is_finished)>;
 
-  // Each includes those before it.
-  enum class Depth : std::uint8_t { sizes, contents, modes };
-
-  Auditor(Env& env, std::shared_ptr<Destination> destination, Depth depth, Handlers handlers);
+  // Without `reads_contents`, it compares names and sizes.
+  Auditor(Env& env, std::shared_ptr<Destination> destination, bool reads_contents,
+          Handlers handlers);
 
   // Answers within about a second. If the audit is not finished by then, the same nonce asks again.
   void ask(const std::string& nonce, const Answer& answer);
@@ -44,7 +43,7 @@ class Auditor {
 
   Env& env_;
   const std::shared_ptr<Destination> destination_;
-  const Depth depth_;
+  const bool reads_contents_;
   const Handlers handlers_;
   std::deque<Request> requests_;
   std::vector<Item> items_;                  // the last one is being audited

@@ -67,17 +67,29 @@ bool Download::restore(const Receipt& receipt, bool may_repair) {
     offer_.set_stage(Offer::DELIVERED);  // so that it goes on even if its sender has given up
     return true;
   }
-  Differences found;
-  const Problem problem = attempt([&] {
-    found = context_.destination->compare(manifest, context_.skipped_names(*this), false);
-  });
-  if (problem) found.text = problem.text;
-  note(found);
+  const Differences found = compare();
   is_repair_ = (found.is_repairable || !receipt.shortfall().empty()) && may_repair;
   if (is_repair_) return true;
   serve();
   damage_ = found.text;
   return true;
+}
+
+Differences Download::compare() {
+  Differences found;
+  const Problem problem = attempt([&] {
+    found = context_.destination->compare(*manifest(), context_.skipped_names(*this), false);
+  });
+  if (problem) found.text = problem.text;
+  note(found);
+  return found;
+}
+
+void Download::review_differences() {
+  if (difference_.empty() && damage_.empty() && problem_.empty()) return;
+  problem_.clear();
+  damage_ = compare().text;
+  has_unread_files_ = true;  // an audit ends at its first finding
 }
 
 // With --no-repair, the user has accepted changed files.

@@ -64,6 +64,8 @@ class Download {
   bool is_unread() const noexcept { return phase_ == Phase::installed && has_unread_files_; }
   // Records the result of reading them.
   void set_read(const std::string& problem);
+  // Another transfer has installed some of its names, whose differences no longer count.
+  void review_differences();
 
   Phase phase() const noexcept { return phase_; }
   const Offer& offer() const noexcept { return offer_; }
@@ -105,6 +107,7 @@ class Download {
   void on_guidance(const Report& report, const Guidance& guidance);
   void on_report_failed(const Problem& problem);
   void on_installed(const InstallOutcome& outcome, const Differences& differences);
+  Differences compare();
   void note(const Differences& differences);
   void serve();
   void fail(Phase phase, const std::string& reason);

@@ -255,8 +255,8 @@ bool Receiver::must_read_files() const {
 }
 
 bool Receiver::has_enough() const {
-  if (places() == 0) return true;
-  return options_.until_current && has_all() && gap().empty() && !must_read_files();
+  if (!options_.until_current) return places() == 0;
+  return has_all() && gap().empty() && !must_read_files();
 }
 
 // The versions of one set of names share their staging area, so only one of them may be active.
@@ -339,11 +339,12 @@ void Receiver::review() {
       return stop({errc::unavailable, download.offer().label() + ": " + download.status().problem});
   }
   if (has_enough() && !reporting && commands_.size() == 0) return stop({});
-  if (options_.until_current && !has_enough() && has_all()) {
-    if (gap().empty())
+  if (options_.until_current && !has_enough() && (has_all() || places() == 0)) {
+    const std::string reason = has_all() ? gap() : "it needs more transfers than --count allows";
+    if (reason.empty())
       status_->read_unread();
     else if (!reporting && commands_.size() == 0)
-      return stop({errc::unavailable, "the directory is not current: " + gap()});
+      return stop({errc::unavailable, "the directory is not current: " + reason});
   }
   if (Download* ready = downloads_.next_to_install(places(), !awaits_last_);
       ready != nullptr && !downloads_.is_installing())
@@ -398,6 +399,10 @@ void Receiver::on_installed(const Download& installed) {
     return other.phase() == Phase::installed && &other != &installed &&
            other.offer().names_hash() == installed.offer().names_hash();
   });
+  for (auto& [id, other] : downloads_)
+    if (other.phase() == Phase::installed && &other != &installed &&
+        overlap(changed, other.names()))
+      other.review_differences();
   mark_successes();
   context_.changed();
   env_.post(lifetime_.guard([this] { forget_unused_receipts(); }));
@@ -475,7 +480,7 @@ bool Receiver::run_commands() {
   // A command may need any of the names, so none starts on a host that is catching up.
   const auto delays = [](const auto& each) { return each.second.delays_commands(); };
   commands_.collect_result();
-  if (has_enough() || (has_heard_ && std::ranges::none_of(downloads_, delays)))
+  if (places() == 0 || has_enough() || (has_heard_ && std::ranges::none_of(downloads_, delays)))
     commands_.start_next();
   mark_successes();
   return has_stopped() ? commands_.is_running() : commands_.size() != 0;

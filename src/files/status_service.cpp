@@ -6,8 +6,6 @@
 namespace canopy::files {
 namespace {
 
-using Depth = Auditor::Depth;
-
 constexpr std::uint32_t inquiries_at_once = 16;
 constexpr std::size_t inquiry_nonce_bytes_max = 32;
 
@@ -18,9 +16,9 @@ StatusService::StatusService(const Download::Context& context, const Catalog& ca
     : context_(context),
       catalog_(catalog),
       downloads_(downloads),
-      sizes_(context.env, context.destination, Depth::sizes, audit_handlers(Depth::sizes)),
-      contents_(context.env, context.destination, Depth::modes, audit_handlers(Depth::modes)),
-      unread_(context.env, context.destination, Depth::contents, audit_handlers(Depth::contents)),
+      sizes_(context.env, context.destination, false, audit_handlers(Audit::sizes)),
+      contents_(context.env, context.destination, true, audit_handlers(Audit::contents)),
+      unread_(context.env, context.destination, true, audit_handlers(Audit::unread)),
       member_(context.env,
               Interest{status_group(context.env.here),
                        std::bind_front(&StatusService::on_inquiry, this), inquiries_at_once},
@@ -36,25 +34,25 @@ void StatusService::read_unread() {
   if (unread_.is_idle()) unread_.ask({}, nullptr);
 }
 
-Auditor::Handlers StatusService::audit_handlers(Depth depth) {
-  const auto list = [this, depth] {
+Auditor::Handlers StatusService::audit_handlers(Audit audit) {
+  const auto list = [this, audit] {
     std::vector<Auditor::Item> items;
     for (const auto& [id, download] : downloads_) {
       if (download.phase() != Download::Phase::installed || is_ended(download.offer())) continue;
-      if (depth != Depth::contents || download.is_unread())
+      if (audit != Audit::unread || download.is_unread())
         items.push_back({download.manifest(), context_.skipped_names(download)});
     }
     return items;
   };
-  const auto on_result = [this, depth](const Auditor::Item& item, const std::string& problem) {
+  const auto on_result = [this, audit](const Auditor::Item& item, const std::string& problem) {
     context_.changed();
     const auto found = downloads_.find(transfer_id(item.manifest->offer()));
     if (found == downloads_.end() || found->second.phase() != Download::Phase::installed) return;
     Download& download = found->second;
     // An installation may have caused the difference.
     if (downloads_.is_installing() || context_.skipped_names(download) != item.skipped) return;
-    if (depth == Depth::contents) return download.set_read(problem);
-    download.set_damage(problem, depth == Depth::modes);
+    if (audit == Audit::unread) return download.set_read(problem);
+    download.set_damage(problem, audit == Audit::contents);
   };
   return {list, on_result};
 }

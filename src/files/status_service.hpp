@@ -18,7 +18,13 @@ class StatusService {
   void read_unread();
 
  private:
-  Auditor::Handlers audit_handlers(Auditor::Depth depth);
+  enum class Audit : std::uint8_t {
+    sizes,     // for `status`
+    contents,  // for `status --verify`
+    unread,    // the same check, for `--until-current`
+  };
+
+  Auditor::Handlers audit_handlers(Audit audit);
   bool on_inquiry(const Buffer& payload, const Respond& respond);
   std::string outdated_name(const Download& download) const;
   Buffer inventory(bool checking, bool verified) const;

@@ -151,10 +151,9 @@ class Destination {
 };
 
 // For an activation of what the host had before the first transfer.
-[[noreturn]] inline void throw_no_original(const std::string& name) {
-  throw FileError("this host cannot go back to '" + name +
-                  "' as it was before the first transfer; if version 0.5.0 has saved that, it is "
-                  "in a directory named .canopy-files-old-*");
+[[noreturn]] inline void throw_no_original(const std::string& name, const char* advice = "") {
+  throw FileError("this host cannot go back to '" + name + "' as it was before the first transfer" +
+                  advice);
 }
 
 // For a block that differs from its hash.

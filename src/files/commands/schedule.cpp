@@ -235,17 +235,22 @@ bool Schedule::has_old_receivers() const {
 
 std::vector<std::string> Schedule::shortfalls() const {
   std::vector<std::string> all;
-  std::map<std::string, Names> hosts;  // those with the same text share a warning
+  // Hosts with the same text share a warning. The keys are its singular and its plural.
+  std::map<std::pair<std::string, std::string>, Names> hosts;
   for (const auto& [id, follower] : followers_) {
     const Report& report = follower.report;
     if (!report.shortfall().empty())
-      hosts["is not current: " + report.shortfall()].insert(report.host());
+      hosts[{"is not current: " + report.shortfall(), "are not current: " + report.shortfall()}]
+          .insert(report.host());
     if (!report.added().empty())
-      hosts["keeps what was not sent: " + report.added()].insert(report.host());
+      hosts[{"keeps what was not sent: " + report.added(),
+             "keep what was not sent: " + report.added()}]
+          .insert(report.host());
   }
   all.reserve(hosts.size());
   for (const auto& [text, some] : hosts)
-    all.push_back(fmt::format("{} {}", fmt::join(some, ", "), text));
+    all.push_back(
+        fmt::format("{} {}", fmt::join(some, ", "), some.size() == 1 ? text.first : text.second));
   return all;
 }
 

@@ -414,7 +414,8 @@ SentFiles StagedTree::replaceable_entries(std::size_t top) {
   const bool has_original = !has_previous || is_original(*previous->second);
   if (is_original(*request.manifest)) {
     SentFiles added = SentFiles::load(*workspace, added_name);
-    if (added.empty() && !has_original) throw_no_original(name);
+    if (added.empty() && !has_original)
+      throw_no_original(name, "; if 0.5.0 has saved that, look in .canopy-files-old-*");
     discards_changes = false;  // that would empty the directory
     return added;
   }

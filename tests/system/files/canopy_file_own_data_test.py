@@ -163,8 +163,10 @@ class OwnData(FileCase):
         self.restart("--no-repair")
         self.assertIn("'app/data'", self.restart(status=1))
         self.release(DISCARD)
-        (self.live / "data").chmod(0o600)
         self.restart()
+        (self.live / "data").chmod(0o711)
+        self.assertIn("has the mode 711", self.restart(status=1))
+        self.restart("--no-perms")
         (self.live / "link").unlink()
         (self.live / "link").symlink_to("code")
         self.assertIn("'app/link'", self.restart(status=1))
@@ -179,6 +181,38 @@ class OwnData(FileCase):
         self.send(self.make("hotfix/app/fix").parent)
         self.assertIn("'app/data'", self.restart(status=1))
         self.assertTrue((self.live / "fix").exists())
+
+    def test_a_difference_ends_when_another_transfer_replaces_its_name(self):
+        self.start_host()
+        self.receiver(self.last, "c", "--allow-replace")
+        conf = self.make("conf/stays").parent
+        for damages_app in (False, True):
+            self.make("conf/goes")
+            self.release(conf, DISCARD, "--require", "2")
+            self.host.kill()
+            self.write("b/conf/goes", "mine")
+            if damages_app:
+                overwrite(self.live / "code", 0)
+            (conf / "goes").unlink()
+            self.send(conf, "--replace")
+            self.restart(status=int(damages_app))
+
+    def test_status_forgets_a_difference_that_another_transfer_has_overwritten(self):
+        self.start_host()
+        conf = self.make("conf/c").parent
+        self.release(conf)
+        overwrite(self.work / "b/conf/c", 0)
+        self.verify(status=1)
+        self.send(conf, DISCARD)
+        self.assertTrue(self.status()["current"])
+
+    def test_until_current_fails_if_count_leaves_a_name_missing(self):
+        self.start_host()
+        self.release()
+        self.send(self.make("conf"))
+        for status in (1, 0):
+            late = self.receiver(self.last, "c", "--allow-replace", "--until-current", "--count=1")
+            self.assert_exits(late, status)
 
     def test_a_restart_overwrites_nothing(self):
         self.start_host()
