@@ -271,9 +271,8 @@ wire::StreamState Scribe::stream(const Id& id) const {
 
 bool Scribe::has_unreported_loss(const Id& id) const {
   const Group* group = parts_->table.find(id);
-  return group &&
-         ((group->losses && !group->losses->is_settled()) || group->recovery.has_unexplained_gap ||
-          (group->recovery.inbox && group->recovery.inbox->has_holes()));
+  return group && ((group->losses && !group->losses->is_settled()) || group->recovery.has_doubt ||
+                   (group->recovery.inbox && group->recovery.inbox->has_holes()));
 }
 
 std::uint64_t Scribe::count_retained(MonoTime since) const {

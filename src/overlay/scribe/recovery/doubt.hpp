@@ -5,7 +5,7 @@
 // weighs the result. Every loss that is added ends in one of two ways: the ledger shows that
 // nothing is missing, or review() or take_losses() returns it to be reported.
 //
-// One object serves the successive doubts of an incident. MemberRecovery::has_unexplained_gap says
+// One object serves the successive doubts of an incident. MemberRecovery::has_doubt says
 // whether one is open. No I/O and no clock. Not thread-safe.
 #pragma once
 

@@ -110,7 +110,7 @@ void Receiver::begin_membership(Group& group, const Id& id) {
 
 void Receiver::end_incident(Group& group, const Id& id) {
   if (group.recovery.inbox) group.recovery.inbox->accounted = 0;
-  group.recovery.has_unexplained_gap = false;
+  group.recovery.has_doubt = false;
   set_catching_up(group, id, false);
   incidents_.erase(id);
   reviews_.cancel(id);
@@ -152,7 +152,7 @@ void Receiver::on_start(Group& group, const Id& id, const Publishers& publishers
 
 void Receiver::on_loan_start(Group& group, const wire::Multicast& last) {
   if (!applies_to(group) || !group.recovery.inbox || group.recovery.inbox->resumed_at == 0 ||
-      !last.chain || group.recovery.has_unexplained_gap || has_open_numbers(group))
+      !last.chain || group.recovery.has_doubt || has_open_numbers(group))
     return;
   start_stream(group, last.group,
                {.stream = stream_of(last), .index = last.chain.index, .is_numbered = true});
@@ -185,12 +185,11 @@ bool Receiver::follows_outage(const Id& id) const {
 
 bool Receiver::may_start(const Group& group, const wire::Multicast& message) const {
   return is_loose(*group.recovery.inbox) ||
-         (message.chain.continues && !group.recovery.has_unexplained_gap &&
-          !has_open_numbers(group));
+         (message.chain.continues && !group.recovery.has_doubt && !has_open_numbers(group));
 }
 
 bool Receiver::reclaim(Group& group, const wire::Multicast& message) {
-  if (!group.recovery.has_unexplained_gap || !group.recovery.inbox || !message.chain) return false;
+  if (!group.recovery.has_doubt || !group.recovery.inbox || !message.chain) return false;
   const Inbox::Stream* stream = group.recovery.inbox->find(stream_of(message));
   if (stream == nullptr || stream->loose || message.chain.index <= stream->index) return false;
   // The doubt has counted the message already, and end_doubt() subtracts this.
@@ -218,7 +217,7 @@ void Receiver::offer(Group& group, wire::Multicast&& message) {
     loosen(group, message.group);
   if (!message.chain) return offer_unchained(group, std::move(message));
   const MonoTime now = context_.now();
-  if (now > inbox.calm_at + context_.heartbeat() && !group.recovery.has_unexplained_gap &&
+  if (now > inbox.calm_at + context_.heartbeat() && !group.recovery.has_doubt &&
       !has_open_numbers(group))
     inbox.calm_at = now;
   if (inbox.accept_next(message, now)) return deliver(std::move(message));
@@ -423,8 +422,8 @@ bool Receiver::doubt(Group& group, const Id& id, std::uint64_t count, LossCause 
     if (inbox_of(group).accounted == 0 && !group.recovery.inbox->has_holes()) return false;
   }
   Incident& incident = incident_of(id);
-  if (!group.recovery.has_unexplained_gap) {
-    group.recovery.has_unexplained_gap = true;
+  if (!group.recovery.has_doubt) {
+    group.recovery.has_doubt = true;
     incident.doubt.begin(context_.now());
   }
   incident.doubt.add(count, cause);
@@ -504,7 +503,7 @@ void Receiver::review_doubt(Group& group, const Id& id, Incident& incident) {
 
 void Receiver::end_doubt(Group& group, const Id& id, Incident& incident, bool is_explained) {
   const Doubt::Losses losses = incident.doubt.take_losses();
-  group.recovery.has_unexplained_gap = false;
+  group.recovery.has_doubt = false;
   std::uint64_t accounted = 0;
   if (Inbox* inbox = group.recovery.inbox.get()) {
     // Each fetched or reported message may offset only one missing number. A loss of unknown size
@@ -562,8 +561,8 @@ void Receiver::review(const Id& id) {
   const MonoTime now = context_.now();
   Incident& incident = incident_of(id);
   if (group->recovery.inbox) review_holes(*group, id);
-  if (group->recovery.has_unexplained_gap) review_doubt(*group, id, incident);
-  const bool is_open = group->recovery.has_unexplained_gap || has_open_numbers(*group);
+  if (group->recovery.has_doubt) review_doubt(*group, id, incident);
+  const bool is_open = group->recovery.has_doubt || has_open_numbers(*group);
   if (!is_open) incident.survey_at = never;
   if (now >= incident.survey_at) {
     incident.survey_at = now + context_.retry_time(incidents_.size());

@@ -82,8 +82,8 @@ struct MemberRecovery {
   std::shared_ptr<recovery::Inbox> inbox;
   MonoTime joined_at{};
   PeerRef known_root;
-  // The root's numbers show a loss that has been neither repaired nor reported.
-  bool has_unexplained_gap = false;
+  // The root's numbers show a loss that has been neither repaired nor reported (doubt.hpp).
+  bool has_doubt = false;
   bool catching_up = false;  // Publishers wait for this member's fetches.
 };
 
