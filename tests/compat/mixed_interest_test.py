@@ -14,8 +14,8 @@ from compat_support import (CURRENT, FIFTH_RELEASE, FOURTH_RELEASE, GATEWAY, NAT
 from harness.clients.nats import Message, RawNats, pub
 from mixed_case import MixedCase, main, programs_or_skip
 
-# Peers forget the entries of an owner that has been silent for 30 to 40 s.
-EXPIRY_S = 45
+# Peers forget the entries of an owner that has been silent for 55 to 60 s.
+EXPIRY_S = 65
 # The test's NATS connections do not answer PING.
 ARGUMENTS = [*GATEWAY, *NATS, "--nats-ping-interval", "1h"]
 TABLE_GROUP = "interest-table@$canopy-internal"

@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(canopy_examples LANGUAGES CXX)
 
 if(NOT TARGET canopy::canopy)
-  find_package(canopy 0.1 REQUIRED)
+  find_package(canopy 0.5 REQUIRED)
 endif()
 
 add_executable(publish_subscribe publish_subscribe.cpp)
