@@ -60,7 +60,8 @@ class SubscriptionReader {
   static std::shared_ptr<SubscriptionReader> share(const Subscription& subscription);
   // Subscriptions made with this room from now on are judged by the client's reports.
   static void track(QueueRoom& room, std::shared_ptr<ClientProgress> client);
-  // Whether the event only moves the position or the cursor. Only take_runs() returns such events.
+  // Whether the event only moves the position or the cursor. Only take_runs() and take_losses()
+  // return such events.
   static bool is_skip(const Event& event) {
     const auto* gap = std::get_if<Gap>(&event);
     return gap && gap->first == 0 && gap->cause == LossCause::not_subscribed;

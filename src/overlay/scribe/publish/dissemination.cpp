@@ -258,6 +258,7 @@ void Dissemination::serve_allowed(const wire::Publish& publish, Way way) {
   if (!fresh) core_.counters.duplicates_dropped += publish.count;
   if (fresh || tracked) {
     wire::Multicast message = multicast_of(publish);
+    // Despite its name, this field holds the root's epoch. The loss number names the reign.
     message.reign = roots_.record(publish.group)->state.epoch;
     if (group->orders.durable) message.stored = publish.stored;
     losses_.number(*group, message);

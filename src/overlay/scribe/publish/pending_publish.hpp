@@ -55,10 +55,10 @@ struct PendingPublish {
   PublishStage stage = PublishStage::outside;  // Only change_stage() assigns it.
 
   // --- What has happened so far. These facts are independent of the stage. ---
-  bool routed = false;        // The latest transmission was routed, not sent to a cached root.
-  bool root_failed = false;   // A peer that the publish was sent to has failed.
-  bool overtaken = false;     // A successor has its position, so this publish has one too.
-  bool last_try = false;      // A rate limit has failed a predecessor, so a refusal is final.
+  bool routed = false;       // It left without a usable cached root, or was retried outside a line.
+  bool root_failed = false;  // A peer that the publish was sent to has failed.
+  bool overtaken = false;    // A successor has its position, so this publish has one too.
+  bool last_try = false;     // A rate limit has failed a predecessor, so a refusal is final.
   bool out_of_reach = false;  // The latest answer was errc::unavailable.
   std::uint32_t retries = 0;
   // The root's first answer. It is present exactly in the stages `placed` and `rerouted`.

@@ -53,6 +53,7 @@ class Ledgers {
   void ask_witnesses(const Id& id);
   Publishers publishers(const Id& id) const;
   void send_copy(PeerRef to, const Id& id, bool handover);
+  // Merges a witness's marks, gap, witnesses and covered roots.
   void on_copy(PeerRef from, const wire::RecoveryData& data, const LedgerCopy& copy);
 
   void tick();

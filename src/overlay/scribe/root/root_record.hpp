@@ -72,8 +72,9 @@ enum class RoleEvent : std::uint8_t {
   service_stopped,  // root or in_doubt -> replica
 };
 
-// After a partition, the other side may have a second root of the group, called a rival. The check
-// is independent of the role: one that is due stays so if the node stops serving.
+// After a partition, the other side may have a second root of the group, called a rival. Only a
+// root's check becomes due. If the node stops serving, it stays due until a search ends, a peer
+// returns or the node serves again.
 enum class RivalCheck : std::uint8_t {
   // No peer has returned to this root since it began to serve, or since its last search.
   none,

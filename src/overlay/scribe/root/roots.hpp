@@ -113,9 +113,10 @@ class Roots {
   // This process was paused, so others may have taken over from it.
   void doubt();
   void peer_returned(PeerRef peer);
-  // Call it for each message that this root is about to serve. Returns whether the root must first
-  // find out if there is another. The message then waits for the search, unless there is no room or
-  // it may be from before a pause. Its sender repeats a message that is dropped.
+  // Call it before this root serves a publish, a loan call, or a change of the group. Returns
+  // whether the root must first find out if there is another. The message then waits for the
+  // search, unless there is no room or it may be from before a pause. Its sender repeats a message
+  // that is dropped.
   bool hold_in_doubt(const Id& id, const wire::RoutedBody& body);
   // The same for a routed message while rings merge: it may come from the other side, whose members
   // are still below another root.
@@ -254,7 +255,7 @@ class Roots {
   // --- roots_rivals.cpp ---
   bool meet_stranger(const wire::RoutedBody& body);
   void abdicate(const Id& id, RootRecord& record);
-  void end_doubt(const Id& id, RootRecord& record, const Search& search);
+  void confirm_still_root(const Id& id, RootRecord& record, const Search& search);
   void merge_with_rival(Group& group, RootRecord& record, const wire::GroupState& theirs);
   void report_lost_rivals();
   void report_gaps(const std::vector<Id>& groups);

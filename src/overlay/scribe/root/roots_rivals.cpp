@@ -110,7 +110,7 @@ void Roots::abdicate(const Id& id, RootRecord& record) {
 
 // The search has found no other root. But if a holder has a later state, there was one meanwhile,
 // and this root's next epoch must come after that root's.
-void Roots::end_doubt(const Id& id, RootRecord& record, const Search& search) {
+void Roots::confirm_still_root(const Id& id, RootRecord& record, const Search& search) {
   record.change_role(RoleEvent::search_ended);
   if (!search.best || !supersedes(*search.best, record.state)) return;
   // The later state is from the successor, which has been told where this root ends.

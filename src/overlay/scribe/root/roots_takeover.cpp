@@ -245,7 +245,7 @@ void Roots::finish_search(const Id& id) {
   if (RootRecord* record = registry_.find(id)) {
     record->change_rival_check(RivalEvent::checked);
     if (record->is_in_doubt()) {
-      end_doubt(id, *record, search);
+      confirm_still_root(id, *record, search);
       // While the root was in doubt, epoch_overtaken() has left this to the end of the search.
       group = table_.find(id);
       const bool is_overtaken = group && group->standing() == Standing::root &&
