@@ -16,6 +16,7 @@ class Fifo {
   std::size_t size() const noexcept { return items_.size() - head_; }
   const T& front() const noexcept { return items_[head_]; }
   T& front() noexcept { return items_[head_]; }
+  T& back() noexcept { return items_.back(); }
 
   void push(T item) { items_.push_back(std::move(item)); }
 

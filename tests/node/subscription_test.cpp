@@ -295,5 +295,34 @@ TEST_F(SubscriptionTest, PresenceWakesWhoWaits) {
   EXPECT_EQ(completions_, 2);
 }
 
+TEST_F(SubscriptionTest, OnlyDroppedJobsFreeAClientsPrefetch) {
+  struct Progress final : detail::ClientProgress {
+    void watch(const std::shared_ptr<detail::RoomSignal>&) override {}
+    void unwatch(const std::shared_ptr<detail::RoomSignal>&) override {}
+  };
+  const auto client = std::make_shared<Progress>();
+  client->prefetch = 10;
+  JoinOptions options;
+  options.queue_messages_max = 2;
+  options.queue_group = "workers";
+  options.flow = FlowPolicy::drop;
+  options.shared_room = std::make_shared<QueueRoom>(1 << 20);
+  detail::SubscriptionReader::track(*options.shared_room, client);
+  open(options);
+  const auto share = [&] {
+    Message job;
+    job.payload = Payload(std::string("job"));
+    EXPECT_TRUE(state_->take_share(job, 1, {}, false));
+  };
+  state_->push(Lost{5, true, LossCause::not_subscribed});
+  share();
+  share();  // This drops the notice.
+  EXPECT_EQ(client->anycasts.load(), 2U);
+  share();  // This drops a job.
+  EXPECT_EQ(client->anycasts.load(), 2U);
+  state_->push(Lost{1, true, LossCause::not_subscribed});  // So does this.
+  EXPECT_EQ(client->anycasts.load(), 1U);
+}
+
 }  // namespace
 }  // namespace canopy

@@ -21,7 +21,7 @@ class ReportedProgress final : public detail::ClientProgress {
   }
   void processed_anycasts(std::uint32_t count) {
     if (count == 0) return;
-    anycasts -= std::min(anycasts.load(), count);
+    release_anycasts(count);
     const std::lock_guard lock(mutex_);
     for (const auto& signal : std::exchange(watchers_, {})) signal->raise();
   }

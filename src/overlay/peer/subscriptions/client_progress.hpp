@@ -29,6 +29,13 @@ struct ClientProgress {
     return std::min(left(messages_max, messages), left(prefetch, anycasts));
   }
 
+  // The count stops at 0, because a client may report more than it has got.
+  void release_anycasts(std::uint32_t count) noexcept {
+    std::uint32_t seen = anycasts.load();
+    while (!anycasts.compare_exchange_weak(seen, seen - std::min(seen, count))) {
+    }
+  }
+
   // The signal is raised when the client has next processed an anycast.
   virtual void watch(const std::shared_ptr<RoomSignal>& signal) = 0;
   virtual void unwatch(const std::shared_ptr<RoomSignal>& signal) = 0;

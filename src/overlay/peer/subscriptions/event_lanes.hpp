@@ -25,6 +25,7 @@ struct QueuedEvent {
   SubscriptionReader::Keys keys = {};
   wire::CursorMark mark = {};  // of its last message
   bool extra = false;          // It is work that was handed back, and is exempt from the bounds.
+  bool in_prefetch = false;    // Its messages count in ClientProgress::anycasts.
 };
 
 class EventLanes {

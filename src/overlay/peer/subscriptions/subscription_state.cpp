@@ -396,10 +396,8 @@ bool SubscriptionState::take_share(Message& run, std::uint32_t count, const Keys
     return true;
   }
   enqueue(lanes_.droppable(), std::move(run), bytes, count, {}, keys);
-  const std::uint64_t lost_before = dropped_.count();
+  lanes_.droppable().back().in_prefetch = has_client_prefetch();
   shed();
-  if (has_client_prefetch())
-    client_->anycasts -= static_cast<std::uint32_t>(dropped_.count() - lost_before);
   hand_over(lock);
   return true;
 }
@@ -589,6 +587,7 @@ void SubscriptionState::shed() {
   while (!lane.empty() && !accepts(0, 0)) {
     const QueuedEvent& oldest = lane.front();
     const bool is_message = std::holds_alternative<Message>(oldest.event);
+    const bool in_prefetch = oldest.in_prefetch;
     std::uint64_t lost = 0;
     if (oldest.count > 1) {
       lost = space_.excess_in_run(bounds(), oldest.bytes, oldest.count);
@@ -601,6 +600,7 @@ void SubscriptionState::shed() {
       dropped_.note_mark(dequeue(lane).mark);
     }
     if (client_ && is_message) client_->messages -= lost;
+    if (in_prefetch) client_->release_anycasts(static_cast<std::uint32_t>(lost));
     pressure_.note_overflow();
     count_lost(lost);
   }
