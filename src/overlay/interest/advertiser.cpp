@@ -21,7 +21,8 @@ std::uint64_t Advertiser::add_filter(Filter filter, Done done, MonoTime not_befo
   if (filter.id == 0) filter.id = ++last_filter_;
   const std::uint64_t id = filter.id;
   if (filter.is_literal_route()) ++literal_routes_;
-  filters_.emplace(id, OwnFilter{std::move(filter), std::move(done)});
+  ++last_serial_;
+  filters_.emplace(id, OwnFilter{std::move(filter), std::move(done), last_serial_});
   if (not_before <= host_.env.now()) {
     send_filter(id);
   } else {
@@ -53,13 +54,14 @@ void Advertiser::send_filter(std::uint64_t id) {
 
 void Advertiser::activate(std::uint64_t id) {
   const auto found = filters_.find(id);
-  if (found == filters_.end()) return;
+  // The answer may be for an earlier filter with this id.
+  if (found == filters_.end() || found->second.filter.is_active()) return;
   Filter& filter = found->second.filter;
   filter.stage = FilterStage::active;
   changes_.set_filter(filter, false);
-  changes_.when_confirmed([this, id] {
+  changes_.when_confirmed([this, id, serial = found->second.serial] {
     const auto kept = filters_.find(id);
-    if (kept == filters_.end()) return;
+    if (kept == filters_.end() || kept->second.serial != serial) return;
     const Done done = std::exchange(kept->second.done, nullptr);
     done();
   });

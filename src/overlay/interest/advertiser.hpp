@@ -96,6 +96,7 @@ class Advertiser final : public Changes::Owner {
   struct OwnFilter {
     Filter filter;
     Done done;  // It is empty once it has been called, and for a filter that is away.
+    std::uint64_t serial = 0;  // Tells apart the filters that have had this id.
   };
   struct Group {
     wire::GroupName name;
@@ -137,6 +138,7 @@ class Advertiser final : public Changes::Owner {
   Matches matches_;
 
   std::map<std::uint64_t, OwnFilter> filters_;
+  std::uint64_t last_serial_ = 0;
   std::uint64_t last_filter_ = 0;
   std::size_t literal_routes_ = 0;
   // The ids of filters, by when they are to be sent and by when they are to be removed.

@@ -223,5 +223,24 @@ TEST_F(SharedWork, MembersWithOneIdentityDivideItsKeysAndPublishersAgree) {
   }
 }
 
+TEST_F(SharedWork, AMemberThatReturnsBeforeItsConfirmationJoinsOnce) {
+  // The first pass leaves a stale request. Its member covers the text, so the second leaves a
+  // stale waiter.
+  for (const char* identity : {"a", "b"}) {
+    interest::Filter filter{.name = shared_jobs, .literal = true, .queue = "w"};
+    filter.identity = interest::hash_identity(filter, identity);
+    Parts& peer = peers[1].peer;
+    int first = 0;
+    int second = 0;
+    const std::uint64_t id = peer.add_filter(filter, &workers.emplace_back(), [&] { ++first; });
+    peer.tick();
+    peer.remove_filter(id);
+    ASSERT_EQ(peer.add_filter(filter, &workers.emplace_back(), [&] { ++second; }), id);
+    net.run_for(5s);
+    EXPECT_EQ(first, 0);
+    EXPECT_EQ(second, 1);
+  }
+}
+
 }  // namespace
 }  // namespace canopy::delivery
