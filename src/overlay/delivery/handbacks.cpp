@@ -274,11 +274,9 @@ void Handbacks::on_transfer(PeerRef from, const interest::pb::Transfer& transfer
     return;
   }
   // Anycasts would leave with this peer's right to publish, so the sender must have that right too.
-  const auto entry = checking_.insert(from);
   host_.scribe.look(
       {transfer.name(), transfer.creator()},
       [=, this](boost::system::error_code error, const wire::GroupState& state) {
-        checking_.erase(entry);
         if (error && error != errc::no_such_group) {
           answer(false);
           return;

@@ -117,7 +117,6 @@ class Handbacks {
   MonoTime due_ = never;
   std::uint64_t handed_back_ = 0;
   std::uint64_t discarded_ = 0;
-  std::multiset<PeerRef> checking_;  // The right of these senders to publish is being looked up.
 
   Phase phase_ = Phase::serving;
   DepartureDeadlines deadlines_;
