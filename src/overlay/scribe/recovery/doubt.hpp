@@ -64,7 +64,8 @@ class Doubt {
   MonoTime delayed_at_ = {};  // When a full link last prolonged the wait.
   Losses losses_;
   // A loss of unknown size has been added, as after a change of root, and no review has found a gap
-  // since. The ledger then counts as proof even if the member has had no message lately.
+  // since. The ledger then counts as proof even if the member has had no message lately. This
+  // outlasts an explained doubt, because the numbers of fetched messages can go missing after it.
   bool trusts_ledger_ = false;
 };
 
