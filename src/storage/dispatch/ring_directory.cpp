@@ -97,7 +97,10 @@ bool RingDirectory::announced(const GatewayAddress& gateway, std::uint64_t versi
   contact.announced_version = gateway.id + version;
   contact.has_disk = !store.empty();
   contact.is_temporary = is_temporary;
-  contact.is_drained &= known.id == gateway.id;
+  if (known.id != gateway.id) {
+    contact.is_drained = false;
+    contact.expected.clear();  // a new process has no creation under way
+  }
   note_identity(partition.pool, store);
   dispatcher_.set_owner(partition, gateway);
   pools_.by_name[partition.pool].removed = stores_[partition.pool].removed = false;

@@ -26,6 +26,7 @@ class RingDirectoryTest : public testing::Test, gateway::Service {
     time_.run_for(1s);
   }
   void reserve(const std::string& name) { directory_.record(named(name), {partition_}); }
+  void restart() { ++other_.id; }
   void wait(Duration time) { time_.run_for(time); }
 
   Names known() const {
@@ -74,6 +75,13 @@ TEST_F(RingDirectoryTest, KeepsReservedNamesThatAListWasTooEarlyToContain) {
 TEST_F(RingDirectoryTest, DropsANameThatWasListedAndThenDeleted) {
   reserve("brief");
   announce({"brief"});
+  announce({});
+  EXPECT_EQ(known(), Names{});
+}
+
+TEST_F(RingDirectoryTest, DropsANameThatARestartedGatewayLacks) {
+  reserve("interrupted");
+  restart();
   announce({});
   EXPECT_EQ(known(), Names{});
 }
