@@ -34,8 +34,9 @@ class OwnData(FileCase):
         self.host.kill()
         once = self.receiver(self.second, "b", "--allow-replace", "--until-current", *flags)
         self.assert_exits(once, status)
+        output = once.output()
         self.start_host()
-        return once.output()
+        return output
 
     def release(self, *flags, status=0):
         return self.send(self.make("app/code", 100).parent, "--replace", *flags, status=status)
