@@ -34,7 +34,8 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
   ++last_number_;
   open.passed = last_number_;
   core.start_timer(timers_, id, context_.now() + survey_heartbeats * context_.heartbeat());
-  if (group.standing() == Standing::root) {
+  open.was_passed_as_root = group.standing() == Standing::root;
+  if (open.was_passed_as_root) {
     // A root that has left has handed its ledger over.
     for (const PeerRef peer : std::exchange(open.former_roots, {}))
       if (!core.pastry.has_left(peer)) ledgers_.note_witness(group, id, peer);
@@ -57,8 +58,10 @@ void Surveys::pass_on(Group& group, const Id& id, Open& open) {
 void Surveys::ledger_changed(Group& group, const Id& id) {
   const Open* open = find_mapped(open_, id);
   if (open == nullptr || group.standing() != Standing::root) return;
-  // The question was last passed to a parent, so its witnesses have not been asked here.
-  if (!open->is_due && !open->former_roots.empty()) return;
+  // A survey that was passed on before this node became the root has not made its former roots
+  // witnesses, so a reply could hide a loss. Otherwise the list belongs to later surveys only.
+  // Those must not hold the reply back, because each of them has its witnesses awaited again.
+  if (!open->was_passed_as_root && !open->former_roots.empty()) return;
   ledgers_.ask_witnesses(id);
   const SurveyReply reply{open->passed, ledgers_.publishers(id)};
   if (reply.publishers.is_final) on_reply(group, id, reply);

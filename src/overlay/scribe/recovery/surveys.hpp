@@ -37,6 +37,8 @@ class Surveys {
     wire::Peers former_roots;              // The root must hear these witnesses before it answers.
     MonoTime passed_at = MonoTime::min();
     std::uint64_t passed = 0;  // The number of the survey that was passed on last.
+    // This node was the root then, so that survey's former roots have become witnesses.
+    bool was_passed_as_root = false;
     // A survey has come since then. The timer passes it on, and otherwise forgets this record.
     bool is_due = false;
   };
