@@ -48,10 +48,10 @@ class FrontTest : public testing::Test {
 TEST_F(FrontTest, TellsTheProtocolByTheTarget) {
   const Work in_json = work(json("AmazonSQS.PurgeQueue", R"({"QueueUrl":"/000000000000/q"})"));
   EXPECT_EQ(in_json.reply.protocol, Protocol::json);
-  EXPECT_EQ(get<queue::PurgeQueue>(in_json.action).queue.name, "q");
+  EXPECT_EQ(canopy::get<queue::PurgeQueue>(in_json.action).queue.name, "q");
   const Work in_query = work(get("/000000000000/q?Action=PurgeQueue"));
   EXPECT_EQ(in_query.reply.protocol, Protocol::query);
-  EXPECT_EQ(get<queue::PurgeQueue>(in_query.action).queue.name, "q");
+  EXPECT_EQ(canopy::get<queue::PurgeQueue>(in_query.action).queue.name, "q");
 }
 
 TEST_F(FrontTest, WritesTheOutcomeInTheRequestsProtocol) {
@@ -113,7 +113,7 @@ TEST_F(FrontTest, TakesCallsOfThoseWhoAreKnownAlready) {
   auto taken = call("GetQueueUrl", R"({"QueueName":"q"})");
   const Work& asked = std::get<Work>(taken);
   const queue::QueueName queue{"eu-west-1", "111122223333", "q"};
-  EXPECT_EQ(get<queue::GetQueueUrl>(asked.action).queue, queue);
+  EXPECT_EQ(canopy::get<queue::GetQueueUrl>(asked.action).queue, queue);
   EXPECT_EQ(asked.caller.principal, "alice");
   EXPECT_EQ(front_.finish(asked.reply, queue::GetQueueUrlResult{queue}).body,
             R"({"QueueUrl":"http://h:1/111122223333_eu-west-1/q"})");
@@ -130,7 +130,7 @@ TEST_F(FrontTest, PeeksForBrowsersAndForClients) {
   Request request = get("/_aws/sqs/messages/eu-west-1/111122223333/q");
   request.fields.push_back({"Accept", "application/json"});
   const Work browser = work(request);
-  EXPECT_EQ(get<queue::PeekMessage>(browser.action).queue,
+  EXPECT_EQ(canopy::get<queue::PeekMessage>(browser.action).queue,
             (queue::QueueName{"eu-west-1", "111122223333", "q"}));
   queue::ReceiveMessageResult result;
   EXPECT_EQ(front_.finish(browser.reply, result)
@@ -160,8 +160,8 @@ TEST_F(FrontTest, PeeksAtAQueueAndDoesNothingElse) {
   EXPECT_EQ(answer(in_json).body.find(R"({"ErrorResponse":{"Error":{"Code":)"), 0U);
   const std::string all = path + "?QueueUrl=q&ShowInvisible=true&ShowDelayed=true";
   const Work shown = work(get(all));
-  EXPECT_TRUE(get<queue::PeekMessage>(shown.action).show_invisible);
-  EXPECT_TRUE(get<queue::PeekMessage>(shown.action).show_delayed);
+  EXPECT_TRUE(canopy::get<queue::PeekMessage>(shown.action).show_invisible);
+  EXPECT_TRUE(canopy::get<queue::PeekMessage>(shown.action).show_delayed);
 }
 
 TEST_F(FrontTest, AnswersTheQueryProtocolInJsonIfAsked) {
@@ -176,13 +176,13 @@ TEST_F(FrontTest, GivesTheTraceOfARequestToItsMessages) {
   const Field trace{"X-Amzn-Trace-Id", "Root=1"};
   Request one = json("AmazonSQS.SendMessage", R"({"QueueUrl":"q","MessageBody":"m"})");
   one.fields.push_back(trace);
-  EXPECT_EQ(get<queue::SendMessage>(work(one).action).entry.trace_of_request, "Root=1");
+  EXPECT_EQ(canopy::get<queue::SendMessage>(work(one).action).entry.trace_of_request, "Root=1");
   Request batch =
       get("/?Action=SendMessageBatch&QueueUrl=q&SendMessageBatchRequestEntry.1.Id=a&"
           "SendMessageBatchRequestEntry.1.MessageBody=m");
   batch.fields.push_back(trace);
   const Work work_of_batch = work(batch);
-  const auto& entries = get<queue::SendMessageBatch>(work_of_batch.action).entries;
+  const auto& entries = canopy::get<queue::SendMessageBatch>(work_of_batch.action).entries;
   EXPECT_EQ(entries.at(0).trace_of_request, "Root=1");
 }
 

@@ -53,7 +53,9 @@ class Resuming : public ClusterFixture {
                  << peers << " peers, mode " << static_cast<int>(mode) << ", seed " << config.seed);
     random = Random(config.seed);
     start(peers);
-    if (mode != GroupMode{}) ASSERT_FALSE(cluster->create(1, "news.x", {mode}));
+    if (mode != GroupMode{}) {
+      ASSERT_FALSE(cluster->create(1, "news.x", {mode}));
+    }
     std::vector<VirtualSubscriber*> all;
     for (NodeIndex node = 0; node < peers; ++node)
       for (const char* name : {"news.x", "news.*"})
@@ -364,7 +366,9 @@ TEST_F(Resuming, AJobThatIsPublishedAsItsPeerStopsIsPassedOnOrFails) {
       for (const Duration lead : {0ms, 1ms, 5ms, 30ms}) {
         SCOPED_TRACE(testing::Message() << is_created << ", " << node << ", " << lead.count());
         start(3);
-        if (is_created) ASSERT_FALSE(cluster->create(1, "jobs", {}));
+        if (is_created) {
+          ASSERT_FALSE(cluster->create(1, "jobs", {}));
+        }
         join(node, "jobs", {.resumes = true});
         VirtualSubscriber& worker = join(node, "jobs", {.queue_group = "q", .resumes = true});
         publish_for(1s, node, "jobs");
@@ -375,7 +379,9 @@ TEST_F(Resuming, AJobThatIsPublishedAsItsPeerStopsIsPassedOnOrFails) {
         cluster->run_for(10s);
         worker.resume((node + 1) % 3);
         cluster->run_for(5s);
-        if (sent().back().acknowledged()) EXPECT_EQ(numbers(worker).back(), sent().size() - 1);
+        if (sent().back().acknowledged()) {
+          EXPECT_EQ(numbers(worker).back(), sent().size() - 1);
+        }
         TearDown();
       }
     }

@@ -20,7 +20,7 @@ struct Path {
   FlowPolicy healthy_flow = FlowPolicy::automatic;
 };
 
-constexpr Path paths[] = {
+constexpr Path all_paths[] = {
     {.name = "Tree", .loans = false},
     {.name = "TreeOfTerminals", .healthy = 3, .loans = false, .healthy_flow = FlowPolicy::drop},
     {.name = "DeepTree", .healthy = 20, .link_rate = 100, .loans = false, .deep = true},
@@ -122,7 +122,7 @@ TEST_P(SlowHostOnPath, DelaysNobodyElse) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, SlowHostOnPath,
-                         testing::Combine(testing::ValuesIn(paths),
+                         testing::Combine(testing::ValuesIn(all_paths),
                                           testing::Values(500'000, 3'000'000)),
                          [](const auto& test) {
                            return fmt::format("{}At{}", std::get<0>(test.param).name,
