@@ -22,7 +22,7 @@ constexpr std::chrono::milliseconds failed_commit_pause{2000};
 // Gateways with separate stores may have queues of the same name. A bridge that ends with its
 // process gets no consumer, because nobody would remove that.
 std::string Bridges::new_consumer(const Bridge& bridge) const {
-  if (!mark_ && !is_in_cluster_) return {};
+  if (!mark_ && !waiting_) return {};
   const auto topic = topic::topic_of_queue(bridge.name.queue);
   constexpr std::size_t shown_bytes_max = 80;
   return fmt::format("{}{:.{}}:{:08x}", durable::bridge_consumer_prefix,

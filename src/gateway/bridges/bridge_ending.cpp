@@ -162,16 +162,35 @@ void Bridges::end(const BridgePtr& bridge) {
 
 // --- When a queue moves ---
 
-void Bridges::join_cluster() {
+void Bridges::join_cluster(std::shared_ptr<WaitingBridges> waiting) {
   const std::lock_guard lock(mutex_);
-  is_in_cluster_ = true;
+  waiting_ = std::move(waiting);
 }
 
 void Bridges::retire() {
   const std::lock_guard lock(mutex_);
   service_ = nullptr;
   pause_.reset();
-  for (const BridgePtr& bridge : all()) queue_has_gone(bridge);
+  for (const BridgePtr& bridge : all()) {
+    let_subscription_wait(*bridge);
+    queue_has_gone(bridge);
+  }
+}
+
+// A bridge that reads a log can always resume.
+void Bridges::let_subscription_wait(Bridge& bridge) {
+  const bool is_listening = bridge.stage == Bridge::Stage::listening && bridge.is_joined();
+  if (!is_listening || bridge.reads_log() || bridge.stand_in) return;
+  waiting_->put(bridge.name,
+                {.subscription = std::exchange(bridge.subscription, {}),
+                 .received = std::exchange(bridge.received, {}),
+                 .position = bridge.position,
+                 .cursor = bridge.cursor,
+                 .stored_position = bridge.stored_position,
+                 .lost = bridge.lost,
+                 .mark = bridge.mark},
+                net::mono_now());
+  bridge.on(Bridge::JoinEvent::left);
 }
 
 bool Bridges::is_over() const {
@@ -191,7 +210,7 @@ void Bridges::queue_has_gone(const BridgePtr& bridge) {
             self.forget_consumer(*bridge);
         });
   }
-  if (is_in_cluster_) bridge->fail_requests(errc::shutting_down);  // so the router repeats them
+  if (waiting_) bridge->fail_requests(errc::shutting_down);  // so the router repeats them
   end(bridge);
 }
 

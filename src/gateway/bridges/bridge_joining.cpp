@@ -153,7 +153,7 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   bridge->subscription = std::move(subscription);
   SubscriptionReader& reader = SubscriptionReader::of(bridge->subscription);
   reader.feeds_bridge = true;
-  reader.returns = is_in_cluster_;
+  reader.returns = waiting_ != nullptr;
   reader.keep_cursor();
   bridge->on(Bridge::JoinEvent::succeeded);
   bridge->problem.clear();
@@ -175,6 +175,22 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   answer_additions(*bridge);
   if (bridge->stand_in) later(bridge, bridge->join_timer, stand_in_overlap, &Bridges::end_stand_in);
   advance(bridge);
+}
+
+// Returns whether the bridge goes on with the subscription that it had before its partition closed.
+bool Bridges::take_over_subscription(const BridgePtr& bridge, const queue::Bridge& known) {
+  auto backlog = waiting_ ? waiting_->take(known) : std::nullopt;
+  if (!backlog) return false;
+  bridge->subscription = std::move(backlog->subscription);
+  bridge->received = std::move(backlog->received);
+  bridge->position = backlog->position;
+  bridge->cursor = std::move(backlog->cursor);
+  bridge->lost = backlog->lost;
+  bridge->mark = std::move(backlog->mark);
+  bridge->has_news = true;
+  bridge->on(Bridge::JoinEvent::succeeded);
+  advance(bridge);
+  return true;
 }
 
 void Bridges::answer_additions(Bridge& bridge) const {

@@ -218,6 +218,7 @@ Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   bridge->position = known.position;
   bridge->cursor = known.cursor;
   bridge->stored_position = known.position;
+  if (take_over_subscription(bridge, known)) return bridge;
   if (!bridge->reads_log()) bridge->pause = pause_;
   bridge->may_have_lost_backlog = mark_ && mark_->was_set() && bridge->has_position();
   // The mark stays set until the loss has been stored.

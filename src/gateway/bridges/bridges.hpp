@@ -36,6 +36,7 @@
 #include "gateway/bridges/bridge_set.hpp"
 #include "gateway/bridges/bridge_tokens.hpp"
 #include "gateway/bridges/local_publishes.hpp"
+#include "gateway/bridges/waiting_bridges.hpp"
 #include "io/log_limit.hpp"
 #include "io/operation.hpp"
 #include "storage/partition/service.hpp"
@@ -77,8 +78,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   // --- When a queue or its partition moves. The next owner resumes its bridges. ---
 
   // From now on, queues may come and go with their bridges.
-  void join_cluster();
-  // The partition is closing, so all bridges end.
+  void join_cluster(std::shared_ptr<WaitingBridges> waiting);
+  // The partition is closing, so all bridges end. Their subscriptions wait for it to open again.
   void retire();
   // Whether it has retired or stopped.
   bool is_over() const;
@@ -120,6 +121,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void join_failed(const BridgePtr& bridge, boost::system::error_code error);
   void note_deletion(const BridgePtr& bridge);
   void joined(const BridgePtr& bridge, Subscription subscription);
+  bool take_over_subscription(const BridgePtr& bridge, const queue::Bridge& known);
   void answer_additions(Bridge& bridge) const;
   void join_stand_in(const BridgePtr& bridge);
   void take_stand_in(Bridge& bridge);
@@ -154,6 +156,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void give_up(Bridge& bridge);
   void store_rest(const BridgePtr& bridge, std::unique_lock<std::mutex>& lock,
                   std::chrono::steady_clock::time_point deadline);
+  void let_subscription_wait(Bridge& bridge);
   void queue_has_gone(const BridgePtr& bridge);
   void end(const BridgePtr& bridge);
 
@@ -166,8 +169,8 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   const bool is_on_client_;  // so a daemon has the subscriptions, and part of their backlog
 
   mutable std::mutex mutex_;
-  gateway::Service* service_;  // none: stopped
-  bool is_in_cluster_ = false;
+  gateway::Service* service_;                // none: stopped
+  std::shared_ptr<WaitingBridges> waiting_;  // null outside a cluster
   bool is_closed_ = false;
   std::shared_ptr<PublishPause> pause_;  // until the stored bridges are known
   std::condition_variable progress_;     // for drain()

@@ -2,6 +2,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "io/clock.hpp"
 #include "storage/dispatch/request.hpp"
 
 namespace canopy::detail {
@@ -93,7 +94,7 @@ std::unique_ptr<node::Extension> ClusterBridges::make_extension(gateway::Service
                                                                 std::shared_ptr<Bridges> running) {
   if (!running)
     running = std::make_shared<Bridges>(node_, executor_, local, place_, cluster_, mark_);
-  running->join_cluster();
+  running->join_cluster(waiting_);
   return std::make_unique<OfPartition>(*this, local, std::move(running));
 }
 
@@ -151,6 +152,11 @@ void ClusterBridges::list(Completion<std::vector<BridgeInfo>> done) {
 void ClusterBridges::reconcile_at(const queue::QueueName& queue) { send(queue, {}, ignore_list); }
 
 void ClusterBridges::reconcile() {
+  // If the queue is served here, the listing makes its bridge take the subscription first.
+  for (const WaitingBridges::Check& check : waiting_->start_checks(net::mono_now()))
+    send(check.name.queue, {}, [waiting = waiting_, check](error_code error, const auto&) {
+      waiting->end_check(check, !error || error == errc::no_such_queue);
+    });
   const std::lock_guard lock(mutex_);
   if (router_ == nullptr) return;
   std::erase_if(running_, [this](const auto& bridges) {
@@ -198,6 +204,7 @@ void ClusterBridges::stop(std::chrono::steady_clock::time_point deadline) {
   const auto all = running_;
   lock.unlock();
   for (const auto& bridges : all) bridges->stop(deadline);
+  waiting_->clear();
 }
 
 }  // namespace canopy::detail

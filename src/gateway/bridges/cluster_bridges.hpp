@@ -20,6 +20,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
         place_(std::move(place)),
         cluster_(std::move(cluster)),
         mark_(std::move(mark)),
+        waiting_(std::make_shared<WaitingBridges>(mark_)),
         router_(&router) {}
 
   // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
@@ -54,6 +55,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   const gateway::Place place_;
   const std::string cluster_;
   const std::shared_ptr<BacklogMark> mark_;
+  const std::shared_ptr<WaitingBridges> waiting_;
 
   mutable std::mutex mutex_;
   gateway::Service* router_;  // null once stopped

@@ -61,8 +61,9 @@ Ownership::Plan Ownership::plan(const std::vector<PartitionState>& partitions,
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     if (owners[i] == self_ && assigned[i] != self_)
       plan.hand_over[partitions[i].index] = assigned[i];
-    if (owners[i] == 0 && may_claim && partitions[i].halted.empty() &&
-        (assigned[i] == self_ || free_for[i] >= head_start))
+    if (!may_claim || !partitions[i].halted.empty()) continue;
+    if (owners[i] == self_) plan.own.push_back(partitions[i]);
+    if (owners[i] == 0 && (assigned[i] == self_ || free_for[i] >= head_start))
       plan.claim.push_back(partitions[i]);
   }
   return plan;

@@ -40,6 +40,8 @@ class Ownership {
  public:
   struct Plan {
     std::vector<PartitionState> claim;
+    // These name this gateway as their owner. It may claim again any that it has closed.
+    std::vector<PartitionState> own;
     std::map<std::uint32_t, GatewayId> hand_over;
   };
 

@@ -213,7 +213,7 @@ void LogWriter::end_unsound_ownerships(Connection& connection) {
         "pool {}: reopening partition {}, whose log is whole, because {}", options_.name, index,
         row->second.mark.beat < ownership->files_beat() ? "its files have gone back"
                                                         : "the server has changed or restarted");
-    release(connection, *ownership);
+    release(connection, *ownership, NextOwner::same);
   }
   std::erase_if(ownerships_, [](const auto& entry) {
     return entry.second->stage() == PartitionOwnership::Stage::ended;
@@ -249,14 +249,15 @@ void LogWriter::lose(PartitionOwnership& ownership) {
   ownership.advance(PartitionOwnership::Stage::ended);
 }
 
-void LogWriter::release(Connection& connection, PartitionOwnership& ownership) {
+void LogWriter::release(Connection& connection, PartitionOwnership& ownership, NextOwner next) {
   ownership.advance(PartitionOwnership::Stage::released);
   connection.run(
       R"(
-    UPDATE canopy.part SET epoch = greatest(epoch, $3) + 1, tenure = NULL, address = NULL
+    UPDATE canopy.part
+    SET epoch = greatest(epoch, $3) + 1, tenure = NULL, address = CASE WHEN $4 THEN address END
     WHERE id = $1 AND tenure = $2)",
-      {ownership.claim().partition, ownership.claim().token,
-       ownership.unwritten(0).previous.epoch});
+      {ownership.claim().partition, ownership.claim().token, ownership.unwritten(0).previous.epoch,
+       next == NextOwner::same});
   ownership.advance(PartitionOwnership::Stage::ended);
 }
 

@@ -46,7 +46,10 @@ class LogWriter {
   void resolve_doubts(Connection& connection);
   void end_unsound_ownerships(Connection& connection);
   void claim_again(Connection& connection);
-  void release(Connection& connection, PartitionOwnership& ownership);
+  // Who may claim a partition that is released, without waiting for a lease.
+  enum class NextOwner : std::uint8_t { any, same };
+  void release(Connection& connection, PartitionOwnership& ownership,
+               NextOwner next = NextOwner::any);
   void lose(PartitionOwnership& ownership);
   bool confirm(PartitionOwnership& ownership, const Mark& row, MonoTime sent,
                std::uint64_t file_changes = 0);

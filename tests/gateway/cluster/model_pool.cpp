@@ -106,11 +106,13 @@ void ModelPool::polled(const Rows& rows,
   const auto plan = ownership_.plan(view_.partitions, view_.gateways, "", loop_.now());
   for (const auto& [index, successor] : plan.hand_over)
     if (ownerships_.contains(index) && events_.reachable().contains(successor)) {
-      to_release_[index] = ownerships_.at(index).partition->proven;
+      to_release_[index] = {ownerships_.at(index).partition->proven, {}};
       end_ownership(index);
     }
-  for (const placement::PartitionState& free : plan.claim)
-    if (!ownerships_.contains(free.index)) to_claim_.push_back(free);
+  for (const auto& claimable : {plan.claim, plan.own})
+    for (const placement::PartitionState& free : claimable)
+      if (!ownerships_.contains(free.index) && !to_release_.contains(free.index))
+        to_claim_.push_back(free);
   events_.updated(view_);
 }
 
@@ -170,7 +172,7 @@ void ModelPool::recover(std::uint32_t index, const ModelRow& row, std::uint64_t 
       proven, safeguards_.checks_files ? ownership.partition->files_beat : 0, row.mark, {},
       safeguards_.checks_server && server != ownership.server);
   if (recovery == Recovery::resume) return;
-  to_release_[index] = proven;
+  to_release_[index] = {proven, self_};
   end_ownership(index);
 }
 
@@ -220,10 +222,11 @@ void ModelPool::halt(std::uint32_t index) {
 
 void ModelPool::release(std::uint32_t index) {
   run(
-      [this, index, proven = to_release_.at(index)] {
+      [this, index, next = to_release_.at(index)] {
         world_.database.commit([&](ModelTables& tables) {
           ModelRow& row = tables.rows[index];
-          if (row.mark.tenure == proven.tenure) row.start_epoch(0, {}, proven.epoch);
+          if (row.mark.tenure == next.proven.tenure)
+            row.start_epoch(0, next.next_owner, next.proven.epoch);
         });
       },
       [this, index] { to_release_.erase(index); });

@@ -74,7 +74,11 @@ class ModelPool {
   std::map<std::uint32_t, PartitionOwnership> ownerships_;
   std::map<std::uint32_t, postgres::Witness> witnesses_;
   std::set<std::uint32_t> to_halt_;
-  std::map<std::uint32_t, postgres::Mark> to_release_;
+  struct Release {
+    postgres::Mark proven;
+    placement::GatewayAddress next_owner;
+  };
+  std::map<std::uint32_t, Release> to_release_;
   std::vector<placement::PartitionState> to_claim_;
   bool busy_ = false;
   bool in_doubt_ = false;

@@ -41,6 +41,17 @@ TEST(Ownership, ClaimsOnlyAfterAWholeLeaseWithoutABeat) {
   EXPECT_FALSE(claims(20'000ms));
 }
 
+TEST(Ownership, OnlyTheOwnerMayClaimAClosedPartitionAtOnce) {
+  const std::vector<GatewayAddress> both{{1, {}}, {2, {}}};
+  PartitionState partition{0, 7, 1, 1500ms, both[0], ""};
+  EXPECT_EQ(Ownership(1).plan({partition}, both, "", {}).own.size(), 1U);
+  const Ownership::Plan other = Ownership(2).plan({partition}, both, "", {});
+  EXPECT_TRUE(other.own.empty() && other.claim.empty());
+  EXPECT_TRUE(Ownership(1).plan({partition}, {both[1]}, "", {}).own.empty()) << "it is leaving";
+  partition.halted = "data was lost";
+  EXPECT_TRUE(Ownership(1).plan({partition}, both, "", {}).own.empty());
+}
+
 TEST(Ownership, PrefersThePoolsZoneWhileItHasAGateway) {
   const GatewayAddress far{1, {.zone = "west"}};
   const GatewayAddress near{2, {.zone = "east"}};

@@ -320,6 +320,23 @@ class OnPostgres(PostgresCase, BridgeCase):
         self.let_flow(streams, 200 if FULL else 50)
         self.assert_arrived(a, streams)
 
+    def test_a_backlog_outlasts_the_database_and_its_publisher(self):
+        a, b = self.start("a"), self.start("b")
+        groups = [f"g{each}.fifo" for each in range(6)]
+        for group in groups:
+            bridge(a, group, "best-effort")
+        self.wait_for_owners(a, "aabb")
+        publisher = self.start("p", arguments=[])
+        self.cluster.primary.stop()
+        bodies = {group: publish_numbers(publisher, group, 1000) for group in groups}
+        self.assertEqual(publisher.stop(), 0)
+        self.cluster.primary.start()
+        self.wait(lambda: a.is_ready() and b.is_ready() and a.succeeds("bridge", "list"))
+        for group in groups:
+            self.wait(lambda: a.depth(group) >= 1000, group)
+            self.assertEqual(a.take_all(group), bodies[group])
+        self.assertEqual(set(column(a, "lost")), {0}, a.cli("bridge", "list"))
+
 
 if __name__ == "__main__":
     unittest.main()

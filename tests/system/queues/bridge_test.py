@@ -47,7 +47,6 @@ class Publisher(threading.Thread):
 class BridgeOfAPeer(ClusterCase):
     arguments = ()
     group = "prices"  # its root is another peer
-    lost_by_clean_restart = 0
 
     def setUp(self):
         super().setUp()
@@ -113,7 +112,7 @@ class BridgeOfAPeer(ClusterCase):
         self.published_through(self.member, 50)
         self.assertEqual(bridges(self.gateway), [
             bridge | {"url": re.sub(r":\d+/", f":{self.gateway.port}/", bridge["url"]),
-                      "sent": 100, "lost": self.lost_by_clean_restart}
+                      "sent": 100, "lost": 0}
             for bridge in before])
         self.gateway.restart()
         self.wait(self.joined, "the bridges to join again")
@@ -164,7 +163,6 @@ class BridgeOfAPeer(ClusterCase):
 @full_only
 class BridgeOfTheRoot(BridgeOfAPeer):
     group = "bonds"
-    lost_by_clean_restart = 1  # a loss of unknown size, because the root has changed twice
 
     def test_the_gateway_is_the_root(self):
         route = self.founder.query("route", "--group", self.group)
