@@ -134,7 +134,10 @@ class Overlay final : private peer::Host, private net::LinkEvents, private Boots
   // Calls `done` once, with errc::unconfirmed. If this peer or a neighbour cannot save groups
   // because its disk is full, the error names it.
   void explain_unconfirmed(std::function<void(boost::system::error_code)> done);
-  bool forget_peer(const std::string& name) { return bootstrap_.forget(name); }
+  bool forget_peer(const std::string& name) {
+    peer_.expire_ring_standing();
+    return bootstrap_.forget(name);
+  }
   // Whether a group that the ring does not know may be defined on peers that are away.
   bool may_lack_groups();
   const OperationContext& context() const noexcept { return peer_.context(); }

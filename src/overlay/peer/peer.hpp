@@ -41,6 +41,8 @@ class Peer final : private scribe::Events {
   void send_to_gateway(PeerRef to, Buffer data) {
     relaying_.send(to, wire::GatewayData{std::move(data)});
   }
+  // Makes the next operation see a change of Host::ring_standing(), which is otherwise cached.
+  void expire_ring_standing() noexcept { standing_expires_ = MonoTime::min(); }
 
   // --- Layers ---
   scribe::OverlayPeer& overlay() noexcept { return overlay_; }

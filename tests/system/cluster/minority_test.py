@@ -77,6 +77,16 @@ class Restarts(ClusterCase):
         a.cli("ring", "--forget", "b")
         self.assertEqual(standing(a), "majority")
 
+    def test_forgetting_allows_a_deletion_at_once(self):
+        a, *others = peers = self.peers("abcd")
+        self.start_all(peers, peers)
+        a.cli("create", "g")
+        self.cut_power(others)
+        self.wait_for_ring(a)
+        self.assertIn("majority", a.cli("delete", "g", status=1))
+        a.cli("ring", "--forget", *"bcd")
+        a.cli("delete", "g")
+
     def test_former_neighbors_stand_in_for_seeds_that_are_gone(self):
         seed, b, c = self.peers("sbc")
         self.start_all([seed, b, c], [seed])
@@ -179,7 +189,7 @@ class Cuts(ClusterCase):
         self.split({2})
         time.sleep(8)
         writer.send(pub("early"), pub("created"))
-        time.sleep(55)
+        time.sleep(70)  # the subscriptions of the host that is cut off expire after about 65 s
         writer.send(pub("late"))
         time.sleep(3)
         self.split()

@@ -133,6 +133,9 @@ class SplitTest(ClusterCase):
         gateway.launch(*gateway.arguments)
         self.wait_for_ring(gateway, alone)
         self.assertEqual(self.replay(alone), ["1", "2"])
+        self.assertIn("majority", gateway.cli("delete", "orders", status=1))
+        for survivor in gateway, alone:
+            survivor.cli("ring", "--forget", *(peer.name for peer in others if peer is not alone))
         gateway.cli("delete", "orders")
         self.assertNotIn("stored", alone.cli("publish", "orders.eu", "live"))
 

@@ -3,16 +3,18 @@
 import unittest
 
 from bench_runs import bench
-from harness.bench.ring.outages import ROWS
+from harness.bench.ring.outages import RESTARTS, ROWS
 from harness.full_run import full_only
 
 
 class ShortOutage(unittest.TestCase):
     def assert_only_delays(self, row, daemons, seconds):
-        (total,) = bench(f"outages --systems canopy,libnats --rows {row} --hosts {daemons} "
-                         f"--seconds {seconds}")
-        self.assertGreater(total["deliveries"], 0)
-        self.assertEqual(total["promise_failed"], 0)
+        totals = bench(f"outages --systems canopy,libnats --rows {row} --hosts {daemons} "
+                       f"--seconds {seconds}")
+        self.assertEqual(len(totals), 2 if row in RESTARTS else 1)
+        for total in totals:
+            self.assertGreater(total["deliveries"], 0)
+            self.assertEqual(total["promise_failed"], 0)
 
     def test_a_subscriber_is_cut_off(self):
         self.assert_only_delays("cut-subscriber", 6, 5)
