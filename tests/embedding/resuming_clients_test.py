@@ -10,6 +10,7 @@ from harness.full_run import FULL
 from harness.paths import BIN
 from harness.process import free_port
 from harness.waiting import wait_until
+from python_case import canopy
 from ring_case import DEADLINE_S, RingCase, take
 
 NAMES = "news.plain", "news.ordered", "news.durable"
@@ -69,11 +70,16 @@ class RollingRestart(RingCase):
         bridging = self.node(server=servers, data=self.folder / "app")
         url = bridging.open_gateway("127.0.0.1:0", allow_anonymous=True, queue="q")
         bridging.add_bridge(NAMES[0], "q")
-        done = set()
+        done, counted_losses = set(), []
 
         def work(jobs):
-            for job in jobs:
-                done.add(job.data)
+            while True:
+                try:
+                    for job in jobs:
+                        done.add(job.data)
+                    return
+                except canopy.Lost as lost:  # a worker that moves twice within 30 s can be warned
+                    counted_losses.append(lost.count)
 
         for _ in range(4):
             jobs = self.node(server=servers).subscribe(NAMES[0], queue_group="workers")
@@ -87,6 +93,7 @@ class RollingRestart(RingCase):
         for name in NAMES:
             self.assertEqual([each.data for each in matched if each.group == name], sent, name)
         wait_until(lambda: done == set(sent), "all jobs")
+        self.assertEqual(sum(counted_losses), 0)
         depth = f"ApproximateNumberOfMessages</Name><Value>{len(sent)}<"
         wait_until(lambda: depth in self.queued(url), "the bridged messages")
 
