@@ -2,11 +2,12 @@
 // own publishes settle first, because no later subscription could fetch them.
 #include "gateway/aws/http_server.hpp"
 #include "gateway/gateway_core.hpp"
+#include "io/clock.hpp"
 
 namespace canopy::detail {
 namespace {
 
-constexpr std::chrono::seconds settling_time_max{2};
+constexpr std::chrono::seconds settling_time_max{5};
 constexpr std::chrono::seconds last_store_time_max{5};
 
 }  // namespace
@@ -28,7 +29,8 @@ bool GatewayCore::drain(std::chrono::milliseconds time_max) {
 // Refuses further publishes to the bridged groups. Returns whether the earlier ones have completed.
 bool GatewayCore::settle_publishes(std::chrono::steady_clock::time_point deadline) {
   if (!publishes_settled_.valid()) {
-    publishes_settled_ = refuse_publishes(*node_, bridges()->close());
+    publishes_settled_ =
+        refuse_publishes(*node_, bridges()->close(), net::mono_now() + settling_time_max);
     settling_end_ = std::chrono::steady_clock::now() + settling_time_max;
   }
   return publishes_settled_.wait_until(std::min(deadline, settling_end_)) ==

@@ -17,13 +17,16 @@ PublishPause::PublishPause(const std::shared_ptr<NodeCore>& node)
 
 PublishPause::~PublishPause() { resume_(); }
 
-std::future<void> refuse_publishes(NodeCore& node, std::set<GroupName> groups) {
+std::future<void> refuse_publishes(NodeCore& node, std::set<GroupName> groups, MonoTime deadline) {
   const auto settled = std::make_shared<std::promise<void>>();
   std::future<void> future = settled->get_future();
   if (groups.empty() || node.is_client()) return future;  // a broken promise makes it ready
   node.intake().seal();
-  node.mailbox().post_always([&node, groups = std::move(groups), settled] {
-    node.overlay().messaging().gate().close(groups, [settled] { settled->set_value(); });
+  node.mailbox().post_always([&node, groups = std::move(groups), settled, deadline] {
+    node::Messaging& messaging = node.overlay().messaging();
+    messaging.gate().close(groups, [&messaging, groups, settled, deadline] {
+      messaging.when_own_messages_arrived(groups, deadline, [settled] { settled->set_value(); });
+    });
   });
   return future;
 }

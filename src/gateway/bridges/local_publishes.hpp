@@ -12,6 +12,8 @@
 
 #include <canopy/message.hpp>
 
+#include "base/time.hpp"
+
 namespace canopy::detail {
 
 class NodeCore;
@@ -32,8 +34,9 @@ class PublishPause {
   const std::shared_ptr<std::atomic<bool>> has_leaked_ = std::make_shared<std::atomic<bool>>();
 };
 
-// The future is ready once the earlier publishes have completed, or the node is gone.
-std::future<void> refuse_publishes(NodeCore& node, std::set<GroupName> groups);
+// The future is ready once the earlier publishes have completed and have reached the node's own
+// subscriptions, or the node is gone. It does not wait for the subscriptions beyond `deadline`.
+std::future<void> refuse_publishes(NodeCore& node, std::set<GroupName> groups, MonoTime deadline);
 void admit_publishes(NodeCore& node);
 
 }  // namespace canopy::detail

@@ -160,6 +160,16 @@ void Messaging::when_not_created(const GroupName& group, std::function<void()> d
     interest_.early_start().when_not_created(node_.full_name(group), std::move(done));
 }
 
+void Messaging::when_own_messages_arrived(const std::set<GroupName>& groups, MonoTime deadline,
+                                          const std::function<void()>& done) {
+  constexpr Duration poll_interval = std::chrono::milliseconds(10);
+  const auto is_awaited = [this](const GroupName& group) {
+    return node_.scribe().awaits_own_messages(scribe::group_id(node_.full_name(group), Id::bits));
+  };
+  if (node_.host.now() >= deadline || std::ranges::none_of(groups, is_awaited)) return done();
+  node_.host.after(poll_interval, [=, this] { when_own_messages_arrived(groups, deadline, done); });
+}
+
 void Messaging::break_chain(std::uint64_t chain) { node_.scribe().break_chain(chain); }
 
 // The root knows of the subtrees that it has lost, unless the group was founded anew on this side

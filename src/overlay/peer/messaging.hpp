@@ -37,6 +37,10 @@ class Messaging {
     node_.scribe().prefetch_publishes(names);
   }
   PublishGate& gate() noexcept { return gate_; }
+  // Calls `done` once this node's members of these groups have got what the node has published to
+  // them, or at the deadline. A root's acknowledgement can overtake the message in the tree.
+  void when_own_messages_arrived(const std::set<GroupName>& groups, MonoTime deadline,
+                                 const std::function<void()>& done);
   OfflineHold& hold() noexcept { return offline_; }
   HeadStarts& head_starts() noexcept { return memberships_.head_starts(); }
   // As interest::EarlyStart::when_not_created().

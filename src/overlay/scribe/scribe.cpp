@@ -324,6 +324,10 @@ bool Scribe::awaits_own_messages() {
          (parts_->recoveries.exists() && parts_->recoveries->source().is_awaited_by_member());
 }
 
+bool Scribe::awaits_own_messages(const Id& group) {
+  return parts_->recoveries.exists() && parts_->recoveries->source().is_awaited_by_member(group);
+}
+
 MonoTime Scribe::neighbor_returned_at() const { return parts_->core.ring_changes.returned_at(); }
 
 bool Scribe::is_resending() const {

@@ -190,6 +190,7 @@ class Scribe final : public pastry::Application {
   void fetch(const recovery::Fetch& fetch);
   // Whether this node's member has yet to get a message that the node has just published.
   bool awaits_own_messages();
+  bool awaits_own_messages(const Id& group);
   // When a neighbour last came back after it had left or failed.
   MonoTime neighbor_returned_at() const;
   // Whether members are fetching messages that this node has published, or askers lack replies.

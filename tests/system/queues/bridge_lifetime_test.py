@@ -51,6 +51,29 @@ class Embedded(BridgeCase):
         self.let_flow(streams, 50)
         self.assert_arrived(a, streams)
 
+    def test_a_stop_waits_for_own_messages_behind_a_slow_forwarder(self):
+        for name in "abc":
+            gateway = self.start(name, data=True, arguments=["--scribe-children", "1"])
+            bridge(gateway, "g")
+
+        def by_depth():
+            return {node["depth"]: self.gateways[node["name"]]
+                    for node in gateway.query("tree", "g")["nodes"]}
+
+        self.wait(lambda: 2 in by_depth(), "a chain of three")
+        forwarder, leaf = by_depth()[1], by_depth()[2]
+        forwarder.signal(signal.SIGSTOP)
+        try:
+            leaf.cli("publish", "g", "last")
+            leaf.signal(signal.SIGTERM)
+            time.sleep(0.5)
+        finally:
+            forwarder.signal(signal.SIGCONT)
+        self.wait(lambda: not leaf.is_running())
+        leaf.start()
+        self.wait(lambda: column(leaf, "joined") == [True])
+        self.assertEqual((leaf.take_all("g"), column(leaf, "lost")), (["last"], [0]))
+
     def test_a_bridge_is_older_than_its_log(self):
         a = self.start("a", data=True)
         for group, restarts in ("sales", False), ("stock", True):

@@ -57,25 +57,25 @@ std::optional<Mark> Source::mark_of(const Id& group) {
 }
 
 bool Source::is_awaited_by_member() {
-  const MonoTime recently = context_.now() - context_.core.config.outage_max() / 3;
-  for (const auto& [id, stream] : history_.streams()) {
-    if (stream.newest.sent_at < recently) continue;
-    const Group* group = context_.table.find(id);
-    if (group == nullptr || !group->is_member() ||
-        stream.newest.sent_at < group->recovery.joined_at)
-      continue;
-    if (context_.host.oldest_pending(id) != nullptr) return true;
-    if (!group->recovers()) {
-      // No inbox tells what has arrived, so a recent message is taken to be on its way.
-      if (stream.newest.sent_at > context_.now() - context_.heartbeat() / 4) return true;
-      continue;
-    }
-    const Mark mark = mark_of(id).value();
-    const Inbox::Stream* had =
-        group->recovery.inbox ? group->recovery.inbox->find(mark.stream) : nullptr;
-    if ((had != nullptr ? had->index : 0) < mark.index) return true;
-  }
+  for (const auto& [id, stream] : history_.streams())
+    if (is_awaited_by_member(id)) return true;
   return false;
+}
+
+bool Source::is_awaited_by_member(const Id& id) {
+  const auto* stream = history_.find(id);
+  const MonoTime recently = context_.now() - context_.core.config.outage_max() / 3;
+  if (stream == nullptr || stream->newest.sent_at < recently) return false;
+  const Group* group = context_.table.find(id);
+  if (group == nullptr || !group->is_member() || stream->newest.sent_at < group->recovery.joined_at)
+    return false;
+  if (context_.host.oldest_pending(id) != nullptr) return true;
+  // No inbox tells what has arrived, so a recent message is taken to be on its way.
+  if (!group->recovers()) return stream->newest.sent_at > context_.now() - context_.heartbeat() / 4;
+  const Mark mark = mark_of(id).value();
+  const Inbox::Stream* had =
+      group->recovery.inbox ? group->recovery.inbox->find(mark.stream) : nullptr;
+  return (had != nullptr ? had->index : 0) < mark.index;
 }
 
 // --- Fetches ---

@@ -30,6 +30,7 @@ class Source {
   bool is_needed() const { return context_.now() < needed_until_; }
   // Whether one of the last seconds' messages is still on its way back to this node's member.
   bool is_awaited_by_member();
+  bool is_awaited_by_member(const Id& id);
 
   // `from` is empty if the fetch was routed.
   void on_fetch(PeerRef from, const Fetch& fetch);
