@@ -35,6 +35,10 @@ class Failures(unittest.TestCase):
             for outcomes in pool.map(lambda layout: self.simulate("--only", layout), "ab"):
                 self.assertGreater(len(outcomes), 4000)
 
+    def test_a_final_reply_counts_although_the_survey_was_just_repeated(self):
+        [outcome] = self.simulate("--only", "plain/2/quiet/pause/root/a", "--seed", "1")
+        self.assertEqual(outcome["reports"], 0)
+
     def test_the_manuals_table_shows_the_simulated_effects(self):
         page = (SOURCE / "docs/reference/failures.md").read_text(encoding="utf-8")
         rows = re.findall(r"(?m)^\| .* \(`([\w-]+)`\) \| (\w+) \| (\w+) \| (\w+) \|$", page)

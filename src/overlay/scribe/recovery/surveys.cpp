@@ -18,8 +18,9 @@ void Surveys::on_survey(Group& group, PeerRef from, const wire::RecoveryData& da
     const bool has_room = add_witness(open.former_roots, peer);
     if (!has_room) return;
   }
-  // The asker's oldest question stays, or its repeats would outrun the answers of a slow link.
-  if (open.askers.count(from) > 1) open.askers.erase(std::prev(open.askers.upper_bound(from)));
+  // The asker's oldest question stays, or its repeats would outrun the answers of a slow link. So
+  // does its previous one, whose final reply may be on its way while the oldest is out of date.
+  if (open.askers.count(from) > 2) open.askers.erase(std::next(open.askers.lower_bound(from)));
   open.askers.emplace(from, Asker{survey.number, last_number_ + 1});
   const MonoTime due = open.passed_at + context_.heartbeat() / survey_pause_share;
   open.is_due = true;

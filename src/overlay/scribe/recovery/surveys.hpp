@@ -33,7 +33,7 @@ class Surveys {
   };
   // The surveys of one group that have no final reply yet.
   struct Open {
-    std::multimap<PeerRef, Asker> askers;  // It has each asker's oldest and newest survey.
+    std::multimap<PeerRef, Asker> askers;  // It has each asker's oldest and two newest surveys.
     wire::Peers former_roots;              // The root must hear these witnesses before it answers.
     MonoTime passed_at = MonoTime::min();
     std::uint64_t passed = 0;  // The number of the survey that was passed on last.
