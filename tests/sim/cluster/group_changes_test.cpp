@@ -119,6 +119,11 @@ TEST_F(GroupChanges, ReachAPublisherThatHasYetToRejoinTheTablesTree) {
   for (const std::uint64_t seed : {219, 222, 534}) EXPECT_TRUE(run(seed, Victim::table_parent));
 }
 
+TEST_F(GroupChanges, AreNotBypassedByAMemberThatIsStillFetching) {
+  EXPECT_TRUE(run(1107, Victim::root));
+  EXPECT_TRUE(run(486, Victim::table_parent));
+}
+
 // Without a failure, what is acknowledged while a group is deleted or created again arrives.
 class GroupLives : public GroupChanges {
  protected:

@@ -84,9 +84,11 @@ class Resuming : public ClusterFixture {
     SCOPED_TRACE(testing::Message()
                  << record.name << " at " << record.node << " " << record.queue_group);
     EXPECT_EQ(missing, std::vector<std::size_t>());
-    EXPECT_EQ(record.losses.size(), 0U);
+    const bool may_be_warned = allows_warned_workers && !record.queue_group.empty();
+    for (const LossRecord& loss : record.losses) EXPECT_TRUE(may_be_warned && loss.count == 0);
   }
 
+  bool allows_warned_workers = false;
   Duration stall_max{};  // of the pauses with which work_until() hits random peers
   Random random{1};
 };
@@ -516,8 +518,11 @@ TEST_F(Resuming, RestartsOfPeersWithoutPublishersAreNotReported) {
 
 TEST_F(Resuming, RollingRestartsLoseNothingOnBusyHosts) {
   stall_max = 500ms;
+  // If stalls delay a worker's join, publishers cannot tell whether they have passed it over.
+  allows_warned_workers = true;
   for (config.seed = 1; config.seed <= (is_full_run() ? 100U : 3U); ++config.seed)
     restart_in_turn(6, 2, GroupMode{});
+  allows_warned_workers = false;
   for (const std::uint64_t seed : {16U, 25U, 31U}) {  // a stall once caused a warning
     config.seed = seed;
     restart_in_turn(6, 2, GroupMode{});

@@ -157,6 +157,7 @@ void Inbox::fill(Stream& stream, const Page& page, MonoTime made_at, MonoTime jo
     advance(stream, batch.index - batch.count, false, now, output);
     const bool precedes_join = !stream.started && time_of(batch.age_ms, made_at) < joined_at;
     if (batch.index <= stream.index || precedes_join) continue;
+    if (!output.takes(batch)) return release(stream, now, output);
     wire::Multicast message = multicast_from(stream.id, batch);
     accounted += batch.count;
     accept(stream, message);

@@ -25,6 +25,8 @@ class Inbox {
     // Takes a batch that was held back, or else one that was fetched.
     virtual void deliver(wire::Multicast&& message, bool was_held) = 0;
     virtual void lose(std::uint64_t count) = 0;
+    // Whether a fetched batch may be delivered. If not, the hole stays open from there on.
+    virtual bool takes(const KeptBatch& /*batch*/) const { return true; }
 
    protected:
     ~Output() = default;

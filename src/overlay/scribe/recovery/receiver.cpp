@@ -52,9 +52,17 @@ class Receiver::Delivery final : public Inbox::Output {
     if (!was_held) receiver_.context_.core.counters.messages_recovered += message.count;
     latest_ = std::make_unique<wire::Multicast>(std::move(message));
   }
+  // A position shows that a create has made the group ordered, which this member has yet to learn.
+  // It then gets the batch in its order, and would have it twice.
+  bool takes(const KeptBatch& batch) const override {
+    const bool is_ordered = batch.position && (batch.flags & KeptBatch::stored) == 0;
+    return !is_ordered || group_.order || group_.former_order;
+  }
   void lose(std::uint64_t count) override {
     flush(false);
-    receiver_.context_.host.report_loss(group_, id_, count, LossCause::peer_failure);
+    // If the group has just got an order or a log, some of the messages may still come from there.
+    const std::uint64_t certain = group_.recovers() ? count : 0;
+    receiver_.context_.host.report_loss(group_, id_, certain, LossCause::peer_failure);
   }
 
   void flush(bool is_exact) {
