@@ -104,7 +104,8 @@ class Fuzz(unittest.TestCase):
                  (91319, "a worker joined in a partition, and was away when that ended"),
                  (91821, "the checker expected a report from a peer outside the tree"),
                  (93477, "a log's worker joined in a partition, and missed a subject"),
-                 (94926, "a simulated client forgot its absence at a stopping peer")]
+                 (94926, "a simulated client forgot its absence at a stopping peer"),
+                 (618, "a peer stopped collecting jobs while a log was still storing some")]
         for seed, fault in sample(seeds):
             result = fuzz("--whole", "--seeds", str(seed))
             self.assertEqual(result.returncode, 0, f"{fault}: {result.stderr}")

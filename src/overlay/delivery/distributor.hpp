@@ -37,6 +37,17 @@ class Distributor {
   // Older peers would not report the loss of kept copies if this peer failed.
   void set_has_older_peers(bool has) noexcept { has_older_peers_ = has; }
   void tick();
+  // Whether a publish waits for a root or a log, whose answer may give queue groups further jobs.
+  bool expects_jobs() const {
+    const auto is_awaited = [](const channel::PendingBatch::Item& item) {
+      return item.verdict == channel::PendingBatch::Verdict::awaited;
+    };
+    return std::ranges::any_of(batches_, [&](const auto& entry) {
+      const channel::PendingBatch& batch = entry.second;
+      return batch.incomplete != 0 &&
+             (batch.has_logs || std::ranges::any_of(batch.items, is_awaited));
+    });
+  }
   // Counts the messages that succeeded for their publisher, although a queue group missed them.
   std::uint64_t unassigned() const noexcept { return unassigned_; }
   // These count the messages that took routes, and those that went through a tree instead.

@@ -37,7 +37,7 @@ class Handbacks {
     // Passes to add() the waiting jobs that their publishers will not send again. Then it fails all
     // publishes that wait for a member with shutting_down.
     std::function<void()> abandon_publishes;
-    std::function<bool()> has_waiting_jobs;   // It says whether abandon_publishes would add any.
+    std::function<bool()> has_waiting_jobs;   // It says whether abandon_publishes may add any.
     std::function<void()> stop_keeping_jobs;  // Jobs that start to wait now will not be collected.
     std::function<void(const Destination&, std::uint64_t count, errc reason)> discarded = {};
   };

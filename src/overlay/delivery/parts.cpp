@@ -95,7 +95,9 @@ Handbacks::Hooks Parts::handback_hooks() {
             distributor_.dispatcher().shut_down();
             flush();
           },
-          [this] { return distributor_.dispatcher().has_waiting_jobs(); },
+          [this] {
+            return distributor_.dispatcher().has_waiting_jobs() || distributor_.expects_jobs();
+          },
           [this] { distributor_.dispatcher().stop_keeping_jobs(); }};
 }
 
