@@ -65,7 +65,10 @@ class FifthReleaseTest(unittest.TestCase):
     @full_only  # tests/embedding runs the current version of this program with the first header
     def test_misuse_still_gives_errors(self):
         misuse = self.released / "tests/embedding/programs/misuse.c"
-        self.assertRegex(run(*self.compile(misuse.read_text())), "^ok ")
+        # The program of 0.5.0 expects a replacement to remove a host's own file, which was a fault.
+        source = re.sub(r'TRUE\(strstr\(text, "\\"lost_count.*',
+                        'TRUE(access("host/app/own", F_OK) == 0);', misuse.read_text())
+        self.assertRegex(run(*self.compile(source)), "^ok ")
 
     def test_the_package_keeps_its_names_and_signatures(self):
         released, current = (json.loads(run(*self.python(tree), library_interface.__file__))
