@@ -8,11 +8,13 @@
 
 // In the enclosing namespace, these names would make GCC warn of shadowing in every header that a
 // unity build includes later.
-namespace canopy::scribe::inline cast {
+namespace canopy::scribe {
+inline namespace cast {
 
 inline constexpr MonoTime start{std::chrono::hours(1)};
 inline const PeerRef ann{1};
 inline const PeerRef bob{2};
 inline const PeerRef cid{3};
 
-}  // namespace canopy::scribe::inline cast
+}  // namespace cast
+}  // namespace canopy::scribe
