@@ -1,7 +1,6 @@
 // The state of one bridge, for the files that implement Bridges.
 #pragma once
 
-#include <deque>
 #include <optional>
 
 #include <boost/asio/post.hpp>
@@ -15,11 +14,6 @@
 #include "overlay/peer/subscriptions/subscription_reader.hpp"
 
 namespace canopy::detail {
-
-// A name with an '@' would be taken for one with its creator.
-inline std::string shown_name(const GroupName& group, const std::string& cluster) {
-  return group.to_string(group.name.find('@') != std::string::npos ? "" : cluster);
-}
 
 // Leaves the default creator to the node, because that of a client is its daemon's.
 inline GroupName relative_name(const GroupName& group, const std::string& cluster) {
@@ -43,7 +37,7 @@ inline bool is_gone(const queue::Error& error) {
   return code == errc::no_such_queue || code == errc::no_such_bridge;
 }
 
-struct Bridges::Bridge {
+struct Bridges::Bridge : Backlog {
   enum class Stage : std::uint8_t {
     listening,  // or trying to join
     lingering,  // it is ending, and waits for the messages that are on their way to it
@@ -82,9 +76,8 @@ struct Bridges::Bridge {
     log_start,  // the group has got a log since the bridge was added
   };
 
-  Bridge(queue::BridgeName named, std::string source, const boost::asio::any_io_executor& executor)
-      : name(std::move(named)),
-        group{std::move(source), name.group.creator},
+  Bridge(Backlog begun, const boost::asio::any_io_executor& executor)
+      : Backlog(std::move(begun)),
         join_timer(executor),
         send_timer(executor),
         commit_timer(executor),
@@ -135,7 +128,7 @@ struct Bridges::Bridge {
     const Part part = *sending;
     sending.reset();
     if (part.position != StreamPosition{}) stored_position = part.position;
-    received.erase(received.begin(), received.begin() + static_cast<std::ptrdiff_t>(part.messages));
+    erase_first(part.messages);
     lost -= part.lost;
     if (part.messages != 0) progress_at = net::mono_now();
   }
@@ -144,17 +137,10 @@ struct Bridges::Bridge {
     for (const auto& operation : std::exchange(removals, {})) operation->complete(error);
   }
 
-  const queue::BridgeName name;
-  const GroupName group;
   const WallTime added_at = net::wall_now();  // or loaded
   std::string filter;
-  std::string shown_group;
   Stage stage = Stage::listening;
-  BridgeCounts counts;      // as the queue has them
-  std::uint64_t lost = 0;   // in addition
-  StreamPosition position;  // after the last event received; stored with that event
-  std::string cursor;       // the same; with a log, the name of the bridge's consumer instead
-  StreamPosition stored_position;
+  BridgeCounts counts;  // as the queue has them
   std::string problem;
   std::string log_problem;          // a subscription waits for a missing log without an event
   std::uint64_t log_check = 0;      // the number of its last one
@@ -163,7 +149,6 @@ struct Bridges::Bridge {
 
   // Joining:
   boost::asio::steady_timer join_timer;
-  Subscription subscription;
   Subscription stand_in;              // listens to the name while the group is deleted
   std::set<MessageId> from_stand_in;  // which the subscription may repeat
   std::size_t before_join = 0;        // the events that the stand-in had when the latest join began
@@ -176,14 +161,12 @@ struct Bridges::Bridge {
 
   // Copying:
   boost::asio::steady_timer send_timer;
-  std::deque<Message> received;
   // It is set from next_part() until the part is stored, refused or given up, also while it waits
   // to be sent again. Whatever abandons a part must also raise `attempt`.
   std::optional<Part> sending;
-  std::uint64_t attempt = 0;                // the outcomes of earlier ones are ignored
-  bool has_news = false;                    // a part is due even without messages
-  bool may_have_lost_backlog = false;       // in the previous run; until its first events
-  std::shared_ptr<BacklogMark::Hold> mark;  // active while anything is not stored
+  std::uint64_t attempt = 0;           // the outcomes of earlier ones are ignored
+  bool has_news = false;               // a part is due even without messages
+  bool may_have_lost_backlog = false;  // in the previous run; until its first events
 
   // Telling a log how far it has got:
   boost::asio::steady_timer commit_timer;

@@ -1,7 +1,6 @@
 // The part of Bridges that takes messages from a subscription, and sends them to the queue.
 #include "gateway/bridges/bridge.hpp"
 #include "io/log.hpp"
-#include "overlay/peer/common/values.hpp"
 
 namespace canopy::detail {
 
@@ -9,30 +8,12 @@ using boost::system::error_code;
 
 namespace {
 
-// A part ends with the message that reaches one of these limits.
-constexpr std::size_t batch_messages_max = 512;
-constexpr std::size_t batch_bytes_max = std::size_t{2} << 20;
-
 constexpr std::chrono::milliseconds send_pause{200};
 
 // Whether the same can be taken in a while.
 bool passes(queue::ErrorCode code) {
   return code == queue::ErrorCode::service_unavailable ||
          code == queue::ErrorCode::request_throttled;
-}
-
-std::size_t content_bytes(const Message& message) {
-  std::size_t bytes = message.payload.size();
-  for (const auto& [key, value] : message.headers) bytes += key.size() + value.size();
-  return bytes;
-}
-
-queue::Multicast to_multicast(const Message& message) {
-  const std::string_view bytes = message.payload.view();
-  return {{node::to_id(message.id.publisher), message.id.incarnation, message.id.sequence},
-          message.headers,
-          Buffer(std::shared_ptr<const char[]>(message.payload.owner(), bytes.data()), 0,
-                 bytes.size())};
 }
 
 std::string place_of(const Message& message) {
@@ -73,7 +54,7 @@ bool Bridges::watch(const BridgePtr& bridge) {
 }
 
 void Bridges::receive(const BridgePtr& bridge) {
-  auto events = SubscriptionReader::of(bridge->subscription).poll(batch_messages_max, {}).events;
+  auto events = SubscriptionReader::of(bridge->subscription).poll(part_messages_max, {}).events;
   const StreamPosition position = bridge->subscription.position();
   if (!bridge->reads_log() && durable::is_log_epoch(position.epoch)) {
     // A create has made the group durable. The bridge reads these messages from its log, which may
@@ -155,16 +136,8 @@ void Bridges::lose(Bridge& bridge, std::uint64_t count) {
 }
 
 queue::SendMulticasts Bridges::next_part(Bridge& bridge) const {
-  queue::SendMulticasts action{bridge.name, bridge.shown_group, {}, bridge.lost};
-  std::size_t bytes = 0;
-  for (const Message& message : bridge.received) {
-    if (bytes >= batch_bytes_max || action.multicasts.size() == batch_messages_max) break;
-    bytes += content_bytes(message);
-    action.multicasts.push_back(to_multicast(message));
-    if (message.group.name != bridge.group.name)
-      action.multicasts.back().shown_group =
-          shown_name({message.group.name, bridge.group.creator}, cluster_);
-  }
+  queue::SendMulticasts action = bridge.first_part(cluster_);
+  action.lost = bridge.lost;
   if (action.multicasts.size() == bridge.received.size()) {
     action.position = bridge.position;
     action.cursor = bridge.cursor;

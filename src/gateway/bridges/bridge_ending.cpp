@@ -172,24 +172,20 @@ void Bridges::retire() {
   service_ = nullptr;
   pause_.reset();
   for (const BridgePtr& bridge : all()) {
-    let_subscription_wait(*bridge);
+    let_backlog_wait(*bridge);
     queue_has_gone(bridge);
   }
 }
 
-// A bridge that reads a log can always resume.
-void Bridges::let_subscription_wait(Bridge& bridge) {
-  const bool is_listening = bridge.stage == Bridge::Stage::listening && bridge.is_joined();
-  if (!is_listening || bridge.reads_log() || bridge.stand_in) return;
-  waiting_->put(bridge.name,
-                {.subscription = std::exchange(bridge.subscription, {}),
-                 .received = std::exchange(bridge.received, {}),
-                 .position = bridge.position,
-                 .cursor = bridge.cursor,
-                 .stored_position = bridge.stored_position,
-                 .lost = bridge.lost,
-                 .mark = bridge.mark},
-                net::mono_now());
+// A bridge that reads a log can always resume. Only one that simply listens keeps its subscription.
+void Bridges::let_backlog_wait(Bridge& bridge) {
+  if (bridge.reads_log() && !bridge.stand_in) return;
+  if (bridge.stage != Bridge::Stage::listening || !bridge.is_joined() || bridge.stand_in) {
+    take_stand_in(bridge);
+    bridge.end_subscription();
+    if (bridge.received.empty()) return;
+  }
+  waiting_->put(std::exchange(static_cast<Backlog&>(bridge), {}));
   bridge.on(Bridge::JoinEvent::left);
 }
 
@@ -226,6 +222,7 @@ void Bridges::store_forwarded(queue::SendMulticasts action,
       return done(is_gone ? errc::conflict : errc::unavailable, false);
     }
     const BridgePtr bridge = self.find(name);
+    if (bridge) self.update_counts(*bridge, get<queue::Bridge>(*outcome).counts);
     done({}, bridge && (bridge->is_joined() || bridge->stand_in));
   });
 }

@@ -177,22 +177,6 @@ void Bridges::joined(const BridgePtr& bridge, Subscription subscription) {
   advance(bridge);
 }
 
-// Returns whether the bridge goes on with the subscription that it had before its partition closed.
-bool Bridges::take_over_subscription(const BridgePtr& bridge, const queue::Bridge& known) {
-  auto backlog = waiting_ ? waiting_->take(known) : std::nullopt;
-  if (!backlog) return false;
-  bridge->subscription = std::move(backlog->subscription);
-  bridge->received = std::move(backlog->received);
-  bridge->position = backlog->position;
-  bridge->cursor = std::move(backlog->cursor);
-  bridge->lost = backlog->lost;
-  bridge->mark = std::move(backlog->mark);
-  bridge->has_news = true;
-  bridge->on(Bridge::JoinEvent::succeeded);
-  advance(bridge);
-  return true;
-}
-
 void Bridges::answer_additions(Bridge& bridge) const {
   for (const auto& operation : std::exchange(bridge.additions, {}))
     operation->complete({}, info(bridge));

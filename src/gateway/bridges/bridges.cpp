@@ -54,6 +54,17 @@ bool is_valid_source(const std::string& source) {
          (filter_in(source).empty() || pattern_error(filter_in(source)).empty());
 }
 
+Backlog empty_backlog(const queue::Bridge& known, const std::string& cluster) {
+  Backlog backlog;
+  backlog.name = known.name;
+  backlog.group = {name_in(known.name.group.name), known.name.group.creator};
+  backlog.shown_group = shown_name(backlog.group, cluster);
+  backlog.position = known.position;
+  backlog.cursor = known.cursor;
+  backlog.stored_position = known.position;
+  return backlog;
+}
+
 }  // namespace
 
 std::optional<queue::QueueName> bridged_queue(const std::string& queue,
@@ -211,14 +222,18 @@ std::vector<Bridges::BridgePtr> Bridges::all() const {
 Bridges::BridgePtr Bridges::ensure(const queue::Bridge& known) {
   BridgePtr& bridge = bridges_[known.name];
   if (bridge) return bridge;
-  bridge = std::make_shared<Bridge>(known.name, name_in(known.name.group.name), executor_);
-  bridge->shown_group = shown_name(bridge->group, cluster_);
+  auto waiting = waiting_ ? waiting_->take(known) : std::nullopt;
+  bridge = std::make_shared<Bridge>(waiting ? std::move(*waiting) : empty_backlog(known, cluster_),
+                                    executor_);
   bridge->filter = filter_in(known.name.group.name);
   bridge->counts = known.counts;
-  bridge->position = known.position;
-  bridge->cursor = known.cursor;
-  bridge->stored_position = known.position;
-  if (take_over_subscription(bridge, known)) return bridge;
+  if (bridge->subscription) {
+    // It goes on with the subscription that it had before its partition closed.
+    bridge->on(Bridge::JoinEvent::succeeded);
+    bridge->has_news = true;
+    advance(bridge);
+    return bridge;
+  }
   if (!bridge->reads_log()) bridge->pause = pause_;
   bridge->may_have_lost_backlog = mark_ && mark_->was_set() && bridge->has_position();
   // The mark stays set until the loss has been stored.

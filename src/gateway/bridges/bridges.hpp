@@ -79,12 +79,12 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
 
   // From now on, queues may come and go with their bridges.
   void join_cluster(std::shared_ptr<WaitingBridges> waiting);
-  // The partition is closing, so all bridges end. Their subscriptions wait for it to open again.
+  // The partition is closing, so all bridges end. Their backlogs wait for it to open again.
   void retire();
   // Whether it has retired or stopped.
   bool is_over() const;
-  // A gateway of 0.4.0 or 0.5.0 stores no cursor. Instead it passes on what it receives, until it
-  // is told that this bridge has joined its group. `done` gets errc::conflict if no more is needed.
+  // Stores a part of the backlog of the queue's previous owner. A gateway of 0.4.0 or 0.5.0 goes on
+  // until this bridge has joined its group. `done` gets errc::conflict if the bridge is gone.
   void store_forwarded(queue::SendMulticasts action,
                        const std::function<void(errc, bool has_joined)>& done);
 
@@ -121,7 +121,6 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void join_failed(const BridgePtr& bridge, boost::system::error_code error);
   void note_deletion(const BridgePtr& bridge);
   void joined(const BridgePtr& bridge, Subscription subscription);
-  bool take_over_subscription(const BridgePtr& bridge, const queue::Bridge& known);
   void answer_additions(Bridge& bridge) const;
   void join_stand_in(const BridgePtr& bridge);
   void take_stand_in(Bridge& bridge);
@@ -156,7 +155,7 @@ class Bridges final : public BridgeSet, public std::enable_shared_from_this<Brid
   void give_up(Bridge& bridge);
   void store_rest(const BridgePtr& bridge, std::unique_lock<std::mutex>& lock,
                   std::chrono::steady_clock::time_point deadline);
-  void let_subscription_wait(Bridge& bridge);
+  void let_backlog_wait(Bridge& bridge);
   void queue_has_gone(const BridgePtr& bridge);
   void end(const BridgePtr& bridge);
 

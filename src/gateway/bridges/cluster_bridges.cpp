@@ -2,7 +2,6 @@
 
 #include <boost/asio/post.hpp>
 
-#include "io/clock.hpp"
 #include "storage/dispatch/request.hpp"
 
 namespace canopy::detail {
@@ -26,7 +25,7 @@ void ignore_list(error_code /*error*/, const std::vector<BridgeInfo>& /*bridges*
 }  // namespace
 
 struct ClusterBridges::Order {
-  // Only gateways of 0.4.0 and 0.5.0 send `feed`. They take `discard` for `list`.
+  // `feed` carries a part of a backlog. Gateways of 0.4.0 and 0.5.0 take `discard` for `list`.
   enum class Verb : std::uint8_t { list, add, remove, feed, discard };
   Verb verb = Verb::list;
   GroupName group;
@@ -151,12 +150,23 @@ void ClusterBridges::list(Completion<std::vector<BridgeInfo>> done) {
 
 void ClusterBridges::reconcile_at(const queue::QueueName& queue) { send(queue, {}, ignore_list); }
 
+// The answer is posted, because it may come while the lock is held.
+void ClusterBridges::send_for_backlog(const WaitingBridges::Ticket& ticket, const Order& order) {
+  const auto go_on = [weak = weak_from_this(), ticket](error_code error) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (const auto part = self->waiting_->answered(ticket, error))
+      self->send_for_backlog(ticket, {Order::Verb::feed, {}, queue::pack(*part)});
+  };
+  send(ticket.first.queue, order, [executor = executor_, go_on](error_code error, const auto&) {
+    boost::asio::post(executor, std::bind_front(go_on, error));
+  });
+}
+
 void ClusterBridges::reconcile() {
-  // If the queue is served here, the listing makes its bridge take the subscription first.
-  for (const WaitingBridges::Check& check : waiting_->start_checks(net::mono_now()))
-    send(check.name.queue, {}, [waiting = waiting_, check](error_code error, const auto&) {
-      waiting->end_check(check, !error || error == errc::no_such_queue);
-    });
+  // A backlog begins with a listing. If its queue is served here, that makes a bridge take it over.
+  for (const WaitingBridges::Ticket& ticket : waiting_->start_requests())
+    send_for_backlog(ticket, {});
   const std::lock_guard lock(mutex_);
   if (router_ == nullptr) return;
   std::erase_if(running_, [this](const auto& bridges) {

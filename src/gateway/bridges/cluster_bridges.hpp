@@ -20,7 +20,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
         place_(std::move(place)),
         cluster_(std::move(cluster)),
         mark_(std::move(mark)),
-        waiting_(std::make_shared<WaitingBridges>(mark_)),
+        waiting_(std::make_shared<WaitingBridges>(cluster_, mark_)),
         router_(&router) {}
 
   // Runs the bridges of one partition. It must not outlive this object. `running` are bridges
@@ -49,6 +49,7 @@ class ClusterBridges final : public BridgeSet, public std::enable_shared_from_th
   using Done = std::function<void(boost::system::error_code, std::vector<BridgeInfo>)>;
 
   void send(const std::optional<queue::QueueName>& queue, const Order& order, const Done& done);
+  void send_for_backlog(const WaitingBridges::Ticket& ticket, const Order& order);
 
   const NodeRef node_;
   const boost::asio::any_io_executor executor_;

@@ -1,49 +1,61 @@
 #include "gateway/bridges/waiting_bridges.hpp"
 
+#include <canopy/error.hpp>
+
 namespace canopy::detail {
 
-namespace {
-
-constexpr std::chrono::minutes wait_max{10};
-
-}  // namespace
-
-void WaitingBridges::put(const queue::BridgeName& name, Backlog backlog, MonoTime now) {
+void WaitingBridges::put(Backlog backlog) {
   const std::lock_guard lock(mutex_);
   ++entries_made_;
-  entries_.insert_or_assign(name, Entry{std::move(backlog), entries_made_, now + wait_max});
+  Ticket ticket{backlog.name, entries_made_};
+  entries_.emplace(std::move(ticket), Entry{std::move(backlog), std::nullopt});
 }
 
-std::optional<WaitingBridges::Backlog> WaitingBridges::take(const queue::Bridge& known) {
+std::optional<Backlog> WaitingBridges::take(const queue::Bridge& known) {
   const std::lock_guard lock(mutex_);
-  auto taken = entries_.extract(known.name);
-  if (!taken) return std::nullopt;
-  Backlog& backlog = taken.mapped().backlog;
-  // The last part may have been stored without an answer. The queue then drops its repeats.
-  if (known.position != backlog.stored_position && known.position != backlog.position)
-    return std::nullopt;
-  return std::move(backlog);
-}
-
-std::vector<WaitingBridges::Check> WaitingBridges::start_checks(MonoTime now) {
-  const std::lock_guard lock(mutex_);
-  const auto is_overdue = [now](const auto& entry) { return now >= entry.second.deadline; };
-  if (std::erase_if(entries_, is_overdue) != 0 && mark_) mark_->keep_set();
-  std::vector<Check> checks;
-  for (auto& [name, entry] : entries_) {
-    if (entry.is_being_checked) continue;
-    entry.is_being_checked = true;
-    checks.push_back({name, entry.number});
+  for (auto entry = entries_.lower_bound({known.name, 0});
+       entry != entries_.end() && entry->first.first == known.name; ++entry) {
+    const Backlog& backlog = entry->second.backlog;
+    // The last part may have been stored without an answer. The queue then drops its repeats.
+    const bool continues =
+        known.position == backlog.stored_position || known.position == backlog.position;
+    if (backlog.subscription && continues)
+      return std::move(entries_.extract(entry).mapped().backlog);
   }
-  return checks;
+  return std::nullopt;
 }
 
-void WaitingBridges::end_check(const Check& check, bool is_served) {
+std::vector<WaitingBridges::Ticket> WaitingBridges::start_requests() {
   const std::lock_guard lock(mutex_);
-  const auto found = entries_.find(check.name);
-  if (found == entries_.end() || found->second.number != check.entry) return;
-  found->second.is_being_checked = false;
-  if (is_served) entries_.erase(found);
+  std::vector<Ticket> tickets;
+  for (auto& [ticket, entry] : entries_) {
+    if (entry.request) continue;
+    entry.request = 0;
+    tickets.push_back(ticket);
+  }
+  return tickets;
+}
+
+std::optional<queue::SendMulticasts> WaitingBridges::answered(const Ticket& ticket,
+                                                              boost::system::error_code error) {
+  const std::lock_guard lock(mutex_);
+  const auto found = entries_.find(ticket);
+  if (found == entries_.end()) return std::nullopt;
+  auto& [backlog, request] = found->second;
+  const std::size_t sent = request.value_or(0);
+  request.reset();
+  const bool is_needless = error == errc::no_such_queue || error == errc::conflict;
+  if (error && !is_needless) return std::nullopt;
+
+  backlog.erase_first(sent);
+  backlog.end_subscription();
+  if (is_needless || backlog.received.empty()) {
+    entries_.erase(found);
+    return std::nullopt;
+  }
+  queue::SendMulticasts part = backlog.first_part(cluster_);
+  request = part.multicasts.size();
+  return part;
 }
 
 void WaitingBridges::clear() {

@@ -1,69 +1,55 @@
-// The subscriptions and backlogs of bridges whose partition has closed.
+// The backlogs of bridges whose partition has closed.
 //
-// A partition closes after an outage of its database, and usually opens again at the same gateway.
-// By then the publishers may have forgotten the oldest messages, so a bridge could not resume.
-// Its subscription therefore waits here until some gateway serves the queue again. Thread-safe.
+// A partition closes after an outage of its database. By then the publishers may have forgotten the
+// oldest messages, so a new bridge could not resume. The backlog therefore waits here until the
+// queue is served again. If the partition has opened at this gateway, its bridge takes the backlog
+// over. Otherwise the messages are passed on to the queue, which drops those that it already has.
+// Like a running bridge, a backlog waits for as long as its queue exists. Thread-safe.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include <canopy/subscription.hpp>
-
-#include "base/time.hpp"
-#include "gateway/bridges/backlog_mark.hpp"
-#include "storage/queue/api/actions.hpp"
+#include "gateway/bridges/backlog.hpp"
 
 namespace canopy::detail {
 
 class WaitingBridges {
  public:
-  // The members are those of Bridges::Bridge.
-  struct Backlog {
-    Subscription subscription;
-    std::deque<Message> received;
-    StreamPosition position;
-    std::string cursor;
-    StreamPosition stored_position;
-    std::uint64_t lost = 0;
-    std::shared_ptr<BacklogMark::Hold> mark;
-  };
-  // A question whether a queue is served. Its answer concerns only the backlog that it was for.
-  struct Check {
-    queue::BridgeName name;
-    std::uint64_t entry = 0;
-  };
+  // Identifies a backlog. A bridge that has moved away and back can leave a second one.
+  using Ticket = std::pair<queue::BridgeName, std::uint64_t>;
 
-  explicit WaitingBridges(std::shared_ptr<BacklogMark> mark) : mark_(std::move(mark)) {}
+  WaitingBridges(std::string cluster, std::shared_ptr<BacklogMark> mark)
+      : cluster_(std::move(cluster)), mark_(std::move(mark)) {}
 
-  void put(const queue::BridgeName& name, Backlog backlog, MonoTime now);
+  void put(Backlog backlog);
   // Returns nothing if the queue has stored something else since, at another gateway.
   std::optional<Backlog> take(const queue::Bridge& known);
 
-  // Drops the backlogs that have waited too long, and returns a check for each other one that has
-  // none under way.
-  std::vector<Check> start_checks(MonoTime now);
-  // If the queue is served and the backlog is still here, another gateway has resumed the bridge.
-  void end_check(const Check& check, bool is_served);
+  // Returns the backlogs that have no request under way. The caller asks for the queue of each.
+  std::vector<Ticket> start_requests();
+  // Takes the outcome of a backlog's request, and returns the part to send as its next request.
+  std::optional<queue::SendMulticasts> answered(const Ticket& ticket,
+                                                boost::system::error_code error);
   void clear();
 
  private:
   struct Entry {
-    Backlog backlog;
-    std::uint64_t number = 0;
-    MonoTime deadline;
-    bool is_being_checked = false;
+    Backlog backlog;  // It has no subscription once its messages are being passed on.
+    // The number of messages in the request that is under way, if there is one.
+    std::optional<std::size_t> request;
   };
 
+  const std::string cluster_;
   const std::shared_ptr<BacklogMark> mark_;  // null if bridges are not stored
 
   std::mutex mutex_;
-  std::map<queue::BridgeName, Entry> entries_;
+  std::map<Ticket, Entry> entries_;
   std::uint64_t entries_made_ = 0;
 };
 

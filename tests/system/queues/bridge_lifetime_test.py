@@ -343,22 +343,42 @@ class OnPostgres(PostgresCase, BridgeCase):
         self.let_flow(streams, 200 if FULL else 50)
         self.assert_arrived(a, streams)
 
-    def test_a_backlog_outlasts_the_database_and_its_publisher(self):
+    def stop_the_database_and_publish(self):
+        """Returns two gateways, and the messages that only their bridges have, by group."""
         a, b = self.start("a"), self.start("b")
         groups = [f"g{each}.fifo" for each in range(6)]
         for group in groups:
             bridge(a, group, "best-effort")
         self.wait_for_owners(a, "aabb")
+        self.wait(lambda: a.succeeds("bridge", "list") and all(column(a, "joined")))
         publisher = self.start("p", arguments=[])
         self.cluster.primary.stop()
         bodies = {group: publish_numbers(publisher, group, 1000) for group in groups}
         self.assertEqual(publisher.stop(), 0)
-        self.cluster.primary.start()
+        return a, b, bodies
+
+    def assert_stored(self, a, b, bodies):
         self.wait(lambda: a.is_ready() and b.is_ready() and a.succeeds("bridge", "list"))
-        for group in groups:
-            self.wait(lambda: a.depth(group) >= 1000, group)
-            self.assertEqual(a.take_all(group), bodies[group])
+        for group, expected in bodies.items():
+            self.wait(lambda: a.depth(group) >= len(expected), group)
+            self.assertEqual(a.take_all(group), expected)
+
+    def test_a_backlog_waits_for_its_partition_to_open_again(self):
+        self.arguments += ["--storage-lease", "1min"]  # so that no partition moves
+        a, b, bodies = self.stop_the_database_and_publish()
+        self.cluster.primary.start()
+        self.assert_stored(a, b, bodies)
         self.assertEqual(set(column(a, "lost")), {0}, a.cli("bridge", "list"))
+
+    def test_a_backlog_follows_its_partition_to_another_gateway(self):
+        a, b, bodies = self.stop_the_database_and_publish()
+        a.signal(signal.SIGSTOP)
+        try:
+            self.cluster.primary.start()
+            self.wait_for_owners(b, "bbbb")
+        finally:
+            a.signal(signal.SIGCONT)
+        self.assert_stored(a, b, bodies)
 
 
 if __name__ == "__main__":
