@@ -3,9 +3,13 @@ SIGINT has ended it. Something that never answers must be listening on the port.
 
 import asyncio
 import os
+import signal
 import sys
 
 import canopy_p2p as canopy
+
+# A background job of a shell starts with SIGINT ignored.
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 node = canopy.Node(flow_wait_timeout="1h")
 quiet = node.subscribe("quiet")
