@@ -136,11 +136,11 @@ std::string QueueBackend::problem() const {
   return is_clustered() ? cluster_->problem() : embedded_->problem();
 }
 
-std::shared_ptr<gateway::Service> QueueBackend::open_partition(const std::string& pool,
-                                                               std::uint64_t epoch,
-                                                               routing::OpenStore open,
-                                                               routing::RoomProblem room,
-                                                               std::function<bool()> has_lease) {
+std::shared_ptr<Partition> QueueBackend::open_partition(const std::string& pool,
+                                                        std::uint64_t epoch,
+                                                        routing::OpenStore open,
+                                                        routing::RoomProblem room,
+                                                        std::function<bool()> has_lease) {
   QueueServiceOptions options = with_fresh_secrets(options_);
   options.directory.clear();
   options.open_remote = std::move(open);

@@ -73,10 +73,9 @@ class QueueBackend final : public gateway::Service {
   template <class Use>
   void route(const Use& use);
   void start_cluster(routing::ClusterHooks hooks);
-  std::shared_ptr<gateway::Service> open_partition(const std::string& pool, std::uint64_t epoch,
-                                                   routing::OpenStore open,
-                                                   routing::RoomProblem room,
-                                                   std::function<bool()> has_lease);
+  std::shared_ptr<Partition> open_partition(const std::string& pool, std::uint64_t epoch,
+                                            routing::OpenStore open, routing::RoomProblem room,
+                                            std::function<bool()> has_lease);
 
   QueueServiceOptions options_;
   const std::string secret_;

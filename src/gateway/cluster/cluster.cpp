@@ -117,7 +117,9 @@ class Cluster::Assembly : ClusterParts {
   ClusterHooks hooks_;
   bool is_temporary_ = !is_daemon_process;
   std::map<PartitionId, std::shared_ptr<ExportSender>> export_senders_;
-  std::map<PartitionId, const postgres::PartitionOwnership*> attached_;
+  // This gateway's ownerships of one partition take turns, so that a later one finds what the
+  // extensions of an earlier one have left. The slow closing of a store is outside the turn.
+  std::map<PartitionId, std::mutex> turns_;  // The map is guarded by mutex_.
   std::string startup_problem_ = "the gateway is starting";
   std::string startup_error_;  // the same with what the database said
   std::future<void> startup_;
@@ -319,6 +321,10 @@ void Cluster::Assembly::attach(const PartitionId& id, gateway::Service& service,
 
 void Cluster::Assembly::serve(const PartitionId& id,
                               const std::shared_ptr<postgres::PartitionOwnership>& ownership) {
+  std::unique_lock finding(mutex_);
+  std::mutex& turns = turns_[id];
+  finding.unlock();
+  std::unique_lock turn(turns);
   try {
     const MonoTime claimed = loop.now();
     postgres::PartitionStore files(*ownership, memory_);
@@ -327,12 +333,7 @@ void Cluster::Assembly::serve(const PartitionId& id,
         id.pool, ownership->claim().epoch, std::bind_front(&postgres::PartitionStore::open, &files),
         [&room = ownership->room()] { return room.accepts_messages() ? "" : database_is_full; },
         has_lease);
-    // A later ownership of this gateway can overtake one that has been lost.
-    loop.run([&] {
-      if (ownership->stage() != postgres::PartitionOwnership::Stage::serving) return;
-      attached_[id] = ownership.get();
-      attach(id, *service, has_lease);
-    });
+    loop.run([&] { attach(id, *service, has_lease); });
     log::info("serving {}, which took {} ms to open", to_string(id), (loop.now() - claimed) / 1ms);
     // A store that has failed is opened afresh by the next claim.
     for (bool was_failing = false; !ownership->wait_while_serving(2s);) {
@@ -341,13 +342,13 @@ void Cluster::Assembly::serve(const PartitionId& id,
       if (std::exchange(was_failing, is_failing) && is_failing) break;
     }
     loop.run([&] {
-      if (attached_[id] != ownership.get()) return;
-      attached_.erase(id);
       export_senders_.erase(id);
       local.detach(id);
       health.detach(id);
     });
     log::info("closing {}", to_string(id));
+    service->stop_extensions();
+    turn.unlock();
   } catch (const std::exception& error) {
     log::error("cannot open {}: {}", to_string(id), error.what());
     ownership->wait_while_serving(5s);

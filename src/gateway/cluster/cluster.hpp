@@ -10,7 +10,7 @@
 #include <canopy/gateway.hpp>
 
 #include "node/diagnostics/gateway_facts.hpp"
-#include "storage/partition/service.hpp"
+#include "storage/partition/partition.hpp"
 #include "storage/queue/api/limits.hpp"
 #include "storage/queue/format/format_version.hpp"
 #include "storage/store/recovery.hpp"
@@ -32,9 +32,9 @@ class DefinitionCopies;
 
 struct ClusterHooks {
   // Opens a partition in PostgreSQL, on a thread that also releases the result. May throw.
-  std::function<std::shared_ptr<gateway::Service>(const std::string& pool, std::uint64_t epoch,
-                                                  OpenStore open, RoomProblem room,
-                                                  std::function<bool()> has_lease)>
+  std::function<std::shared_ptr<node::Partition>(const std::string& pool, std::uint64_t epoch,
+                                                 OpenStore open, RoomProblem room,
+                                                 std::function<bool()> has_lease)>
       open_partition;
   // The embedded store, if there is one, and a number that changes with its list of queues.
   gateway::Service* embedded = nullptr;

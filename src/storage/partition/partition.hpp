@@ -33,8 +33,11 @@ class Partition final : public gateway::Service {
   // Throws StartError.
   explicit Partition(const QueueServiceOptions& options) : queues_(options) {}
 
-  // Extensions go in the order of their names, so one may call those that sort after it.
-  ~Partition() override {
+  ~Partition() override { stop_extensions(); }
+
+  // Call after the last request. Extensions go in the order of their names, so one may call those
+  // that sort after it.
+  void stop_extensions() {
     for (auto& [name, extension] : extensions_) extension.reset();
   }
 

@@ -201,20 +201,18 @@ void Pool::poll() {
   for (const auto& [index, ownership] : writer_.ownerships())
     if (leaving_ || plan.hand_over.contains(index))
       ownership->advance(PartitionOwnership::Stage::handing_over);
-  std::erase_if(servers_, [](const auto& server) {
-    return server.second.wait_for(Duration()) == std::future_status::ready;
-  });
+  servers_.remove_if(
+      [](const auto& server) { return server.wait_for(Duration()) == std::future_status::ready; });
   // A partition that an outage has closed opens here again, where its bridges have their backlog.
   for (const placement::PartitionState& partition : plan.own)
-    if (!servers_.contains(partition.index)) plan.claim.push_back(partition);
+    if (!writer_.ownerships().contains(partition.index)) plan.claim.push_back(partition);
   // A fast clock would expire messages early.
   if (clock_is_right_ && !plan.claim.empty()) {
     for (const auto& claimed : writer_.claim(*connection_, plan.claim))
-      servers_.emplace(claimed.first,
-                       std::async(std::launch::async, [this, ownership = claimed.second] {
-                         events_.serve(ownership);
-                         ownership->advance(PartitionOwnership::Stage::released);
-                       }));
+      servers_.push_back(std::async(std::launch::async, [this, ownership = claimed.second] {
+        events_.serve(ownership);
+        ownership->advance(PartitionOwnership::Stage::released);
+      }));
     read_partitions();
   }
   report();

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <future>
-#include <map>
+#include <list>
 #include <set>
 
 #include "storage/placement/pool_admission.hpp"
@@ -83,7 +83,7 @@ class Pool {
   PoolView view_;
   bool clock_is_right_ = true;
   bool admitted_ = false;
-  std::multimap<std::uint32_t, std::future<void>> servers_;  // by partition
+  std::list<std::future<void>> servers_;
 
   std::future<void> thread_;
 };
