@@ -1,9 +1,15 @@
 #include "gateway/durable/renaming.hpp"
 
+#include "overlay/durable/bridge_progress.hpp"
 #include "overlay/wire/state_codec.hpp"
 
 namespace canopy::durable {
 namespace {
+
+// Bridges stay with the old name. Their consumers would keep the copy from ever being deleted.
+bool is_bridge_consumer(const std::string& key) {
+  return key.starts_with(consumer_key(std::string(bridge_consumer_prefix)));
+}
 
 class LogRenaming : public std::enable_shared_from_this<LogRenaming> {
  public:
@@ -57,7 +63,7 @@ class LogRenaming : public std::enable_shared_from_this<LogRenaming> {
     auto& page = get<queue::Records>(result);
     queue::WriteRecords write{to_, 0, {}};
     for (queue::Record& record : page.records)
-      if (record.key != head_key && record.key != definition_key)
+      if (record.key != head_key && record.key != definition_key && !is_bridge_consumer(record.key))
         write.changes.push_back({std::move(record.key), std::move(record.value)});
     next_ = page.next;
     if (next_.empty()) {

@@ -88,6 +88,7 @@ class SplitTest(ClusterCase):
         for peer in peers:
             self.assertEqual(self.replay(peer), older + later)
         self.assertEqual(self.replay(a2, aside), newer)
+        self.assertEqual(b.query("history", aside)["consumers"], {})  # the bridge has stayed
         self.assertIn(aside, b.problems()["durable", "warning"])
         b.cli("delete", aside)
         self.wait(lambda: ("durable", "warning") not in b.problems(), "the warning to end")
