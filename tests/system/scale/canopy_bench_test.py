@@ -101,13 +101,13 @@ class QueueTest(unittest.TestCase):
                 self.assertLessEqual(report["messages"], report["receive"]["messages"])
 
     def test_a_signal_ends_the_run_with_a_report(self):
-        sending = threading.Event()
+        sends = threading.Semaphore(0)
 
         class Handler(ForgetfulHandler):
             def do_POST(self):
                 super().do_POST()
                 if self.headers["X-Amz-Target"].endswith(".SendMessage"):
-                    sending.set()
+                    sends.release()
 
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler))
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -116,7 +116,8 @@ class QueueTest(unittest.TestCase):
             [BIN / "canopy-bench", "queue", f"--endpoint=http://127.0.0.1:{server.server_port}",
              "--connections=1", "--warm-up=0", "--seconds=600", "--json"], stdout=subprocess.PIPE))
         self.addCleanup(bench.kill)
-        self.assertTrue(sending.wait(TIMEOUT_S))
+        for _ in range(2):  # the second send shows that the answer to the first has been counted
+            self.assertTrue(sends.acquire(timeout=TIMEOUT_S))
         bench.terminate()
         self.assert_is_a_good_run(json.loads(bench.communicate(timeout=TIMEOUT_S)[0]))
         self.assertEqual(bench.returncode, 1)  # it has still checked for lost messages
