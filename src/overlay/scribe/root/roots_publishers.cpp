@@ -1,5 +1,6 @@
 // The part of Roots that lists a group's publishers in its replicated state. If the root dies, its
 // successor asks them what they have published, and so knows whether anything can be missing.
+#include "overlay/scribe/flow/loss_reports.hpp"
 #include "overlay/scribe/recovery/recovery.hpp"
 #include "overlay/scribe/root/roots.hpp"
 
