@@ -4,6 +4,7 @@
 
 #include <functional>
 
+#include "base/time.hpp"
 #include "overlay/scribe/common/ring_standing.hpp"
 #include "overlay/wire/scribe_messages.hpp"
 
