@@ -168,6 +168,8 @@ void Receiver::on_announcement(std::string_view payload) {
   has_heard_ = true;
   sweep_at_ = std::min(sweep_at_, env_.now() + maintenance_interval);
   warn_of_gap(heard, known_order);
+  // A sender of 0.4.0 shortens the list, and a receiver that has all of it then restores it.
+  if (catalog_.dropped_order() > known_order) trusts_list_at_ = env_.now() + restoration_time;
   plan_restoration(heard);
   forget_unused_receipts();
   for (const Offer& offer : heard.offers()) {

@@ -71,7 +71,7 @@ class Receiver final : public Job {
   bool has_refused_ = false;
   MonoTime restore_at_ = never;
   bool has_list_ = false;
-  MonoTime trusts_list_at_{};  // once other receivers have had time to restore a lost one
+  MonoTime trusts_list_at_{};  // once other receivers have had time to restore what it lacks
   MonoTime maintain_at_{};     // `never` while that is under way
   MonoTime sweep_at_{};
   std::uint64_t installed_count_ = 0;

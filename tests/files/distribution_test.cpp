@@ -193,6 +193,33 @@ TEST(Distribution, AFullListNamesWhatItDropsAndWarnsOnlyTheReceiversThatMissIt) 
   }
 }
 
+TEST(Distribution, ANewHostIsNotCurrentBeforeAShortenedListIsRestored) {
+  for (std::uint64_t seed = 1; seed <= seeds_or(10); ++seed) {
+    SCOPED_TRACE(seed);
+    Fleet fleet(1, seed);
+    const FileSet all{{"a", "1"}, {"b", "2"}};
+    for (const auto& file : all) fleet.finish(fleet.send({file}));
+
+    // A sender of 0.4.0 leaves out the oldest transfers in this way.
+    Announcement shortened = Catalog().read(fleet.last["g"].view());
+    shortened.set_omitted_order(shortened.offers(1).order());
+    shortened.mutable_offers()->RemoveLast();
+    shortened.clear_knows_more();
+    fleet.last["g"] = Buffer::copy_of("canopy-files 1\n" + shortened.SerializeAsString());
+    for (const Interest& member : fleet.members_of("g"))
+      member.on_message(fleet.last["g"], nullptr);
+
+    const auto disk = std::make_shared<MemoryDestination>();
+    ReceiveFilesOptions options;
+    options.until_current = true;
+    SimulatedProcess late(fleet, "late");
+    late.job = std::make_unique<Receiver>(late, disk, options);
+    ASSERT_TRUE(fleet.run_until([&] { return late.outcome.has_value(); }));
+    EXPECT_FALSE(*late.outcome);
+    EXPECT_EQ(disk->installed, all);
+  }
+}
+
 TEST(Distribution, AnInterruptedSenderSaysWhetherHostsWillSwitch) {
   std::set<bool> outcomes;
   for (Duration time = 0ms; time < 20s; time += 40ms) {
