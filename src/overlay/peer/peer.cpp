@@ -209,8 +209,10 @@ delivery::Parts::OnMissed Peer::on_missed() {
 // --- scribe::NameMemory ---
 
 // The answer is cached, because the host has to count peers, and a root may ask for each message.
+// It is renewed when a neighbour comes or goes, so that a root that has just lost its majority
+// does not delete a group.
 scribe::RingStanding Peer::ring_standing() {
-  if (host_.now() >= standing_expires_) {
+  if (host_.now() >= standing_expires_ || standing_.present != pastry().lasting_leaves().size()) {
     standing_ = host_.ring_standing();
     standing_expires_ = host_.now() + ring_standing_lifetime;
   }
