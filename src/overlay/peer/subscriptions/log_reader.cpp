@@ -37,8 +37,10 @@ void cut_run(Message& run, std::uint32_t count, std::uint32_t kept) {
   }
   const std::string_view batch = run.payload.view();
   wire::BatchReader reader(batch, count);
-  for (std::uint32_t index = 0; index < kept; ++index) reader.next();
-  run.payload = Payload(run.payload.owner(), batch.substr(0, batch.size() - reader.rest().size()));
+  std::size_t size = 0;
+  for (std::uint32_t index = 0; index < kept; ++index)
+    size += wire::batch_prefix_size + reader.next().size();
+  run.payload = Payload(run.payload.owner(), batch.substr(0, size));
 }
 
 boost::system::error_code filter_conflict(const std::string& stored) {
